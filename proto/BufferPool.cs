@@ -14,10 +14,22 @@ namespace Cheops.Proto;
 /// </remarks>
 public static class BufferPool
 {
+    /// <summary>Most small buffers kept for use again.</summary>
+    internal const int SmallBufferCountMax = 256;
+
+    /// <summary>Most large buffers kept for use again.</summary>
+    private const int LargeBufferCountMax = 64;
+
+    /// <summary>Small buffers that a thread keeps for itself.</summary>
+    private const int ThreadSmallBufferCountMax = 16;
+
+    /// <summary>Large buffers that a thread keeps for itself.</summary>
+    private const int ThreadLargeBufferCountMax = 2;
+
     // The powers of two from the least size to the small one, then the large one.
     private const int LeastPower = 7, SmallKind = 5, LargeKind = 6;
 
-    private static readonly Shelf[] Shelves = [.. Enumerable.Range(0, LargeKind + 1).Select(static kind => new Shelf(SizeOf(kind), CountOf(kind, Bounds.SmallBufferCountMax, Bounds.LargeBufferCountMax)))];
+    private static readonly Shelf[] Shelves = [.. Enumerable.Range(0, LargeKind + 1).Select(static kind => new Shelf(SizeOf(kind), CountOf(kind, SmallBufferCountMax, LargeBufferCountMax)))];
 
     [ThreadStatic]
     private static Stack?[]? Own;
@@ -39,7 +51,7 @@ public static class BufferPool
         }
 
         var kind = Math.Min(KindOf(buffer.Length), LargeKind);
-        var own = (Own ??= new Stack?[LargeKind + 1])[kind] ??= new Stack(CountOf(kind, Bounds.ThreadSmallBufferCountMax, Bounds.ThreadLargeBufferCountMax));
+        var own = (Own ??= new Stack?[LargeKind + 1])[kind] ??= new Stack(CountOf(kind, ThreadSmallBufferCountMax, ThreadLargeBufferCountMax));
         if (!own.TryPut(buffer)) Shelves[kind].Put(buffer);
     }
 

@@ -6,6 +6,12 @@ namespace Cheops.Proto;
 /// <summary>Which users the agent can assert to a service and tell other sites, exactly as they are.</summary>
 public static class UserNames
 {
+    /// <summary>Longest name of a user or group that released agents carry.</summary>
+    private const int PlainNameLengthMax = 512;
+
+    /// <summary>Most groups of one user that released agents carry.</summary>
+    private const int PlainGroupCountMax = 128;
+
     /// <summary>Why a user cannot be carried; null when it can. Leaving a part out would make it another user.</summary>
     public static string? WhyNotCarried(string name, ImmutableArray<string> groups)
     {
@@ -28,7 +34,7 @@ public static class UserNames
     /// <summary>Whether a user is beyond what released agents carry: they refuse many groups, and replace what is not ASCII.</summary>
     public static bool IsWide(string name, ImmutableArray<string> groups)
     {
-        if (groups.Length > Bounds.PlainGroupCountMax) return true;
+        if (groups.Length > PlainGroupCountMax) return true;
         foreach (var group in groups)
         {
             if (IsWide(group)) return true;
@@ -38,7 +44,7 @@ public static class UserNames
     }
 
     /// <summary>Whether one name is beyond what released agents carry.</summary>
-    public static bool IsWide(string text) => text.Length > Bounds.PlainNameLengthMax || !Ascii.IsValid(text);
+    public static bool IsWide(string text) => text.Length > PlainNameLengthMax || !Ascii.IsValid(text);
 
     /// <summary>The bytes that a user takes in an entry.</summary>
     public static int SizeOf(string name, ImmutableArray<string> groups)
@@ -54,6 +60,6 @@ public static class UserNames
 
     /// <summary>What to tell a user for whom the agents of some sites are too old.</summary>
     public static string UpgradeFirst(string sites) =>
-        $"the agent of {sites} cannot act for a user with more than {Bounds.PlainGroupCountMax} groups, or with a name or group that is "
-        + $"not ASCII or longer than {Bounds.PlainNameLengthMax} characters: upgrade it first";
+        $"the agent of {sites} cannot act for a user with more than {PlainGroupCountMax} groups, or with a name or group that is "
+        + $"not ASCII or longer than {PlainNameLengthMax} characters: upgrade it first";
 }

@@ -16,6 +16,12 @@ namespace Cheops.Agent.Api;
 /// </remarks>
 internal sealed class LongCommands(string site, TimeProvider time) : IApiSection
 {
+    /// <summary>Most long commands whose progress or result an agent keeps.</summary>
+    internal const int LongCommandsMax = 64;
+
+    /// <summary>How long the result of a long command is kept for its client.</summary>
+    private const int CommandResultKeptMs = 60_000;
+
     /// <summary>GET lists the running commands. <c>/ID</c> gives one; <c>?follow=MS</c> waits that long for its result.</summary>
     public const string Path = "/_cheops/v1/progress";
 
@@ -47,17 +53,17 @@ internal sealed class LongCommands(string site, TimeProvider time) : IApiSection
                 return Task.FromResult(Accepted(running));
             }
 
-            if (_runs.Count >= Bounds.LongCommandsMax && _runs.Find(static other => other.Ended.Task.IsCompleted) is { } ended)
+            if (_runs.Count >= LongCommandsMax && _runs.Find(static other => other.Ended.Task.IsCompleted) is { } ended)
                 _runs.Remove(ended);
             var now = time.GetUtcNow();
             var id = string.Create(CultureInfo.InvariantCulture, $"{now.ToUnixTimeMilliseconds():x}-{++_count}");
             run = new Run(id, command, subject, now, new CommandProgress(time) { IsUnlimited = isUnlimited }, shared);
-            if (_runs.Count < Bounds.LongCommandsMax) _runs.Add(run);
+            if (_runs.Count < LongCommandsMax) _runs.Add(run);
             else if (isAsync) return Task.FromResult(TooMany());
         }
 
         var working = WorkAsync(run, work);
-        _ = EndAsync(run, working, keepMs: isAsync ? Bounds.CommandResultKeptMs : 0);
+        _ = EndAsync(run, working, keepMs: isAsync ? CommandResultKeptMs : 0);
         return isAsync ? Task.FromResult(Accepted(run)) : working;
     }
 
@@ -109,7 +115,7 @@ internal sealed class LongCommands(string site, TimeProvider time) : IApiSection
     private static ApiAnswer Accepted(Run run) => ApiAnswer.Json(202, new CommandAcceptedResponse { Progress = $"{Path}/{run.Id}" });
 
     private ApiAnswer TooMany() => ApiAnswer.Failure(
-        site, 503, "not-done", "It is not done", $"{Bounds.LongCommandsMax} long commands are running at {site}; {Path} lists them");
+        site, 503, "not-done", "It is not done", $"{LongCommandsMax} long commands are running at {site}; {Path} lists them");
 
     private static ProgressResponse Describe(Run run)
     {

@@ -43,6 +43,9 @@ internal enum CallFailure : byte
 /// </remarks>
 internal sealed class Call : IForClient, ITimed
 {
+    /// <summary>What must be left of a body so that it passes between two sockets without being read.</summary>
+    private const int PassedSizeMin = 128 * 1024;
+
     private enum Awaited
     {
         Nothing,
@@ -483,7 +486,7 @@ internal sealed class Call : IForClient, ITimed
                 }
 
                 exchange.BytesSent += piece.Length;
-                if (connection.Body.LeftToPass < Bounds.PassedSizeMin || body != connection.Body) continue;
+                if (connection.Body.LeftToPass < PassedSizeMin || body != connection.Body) continue;
                 fromService = true;
                 if (await TryPassRestAsync(exchange, connection)) break;
             }

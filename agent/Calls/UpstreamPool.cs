@@ -17,6 +17,12 @@ public delegate ValueTask<Channel> ConnectAsync(bool asFrontProxy, CancellationT
 /// </summary>
 public sealed class UpstreamPool : IAsyncDisposable, IConnectionKeeper
 {
+    /// <summary>
+    /// Connections to one service instance kept for use again. Answers come in bursts: nearly all connections
+    /// can be free for a moment, and what is closed then has to be opened again at once.
+    /// </summary>
+    private const int PoolIdleCountMax = 2048;
+
     private readonly ConnectAsync _connect;
     private readonly Deadlines _deadlines;
     private readonly Deadline _sweep;
@@ -190,7 +196,7 @@ public sealed class UpstreamPool : IAsyncDisposable, IConnectionKeeper
             lock (_gate)
             {
                 var idle = _idle[asFrontProxy ? 1 : 0];
-                if (!_disposed && idle.Count < Bounds.PoolIdleCountMax && !connection.HasInput)
+                if (!_disposed && idle.Count < PoolIdleCountMax && !connection.HasInput)
                 {
                     connection.Keeper = this;
                     idle.Add(connection);

@@ -3,13 +3,15 @@ using System.Text;
 using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Pinging;
-using Cheops.Proto;
 
 namespace Cheops.Agent.Cli;
 
 /// <summary><c>cheops ping</c>: the way to a site with its figures, or the step at which it fails.</summary>
 internal static class PingCommand
 {
+    /// <summary>How long the command waits for all steps.</summary>
+    private const int PingTimeMaxMs = 180_000;
+
     private static readonly Option NoRate = new("--no-rate", "", "measure no rate: some 20 kB pass in all");
 
     public static readonly Command Command = new()
@@ -31,7 +33,7 @@ internal static class PingCommand
     {
         if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
         var query = $"site={Uri.EscapeDataString(invocation.Positionals[0])}{(invocation.Has(NoRate) ? "&rate=0" : "")}";
-        var reply = await client.PostAsync($"{PingApi.Path}?{query}", Bounds.PingTimeMaxMs);
+        var reply = await client.PostAsync($"{PingApi.Path}?{query}", PingTimeMaxMs);
         if (reply.Status != 200) return MembershipCommands.Failed(invocation, reply);
         var ping = reply.Read<PingResponse>("what answers is no agent: it tells of no link");
         await invocation.Out.WriteAsync(invocation.WantsJson ? reply.Body : Lines(ping));

@@ -1,5 +1,4 @@
 using Cheops.Agent.Translation.Text;
-using Cheops.Proto;
 
 namespace Cheops.Agent.Health;
 
@@ -8,10 +7,28 @@ namespace Cheops.Agent.Health;
 /// </summary>
 internal static class AlertRules
 {
+    /// <summary>A site that has an older operation pending raises an alert.</summary>
+    private const int LagAlertSeconds = 300;
+
+    /// <summary>Less free space for the data directory raises a warning.</summary>
+    private const int DiskLowSize = 256 * 1024 * 1024;
+
+    /// <summary>Less free space is a critical alert: the operation log soon cannot make its next segment.</summary>
+    private const int DiskFullSize = 16 * 1024 * 1024;
+
+    /// <summary>A certificate that ends sooner raises an alert.</summary>
+    private const int CertificateAlertSeconds = 14 * 86_400;
+
+    /// <summary>Two sites' clocks that differ by more raise an alert.</summary>
+    private const int ClockAlertSeconds = 60;
+
+    /// <summary>More server errors of a service in a row raise an alert.</summary>
+    private const int ErrorStreakMax = 2;
+
     /// <summary>All rules, the most urgent first.</summary>
     public static readonly AlertRule[] All =
     [
-        new("CheopsDiskFull", "disk", Gauges.DiskFree, Breach.Below, Bounds.DiskFullSize) { IsCritical = true, Describe = Disk },
+        new("CheopsDiskFull", "disk", Gauges.DiskFree, Breach.Below, DiskFullSize) { IsCritical = true, Describe = Disk },
         new("CheopsCertificateExpired", "certificate", Gauges.CertificateExpiry, Breach.Below, 0)
         {
             IsCritical = true,
@@ -89,7 +106,7 @@ internal static class AlertRules
                 "Check its agent and the network: ping names the step that fails.",
                 $"cheops ping {one.Site}"),
         },
-        new("CheopsServiceFailing", "services", Gauges.ServiceErrors, Breach.Above, Bounds.ErrorStreakMax)
+        new("CheopsServiceFailing", "services", Gauges.ServiceErrors, Breach.Above, ErrorStreakMax)
         {
             ForMinutes = 1,
             Describe = static one => new(
@@ -106,7 +123,7 @@ internal static class AlertRules
                 "cheops replicants check",
                 Shell.Command("cheops replicants", one.Detail)),
         },
-        new("CheopsMemberLagging", "operations", Gauges.LagSeconds, Breach.Above, Bounds.LagAlertSeconds)
+        new("CheopsMemberLagging", "operations", Gauges.LagSeconds, Breach.Above, LagAlertSeconds)
         {
             Describe = static one => new(
                 $"{one.Site} is {Duration(one.Value)} behind",
@@ -133,12 +150,12 @@ internal static class AlertRules
                 "A change that needs the borrowed resource again fails until that site is back.",
                 "cheops replicants at-risk"),
         },
-        new("CheopsDiskLow", "disk", Gauges.DiskFree, Breach.Below, Bounds.DiskLowSize) { Describe = Disk },
-        new("CheopsCertificateExpiring", "certificate", Gauges.CertificateExpiry, Breach.Below, Bounds.CertificateAlertSeconds)
+        new("CheopsDiskLow", "disk", Gauges.DiskFree, Breach.Below, DiskLowSize) { Describe = Disk },
+        new("CheopsCertificateExpiring", "certificate", Gauges.CertificateExpiry, Breach.Below, CertificateAlertSeconds)
         {
             Describe = Certificate,
         },
-        new("CheopsClockSkew", "clock", Gauges.ClockOffset, Breach.Beyond, Bounds.ClockAlertSeconds)
+        new("CheopsClockSkew", "clock", Gauges.ClockOffset, Breach.Beyond, ClockAlertSeconds)
         {
             ForMinutes = 1,
             Describe = static one => new(

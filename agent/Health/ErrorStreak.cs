@@ -1,5 +1,3 @@
-using Cheops.Proto;
-
 namespace Cheops.Agent.Health;
 
 /// <summary>
@@ -8,6 +6,9 @@ namespace Cheops.Agent.Health;
 /// </summary>
 internal sealed class ErrorStreak
 {
+    /// <summary>For how long a service's server errors count after the last one.</summary>
+    private const int ErrorStreakKeptMs = 5 * 60_000;
+
     private long _others;
     private long _errors;
     private long _errorsBefore;
@@ -24,7 +25,7 @@ internal sealed class ErrorStreak
     {
         if (others != _others) _errorsBefore = errors;
         else if (errors != _errors) _lastError = now;
-        else if ((now - _lastError).TotalMilliseconds > Bounds.ErrorStreakKeptMs) _errorsBefore = errors;
+        else if ((now - _lastError).TotalMilliseconds > ErrorStreakKeptMs) _errorsBefore = errors;
         (_errors, _others) = (errors, others);
         return errors - _errorsBefore;
     }

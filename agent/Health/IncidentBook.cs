@@ -3,7 +3,6 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using Cheops.Proto;
 
 namespace Cheops.Agent.Health;
 
@@ -16,6 +15,9 @@ internal sealed record Incident(string Id, DateTimeOffset At, string Summary);
 /// <summary>The incidents of a site. Each stays, also over restarts, until a person dismisses it.</summary>
 internal sealed class IncidentBook
 {
+    /// <summary>Incidents that are kept until a person dismisses them. One more stands for all beyond them.</summary>
+    internal const int IncidentsMax = 100;
+
     /// <summary>The name of its file in the data directory.</summary>
     public const string FileName = "incidents";
 
@@ -44,8 +46,8 @@ internal sealed class IncidentBook
     {
         lock (_gate)
         {
-            if (All.Length >= Bounds.IncidentsMax && !Has(subject))
-                (subject, summary) = ("more", $"there are more than {Bounds.IncidentsMax} incidents: the agent's log has the others");
+            if (All.Length >= IncidentsMax && !Has(subject))
+                (subject, summary) = ("more", $"there are more than {IncidentsMax} incidents: the agent's log has the others");
             if (Has(subject)) return;
 
             (All, _isUnkept) = (All.Add(new(IdOf(subject), _time.GetUtcNow(), summary)), true);

@@ -32,6 +32,9 @@ namespace Cheops.Agent.Hosting;
 /// </summary>
 public sealed partial class Agent : IAgent, IAgentStatus
 {
+    /// <summary>How often workflows that have expired are looked for.</summary>
+    private const int WorkflowSweepMs = 10_000;
+
     private readonly AgentContext _context;
     private readonly ILogger _log;
     private readonly Deadlines _deadlines;
@@ -97,7 +100,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
         _mesh.Node.IsProven = site => !_named.IsUnproven(site);
         _mesh.Node.SetPolicy(_settings.Policy);
         _workflows = new WorkflowTable(context.Time, WorkflowIds.Next, _profiles);
-        var sweep = TimeSpan.FromMilliseconds(Bounds.WorkflowSweepMs);
+        var sweep = TimeSpan.FromMilliseconds(WorkflowSweepMs);
         _workflowSweep = context.Time.CreateTimer(static table => ((WorkflowTable)table!).Sweep(), _workflows, sweep, sweep);
         _loans = new LoanKeeper(context.Data, "loans", Warn);
         _lent = new LoanKeeper(context.Data, "lent", Warn);

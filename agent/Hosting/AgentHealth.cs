@@ -14,6 +14,9 @@ internal sealed partial class AgentHealth(
     AgentContext context, IAgentStatus agent, Members members, AgentReplication replication, IEnumerable<LocalService> services)
     : IAsyncDisposable
 {
+    /// <summary>Pause between two evaluations of the alerts for the log.</summary>
+    private const int AlertPauseMs = 5_000;
+
     /// <summary>A site that was not heard for longer is never shown as up.</summary>
     public static readonly TimeSpan SilentAfter = TimeSpan.FromMilliseconds(Bounds.HeartbeatMs * (Bounds.HeartbeatsMissedMax + 1));
 
@@ -45,7 +48,7 @@ internal sealed partial class AgentHealth(
                 alert.Rule.Name,
                 $"{alert.Text.Summary}; see '{alert.Text.Commands[0]}'"),
             alert => Resolved(_log, alert.Text.Summary, alert.Rule.Name));
-        var pause = TimeSpan.FromMilliseconds(Bounds.AlertPauseMs);
+        var pause = TimeSpan.FromMilliseconds(AlertPauseMs);
         _timer = context.Time.CreateTimer(_ => Evaluate(tracker), null, pause, pause);
     }
 

@@ -12,7 +12,6 @@ using Cheops.Agent.Profiles;
 using Cheops.Agent.Redirection;
 using Cheops.Agent.Settings;
 using Cheops.Agent.Transport;
-using Cheops.Proto;
 using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Hosting;
@@ -28,6 +27,9 @@ namespace Cheops.Agent.Hosting;
 internal sealed class AgentListeners(
     AgentContext context, Func<AgentSettings> settings, Deadlines deadlines, ProfileSet profiles, FrozenDictionary<string, LocalService> services, IExchangeHandler handler, Action<string> warn) : IDisposable
 {
+    /// <summary>How long requests under way may go on after SIGTERM.</summary>
+    internal const int DrainTimeMaxMs = 25_000;
+
     private readonly byte[] _siteLines = Encoding.ASCII.GetBytes($"Cheops-Site: {context.Settings.Site}\r\nVia: 1.1 {context.Settings.Site}\r\n");
     private readonly LinkedClients _signedIn = new(deadlines);
     private readonly ConcurrentDictionary<ServerConnection, Task> _inbound = new();
@@ -85,7 +87,7 @@ internal sealed class AgentListeners(
         foreach (var listener in serving) listener.StopAccepting();
         foreach (var connection in _inbound.Keys) connection.Drain();
         var drained = Task.WhenAll([.. serving.Select(listener => listener.DrainedAsync()), .. _inbound.Values]);
-        await Task.WhenAny(drained, Task.Delay(TimeSpan.FromMilliseconds(Bounds.DrainTimeMaxMs), context.Time));
+        await Task.WhenAny(drained, Task.Delay(TimeSpan.FromMilliseconds(DrainTimeMaxMs), context.Time));
     }
 
     /// <summary>Closes the listeners, and ends what other sites still ask.</summary>

@@ -19,7 +19,7 @@ public interface IAgent : IAsyncDisposable
     /// <param name="settings">The settings as they are now, checked.</param>
     Task ReloadAsync(AgentSettings settings);
 
-    /// <summary>Takes nothing new and lets what is under way finish, within <see cref="Proto.Bounds.DrainTimeMaxMs"/>.</summary>
+    /// <summary>Takes nothing new and lets what is under way finish, within <c>AgentListeners.DrainTimeMaxMs</c>.</summary>
     Task DrainAsync();
 
     /// <summary>Tries, within a moment, whether it really serves.</summary>

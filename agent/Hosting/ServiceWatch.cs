@@ -3,7 +3,6 @@ using Cheops.Agent.Applications;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Support;
-using Cheops.Proto;
 
 namespace Cheops.Agent.Hosting;
 
@@ -14,6 +13,9 @@ namespace Cheops.Agent.Hosting;
 /// </summary>
 internal sealed class ServiceWatch : IAsyncDisposable
 {
+    /// <summary>Milliseconds between two looks whether this site's services can be reached.</summary>
+    private const int ServiceLookMs = 3_000;
+
     private const int ReasonLengthMax = 128;
 
     // Long waits are what some services are for: one that has answered is not asked again at each look.
@@ -73,7 +75,7 @@ internal sealed class ServiceWatch : IAsyncDisposable
                 var found = await Task.WhenAll(_services.Select(async service => (service.Name, Reason: await LookAsync(service))));
                 var troubles = found.Where(one => one.Reason.Length > 0).ToImmutableDictionary(one => one.Name, one => one.Reason[..Math.Min(one.Reason.Length, ReasonLengthMax)]);
                 if (troubles.Count != _troubles.Count || troubles.Any(one => _troubles.GetValueOrDefault(one.Key) != one.Value)) _publish(_troubles = troubles);
-                await Task.Delay(TimeSpan.FromMilliseconds(Bounds.ServiceLookMs), _time, _ending.Token);
+                await Task.Delay(TimeSpan.FromMilliseconds(ServiceLookMs), _time, _ending.Token);
             }
         }
         catch (OperationCanceledException) when (_ending.IsCancellationRequested)

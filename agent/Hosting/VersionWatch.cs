@@ -1,16 +1,21 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Applications;
 using Cheops.Agent.Profiles;
-using Cheops.Proto;
 
 namespace Cheops.Agent.Hosting;
 
 /// <summary>
-/// Asks the service instances of this site for their versions, at the start and every <see cref="Bounds.VersionAskMs"/>, and
+/// Asks the service instances of this site for their versions, at the start and every <see cref="VersionWatch.VersionAskMs"/>, and
 /// publishes what they say, for heartbeats to carry. A version that is known stays so while its service cannot be asked.
 /// </summary>
 internal sealed class VersionWatch : IAsyncDisposable
 {
+    /// <summary>How often the services of a site are asked for their versions.</summary>
+    internal const int VersionAskMs = 60_000;
+
+    /// <summary>How long until a service whose version is not known yet is asked again.</summary>
+    internal const int VersionAskAgainMs = 5_000;
+
     private readonly ImmutableArray<ServiceProfile> _asked;
     private readonly IServiceClient _client;
     private readonly TimeProvider _time;
@@ -47,7 +52,7 @@ internal sealed class VersionWatch : IAsyncDisposable
             {
                 await AskAllAsync();
                 var isKnown = _asked.All(service => _versions[service.Name].Length > 0);
-                await Task.Delay(TimeSpan.FromMilliseconds(isKnown ? Bounds.VersionAskMs : Bounds.VersionAskAgainMs), _time, _ending.Token);
+                await Task.Delay(TimeSpan.FromMilliseconds(isKnown ? VersionAskMs : VersionAskAgainMs), _time, _ending.Token);
             }
         }
         catch (OperationCanceledException) when (_ending.IsCancellationRequested)

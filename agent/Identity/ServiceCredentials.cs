@@ -16,6 +16,9 @@ namespace Cheops.Agent.Identity;
 internal sealed class ServiceCredentials(ImmutableArray<ICredentialFormat> formats, Dial dial, Deadlines deadlines, TimeProvider time)
     : IServiceCredentials
 {
+    /// <summary>After no token could be obtained, none is asked for so long: identity services lock out who fails often.</summary>
+    internal const int CredentialPauseMs = 10_000;
+
     private readonly ConcurrentDictionary<string, Known> _known = new();
 
     /// <summary>The files, by service.</summary>
@@ -40,7 +43,7 @@ internal sealed class ServiceCredentials(ImmutableArray<ICredentialFormat> forma
             if (now < known.Until && !known.Fields.Span.SequenceEqual(refused.Span)) return known.Fields;
 
             // Passwords that are refused again and again lock users out.
-            if (known.FailedAt is { } at && time.GetElapsedTime(at) < TimeSpan.FromMilliseconds(Bounds.CredentialPauseMs)) throw new IOException(known.Failure);
+            if (known.FailedAt is { } at && time.GetElapsedTime(at) < TimeSpan.FromMilliseconds(CredentialPauseMs)) throw new IOException(known.Failure);
             try
             {
                 (known.Fields, known.Until) = await ObtainAsync(service, cancellation);

@@ -4,7 +4,6 @@ using System.Text;
 using Cheops.Agent.Applications;
 using Cheops.Agent.Calls.Headers;
 using Cheops.Agent.Support;
-using Cheops.Proto;
 using Cheops.Proto.Http;
 
 namespace Cheops.Agent.Identity;
@@ -12,13 +11,19 @@ namespace Cheops.Agent.Identity;
 /// <summary>Asks this site's services about the tokens of requests, by the rules of each service's application.</summary>
 public sealed class TokenUsers(IServiceClient client, TimeProvider time)
 {
+    /// <summary>How long the user of a bearer token is cached (the default of kube-apiserver's own webhook cache).</summary>
+    internal const int TokenUserTtlMs = 10_000;
+
+    /// <summary>Most bearer tokens whose users are cached.</summary>
+    internal const int TokenUserCountMax = 4096;
+
     // The key has the token's SHA-256, so that no token stays in memory.
     private readonly ExpiringMap<(string Service, string TokenHash), UserIdentity?> _users =
-        new(Bounds.TokenUserCountMax, TimeSpan.FromMilliseconds(Bounds.TokenUserTtlMs), time);
+        new(TokenUserCountMax, TimeSpan.FromMilliseconds(TokenUserTtlMs), time);
 
     /// <summary>
     /// The user of a bearer token at a service; null when the service does not know the token. The result is cached for
-    /// <see cref="Bounds.TokenUserTtlMs"/>.
+    /// <see cref="TokenUserTtlMs"/>.
     /// </summary>
     /// <exception cref="IOException">The service is unreachable, or its response is invalid.</exception>
     public async ValueTask<UserIdentity?> FindAsync(IFrontProxy proxy, string service, string token, CancellationToken cancellation)

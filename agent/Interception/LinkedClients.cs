@@ -9,6 +9,11 @@ namespace Cheops.Agent.Interception;
 /// </summary>
 internal sealed class LinkedClients : IDisposable
 {
+    /// <summary>
+    /// Clients at other sites that are known to have signed in connections here; past it the longest unused one is forgotten.
+    /// </summary>
+    private const int SignedInClientsMax = 4_096;
+
     private readonly Lock _gate = new();
     private readonly Dictionary<(string Site, string Id), Known> _clients = [];
     private readonly Deadlines _deadlines;
@@ -31,7 +36,7 @@ internal sealed class LinkedClients : IDisposable
         {
             if (!_clients.TryGetValue((site, id), out var known))
             {
-                if (_clients.Count >= Bounds.SignedInClientsMax)
+                if (_clients.Count >= SignedInClientsMax)
                 {
                     var oldest = _clients.MinBy(one => one.Value.UsedMs);
                     _clients.Remove(oldest.Key);

@@ -4,7 +4,6 @@ using System.Net.Security;
 using System.Net.Sockets;
 using Cheops.Agent.Settings;
 using Cheops.Agent.Transport;
-using Cheops.Proto;
 using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Interception;
@@ -14,6 +13,9 @@ namespace Cheops.Agent.Interception;
 /// <param name="Service">The service in front of which it stands.</param>
 public sealed record ListenerOptions(IPEndPoint Address, string Service)
 {
+    /// <summary>Most connections at one listener.</summary>
+    internal const int ListenerConnectionsMax = 16_384;
+
     /// <summary>The scope of requests that bring none; null for none.</summary>
     public Scope? Scope { get; init; }
 
@@ -24,7 +26,7 @@ public sealed record ListenerOptions(IPEndPoint Address, string Service)
     public Func<TrustedProxies> Proxies { get; init; } = static () => TrustedProxies.Loopback;
 
     /// <summary>Most connections, those that still shake hands included.</summary>
-    public int ConnectionsMax { get; init; } = Bounds.ListenerConnectionsMax;
+    public int ConnectionsMax { get; init; } = ListenerConnectionsMax;
 
     /// <summary>Tells where an accepted connection was meant to go that was redirected here; null for one that was not.</summary>
     public Func<Socket, IPEndPoint?> Redirected { get; init; } = static _ => null;
@@ -41,6 +43,12 @@ public sealed record ListenerService(string Name, ServerContext Context);
 /// <summary>Accepts connections in front of one service and serves each.</summary>
 public sealed class Listener : IAsyncDisposable
 {
+    /// <summary>How long a TLS handshake of a client may take.</summary>
+    internal const int HandshakeTimeMaxMs = 10_000;
+
+    /// <summary>How long a listener waits before it tries again when the system has no connection to give.</summary>
+    private const int AcceptPauseMs = 100;
+
     private readonly ListenerOptions _options;
     private readonly ServerContext _context;
     private readonly ListenerService _own;
@@ -92,7 +100,7 @@ public sealed class Listener : IAsyncDisposable
             {
                 // No descriptors or no memory: it passes when connections end, and trying at once would only burn the CPU.
                 _warn($"{_options.Service}: {e.Message}");
-                await Task.Delay(TimeSpan.FromMilliseconds(Bounds.AcceptPauseMs), _context.Time);
+                await Task.Delay(TimeSpan.FromMilliseconds(AcceptPauseMs), _context.Time);
             }
         }
     }
@@ -148,7 +156,7 @@ public sealed class Listener : IAsyncDisposable
 
     private async Task ServeTlsAsync(ListenerService service, ReactorSocket socket, SslServerAuthenticationOptions tls, IPEndPoint? meant)
     {
-        using var limit = new CancellationTokenSource(TimeSpan.FromMilliseconds(Bounds.HandshakeTimeMaxMs), _context.Time);
+        using var limit = new CancellationTokenSource(TimeSpan.FromMilliseconds(HandshakeTimeMaxMs), _context.Time);
         try
         {
             var transport = await TlsTransport.ServeAsync(socket, tls, limit.Token);

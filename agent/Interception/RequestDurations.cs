@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Cheops.Proto;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Agent.Interception;
@@ -7,6 +6,11 @@ namespace Cheops.Agent.Interception;
 /// <summary>How long requests took, by what OpenTelemetry tells requests apart by: method, scheme and status. Counting allocates with the first of each only.</summary>
 public sealed class RequestDurations
 {
+    /// <summary>
+    /// Most combinations of method, scheme and status that one metric tells apart; past it statuses are told by their class.
+    /// </summary>
+    internal const int DurationSeriesMax = 256;
+
     /// <summary>Upper bounds of the buckets in seconds, as OpenTelemetry advises for HTTP.</summary>
     public static readonly ImmutableArray<double> BucketBounds = [0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2.5, 5, 7.5, 10];
 
@@ -39,7 +43,7 @@ public sealed class RequestDurations
     private DurationSeries Begin(DurationSeries?[] statuses, HttpMethod method, bool isSecure, int status)
     {
         // A service may make statuses up: from some number of series on, they are told apart by their class alone.
-        if (_count >= Bounds.DurationSeriesMax) status = status / 100 * 100;
+        if (_count >= DurationSeriesMax) status = status / 100 * 100;
         ref var series = ref statuses[PlaceOf(status)];
         if (series is not null) return series;
         var begun = new DurationSeries(method, isSecure, PlaceOf(status) == 0 ? 0 : status);

@@ -56,6 +56,12 @@ public interface IRequestLog
 /// </summary>
 public sealed class ServerConnection
 {
+    /// <summary>How long what a client still sends is read and dropped after it was answered.</summary>
+    private const int LingerTimeMaxMs = 30_000;
+
+    /// <summary>Most bytes that are read and dropped after a connection's last answer.</summary>
+    private const long LingerSizeMax = 64L * 1024 * 1024;
+
     private readonly Channel _channel;
     private readonly ServerContext _context;
     private readonly Exchange _exchange;
@@ -268,7 +274,7 @@ public sealed class ServerConnection
     private async ValueTask FinishAsync()
     {
         if (_exchange.ClientGone) throw new IOException("the client is gone");
-        _exchange.Arm(Exchange.Phase.Linger, Bounds.LingerTimeMaxMs);
+        _exchange.Arm(Exchange.Phase.Linger, LingerTimeMaxMs);
         if (_exchange.Pump is { IsCompleted: false } pump) await pump;
         try
         {
@@ -295,7 +301,7 @@ public sealed class ServerConnection
         }
 
         _exchange.Arm(Exchange.Phase.Linger, Bounds.LingerStallTimeMaxMs);
-        for (long dropped = 0; dropped < Bounds.LingerSizeMax;)
+        for (long dropped = 0; dropped < LingerSizeMax;)
         {
             var read = await _exchange.Input.ReadAsync();
             dropped += read.Buffer.Length;

@@ -14,6 +14,9 @@ namespace Cheops.Agent.Logging;
 /// <param name="forJournal">Whether the journal reads the lines.</param>
 public sealed class LineFormat(bool forJournal)
 {
+    /// <summary>Longest line of the log, in characters; longer values are cut.</summary>
+    internal const int LogLineLengthMax = 8 * 1024;
+
     private const string OriginalFormat = "{OriginalFormat}";
 
     private static readonly string[] SecretNames = ["authorization", "token", "cookie", "password", "secret", "credential"];
@@ -46,7 +49,7 @@ public sealed class LineFormat(bool forJournal)
         }
 
         if (error is not null) Append(line, "error", level >= LogLevel.Error ? error.ToString() : error.Message);
-        if (line.Length > Bounds.LogLineLengthMax) line.Length = Bounds.LogLineLengthMax;
+        if (line.Length > LogLineLengthMax) line.Length = LogLineLengthMax;
         return line.Append('\n').ToString();
     }
 
@@ -93,7 +96,7 @@ public sealed class LineFormat(bool forJournal)
         line.Append('"');
         foreach (var c in value)
         {
-            if (line.Length >= Bounds.LogLineLengthMax - 1) break;
+            if (line.Length >= LogLineLengthMax - 1) break;
             switch (c)
             {
                 case '"' or '\\': line.Append('\\').Append(c); break;

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Globalization;
-using Cheops.Proto;
 
 namespace Cheops.Agent.Logging;
 
@@ -10,6 +9,9 @@ namespace Cheops.Agent.Logging;
 /// </summary>
 public sealed class LogWriter : IDisposable
 {
+    /// <summary>Most log lines that wait to be written; further ones are dropped and counted.</summary>
+    private const int LogQueueCountMax = 4096;
+
     private const int DisposeTimeMaxMs = 2_000;
 
     private readonly BlockingCollection<string> _lines;
@@ -23,7 +25,7 @@ public sealed class LogWriter : IDisposable
     /// <param name="output">Where lines go.</param>
     /// <param name="dropLine">The line, with its line feed, that tells of a number of dropped ones.</param>
     /// <param name="capacity">Lines that may wait.</param>
-    public LogWriter(TextWriter output, Func<long, string> dropLine, int capacity = Bounds.LogQueueCountMax)
+    public LogWriter(TextWriter output, Func<long, string> dropLine, int capacity = LogQueueCountMax)
     {
         _lines = new BlockingCollection<string>(capacity);
         (_output, _dropLine) = (output, dropLine);

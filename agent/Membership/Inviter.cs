@@ -11,6 +11,9 @@ namespace Cheops.Agent.Membership;
 /// <summary>Issues and withdraws invitations. <paramref name="start"/> starts the membership's loop, which the first one needs.</summary>
 internal sealed class Inviter(MembersParts parts, KeptMembership kept, MemberLinks links, Reach reach, Action start)
 {
+    /// <summary>Sites that one behind NAT asks to take a newcomer in its place.</summary>
+    private const int InvitersAskedMax = 3;
+
     private static readonly CallLimits InviteLimits = new(2 * Bounds.JoinLineLengthMax, 3 * Bounds.JoinConnectTimeMaxMs);
 
     /// <summary>Invites a site.</summary>
@@ -112,7 +115,7 @@ internal sealed class Inviter(MembersParts parts, KeptMembership kept, MemberLin
 
         // Who is asked chooses the key for which this site will sign.
         if (up.Any(kept.Honours)) up.RemoveWhere(other => !kept.Honours(other));
-        var nearest = parts.Mesh.Sites.NearestFirst().Select(site => site.Name).Where(up.Contains).Take(Bounds.InvitersAskedMax);
+        var nearest = parts.Mesh.Sites.NearestFirst().Select(site => site.Name).Where(up.Contains).Take(InvitersAskedMax);
         foreach (var other in nearest.Reverse().ToArray())
         {
             try

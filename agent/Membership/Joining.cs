@@ -24,6 +24,9 @@ internal sealed class JoinException(string detail, bool isFinal) : IOException(d
 /// <summary>How a site becomes a member: by itself, or by the line of another one's invitation.</summary>
 internal static class Joining
 {
+    /// <summary>How often a newcomer tries the addresses of a line while the site there is not ready.</summary>
+    private const int JoinRoundsMax = 16;
+
     /// <summary>The port of links where settings name none.</summary>
     public const int DefaultPort = 7422;
 
@@ -160,7 +163,7 @@ internal static class Joining
         // The server there may not listen yet, or be started again just now since another site comes or goes.
         var failures = new ConcurrentDictionary<string, LeafException>();
         string[] left = [.. line.Addresses];
-        for (var round = 1; round <= Bounds.JoinRoundsMax && left.Length > 0; round++)
+        for (var round = 1; round <= JoinRoundsMax && left.Length > 0; round++)
         {
             if (round > 1) await Task.Delay(TimeSpan.FromMilliseconds(Bounds.JoinRoundPauseMs), time, CancellationToken.None);
 

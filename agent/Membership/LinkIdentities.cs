@@ -5,7 +5,6 @@ using System.Security.Cryptography.X509Certificates;
 using Cheops.Agent.Membership.State;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Transport;
-using Cheops.Proto;
 
 namespace Cheops.Agent.Membership;
 
@@ -19,6 +18,9 @@ namespace Cheops.Agent.Membership;
 /// <param name="talk">Asks other members.</param>
 internal sealed class LinkIdentities(MembersParts parts, KeptMembership kept, MemberLinks links, MemberTalk talk)
 {
+    /// <summary>Most certificates that are remembered for sites that are linked only when needed.</summary>
+    private const int OccasionalCertificatesMax = 1024;
+
     private readonly ConcurrentDictionary<string, GivenCertificates> _given = new();
 
     /// <summary>What a link is secured with.</summary>
@@ -67,7 +69,7 @@ internal sealed class LinkIdentities(MembersParts parts, KeptMembership kept, Me
                 return answer.Control;
             }
 
-            if (_given.Count >= Bounds.OccasionalCertificatesMax) _given.Clear();
+            if (_given.Count >= OccasionalCertificatesMax) _given.Clear();
             _given[other.Key] = answer;
             return answer.Control;
         }

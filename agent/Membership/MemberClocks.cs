@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Globalization;
-using Cheops.Proto;
 
 namespace Cheops.Agent.Membership;
 
@@ -8,6 +7,12 @@ namespace Cheops.Agent.Membership;
 /// <param name="warn">Told once of a clock that is far off.</param>
 internal sealed class MemberClocks(Action<string> warn)
 {
+    /// <summary>The step of the time of day after which a member compares its clock with the others.</summary>
+    private const int ClockJumpMinMs = 20_000;
+
+    /// <summary>How often it does so anyway.</summary>
+    private const int ClocksComparedMs = 86_400_000;
+
     private readonly ConcurrentDictionary<string, string> _wrong = new();
     private readonly ConcurrentDictionary<string, bool> _compared = new();
     private long _sinceMs;
@@ -22,7 +27,7 @@ internal sealed class MemberClocks(Action<string> warn)
     public void Tick(long here, TimeSpan steady)
     {
         var passedMs = (long)(steady - _since).TotalMilliseconds;
-        if (passedMs < Bounds.ClocksComparedMs && Math.Abs(here - _sinceMs - passedMs) < Bounds.ClockJumpMinMs) return;
+        if (passedMs < ClocksComparedMs && Math.Abs(here - _sinceMs - passedMs) < ClockJumpMinMs) return;
         (_sinceMs, _since) = (here, steady);
         _compared.Clear();
     }

@@ -13,6 +13,9 @@ namespace Cheops.Agent.Membership;
 /// <param name="kept">The membership.</param>
 internal sealed class MemberLinks(MembersParts parts, KeptMembership kept) : IDisposable
 {
+    /// <summary>Bytes of what an entry says of its site's services; what is past it is not told there.</summary>
+    private const int EntryServicesSizeMax = 2048;
+
     private readonly string _directory = parts.Data.PathOf(KeptMembership.FolderName);
     private MemberFiles _files = new(parts.Data.PathOf(KeptMembership.FolderName));
     private byte[] _shown = [];
@@ -201,7 +204,7 @@ internal sealed class MemberLinks(MembersParts parts, KeptMembership kept) : IDi
         if (kept.NowMs - _offeredAt is >= 0 and < Bounds.MemberLookMs) return told;
         var size = 0;
         var now = parts.Mesh.Sites.First(site => site.IsSelf).Services.OrderBy(one => one.Key, StringComparer.Ordinal)
-            .TakeWhile(one => (size += one.Key.Length + one.Value.Length + 8) <= Bounds.EntryServicesSizeMax)
+            .TakeWhile(one => (size += one.Key.Length + one.Value.Length + 8) <= EntryServicesSizeMax)
             .ToImmutableDictionary(one => one.Key, one => one.Value.Length > 0 ? one.Value : told.GetValueOrDefault(one.Key, ""));
         if (now.Count == told.Count && now.All(one => told.GetValueOrDefault(one.Key) == one.Value)) return told;
         _offeredAt = kept.NowMs;

@@ -11,6 +11,9 @@ namespace Cheops.Agent.Membership;
 /// <param name="kept">The membership.</param>
 internal sealed class MemberNews(MembersParts parts, KeptMembership kept)
 {
+    /// <summary>Questions in a row to one member until both know the same; the rest follows at the next comparison.</summary>
+    private const int NewsStepsMax = 256;
+
     private readonly Spreading _spreading = new(Random.Shared.Next);
     private readonly Dictionary<string, Task<bool>> _telling = [];
 
@@ -65,7 +68,7 @@ internal sealed class MemberNews(MembersParts parts, KeptMembership kept)
         {
             if (kept.State is not { } state) return !compares;
             var question = Telling.Of(state.Heard, OwesAddress ? news.With(state.Own) : news, compares);
-            for (var left = Bounds.NewsStepsMax; question is not null && left > 0; left--)
+            for (var left = NewsStepsMax; question is not null && left > 0; left--)
             {
                 var answer = await parts.CallAsync(other, MemberCalls.NewsPath, question.Write(kept.NowMs));
                 if (answer.Status == 403) return await ExchangeAsync(other);

@@ -16,6 +16,15 @@ namespace Cheops.Agent.Membership;
 /// <param name="closing">Ends everything.</param>
 internal sealed class MemberTalk(MembersParts parts, KeptMembership kept, CancellationToken closing)
 {
+    /// <summary>How often a site that reaches another one, and is not linked with it, asks why.</summary>
+    private const int RefusedAskMs = 30_000;
+
+    /// <summary>Of how many sites that dial it a site keeps certificates, to dial them when it has moved.</summary>
+    private const int SpareCertificatesMax = 8;
+
+    /// <summary>How often a site looks whether certificates are to be renewed.</summary>
+    private const int CertificateLookMs = 3_600_000;
+
     private readonly Dictionary<string, long> _askedAt = [];
     private readonly ConcurrentDictionary<string, bool> _refused = new();
     private readonly NearSearch _near = new(parts, kept, closing);
@@ -72,7 +81,7 @@ internal sealed class MemberTalk(MembersParts parts, KeptMembership kept, Cancel
         var answered = await Task.WhenAll(silent.Take(Bounds.RemovedToldMax).Select(AskWhyAsync));
 
         // One that is not there may come at any time.
-        _askWhyAt = kept.NowMs + (answered.All(one => one) ? Bounds.RefusedAskMs : Bounds.MemberLookMs);
+        _askWhyAt = kept.NowMs + (answered.All(one => one) ? RefusedAskMs : Bounds.MemberLookMs);
     }
 
     private async Task<bool> AskWhyAsync(SiteEntry other)
@@ -117,7 +126,7 @@ internal sealed class MemberTalk(MembersParts parts, KeptMembership kept, Cancel
         var now = parts.Time.GetUtcNow();
 
         // A site that has moved dials others, for some of which it has certificates of long ago.
-        var looksAtAges = kept.NowMs - _agesLookedAt is < 0 or >= Bounds.CertificateLookMs || _agesLookedFor != state.Own.Joined;
+        var looksAtAges = kept.NowMs - _agesLookedAt is < 0 or >= CertificateLookMs || _agesLookedFor != state.Own.Joined;
         if (looksAtAges) (_agesLookedAt, _agesLookedFor) = (kept.NowMs, state.Own.Joined);
         foreach (var other in Needed(state).Where(other => !state.Certificates.ContainsKey(other.Key) || (looksAtAges && IsDue(state, other, now))).ToArray())
         {
@@ -126,14 +135,14 @@ internal sealed class MemberTalk(MembersParts parts, KeptMembership kept, Cancel
             if (_askedAt.TryGetValue(other.Key, out var asked) && kept.NowMs >= asked && kept.NowMs - asked < pause) continue;
             _askedAt[other.Key] = kept.NowMs;
             if (await RenewAsync(state, other)) _askedAt.Remove(other.Key);
-            else if (looksAtAges) _agesLookedAt = kept.NowMs - Bounds.CertificateLookMs + Bounds.RefusedAskMs;
+            else if (looksAtAges) _agesLookedAt = kept.NowMs - CertificateLookMs + RefusedAskMs;
         }
     }
 
     // Those that it dials, and some that it would dial if it moved: then it is too late to ask.
     private IEnumerable<SiteEntry> Needed(MemberState state) =>
         state.Others.Where(other => kept.IsLinked(state, other) && state.Own.Dials(other))
-            .Concat(kept.UpNow(state).Where(other => other.IsReached && !state.Own.Dials(other)).OrderBy(other => other.Joined).Take(Bounds.SpareCertificatesMax));
+            .Concat(kept.UpNow(state).Where(other => other.IsReached && !state.Own.Dials(other)).OrderBy(other => other.Joined).Take(SpareCertificatesMax));
 
     private async Task<bool> RenewAsync(MemberState state, SiteEntry other)
     {

@@ -1,14 +1,13 @@
-using Cheops.Agent.Api.Contracts;
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text;
 using Cheops.Agent.Api;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Membership.State;
 using Cheops.Agent.Progress;
 using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Text;
 using Cheops.Agent.Transport;
-using Cheops.Proto;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Agent.Membership;
@@ -21,6 +20,9 @@ namespace Cheops.Agent.Membership;
 /// <param name="time">The clock.</param>
 internal sealed class MembersApi(string site, Members members, LongCommands commands, bool hasOwnServer, TimeProvider time) : IApiSection
 {
+    /// <summary>How long an invitation is good when nothing else is said.</summary>
+    private const int InvitationTimeMs = 24 * 3_600_000;
+
     /// <summary>The invitations: GET lists them, POST with <c>?site=…&amp;seconds=…&amp;address=…</c> gives one.</summary>
     public const string InvitationsPath = "/_cheops/v1/invitations";
 
@@ -79,7 +81,7 @@ internal sealed class MembersApi(string site, Members members, LongCommands comm
     private async Task<ApiAnswer> InviteAsync(ImmutableDictionary<string, string> query)
     {
         var name = query.GetValueOrDefault("site", "");
-        if (!int.TryParse(query.GetValueOrDefault("seconds", $"{Bounds.InvitationTimeMs / 1000}"), NumberStyles.None, CultureInfo.InvariantCulture, out var seconds) || seconds is 0 or > 31 * 86_400)
+        if (!int.TryParse(query.GetValueOrDefault("seconds", $"{InvitationTimeMs / 1000}"), NumberStyles.None, CultureInfo.InvariantCulture, out var seconds) || seconds is 0 or > 31 * 86_400)
             return Failure(422, "bad-query", "The time is none", "seconds is a number from 1 to 2678400 (31 days)");
         if (Addresses(query, out var addresses) is { } wrong) return wrong;
         var line = await members.InviteAsync(name, TimeSpan.FromSeconds(seconds), addresses, query.GetValueOrDefault("again", "") is "1" or "true");

@@ -1,5 +1,4 @@
 using Cheops.Agent.Membership.State;
-using Cheops.Proto;
 
 namespace Cheops.Agent.Membership;
 
@@ -9,6 +8,9 @@ namespace Cheops.Agent.Membership;
 /// <param name="closing">Ends everything.</param>
 internal sealed class NearSearch(MembersParts parts, KeptMembership kept, CancellationToken closing)
 {
+    /// <summary>How often the nearest sites are looked for.</summary>
+    private const int NearLookMs = 86_400_000;
+
     private Queue<string> _left = new();
     private NearChoice? _choice;
     private long? _chosenAt;
@@ -39,7 +41,7 @@ internal sealed class NearSearch(MembersParts parts, KeptMembership kept, Cancel
     // A site that has moved has another place in the order, and other neighbours.
     private bool IsDue(MemberState state) =>
         kept.HasHeard
-        && (_chosenAt is not { } at || _joined != state.Own.Joined || parts.Time.GetElapsedTime(at).TotalMilliseconds >= Bounds.NearLookMs)
+        && (_chosenAt is not { } at || _joined != state.Own.Joined || parts.Time.GetElapsedTime(at).TotalMilliseconds >= NearLookMs)
         && (state.Own.HasNear || Candidates(state).Any(other => !kept.IsLinked(state, other)));
 
     private IEnumerable<SiteEntry> Candidates(MemberState state) => state.Others.Where(other => other.IsReached && kept.MayLink(state, other));

@@ -19,6 +19,12 @@ namespace Cheops.Agent.Membership;
 /// <param name="closing">Ends everything.</param>
 internal sealed class Reach(MembersParts parts, KeptMembership kept, CancellationToken closing)
 {
+    /// <summary>Most sites that are asked whether they reach this one.</summary>
+    private const int ReachAskedMax = 3;
+
+    /// <summary>Longest time after which a site asks others again at which addresses they reach it.</summary>
+    private const int ReachLookMs = 3_600_000;
+
     private readonly Lock _gate = new();
     private string _answered = "";
     private long _answeredAt;
@@ -74,7 +80,7 @@ internal sealed class Reach(MembersParts parts, KeptMembership kept, Cancellatio
         var isKnown = asked == _answered && kept.NowMs >= _answeredAt && kept.NowMs - _answeredAt < _answerLifeMs;
         if (isKnown || all.IsEmpty || kept.NowMs - _unansweredAt is >= 0 and < Bounds.MemberTickMs) return;
         _wasLost = false;
-        var told = (await Task.WhenAll(up.Take(Bounds.ReachAskedMax).Select(other => ReachedAsync(other, all)))).OfType<string[]>().ToArray();
+        var told = (await Task.WhenAll(up.Take(ReachAskedMax).Select(other => ReachedAsync(other, all)))).OfType<string[]>().ToArray();
         if (told.Length == 0)
         {
             // A link that has just come up may lose the question: it is asked again.
@@ -95,7 +101,7 @@ internal sealed class Reach(MembersParts parts, KeptMembership kept, Cancellatio
         }
 
         // A probe also fails when packets are lost or this site's server restarts, so a failure counts longer only as it is confirmed.
-        _answerLifeMs = unreached.IsEmpty ? Bounds.ReachLookMs : Math.Clamp(4 * _answerLifeMs, Bounds.MemberTickMs, Bounds.ReachLookMs);
+        _answerLifeMs = unreached.IsEmpty ? ReachLookMs : Math.Clamp(4 * _answerLifeMs, Bounds.MemberTickMs, ReachLookMs);
         (_answered, _answeredAt) = (asked, kept.NowMs);
     }
 

@@ -66,6 +66,9 @@ public enum PeerFeature
 /// <summary>Agents announce one number, the newest version of log entries that they read. This table says what it implies.</summary>
 public static class PeerFeatures
 {
+    /// <summary>The least round-trip time of a link whose bodies are compressed. A nearer site is reached faster without.</summary>
+    private const int CompressionRoundTripMinMs = 3;
+
     /// <summary>Whether an agent that announces <paramref name="entryVersion"/> has a feature. A site that was never heard has 0.</summary>
     public static bool Includes(byte entryVersion, PeerFeature feature) => entryVersion >= feature switch
     {
@@ -89,7 +92,7 @@ public static class PeerFeatures
 
     /// <summary>Whether a site reads compressed bodies, and is far enough for them to pay.</summary>
     public static bool GainsByCompression(this SiteStatus? site) => site is not null && site.Has(PeerFeature.Compression)
-        && site.RoundTrip is not { TotalMilliseconds: < Proto.Bounds.CompressionRoundTripMinMs };
+        && site.RoundTrip is not { TotalMilliseconds: < CompressionRoundTripMinMs };
 
     /// <summary>What each site of a replicant must have for its operator; null for nothing. A witness needs none of it.</summary>
     public static PeerFeature? NeededBy(ReplicationOperator replication) =>

@@ -33,6 +33,12 @@ internal sealed class LinkFigures
 /// <summary>Measures a link by calls of <see cref="Echoes"/>, which go the way that requests go.</summary>
 internal sealed class LinkMeter(IMesh mesh, Deadlines deadlines, TimeProvider time)
 {
+    /// <summary>Bytes that need packets of full size, also with jumbo frames.</summary>
+    private const int PingPacketsSize = 9 * 1024;
+
+    /// <summary>A body tells the rate of a line only if it took this long, and three round trips.</summary>
+    private const int PingBodyTimeMs = 250;
+
     private const int RoundTrips = 3;
 
     // Fills two packets, and fits into the target of any release.
@@ -64,7 +70,7 @@ internal sealed class LinkMeter(IMesh mesh, Deadlines deadlines, TimeProvider ti
                 figures.Bytes += Padding;
                 figures.Note = $"{site} runs an earlier release: no rate is measured, nor whether large packets come from there";
             }
-            else if (!await EchoAsync(site, figures, Bounds.PingPacketsSize, Bounds.PingPacketsSize))
+            else if (!await EchoAsync(site, figures, PingPacketsSize, PingPacketsSize))
             {
                 figures.Note = $"{site} allows this site nothing: no rate is measured, nor whether large packets come from there";
             }
@@ -99,7 +105,7 @@ internal sealed class LinkMeter(IMesh mesh, Deadlines deadlines, TimeProvider ti
             var body = PassAsync();
             var isQueued = await IsQueuedAsync(site, body, roundTrip);
             await body;
-            var isLong = took >= TimeSpan.FromMilliseconds(Bounds.PingBodyTimeMs) + (3 * roundTrip);
+            var isLong = took >= TimeSpan.FromMilliseconds(PingBodyTimeMs) + (3 * roundTrip);
             var rate = BitsPerSecond(size, took - roundTrip);
             if (isQueued && isLong && rate < 1.5 * before) return new LinkRate(rate, IsLeast: false);
             if (size >= Bounds.PingBodySizeMax || took >= TimeSpan.FromMilliseconds(Bounds.PingStepTimeMaxMs))
@@ -119,7 +125,7 @@ internal sealed class LinkMeter(IMesh mesh, Deadlines deadlines, TimeProvider ti
     private async Task<bool> IsQueuedAsync(string site, Task body, TimeSpan roundTrip)
     {
         var (calls, late) = (0, 0);
-        while (await Task.WhenAny(body, Task.Delay(TimeSpan.FromMilliseconds(Bounds.PingBodyTimeMs), time)) != body)
+        while (await Task.WhenAny(body, Task.Delay(TimeSpan.FromMilliseconds(PingBodyTimeMs), time)) != body)
         {
             var begun = time.GetTimestamp();
             await _echoes.PostAsync(site, "/0", default);

@@ -9,12 +9,33 @@ namespace Cheops.Agent.Planning;
 /// <summary>Keeps the order of each <c>fastest</c> in use here, and tells which site is due for a probe. Safe from any thread.</summary>
 internal sealed class FastestOrders(TimeProvider time)
 {
-    private static readonly TimeSpan Lifetime = TimeSpan.FromMilliseconds(Bounds.FastestOrderLifeMs);
+    /// <summary>Of so many reads with <c>fastest</c>, one also measures a site further back.</summary>
+    private const int FastestReadsPerProbe = 20;
+
+    /// <summary>The same for a site that was last measured <see cref="FastestProbeAgeMs"/> ago.</summary>
+    private const int FastestReadsPerRareProbe = 5;
+
+    /// <summary>From which age on a site's time is renewed after fewer reads.</summary>
+    private const int FastestProbeAgeMs = 10_000;
+
+    /// <summary>How many of the first places of <c>fastest</c> are given by speed.</summary>
+    private const int FastestPlaceCountMax = 16;
+
+    /// <summary>How many orders of <c>fastest</c> are kept.</summary>
+    private const int FastestOrderCountMax = 128;
+
+    /// <summary>Of how many lists it is kept at which site they began.</summary>
+    private const int FastestListCountMax = 8192;
+
+    /// <summary>How long an unused order, or the site of a list, is kept. Longer than Kubernetes lets a watch last.</summary>
+    private const int FastestOrderLifeMs = 7_200_000;
+
+    private static readonly TimeSpan Lifetime = TimeSpan.FromMilliseconds(FastestOrderLifeMs);
 
     private readonly Lock _gate = new();
     private readonly ConcurrentDictionary<(string Service, string Site), ResponseTime> _times = new();
-    private readonly ExpiringMap<string, Standing> _standings = new(Bounds.FastestOrderCountMax, Lifetime, time);
-    private readonly ExpiringMap<string, string> _listedAt = new(Bounds.FastestListCountMax, Lifetime, time);
+    private readonly ExpiringMap<string, Standing> _standings = new(FastestOrderCountMax, Lifetime, time);
+    private readonly ExpiringMap<string, string> _listedAt = new(FastestListCountMax, Lifetime, time);
     private long _probes;
 
     private sealed class Standing
@@ -70,7 +91,7 @@ internal sealed class FastestOrders(TimeProvider time)
         lock (_gate)
         {
             if (_standings.Find(KeyOf(service, location)) is not { Order: [{ Count: > 0 } first, ..] } standing) return null;
-            var reads = standing.ReadsSinceProbe = Math.Min(standing.ReadsSinceProbe + 1, Bounds.FastestReadsPerProbe);
+            var reads = standing.ReadsSinceProbe = Math.Min(standing.ReadsSinceProbe + 1, FastestReadsPerProbe);
             string? site = null;
             ResponseTime? oldest = null;
             foreach (var other in standing.Order)
@@ -97,16 +118,16 @@ internal sealed class FastestOrders(TimeProvider time)
     private static bool IsDue(SiteSpeed site, SiteSpeed first, int reads)
     {
         if (site.IsAway || site.RoundTripMs > first.CountedMs) return false;
-        if (reads >= Bounds.FastestReadsPerProbe) return true;
+        if (reads >= FastestReadsPerProbe) return true;
         if (double.IsNaN(site.RoundTripMs)) return false;
         return (site.Count < Bounds.FastestSampleCountMin && site.Failures == 0) || first.IsBeatenBy(site.LastMs)
-            || (reads >= Bounds.FastestReadsPerRareProbe && site.AgeMs > Bounds.FastestProbeAgeMs);
+            || (reads >= FastestReadsPerRareProbe && site.AgeMs > FastestProbeAgeMs);
     }
 
     // "Clearly faster" is no total order, so each place goes to the best of those that its holder yields to.
     private static void Sort(List<SiteSpeed> order)
     {
-        for (var place = 0; place < Math.Min(order.Count, Bounds.FastestPlaceCountMax); place++)
+        for (var place = 0; place < Math.Min(order.Count, FastestPlaceCountMax); place++)
         {
             var best = order[place];
             for (var at = place + 1; at < order.Count; at++)

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using Cheops.Proto;
 
 namespace Cheops.Agent.Planning;
 
@@ -11,11 +10,14 @@ namespace Cheops.Agent.Planning;
 /// <remarks>
 /// A member is a token (a site) or a string (a location that is not a single site). <c>outcome</c> is <c>answered</c>
 /// (below 400), <c>refused</c> (4xx), <c>failed</c> (5xx), <c>unreached</c> or <c>lost</c>; <c>status</c> is there when
-/// an application answered. Past <see cref="Bounds.PlanTrailCountMax"/> members a last one counts the rest:
+/// an application answered. Past <see cref="PlanTrail.PlanTrailCountMax"/> members a last one counts the rest:
 /// <c>*;more=3</c>.
 /// </remarks>
 public sealed class PlanTrail
 {
+    /// <summary>Most locations that the <c>Cheops-Plan</c> header tells of one by one.</summary>
+    internal const int PlanTrailCountMax = 32;
+
     /// <summary>The header's name.</summary>
     public const string HeaderName = "Cheops-Plan";
 
@@ -32,7 +34,7 @@ public sealed class PlanTrail
     public void Add(Plan location, AttemptOutcome outcome)
     {
         HasRefusedReader |= outcome.RefusesReader;
-        if (++_count > Bounds.PlanTrailCountMax)
+        if (++_count > PlanTrailCountMax)
             return;
         if (_count > 1)
             _text.Append(", ");
@@ -43,9 +45,9 @@ public sealed class PlanTrail
     }
 
     /// <summary>The header's value; empty when nothing was tried.</summary>
-    public override string ToString() => _count <= Bounds.PlanTrailCountMax
+    public override string ToString() => _count <= PlanTrailCountMax
         ? _text.ToString()
-        : string.Create(CultureInfo.InvariantCulture, $"{_text}, *;more={_count - Bounds.PlanTrailCountMax}");
+        : string.Create(CultureInfo.InvariantCulture, $"{_text}, *;more={_count - PlanTrailCountMax}");
 
     // Names are tokens by their grammar, and a plan's text has neither quotes nor backslashes.
     private void AppendName(Plan location)

@@ -6,6 +6,18 @@ namespace Cheops.Agent.Planning;
 /// <summary>How quickly one site's service has responded of late, at one moment. Times are in milliseconds.</summary>
 internal sealed class SiteSpeed(string site)
 {
+    /// <summary>How many of a site's last responses <c>fastest</c> goes by.</summary>
+    internal const int FastestSampleCountMax = 7;
+
+    /// <summary>The least difference that changes the order of <c>fastest</c>.</summary>
+    private const int FastestMarginMs = 5;
+
+    /// <summary>What each recent failure adds to a site's time.</summary>
+    private const int FastestFailureMs = 5_000;
+
+    /// <summary>The shortest wait without a response that counts against a site; also the guess for one at an unknown distance.</summary>
+    internal const int FastestStallMinMs = 1_000;
+
     public string Site => site;
 
     /// <summary>How many recent requests it rests on.</summary>
@@ -33,25 +45,28 @@ internal sealed class SiteSpeed(string site)
     public bool IsAway { get; init; }
 
     /// <summary>What sites are ordered by. One that was not asked yet is taken to be as fast as its link.</summary>
-    public double CountedMs => IsAway ? double.PositiveInfinity : StalledMs + (Failures * Bounds.FastestFailureMs)
-        + (Count > Failures ? MedianMs : double.IsNaN(RoundTripMs) ? Bounds.FastestStallMinMs : RoundTripMs);
+    public double CountedMs => IsAway ? double.PositiveInfinity : StalledMs + (Failures * FastestFailureMs)
+        + (Count > Failures ? MedianMs : double.IsNaN(RoundTripMs) ? FastestStallMinMs : RoundTripMs);
 
     /// <summary>Whether a time is less than this site's by a third, and by more than noise.</summary>
-    public bool IsBeatenBy(double ms) => ms * 3 < CountedMs * 2 && ms + Bounds.FastestMarginMs < CountedMs;
+    public bool IsBeatenBy(double ms) => ms * 3 < CountedMs * 2 && ms + FastestMarginMs < CountedMs;
 
     /// <summary>Whether a later site goes before this one. Between two that work, one or two responses are not enough to tell.</summary>
     public bool YieldsTo(SiteSpeed other) => IsBeatenBy(other.CountedMs)
-        && (other.Count >= Bounds.FastestSampleCountMin || Count is 0 or Bounds.FastestSampleCountMax
+        && (other.Count >= Bounds.FastestSampleCountMin || Count is 0 or FastestSampleCountMax
             || Failures > 0 || StalledMs > 0 || IsAway);
 }
 
 /// <summary>The last times that one site's service took until a response's head, as seen from here. Safe from any thread.</summary>
 internal sealed class ResponseTime(TimeProvider time)
 {
+    /// <summary>After how long without a request a site's times are forgotten.</summary>
+    private const int FastestMemoryMs = 600_000;
+
     private readonly Lock _gate = new();
 
     // The newest first. A failure is infinite.
-    private readonly double[] _samples = new double[Bounds.FastestSampleCountMax];
+    private readonly double[] _samples = new double[SiteSpeed.FastestSampleCountMax];
     private int _count;
     private long _sampledAt;
     private long? _awaitedSince;
@@ -111,15 +126,15 @@ internal sealed class ResponseTime(TimeProvider time)
         }
     }
 
-    private static bool IsStall(double ms, double median) => ms > Bounds.FastestStallMinMs && (double.IsNaN(median) || ms > 3 * median);
+    private static bool IsStall(double ms, double median) => ms > SiteSpeed.FastestStallMinMs && (double.IsNaN(median) || ms > 3 * median);
 
     private double MsSince(long timestamp) => time.GetElapsedTime(timestamp).TotalMilliseconds;
 
     // Drops outdated samples first. Of two in the middle it takes the lesser, since a first request also pays for its connection.
     private double Median(out int failures)
     {
-        if (MsSince(_sampledAt) > Bounds.FastestMemoryMs) _count = 0;
-        Span<double> sorted = stackalloc double[Bounds.FastestSampleCountMax];
+        if (MsSince(_sampledAt) > FastestMemoryMs) _count = 0;
+        Span<double> sorted = stackalloc double[SiteSpeed.FastestSampleCountMax];
         var count = 0;
         foreach (var sample in _samples.AsSpan(0, _count))
         {

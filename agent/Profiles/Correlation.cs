@@ -8,6 +8,9 @@ namespace Cheops.Agent.Profiles;
 /// </summary>
 public sealed record Correlation
 {
+    /// <summary>How long a workflow is remembered after its answer, unless its service's profile says otherwise.</summary>
+    private const int WorkflowKeepMs = 60_000;
+
     /// <summary>Nothing beyond what every service gets.</summary>
     public static Correlation None { get; } = new();
 
@@ -24,7 +27,7 @@ public sealed record Correlation
     public ImmutableArray<string> Learn { get; init; } = [];
 
     /// <summary>How long a workflow is remembered after its answer, since services go on working for it.</summary>
-    public TimeSpan Keep { get; init; } = TimeSpan.FromMilliseconds(Proto.Bounds.WorkflowKeepMs);
+    public TimeSpan Keep { get; init; } = TimeSpan.FromMilliseconds(WorkflowKeepMs);
 }
 
 /// <summary>A field to put a workflow's id in.</summary>

@@ -8,6 +8,9 @@ namespace Cheops.Agent.Profiles;
 /// <summary>Reads how a service's requests are correlated: <c>propagate</c> and <c>correlate</c>.</summary>
 internal static class CorrelationReader
 {
+    /// <summary>Longest time a profile may have a workflow remembered after its answer.</summary>
+    private const int WorkflowKeepMaxMs = 24 * 3_600_000;
+
     // Headers that a proxy must never take for an id, or set. Credentials are reserved too.
     private static readonly ImmutableArray<string> Reserved =
     [
@@ -72,8 +75,8 @@ internal static class CorrelationReader
     {
         if (document.Text("keep") is not { } text)
             return otherwise;
-        if (WrittenTime.Read(text) is { Ticks: > 0 } keep && keep.TotalMilliseconds <= Bounds.WorkflowKeepMaxMs) return keep;
-        document.Mistake(document.PathOf("keep"), $"'{text}' is not a time from 1s to {Bounds.WorkflowKeepMaxMs / 3_600_000}h, such as 90s, 30m or 2h");
+        if (WrittenTime.Read(text) is { Ticks: > 0 } keep && keep.TotalMilliseconds <= WorkflowKeepMaxMs) return keep;
+        document.Mistake(document.PathOf("keep"), $"'{text}' is not a time from 1s to {WorkflowKeepMaxMs / 3_600_000}h, such as 90s, 30m or 2h");
         return otherwise;
     }
 }

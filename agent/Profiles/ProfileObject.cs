@@ -10,6 +10,9 @@ namespace Cheops.Agent.Profiles;
 /// </summary>
 internal sealed class ProfileObject
 {
+    /// <summary>Most mistakes of one profile that are told.</summary>
+    internal const int ProfileMistakeCountMax = 100;
+
     private readonly Dictionary<string, JsonElement> _members = [];
     private readonly List<string> _asked = [];
     private readonly List<ProfileMistake> _mistakes;
@@ -134,7 +137,7 @@ internal sealed class ProfileObject
 
     public void Mistake(string path, string message)
     {
-        if (_mistakes.Count < Bounds.ProfileMistakeCountMax)
+        if (_mistakes.Count < ProfileMistakeCountMax)
             _mistakes.Add(new ProfileMistake(path, message));
     }
 

@@ -36,7 +36,7 @@ public sealed class ProfileReader
     /// <param name="json">The document's bytes, in any encoding that <see cref="WrittenText"/> knows; comments and trailing commas are passed over.</param>
     /// <param name="applications">The applications from which the profile chooses its code.</param>
     /// <param name="profile">The profile; null when there is any mistake.</param>
-    /// <param name="mistakes">Every mistake, at most <see cref="Bounds.ProfileMistakeCountMax"/>; empty when there is none.</param>
+    /// <param name="mistakes">Every mistake, at most <c>ProfileObject.ProfileMistakeCountMax</c>; empty when there is none.</param>
     public static bool TryRead(
         ReadOnlyMemory<byte> json, ApplicationCatalog applications, [NotNullWhen(true)] out Profile? profile,
         out ImmutableArray<ProfileMistake> mistakes)

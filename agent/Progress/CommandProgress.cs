@@ -1,10 +1,11 @@
-using Cheops.Proto;
-
 namespace Cheops.Agent.Progress;
 
 /// <summary>One run of a long command: the command's code reports to it, and the API reads it. It is thread-safe.</summary>
 internal sealed class CommandProgress(TimeProvider time)
 {
+    /// <summary>After how long without a request for its progress the client of a long command counts as gone.</summary>
+    internal const int CommandAbandonedMs = 15_000;
+
     private readonly Lock _gate = new();
     private readonly HashSet<string> _subjects = [];
     private string _phase = Phase.Working;
@@ -19,7 +20,7 @@ internal sealed class CommandProgress(TimeProvider time)
 
     /// <summary>Whether the client of an unlimited command has gone. The command finishes its replicant, and starts no other.</summary>
     public bool IsAbandoned =>
-        IsUnlimited && time.GetElapsedTime(Volatile.Read(ref _followedAt)).TotalMilliseconds > Bounds.CommandAbandonedMs;
+        IsUnlimited && time.GetElapsedTime(Volatile.Read(ref _followedAt)).TotalMilliseconds > CommandAbandonedMs;
 
     /// <summary>Whether the response is no final result, so that repeating the request may bring one.</summary>
     public bool IsUnfinished { get; set; }

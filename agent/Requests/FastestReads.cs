@@ -5,7 +5,6 @@ using Cheops.Agent.Interception;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Workflows;
-using Cheops.Proto;
 using Cheops.Proto.Http;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
@@ -19,6 +18,9 @@ namespace Cheops.Agent.Requests;
 /// <param name="continues">Whether a target asks for a later page of a list, or for its changes.</param>
 internal sealed class FastestReads(SiteClient siteClient, WorkflowTable workflows, Func<string, ListProfile, bool> continues)
 {
+    /// <summary>How long a probe waits for its response.</summary>
+    private const int FastestProbeTimeMaxMs = 30_000;
+
     /// <summary>The list that a request goes on with; null for none.</summary>
     public string? ContinuedBy(Exchange exchange, ServiceProfile profile) =>
         exchange.Request.Method == HttpMethod.Get && continues(Encoding.UTF8.GetString(exchange.Target), profile.Lists)
@@ -49,7 +51,7 @@ internal sealed class FastestReads(SiteClient siteClient, WorkflowTable workflow
         {
             await using var channel = exchange.ConnectTo(new Sender(siteClient, request, site));
             using var deadline = exchange.Deadlines.Register(channel.Abort);
-            deadline.Arm(Bounds.FastestProbeTimeMaxMs);
+            deadline.Arm(FastestProbeTimeMaxMs);
             HeadWriter.WriteRequest(channel.Output, exchange.Request, exchange.Target, new HeadEdits());
             await channel.Output.FlushAsync();
             await channel.Input.ReadAsync();

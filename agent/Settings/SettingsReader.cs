@@ -19,6 +19,12 @@ namespace Cheops.Agent.Settings;
 /// </summary>
 public sealed class SettingsReader
 {
+    /// <summary>Shortest silence after which a site's share may be taken over; it counts from when its link is found down.</summary>
+    private const int TakeOverAfterMinMs = 1_000;
+
+    /// <summary>Longest such silence.</summary>
+    private const long TakeOverAfterMaxMs = 30L * 86_400_000;
+
     private readonly IReadOnlyDictionary<string, string> _variables;
     private readonly List<SettingMistake> _mistakes = [];
 
@@ -162,8 +168,8 @@ public sealed class SettingsReader
     private TimeSpan? ReadTakeOverAfter()
     {
         if (OptionalText(Variables.TakeOverAfter) is not { } text || text == "off") return null;
-        if (WrittenTime.Read(text) is { } after && after.TotalMilliseconds is >= Bounds.TakeOverAfterMinMs and <= Bounds.TakeOverAfterMaxMs) return after;
-        Mistake(Variables.TakeOverAfter, $"'{Shown.Of(text)}' is neither off nor a time from {Bounds.TakeOverAfterMinMs / 1000}s to {Bounds.TakeOverAfterMaxMs / 86_400_000}d, such as 10m");
+        if (WrittenTime.Read(text) is { } after && after.TotalMilliseconds is >= TakeOverAfterMinMs and <= TakeOverAfterMaxMs) return after;
+        Mistake(Variables.TakeOverAfter, $"'{Shown.Of(text)}' is neither off nor a time from {TakeOverAfterMinMs / 1000}s to {TakeOverAfterMaxMs / 86_400_000}d, such as 10m");
         return null;
     }
 

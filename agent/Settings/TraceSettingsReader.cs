@@ -12,6 +12,9 @@ namespace Cheops.Agent.Settings;
 /// <param name="warnings">Gets the warnings.</param>
 internal sealed class TraceSettingsReader(Func<string, string> text, List<SettingMistake> warnings)
 {
+    /// <summary>Spans that <c>OTEL_BSP_MAX_QUEUE_SIZE</c> may let wait for export.</summary>
+    private const int TraceQueueSizeMax = 262_144;
+
     public const string General = "OTEL_EXPORTER_OTLP_";
 
     private const string OfTraces = "OTEL_EXPORTER_OTLP_TRACES_";
@@ -22,7 +25,7 @@ internal sealed class TraceSettingsReader(Func<string, string> text, List<Settin
     public TraceSettings? Read()
     {
         if (Choice("OTEL_SDK_DISABLED", "false", "true") == "true" || !IsWanted() || ReadEndpoint() is not { } url) return null;
-        var queueSize = Number("OTEL_BSP_MAX_QUEUE_SIZE", 2048, 1, Bounds.TraceQueueSizeMax);
+        var queueSize = Number("OTEL_BSP_MAX_QUEUE_SIZE", 2048, 1, TraceQueueSizeMax);
         var sampler = Choice(
             "OTEL_TRACES_SAMPLER", "parentbased_always_on", "parentbased_always_off", "parentbased_traceidratio", "always_on", "always_off",
             "traceidratio");

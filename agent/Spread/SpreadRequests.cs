@@ -31,6 +31,9 @@ internal sealed class SpreadRequests(
     string site, SiteClient siteClient, IMesh mesh, IReplicants replicants, IBodyStore bodies, ICollaboration? replicated,
     ICollaboration? collections, MakeAtFirst makeAtFirst) : ICollaboration
 {
+    /// <summary>How long after a list or an event a new watch looks again at what was held in it.</summary>
+    private const int HeldAggregatesTimeMs = 900_000;
+
     private readonly JoinedLists _lists = new(site, siteClient, replicants.Index);
     private readonly JoinedWatches _watches = new(site, siteClient, mesh, replicants.Index);
     private readonly Searches _searches = new(siteClient);
@@ -108,8 +111,8 @@ internal sealed class SpreadRequests(
     private AggregateReads? AggregatesOf(in PlannedRequest request, ReadClass read, ImmutableArray<string> sites)
     {
         if (!read.IsRead || !request.ReadsAggregates || sites.Length < 2) return null;
-        var (lifetime, time) = (TimeSpan.FromMilliseconds(Bounds.HeldWholesTimeMs), request.Exchange.Deadlines.Time);
-        if (_held is null) Interlocked.CompareExchange(ref _held, new(Bounds.HeldWholesMax, lifetime, time), null);
+        var (lifetime, time) = (TimeSpan.FromMilliseconds(HeldAggregatesTimeMs), request.Exchange.Deadlines.Time);
+        if (_held is null) Interlocked.CompareExchange(ref _held, new(Bounds.HeldAggregatesMax, lifetime, time), null);
         return new AggregateReads(site, replicants, sites, _held)
         {
             WasQuiet = read.Query is not null && replicants.IsQuiet,

@@ -1,16 +1,23 @@
-using Cheops.Proto;
-
 namespace Cheops.Agent.Support;
 
 /// <summary>The one budget of an agent for the memory of parsed documents. Work that does not fit waits, and is never refused.</summary>
 /// <remarks>
 /// Claims are granted in their order, those of holders first. Two rules keep holders from waiting for each other for ever. A claim is
 /// granted whatever its size when every holder waits here. And one claim is granted when the holders have stood still for
-/// <see cref="Bounds.DocumentStallMs"/>, since a holder may wait for a service or a site that in turn waits for this budget. A slow
+/// <see cref="DocumentBudget.DocumentStallMs"/>, since a holder may wait for a service or a site that in turn waits for this budget. A slow
 /// processor is no such stall.
 /// </remarks>
 internal sealed class DocumentBudget(TimeProvider time)
 {
+    /// <summary>The memory that all parsed documents of an agent may take at once, by their estimated costs.</summary>
+    internal const long DocumentBudgetSize = 64 * 1024 * 1024;
+
+    /// <summary>How long the holders of that budget may stand still, before one waiting document exceeds it.</summary>
+    internal const int DocumentStallMs = 5_000;
+
+    /// <summary>The same while a holder computes.</summary>
+    private const int DocumentComputingMaxMs = 60_000;
+
     private readonly Lock _gate = new();
     private readonly Dictionary<DocumentShare, long> _held = [];
     private readonly LinkedList<Claim> _waiting = [];
@@ -73,7 +80,7 @@ internal sealed class DocumentBudget(TimeProvider time)
 
     private void GrantWhatFits()
     {
-        while (_waiting.First?.Value is { } first && (_total + GrowthOf(first) <= Bounds.DocumentBudgetSize || AreAllHoldersWaiting()))
+        while (_waiting.First?.Value is { } first && (_total + GrowthOf(first) <= DocumentBudgetSize || AreAllHoldersWaiting()))
             GrantFirst();
     }
 
@@ -96,7 +103,7 @@ internal sealed class DocumentBudget(TimeProvider time)
     {
         _isWatched = true;
         DocumentShare.Leave();
-        var (stall, computedAt) = (TimeSpan.FromMilliseconds(Bounds.DocumentStallMs), time.GetTimestamp());
+        var (stall, computedAt) = (TimeSpan.FromMilliseconds(DocumentStallMs), time.GetTimestamp());
         while (true)
         {
             await Task.Delay(stall / 4, time);
@@ -104,7 +111,7 @@ internal sealed class DocumentBudget(TimeProvider time)
             {
                 if (_held.Keys.Any(static holder => holder.IsComputing)) computedAt = time.GetTimestamp();
                 var isStalled = time.GetElapsedTime(Math.Max(_movedAt, computedAt)) >= stall
-                    || time.GetElapsedTime(_movedAt).TotalMilliseconds >= Bounds.DocumentComputingMaxMs;
+                    || time.GetElapsedTime(_movedAt).TotalMilliseconds >= DocumentComputingMaxMs;
                 if (isStalled && _waiting.Count > 0) GrantFirst();
                 GrantWhatFits();
                 _isWatched = _waiting.Count > 0;

@@ -1,5 +1,3 @@
-using Cheops.Proto;
-
 namespace Cheops.Agent.Support;
 
 /// <summary>What one piece of work holds of the <see cref="DocumentBudget"/>: the cost of the largest document that it has met.</summary>
@@ -9,6 +7,15 @@ namespace Cheops.Agent.Support;
 /// </remarks>
 internal sealed class DocumentShare : IDisposable
 {
+    /// <summary>What each byte of a document's text costs in copies and strings.</summary>
+    private const int DocumentCostPerByte = 6;
+
+    /// <summary>What each of its values costs in nodes and fields.</summary>
+    private const int DocumentCostPerValue = 256;
+
+    /// <summary>The cost up to which a document is not counted.</summary>
+    internal const int DocumentCostFree = 512 * 1024;
+
     private static readonly AsyncLocal<DocumentShare?> Current = new(CountThreads);
 
     private readonly DocumentBudget _budget;
@@ -34,10 +41,10 @@ internal sealed class DocumentShare : IDisposable
 
     /// <summary>An estimate of the memory of the trees that one piece of work makes of a text in JSON or YAML.</summary>
     public static long CostOf(ReadOnlySpan<byte> text) =>
-        CostOf(text.Length) + ((long)Bounds.DocumentCostPerValue * text.CountAny((byte)',', (byte)'[', (byte)'{', (byte)'\n'));
+        CostOf(text.Length) + ((long)DocumentCostPerValue * text.CountAny((byte)',', (byte)'[', (byte)'{', (byte)'\n'));
 
     /// <summary>The least that a text of some size costs.</summary>
-    public static long CostOf(long size) => Bounds.DocumentCostPerByte * size;
+    public static long CostOf(long size) => DocumentCostPerByte * size;
 
     /// <summary>Completes when the calling flow may parse a text.</summary>
     public static Task CoverAsync(ReadOnlyMemory<byte> text) => IsOpen ? CoverAsync(CostOf(text.Span)) : Task.CompletedTask;
@@ -45,7 +52,7 @@ internal sealed class DocumentShare : IDisposable
     /// <summary>Completes when the calling flow may use some bytes. Small documents are free, and never queue behind others.</summary>
     public static Task CoverAsync(long cost)
     {
-        if (cost <= Bounds.DocumentCostFree || Current.Value is not { } share) return Task.CompletedTask;
+        if (cost <= DocumentCostFree || Current.Value is not { } share) return Task.CompletedTask;
         share._hasClaimed = true;
         return share._budget.GrowAsync(share, cost);
     }

@@ -1,6 +1,5 @@
 using System.Globalization;
 using Cheops.Agent.Workflows;
-using Cheops.Proto;
 
 namespace Cheops.Agent.Tracing;
 
@@ -26,6 +25,9 @@ internal sealed class SpanValue(string name, string? text, long number = 0)
 /// <summary>A span. One that is not sampled only has its ids, which are passed on. Nothing changes it once it has ended.</summary>
 internal sealed class TraceSpan(Tracer tracer, SpanKind kind)
 {
+    /// <summary>Characters of a span's attribute.</summary>
+    internal const int TraceValueLengthMax = 512;
+
     private readonly long _begun = tracer.Time.GetTimestamp();
 
     public Tracer Tracer => tracer;
@@ -68,7 +70,7 @@ internal sealed class TraceSpan(Tracer tracer, SpanKind kind)
     /// <summary>Adds an attribute, unless its value is empty. A long value is cut.</summary>
     public TraceSpan Set(string name, string value)
     {
-        if (value.Length > Bounds.TraceValueLengthMax) value = value[..Bounds.TraceValueLengthMax];
+        if (value.Length > TraceValueLengthMax) value = value[..TraceValueLengthMax];
         if (IsSampled && value.Length > 0) Attributes.Add(new(name, value));
         return this;
     }

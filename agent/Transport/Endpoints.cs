@@ -49,6 +49,9 @@ internal static class TcpDialer
 /// <summary>Accepts TCP connections.</summary>
 internal sealed class TcpAcceptor : IDisposable
 {
+    /// <summary>Pending connections that the kernel keeps for a listener.</summary>
+    private const int ListenBacklog = 1024;
+
     private readonly Socket _socket;
     private volatile bool _isClosed;
 
@@ -90,7 +93,7 @@ internal sealed class TcpAcceptor : IDisposable
             // Bind sets SO_REUSEADDR by itself, so a restart does not wait for the connections of the process before.
             // ReuseAddress would set SO_REUSEPORT too: two processes would share the address, and neither would know.
             socket.Bind(address);
-            socket.Listen(Proto.Bounds.ListenBacklog);
+            socket.Listen(ListenBacklog);
             return new TcpAcceptor(socket, lacksIpv4);
         }
         catch (SocketException e)

@@ -1,7 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using System.Threading.Tasks.Sources;
-using Cheops.Proto;
 
 namespace Cheops.Agent.Transport;
 
@@ -46,6 +45,9 @@ internal struct ReusedMethodBuilder
 [SuppressMessage("Performance", "CA1822", Justification = "The compiler calls the methods of a builder on its instance.")]
 internal struct ReusedMethodBuilder<TResult>
 {
+    /// <summary>What each method on the way of a request keeps on a thread for the next requests, when many have waited at once.</summary>
+    private const int ReusedMethodsMax = 1024;
+
     // Null as long as the method has not waited: it then has its result here. An error of one that never waited stands here, too.
     private object? _kept;
     private TResult? _result;
@@ -174,7 +176,7 @@ internal struct ReusedMethodBuilder<TResult>
         protected override void GiveBack()
         {
             Machine = default!;
-            if (FreeCount == Bounds.ReusedMethodsMax) return;
+            if (FreeCount == ReusedMethodsMax) return;
             (_next, Free) = (Free, this);
             FreeCount++;
         }

@@ -10,6 +10,9 @@ namespace Cheops.Agent.Transport;
 /// </summary>
 internal sealed class SystemPipe
 {
+    /// <summary>Most pipes of the system that are kept for passing bytes from socket to socket.</summary>
+    private const int SystemPipeCountMax = 16;
+
     private static readonly ConcurrentBag<SystemPipe> Free = [];
 
     private readonly Descriptor _in;
@@ -44,7 +47,7 @@ internal sealed class SystemPipe
     /// <param name="isEmpty">Whether all that went in came out; else nobody may have it any more.</param>
     public void Return(bool isEmpty)
     {
-        if (isEmpty && Free.Count < Bounds.SystemPipeCountMax)
+        if (isEmpty && Free.Count < SystemPipeCountMax)
         {
             Free.Add(this);
             return;

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using System.Text;
-using Cheops.Proto;
 
 namespace Cheops.Agent.Workflows;
 
@@ -33,8 +32,13 @@ public sealed class Borrower(string service, string resource, string id, Loan lo
 /// </summary>
 /// <remarks>A second book has what other sites have borrowed from this one. In it a loan's site is the borrower's.</remarks>
 /// <param name="capacity">Most things that are remembered.</param>
-public sealed class LoanBook(int capacity = Bounds.LoanCountMax)
+public sealed class LoanBook(int capacity = LoanBook.LoanCountMax)
 {
+    /// <summary>
+    /// Most things of this site that are known to have been made with something of another one; the oldest are forgotten first.
+    /// </summary>
+    internal const int LoanCountMax = 10_000;
+
     private const string Version = "1";
     private const int Fields = 4;
 
@@ -173,7 +177,7 @@ public sealed class LoanBook(int capacity = Bounds.LoanCountMax)
     }
 
     /// <summary>Reads what <see cref="Write()"/> gave; what a newer agent wrote in another way is left out.</summary>
-    public static LoanBook Read(string text, int capacity = Bounds.LoanCountMax)
+    public static LoanBook Read(string text, int capacity = LoanCountMax)
     {
         var book = new LoanBook(capacity);
         var lines = text.Split('\n', StringSplitOptions.RemoveEmptyEntries);

@@ -1,13 +1,15 @@
 using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Profiles;
-using Cheops.Proto;
 
 namespace Cheops.Agent.Workflows;
 
 /// <summary>The fields in which workflow ids travel: their names, and what is put in them.</summary>
 internal static class WorkflowFields
 {
+    /// <summary>Longest id, chosen by clients or services, by which a workflow is known.</summary>
+    private const int WorkflowAliasLengthMax = 128;
+
     public const string Scope = "scope";
     public const string TraceParentName = "traceparent";
     public const string TraceStateName = "tracestate";
@@ -63,7 +65,7 @@ internal static class WorkflowFields
 
     /// <summary>Whether a value can stand for a request: visible ASCII, not too long.</summary>
     public static bool IsAlias(ReadOnlySpan<byte> value) =>
-        value.Length is > 0 and <= Bounds.WorkflowAliasLengthMax && !value.ContainsAnyExceptInRange((byte)'!', (byte)'~');
+        value.Length is > 0 and <= WorkflowAliasLengthMax && !value.ContainsAnyExceptInRange((byte)'!', (byte)'~');
 
     /// <summary>A context whose parent tells a workflow exactly. A span that an agent has recorded is kept where one does so.</summary>
     public static TraceParent ParentIn(Workflow workflow, TraceParent context)

@@ -1,6 +1,5 @@
 using System.Text;
 using Cheops.Agent.Profiles;
-using Cheops.Proto;
 using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Workflows;
@@ -13,6 +12,18 @@ namespace Cheops.Agent.Workflows;
 /// </summary>
 public sealed class WorkflowTable
 {
+    /// <summary>Most workflows that are remembered; past it the oldest finished one is forgotten early.</summary>
+    internal const int WorkflowCountMax = 65_536;
+
+    /// <summary>Most workflows that are known to have been forgotten, so that a late sub-request of one is told from others.</summary>
+    private const int WorkflowGoneCountMax = 32_768;
+
+    /// <summary>How long, after the last one was forgotten, it is known which workflows were.</summary>
+    internal const int WorkflowGoneKeepMs = 4 * 3_600_000;
+
+    /// <summary>Most ids besides its own by which one workflow is known.</summary>
+    internal const int WorkflowAliasCountMax = 8;
+
     private readonly TimeProvider _time;
     private readonly Func<WorkflowId> _newId;
     private readonly int _capacity;
@@ -23,8 +34,8 @@ public sealed class WorkflowTable
     private readonly Lock _lock = new();
     private readonly LinkedList<Workflow> _inFlight = new();
     private readonly PriorityQueue<Workflow, DateTimeOffset> _finished = new();
-    private readonly RecentSet<UInt128> _goneIds = new(Bounds.WorkflowGoneCountMax);
-    private readonly RecentSet<string> _goneAliases = new(Bounds.WorkflowGoneCountMax);
+    private readonly RecentSet<UInt128> _goneIds = new(WorkflowGoneCountMax);
+    private readonly RecentSet<string> _goneAliases = new(WorkflowGoneCountMax);
     private int _count;
     private long _begun;
     private long _evicted;
@@ -37,7 +48,7 @@ public sealed class WorkflowTable
     /// <param name="newId">Draws an id by chance (128 random bits).</param>
     /// <param name="profiles">The services' profiles: which fields carry ids, and how.</param>
     /// <param name="capacity">Most workflows that are remembered.</param>
-    public WorkflowTable(TimeProvider time, Func<WorkflowId> newId, ProfileSet profiles, int capacity = Bounds.WorkflowCountMax)
+    public WorkflowTable(TimeProvider time, Func<WorkflowId> newId, ProfileSet profiles, int capacity = WorkflowCountMax)
     {
         (_time, _newId, _capacity) = (time, newId, capacity);
         _matcher = new WorkflowMatcher(_index, profiles, IsGone);
@@ -135,7 +146,7 @@ public sealed class WorkflowTable
         var alias = Encoding.ASCII.GetString(value);
         lock (_lock)
         {
-            if (!workflow.IsGone && workflow.Aliases.Length < Bounds.WorkflowAliasCountMax && !workflow.Aliases.Contains(alias))
+            if (!workflow.IsGone && workflow.Aliases.Length < WorkflowAliasCountMax && !workflow.Aliases.Contains(alias))
                 _index.AddAlias(workflow, alias);
         }
     }
@@ -163,7 +174,7 @@ public sealed class WorkflowTable
         lock (_lock)
         {
             ForgetExpired();
-            if (!_anyGone || _time.GetUtcNow() - _goneAt < TimeSpan.FromMilliseconds(Bounds.WorkflowGoneKeepMs))
+            if (!_anyGone || _time.GetUtcNow() - _goneAt < TimeSpan.FromMilliseconds(WorkflowGoneKeepMs))
                 return;
             _goneIds.Clear();
             _goneAliases.Clear();
@@ -185,7 +196,7 @@ public sealed class WorkflowTable
         _index.Add(workflow);
         foreach (var alias in WorkflowFields.ToKeep(correlation, fields))
         {
-            if (workflow.Aliases.Length < Bounds.WorkflowAliasCountMax && !_matcher.NamesOwn(Encoding.ASCII.GetBytes(alias), workflow.Id))
+            if (workflow.Aliases.Length < WorkflowAliasCountMax && !_matcher.NamesOwn(Encoding.ASCII.GetBytes(alias), workflow.Id))
                 _index.AddAlias(workflow, alias);
         }
 

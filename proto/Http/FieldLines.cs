@@ -8,6 +8,9 @@ namespace Cheops.Proto.Http;
 /// </summary>
 public sealed class FieldLines
 {
+    /// <summary>Room for the fields that are added to a head, at first.</summary>
+    private const int AddedFieldsUsualSize = 256;
+
     private byte[] _buffer = [];
     private int _length;
 
@@ -102,7 +105,7 @@ public sealed class FieldLines
     {
         if (_buffer.Length - _length < count)
         {
-            var larger = BufferPool.RentTight(Math.Max(Bounds.AddedFieldsUsualSize, _length + count));
+            var larger = BufferPool.RentTight(Math.Max(AddedFieldsUsualSize, _length + count));
             Written.CopyTo(larger);
             BufferPool.Return(_buffer);
             _buffer = larger;

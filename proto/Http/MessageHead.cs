@@ -33,6 +33,12 @@ public enum BodyFraming : byte
 /// </summary>
 public abstract class MessageHead
 {
+    /// <summary>Bytes that one agent may add to a head on its way to another's: what a client may send still arrives.</summary>
+    internal const int HeadAddedSizeMax = 16 * 1024;
+
+    /// <summary>Field lines that one agent may add to a head on its way to another's.</summary>
+    internal const int FieldsAddedMax = 56;
+
     internal static readonly SearchValues<byte> TokenBytes = SearchValues.Create(
         "!#$%&'*+-.^_`|~0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"u8);
 
@@ -49,10 +55,10 @@ public abstract class MessageHead
     public bool IsFromAgent { get; set; }
 
     /// <summary>Most bytes that the head may have.</summary>
-    public int SizeMax => IsFromAgent ? Bounds.HeadSizeMax + Bounds.HeadAddedSizeMax : Bounds.HeadSizeMax;
+    public int SizeMax => IsFromAgent ? Bounds.HeadSizeMax + HeadAddedSizeMax : Bounds.HeadSizeMax;
 
     /// <summary>Most field lines that the head may have.</summary>
-    public int FieldCountMax => IsFromAgent ? Bounds.FieldCountMax + Bounds.FieldsAddedMax : Bounds.FieldCountMax;
+    public int FieldCountMax => IsFromAgent ? Bounds.FieldCountMax + FieldsAddedMax : Bounds.FieldCountMax;
 
     /// <summary>Length of the head in bytes, the blank line included.</summary>
     public int Length { get; private set; }

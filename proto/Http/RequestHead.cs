@@ -29,6 +29,9 @@ public enum HttpMethod : byte
 /// <summary>The head of a request.</summary>
 public sealed class RequestHead : MessageHead
 {
+    /// <summary>Most hops that <c>Max-Forwards</c> lets a request take; more count as these.</summary>
+    private const int MaxForwardsMax = 255;
+
     private const int MethodLengthMax = 32;
 
     // Visible ASCII without '#': a fragment is never sent (RFC 9112 3.2). Braces, quotes and the like are sent by real
@@ -230,7 +233,7 @@ public sealed class RequestHead : MessageHead
             var digits = Value(line);
             if (MaxForwards is not null || digits.IsEmpty || digits.ContainsAnyExceptInRange((byte)'0', (byte)'9')) return false;
             var count = 0;
-            foreach (var digit in digits) count = Math.Min(count * 10 + (digit - '0'), Bounds.MaxForwardsMax);
+            foreach (var digit in digits) count = Math.Min(count * 10 + (digit - '0'), MaxForwardsMax);
             MaxForwards = count;
         }
 

@@ -8,6 +8,12 @@ namespace Cheops.Proto.Links;
 /// <summary>What a heartbeat says beyond its sequence.</summary>
 public sealed record HeartbeatStatus
 {
+    /// <summary>Longest time between two heartbeats that is believed.</summary>
+    private const int HeartbeatRestMaxMs = 600_000;
+
+    /// <summary>Characters of the rules for third sites that a heartbeat carries. A site with more tells none.</summary>
+    private const int HeartbeatRulesLengthMax = 16 * 1024;
+
     /// <summary>Bytes of a heartbeat that leaves the status out. One with a status has more.</summary>
     public const int BriefSize = 10;
 
@@ -118,7 +124,7 @@ public sealed record HeartbeatStatus
         WriteMembers(json, "services", Services);
         if (!Troubles.IsEmpty) WriteMembers(json, "troubles", Troubles);
         if (!Allows.IsEmpty) WriteMembers(json, "allows", Allows);
-        if (Rules.Length is > 0 and <= Bounds.HeartbeatRulesLengthMax) json.WriteString("rules", Rules);
+        if (Rules.Length is > 0 and <= HeartbeatRulesLengthMax) json.WriteString("rules", Rules);
         json.WriteStartObject("roundTrips");
         foreach (var (name, microseconds) in RoundTrips) json.WriteNumber(name, microseconds);
         json.WriteEndObject();
@@ -173,7 +179,7 @@ public sealed record HeartbeatStatus
                 Relays = root.TryGetProperty("relays", out var relays) && relays.GetBoolean(),
                 HearsTwo = root.TryGetProperty("hearsTwo", out var hearsTwo) && hearsTwo.GetBoolean(),
                 IsSecond = root.TryGetProperty("second", out var second) && second.GetBoolean(),
-                RestMs = (int)Math.Clamp(Number(root, "rest"), 0, Bounds.HeartbeatRestMaxMs),
+                RestMs = (int)Math.Clamp(Number(root, "rest"), 0, HeartbeatRestMaxMs),
                 HeartbeatMs = (int)Math.Clamp(Number(root, "heartbeat"), 0, Bounds.HeartbeatSettingMaxMs),
                 HeartbeatMaxMs = (int)Math.Clamp(Number(root, "heartbeatMax"), 0, Bounds.HeartbeatSettingMaxMs),
                 ClockMs = Math.Clamp(Number(root, "clock"), -ClockMaxMs, ClockMaxMs),
@@ -184,7 +190,7 @@ public sealed record HeartbeatStatus
                 Services = Members(root, "services", Bounds.HeartbeatServicesMax, value => Limited(value.GetString())),
                 Troubles = Members(root, "troubles", Bounds.HeartbeatServicesMax, value => Printable(Limited(value.GetString()))),
                 Allows = Members(root, "allows", Bounds.HeartbeatServicesMax + 1, value => Limited(value.GetString())),
-                Rules = root.TryGetProperty("rules", out var rules) && rules.GetString() is { Length: <= Bounds.HeartbeatRulesLengthMax } t
+                Rules = root.TryGetProperty("rules", out var rules) && rules.GetString() is { Length: <= HeartbeatRulesLengthMax } t
                     ? Printable(t)
                     : "",
                 RoundTrips = Members(root, "roundTrips", Bounds.SiteCountMax, value => Math.Clamp(value.GetInt64(), 0, 3_600_000_000)),

@@ -46,7 +46,7 @@ public readonly record struct LogRecord
     /// <summary>Its number in the site's log; the log gives it.</summary>
     public ulong Sequence { get; init; }
 
-    /// <summary>What it carries; at most <see cref="Bounds.LogPayloadSizeMax"/> bytes.</summary>
+    /// <summary>What it carries; at most <c>OperationLogOptions.LogPayloadSizeMax</c> bytes.</summary>
     public ReadOnlyMemory<byte> Payload { get; init; }
 
     /// <summary>Bytes of the written record.</summary>

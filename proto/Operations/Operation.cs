@@ -33,6 +33,9 @@ public enum RetrySafety : byte
 /// </summary>
 public record Operation
 {
+    /// <summary>Bytes of a credential sealed for one site.</summary>
+    internal const int SealedSizeMax = 16 * 1024;
+
     /// <summary>The operator of what several sites have shares of (<c>%</c>).</summary>
     public const byte Divided = 3;
 
@@ -121,7 +124,7 @@ public record Operation
         : Body.Length > Bounds.BodyMemorySizeMax ? $"its body, with ids translated, has more than {Bounds.BodyMemorySizeMax} bytes"
         : UserNames.SizeOf(User, UserGroups) > Bounds.RecordedUserSizeMax
             ? $"the names of its user and of the user's {UserGroups.Length} groups have more than {Bounds.RecordedUserSizeMax} bytes"
-        : Credentials.Any(static one => one.Sealed.Length > Bounds.SealedSizeMax) ? $"its credential, sealed for a site, has more than {Bounds.SealedSizeMax} bytes"
+        : Credentials.Any(static one => one.Sealed.Length > SealedSizeMax) ? $"its credential, sealed for a site, has more than {SealedSizeMax} bytes"
         : SizeAtMost > Bounds.GroupEntrySizeMax && new ProposedEntry(this).Encode().Length > Bounds.GroupEntrySizeMax ? $"with its credential for {Credentials.Length} sites it makes an entry of more than {Bounds.GroupEntrySizeMax} bytes"
         : null;
 
@@ -210,7 +213,7 @@ public record Operation
     {
         var count = reader.Count(Bounds.GroupSitesReadMax);
         var credentials = ImmutableArray.CreateBuilder<(string, ReadOnlyMemory<byte>)>(count);
-        for (var i = 0; i < count; i++) credentials.Add((reader.Text(Bounds.SiteNameLengthMax), reader.Bytes(Bounds.SealedSizeMax)));
+        for (var i = 0; i < count; i++) credentials.Add((reader.Text(Bounds.SiteNameLengthMax), reader.Bytes(SealedSizeMax)));
         return credentials.MoveToImmutable();
     }
 

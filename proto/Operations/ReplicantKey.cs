@@ -8,14 +8,17 @@ namespace Cheops.Proto.Operations;
 /// <param name="MetaId">Its meta-id, as text and not percent-encoded; empty while the create that makes it is not decided and the service chooses the id.</param>
 public sealed record ReplicantKey(string Service, string Collection, string MetaId)
 {
+    /// <summary>Bytes of a replicant's path. A key of the table has it after the service, and with the id of a replica.</summary>
+    internal const int ReplicantPathSizeMax = Bounds.TableKeySizeMax - 256;
+
     /// <inheritdoc/>
     public override string ToString() => $"{Service} {Collection}/{MetaId}";
 
     /// <summary>What of it is too long for an entry or for the table, for a person; null when it fits.</summary>
     public string? ExceededLimit() =>
         Encoding.UTF8.GetByteCount(MetaId) > Bounds.LocalIdSizeMax ? $"the id in its path has more than {Bounds.LocalIdSizeMax} bytes"
-        : Encoding.UTF8.GetByteCount(Collection) + 1 + Uri.EscapeDataString(MetaId).Length > Bounds.ReplicantPathSizeMax
-            ? $"its path has more than {Bounds.ReplicantPathSizeMax} bytes"
+        : Encoding.UTF8.GetByteCount(Collection) + 1 + Uri.EscapeDataString(MetaId).Length > ReplicantPathSizeMax
+            ? $"its path has more than {ReplicantPathSizeMax} bytes"
         : null;
 
     internal void Write(EntryWriter writer) => writer.Text(Service).Text(Collection).Text(MetaId);

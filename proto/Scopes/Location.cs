@@ -17,7 +17,7 @@ public enum ReplicationOperator
 
 /// <summary>
 /// What a scope gives a service: a site, or an expression over sites. Immutable, compared by structure. Trees that
-/// <see cref="ScopeParser"/> made are at most a few thousand nodes and a thousand levels (see <see cref="Bounds.ScopeDepthMax"/>).
+/// <see cref="ScopeParser"/> made are at most a few thousand nodes and a thousand levels (see <c>ScopeParser.ScopeDepthMax</c>).
 /// </summary>
 public abstract record Location
 {

@@ -9,7 +9,7 @@ public enum ScopeErrorKind
     Empty,
     /// <summary>Longer than <see cref="Bounds.ScopeLengthMax"/>.</summary>
     TooLong,
-    /// <summary>Nested deeper than <see cref="Bounds.ScopeDepthMax"/>.</summary>
+    /// <summary>Nested deeper than <c>ScopeParser.ScopeDepthMax</c>.</summary>
     TooDeep,
     /// <summary>The text ends where more was expected.</summary>
     UnexpectedEnd,

@@ -22,6 +22,9 @@ namespace Cheops.Proto.Scopes;
 /// </summary>
 public static class ScopeParser
 {
+    /// <summary>Deepest nesting of parentheses in a scope.</summary>
+    internal const int ScopeDepthMax = 32;
+
     /// <summary>Parses a whole text. Exactly one of the two results is set.</summary>
     /// <returns>Whether it is a scope.</returns>
     public static bool TryParse(
@@ -171,7 +174,7 @@ public static class ScopeParser
             var left = ParseCross();
             while (left is not null && _scanner.Peek == '&')
             {
-                if (_depth + ChainLength(left) >= Bounds.ScopeDepthMax)
+                if (_depth + ChainLength(left) >= ScopeDepthMax)
                     return FailTooDeep();
                 left = ParseRun(left);
             }
@@ -244,7 +247,7 @@ public static class ScopeParser
 
         private Location? ParseParenthesized()
         {
-            if (_depth == Bounds.ScopeDepthMax)
+            if (_depth == ScopeDepthMax)
                 return FailTooDeep();
             _scanner.Take('(');
             _depth++;
@@ -272,7 +275,7 @@ public static class ScopeParser
         // A level of nesting, since earlier agents get it in parentheses.
         private Location? ParseFastest()
         {
-            if (_depth == Bounds.ScopeDepthMax)
+            if (_depth == ScopeDepthMax)
                 return FailTooDeep();
             _scanner.Take('(');
             var sites = ImmutableArray.CreateBuilder<Location>(2);
@@ -307,7 +310,7 @@ public static class ScopeParser
         {
             _scanner.Fail(
                 ScopeErrorKind.TooDeep, _scanner.Column, "one more level of nesting",
-                $"at most {Bounds.ScopeDepthMax} levels of parentheses and changes of operator");
+                $"at most {ScopeDepthMax} levels of parentheses and changes of operator");
             return null;
         }
 

@@ -14,8 +14,14 @@ namespace Cheops.Store.Bodies;
 public sealed class FileBodyStore(
     string directory,
     int memorySizeMax = Bounds.BodyMemorySizeMax,
-    long spillTotalMax = Bounds.BodySpillTotalMax) : IBodyStore
+    long spillTotalMax = FileBodyStore.BodySpillTotalMax) : IBodyStore
 {
+    /// <summary>Largest body that is kept.</summary>
+    private const long BodySpillSizeMax = 16L * 1024 * 1024 * 1024;
+
+    /// <summary>Disk that all kept bodies together may take.</summary>
+    internal const long BodySpillTotalMax = 32L * 1024 * 1024 * 1024;
+
     private readonly int _memorySizeMax = memorySizeMax;
     private long _spilled;
 
@@ -63,8 +69,8 @@ public sealed class FileBodyStore(
 
         public override async ValueTask AppendAsync(ReadOnlyMemory<byte> data, CancellationToken cancellation)
         {
-            if (Length + data.Length > Bounds.BodySpillSizeMax)
-                throw new BodyStoreException(BodyStoreError.TooLarge, $"the body is longer than {Bounds.BodySpillSizeMax} bytes");
+            if (Length + data.Length > BodySpillSizeMax)
+                throw new BodyStoreException(BodyStoreError.TooLarge, $"the body is longer than {BodySpillSizeMax} bytes");
 
             // A body that has begun to spill stays on disk: its bytes keep one order without a second index.
             if (_file is null && _inMemory + data.Length <= store._memorySizeMax)

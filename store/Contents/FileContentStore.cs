@@ -9,6 +9,9 @@ namespace Cheops.Store.Contents;
 /// <remarks>A body gets its name when its bytes are on stable storage, so what has the name is whole.</remarks>
 public sealed class FileContentStore : IContentStore
 {
+    /// <summary>Disk that all durably kept bodies together may take, whole and partial.</summary>
+    private const long ContentTotalMax = 64L * 1024 * 1024 * 1024;
+
     private const string PartEnding = ".part", NewEnding = ".new";
 
     private readonly Lock _gate = new();
@@ -27,7 +30,7 @@ public sealed class FileContentStore : IContentStore
     /// <param name="time">Tells when bodies are completed and opened.</param>
     /// <param name="totalMax">Bytes of all bodies together, whole and partial.</param>
     /// <exception cref="ContentException">The directory cannot be used.</exception>
-    public FileContentStore(string directory, TimeProvider time, long totalMax = Bounds.ContentTotalMax)
+    public FileContentStore(string directory, TimeProvider time, long totalMax = ContentTotalMax)
     {
         (_time, _totalMax) = (time, totalMax);
         try

@@ -1,4 +1,3 @@
-using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Store.Log.Segments;
 using FASTER.core;
@@ -14,6 +13,16 @@ namespace Cheops.Store.Log;
 /// </remarks>
 public sealed class FasterOperationLog : IOperationLog
 {
+    /// <summary>
+    /// Milliseconds after a commit of the operation log until its slots tell of it. Damage of what was appended after that can be mistaken
+    /// for
+    /// what a crash left half written.
+    /// </summary>
+    internal const int LogSlotDelayMs = 100;
+
+    /// <summary>Most appends that wait for room; further ones are refused.</summary>
+    private const int LogAppendsWaitingMax = 8192;
+
     // A length before each record, and padding to 4 bytes after it.
     private const int FramingSize = 4 + 3;
 
@@ -161,7 +170,7 @@ public sealed class FasterOperationLog : IOperationLog
                 return ValueTask.FromResult(position);
             }
 
-            if (_waiting.Count >= Bounds.LogAppendsWaitingMax)
+            if (_waiting.Count >= LogAppendsWaitingMax)
                 throw new OperationLogException(OperationLogError.Busy, $"{_waiting.Count} appends wait for the disk already");
             var waiting = new WaitingAppend(record, room);
             _waiting.Enqueue(waiting);
@@ -378,7 +387,7 @@ public sealed class FasterOperationLog : IOperationLog
             (round, _committed) = (_committed, NewRound());
             if (_log.TailAddress > point.Until || _begin > point.Begin || _waiting.Count > 0) Post();
             if (!_isSlotDue && !_closed)
-                _isSlotDue = _slotTimer.Change(TimeSpan.FromMilliseconds(Bounds.LogSlotDelayMs), Timeout.InfiniteTimeSpan);
+                _isSlotDue = _slotTimer.Change(TimeSpan.FromMilliseconds(LogSlotDelayMs), Timeout.InfiniteTimeSpan);
         }
 
         round.TrySetResult();

@@ -93,7 +93,8 @@ public delegate void LogRecordVisitor(long position, in LogRecord record, ReadOn
 public sealed record LogRecovery(long Records, long Begin, long Until, LogDamage? Damage);
 
 /// <summary>
-/// Acknowledged records that are lost, of those that a slot tells of: all but the last <see cref="Bounds.LogSlotDelayMs"/> before a crash, which may
+/// Acknowledged records that are lost, of those that a slot tells of: all but the last <c>FasterOperationLog.LogSlotDelayMs</c>
+/// before a crash, which may
 /// be longer on a disk that is slow. The groups must get them from their other members before this site votes or
 /// acknowledges again.
 /// </summary>

@@ -5,14 +5,25 @@ namespace Cheops.Store.Table;
 /// <summary>Sizes of a replicant table. A table must always be opened with the same page and segment size.</summary>
 public sealed record ReplicantTableOptions
 {
+    /// <summary>Size of a page of the table's log, as a power of two (512 KiB). A record never spans two pages.</summary>
+    internal const int TablePageSizeBits = 19;
+
+    /// <summary>Memory that holds the newest pages of the table's log, as a power of two (4 MiB).</summary>
+    private const int TableMemorySizeBits = 22;
+
+    /// <summary>
+    /// Size of one file of the table's log, as a power of two (4 MiB): what is no longer needed is given back in such pieces.
+    /// </summary>
+    private const int TableSegmentSizeBits = 22;
+
     /// <summary>Size of a page, as a power of two.</summary>
-    public int PageSizeBits { get; init; } = Bounds.TablePageSizeBits;
+    public int PageSizeBits { get; init; } = TablePageSizeBits;
 
     /// <summary>Memory for the newest pages, as a power of two; at least four pages.</summary>
-    public int MemorySizeBits { get; init; } = Bounds.TableMemorySizeBits;
+    public int MemorySizeBits { get; init; } = TableMemorySizeBits;
 
     /// <summary>Size of a segment, as a power of two; at least a page.</summary>
-    public int SegmentSizeBits { get; init; } = Bounds.TableSegmentSizeBits;
+    public int SegmentSizeBits { get; init; } = TableSegmentSizeBits;
 
     /// <summary>The bits of keys' hashes that count: tests leave few, so that keys collide.</summary>
     internal ulong HashMask { get; init; } = ulong.MaxValue;

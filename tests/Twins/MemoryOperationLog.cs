@@ -110,10 +110,11 @@ public sealed class MemoryOperationLog(bool syncsByItself = true) : IOperationLo
     public ValueTask<long> AppendAsync(LogRecord record, RoomFor room, CancellationToken cancellation = default)
     {
         cancellation.ThrowIfCancellationRequested();
-        if (record.Payload.Length > Bounds.LogPayloadSizeMax)
+        if (record.Payload.Length > OperationLogOptions.LogPayloadSizeMax)
         {
             throw new OperationLogException(
-                OperationLogError.TooLarge, $"a record carries at most {Bounds.LogPayloadSizeMax} bytes, not {record.Payload.Length}");
+                OperationLogError.TooLarge,
+                $"a record carries at most {OperationLogOptions.LogPayloadSizeMax} bytes, not {record.Payload.Length}");
         }
 
         long position;

@@ -1,4 +1,9 @@
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Reads;
+using Cheops.Agent.Support;
 using Cheops.Proto;
+using Cheops.Proto.Http;
+using Cheops.Store.Table;
 
 namespace Cheops.Tests.Unit;
 
@@ -9,14 +14,21 @@ public sealed class BoundsTests
     {
         Assert.True(Bounds.TargetSizeMax < Bounds.HeadSizeMax, "a target fits into a head");
         Assert.True(Bounds.ScopeLengthMax < Bounds.TargetSizeMax, "a scope fits into a path prefix");
-        Assert.True(2 * Bounds.ScopeLengthMax < Bounds.HeadAddedSizeMax, "a scope and more fit into what an agent adds to a head");
+        Assert.True(2 * Bounds.ScopeLengthMax < MessageHead.HeadAddedSizeMax, "a scope and more fit into what an agent adds to a head");
         Assert.True(
-            Bounds.TableKeySizeMax + Bounds.TableValueSizeMax < (1 << Bounds.TablePageSizeBits) - 4096, "a record of the table fits on a page");
-        Assert.True(Bounds.PermitWaitMaxMs + 10_000 < Bounds.OperationWaitMaxMs, "that an operation had no turn is recorded while its client waits");
-        Assert.True(Bounds.AppliedManyMax * (Bounds.LocalIdSizeMax + 64) < Bounds.GroupEntrySizeMax, "what is told of together fits into an entry");
+            Bounds.TableKeySizeMax + Bounds.TableValueSizeMax < (1 << ReplicantTableOptions.TablePageSizeBits) - 4096,
+            "a record of the table fits on a page");
+        Assert.True(
+            Bounds.PermitWaitMaxMs + 10_000 < Bounds.OperationWaitMaxMs,
+            "that an operation had no turn is recorded while its client waits");
+        Assert.True(
+            Bounds.AppliedManyMax * (Bounds.LocalIdSizeMax + 64) < Bounds.GroupEntrySizeMax,
+            "what is told of together fits into an entry");
         Assert.True(5 + (Bounds.GroupCountMax * 28) <= Bounds.TableMarkSizeMax, "the mark of a checkpoint names every group");
-        Assert.True(2 * Bounds.NameSearchTimeMaxMs < Bounds.ApiTimeMaxMs, "a command is still there when a search for a name was given up");
-        Assert.True(Bounds.RemoteTimeMaxMs < Bounds.RemoteCacheKeepMs, "what sites are still asked of is not forgotten");
+        Assert.True(
+            2 * ReplicantSearch.NameSearchTimeMaxMs < Bounds.ApiTimeMaxMs,
+            "a command is still there when a search for a name was given up");
+        Assert.True(Timeouts.RemoteTimeMaxMs < RemoteReplicantLocator.RemoteCacheKeepMs, "what sites are still asked of is not forgotten");
     }
 
     // What a regular expression takes on a client's input has no bound.

@@ -1,7 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using Cheops.Agent.Settings;
-using Cheops.Proto;
 
 namespace Cheops.Agent.Applications.OpenStack;
 
@@ -12,6 +11,16 @@ namespace Cheops.Agent.Applications.OpenStack;
 /// </remarks>
 internal sealed class OpenRcFormat : ICredentialFormat
 {
+    /// <summary>
+    /// How long OpenStack's identity service remembers by default that a token was withdrawn, after it has expired, in seconds.
+    /// </summary>
+    private const int ExpirationBufferS = 1800;
+
+    /// <summary>
+    /// The longest that a site may say it remembers that, in seconds: two days, as long as expired tokens are taken at all.
+    /// </summary>
+    private const int ExpirationBufferMaxS = 172_800;
+
     private static readonly string[] Needed = ["OS_AUTH_URL", "OS_USERNAME", "OS_PASSWORD", "OS_PROJECT_NAME"];
 
     /// <inheritdoc/>
@@ -41,11 +50,11 @@ internal sealed class OpenRcFormat : ICredentialFormat
         if (!Uri.TryCreate(valueOf("OS_AUTH_URL"), UriKind.Absolute, out var url)
             || url.Scheme is not ("http" or "https") || url.UserInfo.Length + url.Query.Length + url.Fragment.Length > 0)
             return "OS_AUTH_URL is no URL such as http://127.0.1.1:5000/v3";
-        var buffer = Bounds.ExpirationBufferS;
+        var buffer = ExpirationBufferS;
         if (valueOf("CHEOPS_EXPIRATION_BUFFER") is { Length: > 0 } given
-            && !(int.TryParse(given, NumberStyles.None, CultureInfo.InvariantCulture, out buffer) && buffer <= Bounds.ExpirationBufferMaxS))
+            && !(int.TryParse(given, NumberStyles.None, CultureInfo.InvariantCulture, out buffer) && buffer <= ExpirationBufferMaxS))
         {
-            return $"CHEOPS_EXPIRATION_BUFFER is no number of seconds up to {Bounds.ExpirationBufferMaxS}; "
+            return $"CHEOPS_EXPIRATION_BUFFER is no number of seconds up to {ExpirationBufferMaxS}; "
                 + "it says what expiration_buffer is in the section [revoke] of keystone.conf";
         }
 

@@ -6,6 +6,9 @@ namespace Cheops.Agent.Calls.Headers;
 /// <summary>Writes the value of a <c>Warning</c> header with code 299 (RFC 7234 5.5). kubectl and others show its text.</summary>
 internal static class WarningHeader
 {
+    /// <summary>Most characters of one warning to a client, as they are written.</summary>
+    internal const int WarningLengthMax = 512;
+
     /// <summary>A warning that names the site that it comes from. Characters other than printable ASCII become <c>?</c>.</summary>
     public static string Of(string site, string text) =>
         Write(site, string.Concat(text.Select(c => c is >= ' ' and <= '~' ? c : '?')), cutMark: "...");
@@ -22,8 +25,8 @@ internal static class WarningHeader
         {
             if (rune.Value is '"' or '\\') quoted.Append('\\');
             quoted.Append(rune.ToString());
-            if (quoted.Length <= Bounds.WarningLengthMax - cutMark.Length) cutAt = quoted.Length;
-            if (quoted.Length > Bounds.WarningLengthMax) return $"299 {agent} \"{quoted.ToString(0, cutAt)}{cutMark}\"";
+            if (quoted.Length <= WarningLengthMax - cutMark.Length) cutAt = quoted.Length;
+            if (quoted.Length > WarningLengthMax) return $"299 {agent} \"{quoted.ToString(0, cutAt)}{cutMark}\"";
         }
 
         return $"299 {agent} \"{quoted}\"";

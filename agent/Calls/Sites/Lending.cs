@@ -4,7 +4,6 @@ using Cheops.Agent.Calls.Headers;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Workflows;
-using Cheops.Proto;
 using Cheops.Proto.Http;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
@@ -18,6 +17,9 @@ namespace Cheops.Agent.Calls.Sites;
 /// <param name="book">Remembers.</param>
 internal sealed class Lending(LoanBook book)
 {
+    /// <summary>Most things of other sites that are remembered with one of this site.</summary>
+    private const int LoansOfOneMax = 16;
+
     /// <summary>1. Another site has answered.</summary>
     public static void AnsweredThere(in PlannedRequest request, string there, int status)
     {
@@ -41,7 +43,7 @@ internal sealed class Lending(LoanBook book)
                 if (before[at] with { Site = one.Site } == one) return before.SetItem(at, one);
             }
 
-            return (before.Length < Bounds.LoansOfOneMax ? before : before.RemoveAt(0)).Add(one);
+            return (before.Length < LoansOfOneMax ? before : before.RemoveAt(0)).Add(one);
         }
     }
 

@@ -15,6 +15,12 @@ namespace Cheops.Agent.Cli.LongRunning;
 /// <param name="timeMaxMs">How long an agent may take that responds only with the result.</param>
 internal sealed class LongRequest(LongCommand command, string target, int timeMaxMs)
 {
+    /// <summary>Longest pause before a command with <c>--wait</c> repeats a request that had no final result.</summary>
+    private const int CommandRepeatPauseMaxMs = 15_000;
+
+    /// <summary>How long a command with <c>--wait</c> waits for an agent that has stopped responding, as in a restart.</summary>
+    private const int CommandAgentAwayMaxMs = 60_000;
+
     private const string Repeat = "Repeat the command with --wait to follow it";
 
     private string _progress = "";
@@ -57,7 +63,7 @@ internal sealed class LongRequest(LongCommand command, string target, int timeMa
                 command.Afterwards = $"Only what 'cheops operations' lists goes on. {Repeat}";
                 if (IsAgentOlder && reply.Status == 202) await OlderAgents.AwaitOperationsAsync(command, reply);
                 await command.PauseAsync(pauseMs);
-                pauseMs = Math.Min(2 * pauseMs, Bounds.CommandRepeatPauseMaxMs);
+                pauseMs = Math.Min(2 * pauseMs, CommandRepeatPauseMaxMs);
             }
             catch (ApiUnreachableException e) when (!e.IsMalformed && hasResponded && IsAwaited(ref awaySince))
             {
@@ -78,7 +84,7 @@ internal sealed class LongRequest(LongCommand command, string target, int timeMa
     private bool IsAwaited(ref TimeSpan awaySince)
     {
         if (awaySince == TimeSpan.MaxValue) awaySince = command.Elapsed;
-        return (command.Elapsed - awaySince).TotalMilliseconds < (command.Waits ? Bounds.CommandAgentAwayMaxMs : Bounds.ApiTimeMaxMs);
+        return (command.Elapsed - awaySince).TotalMilliseconds < (command.Waits ? CommandAgentAwayMaxMs : Bounds.ApiTimeMaxMs);
     }
 
     // Starts the work, or looks how far it is. Null until it has a response.

@@ -1,12 +1,14 @@
 using System.Globalization;
 using Cheops.Agent.Progress;
-using Cheops.Proto;
 
 namespace Cheops.Agent.Cli.LongRunning;
 
 /// <summary>Turns successive views of a command's progress into the text of one line, with the recent rate and the elapsed time.</summary>
 internal sealed class ProgressLine
 {
+    /// <summary>The time over which a progress line averages its rate.</summary>
+    private const int ProgressRateWindowMs = 5_000;
+
     private static readonly string[] Units = ["B", "KiB", "MiB", "GiB", "TiB"];
 
     private readonly List<Sample> _samples = [];
@@ -68,7 +70,7 @@ internal sealed class ProgressLine
     {
         if (_samples is [.., var last] && (last.Kind != now.Kind || last.Done > now.Done)) _samples.Clear();
         _samples.Add(now);
-        while (_samples.Count > 2 && (now.At - _samples[1].At).TotalMilliseconds >= Bounds.ProgressRateWindowMs) _samples.RemoveAt(0);
+        while (_samples.Count > 2 && (now.At - _samples[1].At).TotalMilliseconds >= ProgressRateWindowMs) _samples.RemoveAt(0);
         var seconds = (now.At - _samples[0].At).TotalSeconds;
         return seconds < 1 ? -1 : (now.Done - _samples[0].Done) / seconds;
     }

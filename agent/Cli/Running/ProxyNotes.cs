@@ -1,11 +1,12 @@
-using Cheops.Proto;
-
 namespace Cheops.Agent.Cli.Running;
 
 /// <summary>What the proxy of <c>cheops run</c> tells the user, each text once. Safe from any thread.</summary>
 /// <param name="print">Prints a line.</param>
 internal sealed class ProxyNotes(Action<string> print)
 {
+    /// <summary>Most warnings that <c>cheops run</c> remembers, so that it prints each once.</summary>
+    private const int RunNotesMax = 4096;
+
     private readonly HashSet<string> _told = [];
     private int _hasTunnel;
 
@@ -29,7 +30,7 @@ internal sealed class ProxyNotes(Action<string> print)
         lock (_told)
         {
             if (_told.Contains(line)) return;
-            if (_told.Count >= Bounds.RunNotesMax) _told.Clear();
+            if (_told.Count >= RunNotesMax) _told.Clear();
             _told.Add(line);
             print(line);
         }

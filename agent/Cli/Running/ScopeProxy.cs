@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using Cheops.Agent.Applications;
-using Cheops.Proto;
 using Cheops.Proto.Http;
 
 namespace Cheops.Agent.Cli.Running;
@@ -13,6 +12,9 @@ namespace Cheops.Agent.Cli.Running;
 /// </summary>
 internal sealed class ScopeProxy : IAsyncDisposable
 {
+    /// <summary>Most connections at once through the proxy of <c>cheops run</c>.</summary>
+    private const int RunProxyConnectionsMax = 1024;
+
     private readonly Socket _listener = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
     private readonly CancellationTokenSource _ending = new();
     private readonly ConcurrentDictionary<Task, bool> _connections = new();
@@ -53,7 +55,7 @@ internal sealed class ScopeProxy : IAsyncDisposable
             {
                 var client = await _listener.AcceptAsync(_ending.Token);
                 _wasUsed = true;
-                if (_connections.Count >= Bounds.RunProxyConnectionsMax)
+                if (_connections.Count >= RunProxyConnectionsMax)
                 {
                     client.Dispose();
                     continue;

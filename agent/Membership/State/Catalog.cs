@@ -25,6 +25,12 @@ internal sealed record RemovedKey(string Key, string Site, string By, long At)
 /// </remarks>
 internal sealed class Catalog
 {
+    /// <summary>Most entries that a site passes on: those of members, of removed keys, and of sites that it does not honour.</summary>
+    private const int SitesHeardMax = 4 * Bounds.MembersMax;
+
+    /// <summary>Bytes of a signed invitation or removal, with that list.</summary>
+    private const int DeedSizeMax = 160 * 1024;
+
     private static readonly ImmutableSortedDictionary<string, RemovedKey> NoneRemoved = ImmutableSortedDictionary.Create<string, RemovedKey>(StringComparer.Ordinal);
     private static readonly Comparer<Deed> ByDigest = Comparer<Deed>.Create(static (one, other) => one.Digest.CompareTo(other.Digest));
 
@@ -181,7 +187,7 @@ internal sealed class Catalog
             Array.Sort(deeds, ByDigest);
         }
 
-        var room = (deeds is null ? Bounds.MembersMax : Bounds.SitesHeardMax) - entries.Length;
+        var room = (deeds is null ? Bounds.MembersMax : SitesHeardMax) - entries.Length;
         var added = Math.Min(newer.Count(one => Of(one.Key) is null), Math.Max(0, room));
         var merged = new SiteEntry[entries.Length + added];
         var (from, to) = (0, 0);
@@ -321,7 +327,7 @@ internal sealed class Catalog
         var catalog = Unjudged;
         for (var left = reader.Count(Bounds.SitesRemovedMax); left > 0; left--)
             catalog = catalog.Without(new RemovedKey(reader.Text(64), reader.Text(Bounds.SiteNameLengthMax), reader.Text(Bounds.SiteNameLengthMax), reader.Number()));
-        for (var left = reader.Count(Bounds.SitesHeardMax); left > 0; left--)
+        for (var left = reader.Count(SitesHeardMax); left > 0; left--)
         {
             var written = reader.Bytes(2 * Bounds.SiteEntrySizeMax);
             if (new EntryReader(written).Small() == -1) more?.Append(written.Span[4..]);
@@ -337,7 +343,7 @@ internal sealed class Catalog
         var deeds = new List<Deed>();
         for (var left = reader.IsWhole ? 0 : reader.Count(Bounds.DeedsMax); left > 0; left--)
         {
-            if (Deed.Read(reader.Bytes(Bounds.DeedSizeMax)) is { } deed) deeds.Add(deed);
+            if (Deed.Read(reader.Bytes(DeedSizeMax)) is { } deed) deeds.Add(deed);
         }
 
         return With(deeds);

@@ -25,6 +25,9 @@ internal sealed record GivenCertificates(string By, ReadOnlyMemory<byte> Control
 /// </summary>
 internal sealed record MemberState
 {
+    /// <summary>Most signed invitations, or removals, of one key that a call carries beside gossip.</summary>
+    private const int DeedsToldMax = 4;
+
     private const string Head = "cheops members 1\n";
 
     /// <summary>The private key of the site's authority, in DER.</summary>
@@ -86,7 +89,7 @@ internal sealed record MemberState
 
     /// <summary>Some deeds of one kind about a key, with valid signatures.</summary>
     public IEnumerable<Deed> DeedsAbout(string key, DeedKind kind) =>
-        Heard.Deeds.Where(one => one.Kind == kind && one.Key == key && one.IsSignedBy(Heard.Of(one.Signer))).Take(Bounds.DeedsToldMax);
+        Heard.Deeds.Where(one => one.Kind == kind && one.Key == key && one.IsSignedBy(Heard.Of(one.Signer))).Take(DeedsToldMax);
 
     /// <summary>The ids of the invitations and removals of a key that are in effect here: the end of that key does not undo them.</summary>
     public string[] InEffectOf(string signer) =>

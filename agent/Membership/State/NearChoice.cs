@@ -1,11 +1,15 @@
-using Cheops.Proto;
-
 namespace Cheops.Agent.Membership.State;
 
 /// <summary>Chooses the few sites that are much nearer than the rest, from one measurement of each. It holds no more than those few.</summary>
 /// <param name="before">What was chosen last (<see cref="SiteFacts.Near"/>).</param>
 internal sealed class NearChoice(ReadOnlyMemory<byte> before)
 {
+    /// <summary>With how many near sites one asks for a lasting link.</summary>
+    private const int NearSitesMax = 3;
+
+    /// <summary>A site is near when twice the round trip to it, and this, is at most the average.</summary>
+    private const int NearGainMinMs = 10;
+
     // Of thousands hardly two keys begin alike, and then there is one link too many.
     private const int MarkSize = 4;
 
@@ -21,12 +25,12 @@ internal sealed class NearChoice(ReadOnlyMemory<byte> before)
     /// <summary>The sites that were chosen.</summary>
     public static IEnumerable<string> MarksIn(ReadOnlyMemory<byte> near)
     {
-        for (var at = 0; at < Math.Min(near.Length / MarkSize, Bounds.NearSitesMax); at++) yield return Convert.ToHexStringLower(near.Span.Slice(at * MarkSize, MarkSize));
+        for (var at = 0; at < Math.Min(near.Length / MarkSize, NearSitesMax); at++) yield return Convert.ToHexStringLower(near.Span.Slice(at * MarkSize, MarkSize));
     }
 
     /// <summary>The choice, for <see cref="SiteFacts.Near"/>.</summary>
     public ReadOnlyMemory<byte> Chosen => _count == 0 ? before : Convert.FromHexString(string.Concat(
-        _nearest.Where(one => (2 * one.Ms) + Bounds.NearGainMinMs <= _sumMs / _count).Select(one => one.Mark).Order(StringComparer.Ordinal)));
+        _nearest.Where(one => (2 * one.Ms) + NearGainMinMs <= _sumMs / _count).Select(one => one.Mark).Order(StringComparer.Ordinal)));
 
     /// <summary>Takes a measurement.</summary>
     /// <param name="site">The site.</param>
@@ -40,6 +44,6 @@ internal sealed class NearChoice(ReadOnlyMemory<byte> before)
         // Another link costs a restart of nats-server: who was chosen stays while it is away, and until another one is twice as near.
         var measured = new Measured(MarkOf(site), wasChosen ? ms / 2 : ms);
         _nearest.Insert(_nearest.Count(one => one.Ms <= measured.Ms), measured);
-        if (_nearest.Count > Bounds.NearSitesMax) _nearest.RemoveAt(Bounds.NearSitesMax);
+        if (_nearest.Count > NearSitesMax) _nearest.RemoveAt(NearSitesMax);
     }
 }

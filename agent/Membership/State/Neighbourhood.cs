@@ -11,6 +11,9 @@ namespace Cheops.Agent.Membership.State;
 /// </summary>
 internal sealed class Neighbourhood
 {
+    /// <summary>For how many near sites that ask for it a site keeps a lasting link.</summary>
+    internal const int NearGuestsMax = 16;
+
     private const int CellSize = 2;
 
     private readonly Catalog _catalog;
@@ -60,7 +63,7 @@ internal sealed class Neighbourhood
         {
             foreach (var mark in NearChoice.MarksIn(one.Facts.Near))
             {
-                if ((guests[mark] = guests.GetValueOrDefault(mark) + 1) <= Bounds.NearGuestsMax) _near.Add(PairOf(NearChoice.MarkOf(one), mark));
+                if ((guests[mark] = guests.GetValueOrDefault(mark) + 1) <= NearGuestsMax) _near.Add(PairOf(NearChoice.MarkOf(one), mark));
             }
         }
     }

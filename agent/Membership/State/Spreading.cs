@@ -15,6 +15,18 @@ internal sealed record ToldNow(string Site, Catalog News, bool Compares);
 /// <param name="chance">A number below another one.</param>
 internal sealed class Spreading(Func<int, int> chance)
 {
+    /// <summary>Bytes of news that are told unasked; with more, members compare what they know.</summary>
+    private const int NewsSizeMax = 64 * 1024;
+
+    /// <summary>How long a site that one member compares with takes part in no other comparison, after each message.</summary>
+    private const int NewsTurnMs = 1_000;
+
+    /// <summary>How many members are told of news at once: each tells as many, so that thousands know within seconds.</summary>
+    private const int NewsToldMax = 4;
+
+    /// <summary>How often a site compares what it knows with another one, while nothing happens.</summary>
+    internal const int NewsCompareMs = 5_000;
+
     private readonly HashSet<string> _met = [];
     private readonly Lock _gate = new();
     private string _partner = "";
@@ -37,7 +49,7 @@ internal sealed class Spreading(Func<int, int> chance)
     {
         lock (_gate)
         {
-            if (_partner != site && now - _partnerAt is >= 0 and < Bounds.NewsTurnMs) return false;
+            if (_partner != site && now - _partnerAt is >= 0 and < NewsTurnMs) return false;
             (_partner, _partnerAt) = (site, now);
             return true;
         }
@@ -63,12 +75,12 @@ internal sealed class Spreading(Func<int, int> chance)
         if (Waits && now - _toldAt is < 0 or >= Bounds.NewsPauseMs)
         {
             // So much is no news, but what this site has just learned from another one.
-            var news = known.Since(_told).Part(static _ => true, Bounds.NewsSizeMax, out var isCut);
+            var news = known.Since(_told).Part(static _ => true, NewsSizeMax, out var isCut);
             (_told, _toldAt, Waits) = (known, now, false);
-            if (isCut || !news.IsEmpty) Add(told, near, Bounds.NewsToldMax, isCut ? Catalog.Empty : news, isCut);
+            if (isCut || !news.IsEmpty) Add(told, near, NewsToldMax, isCut ? Catalog.Empty : news, isCut);
         }
 
-        if (now - _comparedAt is < 0 or >= Bounds.NewsCompareMs)
+        if (now - _comparedAt is < 0 or >= NewsCompareMs)
         {
             _comparedAt = now;
             Add(told, [.. near.Where(site => isAlike?.Invoke(site) != true)], 1, Catalog.Empty, compares: true);

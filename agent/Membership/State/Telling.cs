@@ -11,6 +11,9 @@ namespace Cheops.Agent.Membership.State;
 /// </summary>
 internal sealed record Telling
 {
+    /// <summary>Digests in one message between members, beyond those of one part of what they compare.</summary>
+    internal const int NewsDigestsMax = 8192;
+
     private const byte Version = 1;
     private const int Parts = 256;
 
@@ -83,7 +86,7 @@ internal sealed record Telling
         if (answer.OfParts.Length == Parts)
         {
             var (own, sizes, which, count) = (PartsOf(catalog), SizesOf(catalog), new bool[Parts], 0);
-            for (var part = 0; part < Parts && count < Bounds.NewsDigestsMax; part++)
+            for (var part = 0; part < Parts && count < NewsDigestsMax; part++)
             {
                 which[part] = own[part] != answer.OfParts[part];
                 if (which[part]) count += sizes[part];
@@ -93,7 +96,7 @@ internal sealed record Telling
             {
                 Which = [.. Enumerable.Range(0, Parts).Where(part => which[part]).Select(part => (byte)part)],
                 Known = [.. catalog.Digests.Where(digest => which[(byte)digest])],
-                IsCut = count >= Bounds.NewsDigestsMax,
+                IsCut = count >= NewsDigestsMax,
             };
         }
 

@@ -12,9 +12,12 @@ namespace Cheops.Agent.Mesh.Nats;
 /// <param name="time">The clock.</param>
 internal sealed class BulkProbe(string inbox, string replyTo, TimeProvider time)
 {
+    /// <summary>How long a body waits for the bulk lane of a site that is up: nats-server dials again after a second or two.</summary>
+    private const int BulkLaneWaitMaxMs = 3_000;
+
     // No frame: every version passes it over.
     private static readonly byte[] Probe = [0];
-    private static readonly TimeSpan WaitMax = TimeSpan.FromMilliseconds(Bounds.BulkLaneWaitMaxMs);
+    private static readonly TimeSpan WaitMax = TimeSpan.FromMilliseconds(BulkLaneWaitMaxMs);
     private static readonly TimeSpan Trusted = TimeSpan.FromMilliseconds(Bounds.HeartbeatMs);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 

@@ -15,6 +15,12 @@ namespace Cheops.Agent.Mesh.Nats;
 /// </summary>
 internal sealed partial class NatsServerProcess : IDisposable
 {
+    /// <summary>How often the host names of other sites are looked up.</summary>
+    private const int PeerLookupMs = 10_000;
+
+    /// <summary>For how long nats-server says more than usual, to tell the name of a site that it refused.</summary>
+    private const int NatsDebugMaxMs = 10_000;
+
     private const int Hangup = 1;
     private const int ReloadTimeMaxMs = 5_000;
     private const string ConfigurationFile = "nats-server.conf";
@@ -131,7 +137,7 @@ internal sealed partial class NatsServerProcess : IDisposable
 
     private async Task KeepAddressesAsync()
     {
-        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(Bounds.PeerLookupMs));
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(PeerLookupMs));
         try
         {
             while (await timer.WaitForNextTickAsync(_ending.Token))
@@ -266,7 +272,7 @@ internal sealed partial class NatsServerProcess : IDisposable
     private void AskForName(string line, TimeSpan now)
     {
         var asks = _debugs
-            ? !ServerLines.TellsName(line) && now - _debugsSince < TimeSpan.FromMilliseconds(Bounds.NatsDebugMaxMs)
+            ? !ServerLines.TellsName(line) && now - _debugsSince < TimeSpan.FromMilliseconds(NatsDebugMaxMs)
             : ServerLines.HidesName(line) && !(now - _debugsSince < ServerLines.Silence);
         if (asks == _debugs || _access is not { } access) return;
         lock (_writing)

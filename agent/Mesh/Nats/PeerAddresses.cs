@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using System.Net;
 using System.Net.Sockets;
-using Cheops.Proto;
 
 namespace Cheops.Agent.Mesh.Nats;
 
@@ -12,6 +11,11 @@ namespace Cheops.Agent.Mesh.Nats;
 /// <param name="lookUp">Asks for a host's addresses.</param>
 internal sealed class PeerAddresses(Func<string, CancellationToken, Task<IPAddress[]>> lookUp)
 {
+    /// <summary>
+    /// How long host names of other sites are waited for, also at the start: the own site must not wait for a name server.
+    /// </summary>
+    private const int PeerLookupMaxMs = 1_000;
+
     // Of a name with many, a few are enough to find one that answers.
     private const int AddressesMax = 4;
 
@@ -20,14 +24,14 @@ internal sealed class PeerAddresses(Func<string, CancellationToken, Task<IPAddre
     /// <summary>The options with the addresses that are known.</summary>
     public MeshOptions In(MeshOptions options) => options with { Addresses = _known };
 
-    /// <summary>Looks all names up, within <see cref="Bounds.PeerLookupMaxMs"/>. What is not answered stays as it was.</summary>
+    /// <summary>Looks all names up, within <see cref="PeerLookupMaxMs"/>. What is not answered stays as it was.</summary>
     /// <returns>Whether a name has other addresses now, so that the server must be told.</returns>
     public async Task<bool> RefreshAsync(MeshOptions options)
     {
         if (options.Tls is null) return false;
         var names = options.Peers.Where(peer => NatsConfiguration.Dials(options, peer)).Select(peer => peer.Host).OfType<string>().Where(host => !IPAddress.TryParse(host, out _)).Distinct().ToArray();
         if (names.Length == 0) return false;
-        using var end = new CancellationTokenSource(Bounds.PeerLookupMaxMs);
+        using var end = new CancellationTokenSource(PeerLookupMaxMs);
         var answers = await Task.WhenAll(names.Select(name => AskAsync(name, end.Token)));
         var changed = false;
         foreach (var (name, addresses) in names.Zip(answers))

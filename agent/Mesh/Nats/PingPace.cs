@@ -7,14 +7,20 @@ namespace Cheops.Agent.Mesh.Nats;
 /// <param name="Unanswered">How many may be unanswered.</param>
 internal sealed record Pings(int Seconds, int Unanswered)
 {
+    /// <summary>Least seconds between two pings of nats-server.</summary>
+    private const int NatsPingMinS = 5;
+
+    /// <summary>Most seconds between them on metered links: routers forget connections that are silent for long.</summary>
+    private const int NatsPingMaxS = 120;
+
     /// <summary>For links whose heartbeats come this rarely at rest.</summary>
     public static Pings Of(MeshOptions options, TimeSpan heartbeat, bool isSlow = false)
     {
         // As with heartbeats at rest, more links must not make more pings.
-        var least = Math.Max(Bounds.NatsPingMinS, options.IsOfMembers ? 2 * (options.Peers.Length / Bounds.HeartbeatsAtRestMax) : 0);
+        var least = Math.Max(NatsPingMinS, options.IsOfMembers ? 2 * (options.Peers.Length / Bounds.HeartbeatsAtRestMax) : 0);
 
         // The pings of two lanes cost more than the heartbeats do.
-        var seconds = Math.Max(least, Math.Min((int)heartbeat.TotalSeconds * 4 / 3, Bounds.NatsPingMaxS));
+        var seconds = Math.Max(least, Math.Min((int)heartbeat.TotalSeconds * 4 / 3, NatsPingMaxS));
         return new Pings(seconds, isSlow ? (Bounds.NatsPatienceS + seconds - 1) / seconds : 1);
     }
 }
@@ -25,6 +31,15 @@ internal sealed record Pings(int Seconds, int Unanswered)
 /// </summary>
 internal sealed class PingPace
 {
+    /// <summary>Seconds for which a link is down before the agent has nats-server dial it anew.</summary>
+    private const int NatsRedialAfterS = 2;
+
+    /// <summary>The round trip from which on a line is slow.</summary>
+    private const int SlowLineMs = 400;
+
+    /// <summary>For how long it counts as slow afterwards.</summary>
+    private const int SlowLineKeptMs = 3_600_000;
+
     // Longer than a stall shows in a link's delay, and than its second lane takes to connect: old servers suffer from a reload then.
     private static readonly TimeSpan Settling = TimeSpan.FromSeconds(3);
 
@@ -51,18 +66,18 @@ internal sealed class PingPace
             if (!peers.TryGetValue(link.Name, out var peer)) continue;
             if (link.Heartbeat > heartbeat) heartbeat = link.Heartbeat;
             Note(link, NatsConfiguration.Dials(options, peer), now);
-            isFast &= !_up.Contains(link.Name) || link.Delay.TotalMilliseconds < Bounds.SlowLineMs;
+            isFast &= !_up.Contains(link.Name) || link.Delay.TotalMilliseconds < SlowLineMs;
         }
 
         if (isFast) _fastAt = now;
-        else if (now - _fastAt >= Settling) _slowUntil = now + TimeSpan.FromMilliseconds(Bounds.SlowLineKeptMs);
+        else if (now - _fastAt >= Settling) _slowUntil = now + TimeSpan.FromMilliseconds(SlowLineKeptMs);
         var isSlow = now < _slowUntil;
         var (rare, quick) = (Pings.Of(options, heartbeat, isSlow), Pings.Of(options, TimeSpan.Zero, isSlow && _up.Count > 0));
 
         // A new period counts from each connection's next ping on. After that, the server has given up a connection that is dead.
         var lostForS = (now - _lostAt).TotalSeconds;
         if (lostForS > rare.Seconds + (quick.Seconds * (quick.Unanswered + 1))) _lost.Clear();
-        var isStuck = _lost.Count > 0 && lostForS >= Bounds.NatsRedialAfterS;
+        var isStuck = _lost.Count > 0 && lostForS >= NatsRedialAfterS;
         restarts = isStuck && _up.Count == 0 && rare.Seconds > quick.Seconds;
         if (restarts) _lost.Clear();
         if (now - _cameUpAt < Settling) return null;

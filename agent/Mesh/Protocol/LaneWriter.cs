@@ -1,6 +1,5 @@
 using System.Buffers;
 using Cheops.Agent.Support;
-using Cheops.Proto;
 using Cheops.Proto.Links;
 
 namespace Cheops.Agent.Mesh.Protocol;
@@ -11,6 +10,12 @@ namespace Cheops.Agent.Mesh.Protocol;
 /// </summary>
 internal sealed class LaneWriter(LinkSession link, LinkLane lane, ILinkTransport transport)
 {
+    /// <summary>Bytes of a lane's frames that wait for the transport before streams and messages have to wait.</summary>
+    private const int LaneBufferSize = 256 * 1024;
+
+    /// <summary>Most such bytes; a peer that provokes more loses its streams.</summary>
+    private const int LaneBufferSizeMax = 2 * 1024 * 1024;
+
     /// <summary>The token of a heartbeat. That of a message with openings is the number of the first stream.</summary>
     public const ulong HeartbeatToken = ulong.MaxValue;
 
@@ -38,10 +43,10 @@ internal sealed class LaneWriter(LinkSession link, LinkLane lane, ILinkTransport
     }
 
     /// <summary>Whether the transport has enough to take for now.</summary>
-    public bool IsBusy => _bytes >= Bounds.LaneBufferSize;
+    public bool IsBusy => _bytes >= LaneBufferSize;
 
     /// <summary>Whether the peer provokes frames faster than they can be sent.</summary>
-    public bool IsFlooded => _bytes >= Bounds.LaneBufferSizeMax;
+    public bool IsFlooded => _bytes >= LaneBufferSizeMax;
 
     /// <summary>The token of the message that has the frame which was added last.</summary>
     public ulong LastToken => _last!.Token;

@@ -16,6 +16,18 @@ namespace Cheops.Agent.Mesh.Protocol;
 /// </remarks>
 internal sealed class LinkSession
 {
+    /// <summary>Longest wait in a peer's queues that is believed.</summary>
+    private const int LinkBacklogMaxMs = 300_000;
+
+    /// <summary>Open streams from which a link gathers frames before it sends them.</summary>
+    private const int LinkGatherStreamsMin = 4;
+
+    /// <summary>Most streams open on one link.</summary>
+    internal const int LinkStreamsMax = 4096;
+
+    /// <summary>How many times longer than on a direct link heartbeats may take through another site.</summary>
+    private const int RelayPatience = 5;
+
     private readonly ILinkTransport _transport;
     private readonly ILinkOwner _owner;
     private readonly TimeProvider _time;
@@ -67,7 +79,7 @@ internal sealed class LinkSession
         {
             // Heartbeats wait behind bulk there. Whether the ends are reached, the links that carry it know sooner.
             field = value;
-            _liveness.Patience = Bounds.RelayPatience;
+            _liveness.Patience = RelayPatience;
         }
     } = "";
 
@@ -193,8 +205,8 @@ internal sealed class LinkSession
             ThrowUnlessUp();
             if (!PeerFeatures.Includes(PeerStatus.EntriesRead, PeerFeature.WideUsers) && head.HasWideUser)
                 throw new LinkException(Peer, LinkError.TooOld, UserNames.UpgradeFirst(Peer));
-            if (_streams.Count >= Bounds.LinkStreamsMax)
-                throw new LinkException(Peer, LinkError.TooManyStreams, $"{Bounds.LinkStreamsMax} streams to {Peer} are open");
+            if (_streams.Count >= LinkStreamsMax)
+                throw new LinkException(Peer, LinkError.TooManyStreams, $"{LinkStreamsMax} streams to {Peer} are open");
             _streams.Add(stream);
             return new BufferedChannel(stream);
         }
@@ -313,7 +325,7 @@ internal sealed class LinkSession
     /// <summary>Sends what was written. Called without the lock.</summary>
     internal void Flush()
     {
-        WriterOf(LinkLane.Control).Flush(gathers: PeerPaces && _streams.Count >= Bounds.LinkGatherStreamsMin);
+        WriterOf(LinkLane.Control).Flush(gathers: PeerPaces && _streams.Count >= LinkGatherStreamsMin);
         WriterOf(LinkLane.Bulk).Flush(gathers: false);
     }
 
@@ -495,7 +507,7 @@ internal sealed class LinkSession
     // What the peer sends waits in its own queues, and then in the line's.
     private void NoteBacklog(in Frame frame, long lateMs, long now)
     {
-        var ms = Math.Min((ulong)lateMs + (frame.Kind == FrameKind.Backlog ? frame.Offset : 0), Bounds.LinkBacklogMaxMs);
+        var ms = Math.Min((ulong)lateMs + (frame.Kind == FrameKind.Backlog ? frame.Offset : 0), LinkBacklogMaxMs);
         (_peerBacklogUs, _peerBacklogAtUs) = (Math.Max((long)ms * 1000, PeerBacklogUs(now)), now);
     }
 
@@ -542,7 +554,7 @@ internal sealed class LinkSession
         refusal = null;
         if (lane != LinkLane.Control || !_streams.TryTake(frame.Stream)) return null;
         refusal = lateMs > frame.TimeToLiveMs ? (LinkError.Late, $"the request arrived {lateMs} ms late, and was dropped")
-            : _streams.OpenedCount >= Bounds.LinkStreamsMax ? (LinkError.TooManyStreams, $"{Bounds.LinkStreamsMax} streams are open")
+            : _streams.OpenedCount >= LinkStreamsMax ? (LinkError.TooManyStreams, $"{LinkStreamsMax} streams are open")
             : Budget.Held > Bounds.LinkReceivedHeldMax / 2 ? (LinkError.TooManyStreams, "too many received bytes wait to be read")
             : _owner.IsDraining ? (LinkError.Draining, "the site is draining")
             : null;

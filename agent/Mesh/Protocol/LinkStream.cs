@@ -11,6 +11,12 @@ namespace Cheops.Agent.Mesh.Protocol;
 /// </summary>
 internal sealed class LinkStream : ByteTransport, ILine
 {
+    /// <summary>The round trip from which openings give it.</summary>
+    private const int StreamAdvanceFromMs = 5;
+
+    /// <summary>How long an opening is worth carrying out.</summary>
+    internal const int OpenTimeMaxMs = 5_000;
+
     private readonly LinkSession _link;
     private readonly ReceiveBuffer _received;
     private ReceiveWindow _window;
@@ -104,7 +110,7 @@ internal sealed class LinkStream : ByteTransport, ILine
     /// <summary>Returns the credit that goes with the opening; 0 for none. Called with the lock held.</summary>
     public long GiveFirstCredit()
     {
-        if (!_link.PeerPaces || _link.RoundTripUs < Bounds.StreamAdvanceFromMs * 1000L) return 0;
+        if (!_link.PeerPaces || _link.RoundTripUs < StreamAdvanceFromMs * 1000L) return 0;
         _window.Advance();
         return _window.Limit;
     }
@@ -178,7 +184,7 @@ internal sealed class LinkStream : ByteTransport, ILine
             Data = data,
             Offset = _sent,
             IsEnd = isEnd,
-            TimeToLiveMs = Bounds.OpenTimeMaxMs,
+            TimeToLiveMs = OpenTimeMaxMs,
         };
         (_opening, _sent) = (null, _sent + data.Length);
         _link.Queues.Add(_writing, now);

@@ -33,6 +33,12 @@ internal enum LivenessChange : byte
 /// <param name="beats">When heartbeats go.</param>
 internal sealed class Liveness(uint session, BeatSchedule beats)
 {
+    /// <summary>The round trip that three heartbeats of silence have room for.</summary>
+    private const int LinkDelayFreeMs = 100;
+
+    /// <summary>Heartbeats that are sent out of turn between two in turn, so that a link comes up at once.</summary>
+    private const int HeartbeatAnswersMax = 4;
+
     // What was heard just before a cut is not older than the bound when the next look comes: three heartbeats in all.
     private long SilenceMaxUs => SilenceOf(BeatSchedule.Least);
 
@@ -112,7 +118,7 @@ internal sealed class Liveness(uint session, BeatSchedule beats)
     /// <summary>Whether the peer is down, and the transport does not know of it.</summary>
     public bool IsLostInSilence => State == SiteState.Down && Reason != Nobody;
 
-    private long SlackUs => Bounds.LinkSilenceRoundTrips * Math.Max(0, DelayUs - (Bounds.LinkDelayFreeMs * 1000L));
+    private long SlackUs => Bounds.LinkSilenceRoundTrips * Math.Max(0, DelayUs - (LinkDelayFreeMs * 1000L));
 
     /// <summary>When it was measured.</summary>
     public long RoundTripAtUs { get; private set; }
@@ -194,7 +200,7 @@ internal sealed class Liveness(uint session, BeatSchedule beats)
     };
 
     /// <summary>It is time for the next heartbeat in turn: then a few may be answered out of turn again.</summary>
-    public void BeginTurn() => _answersLeft = Bounds.HeartbeatAnswersMax;
+    public void BeginTurn() => _answersLeft = HeartbeatAnswersMax;
 
     /// <summary>How late a frame arrives that was sent at <paramref name="sentMs"/>.</summary>
     public long LatenessMs(uint sentMs, long now) => _clock.LatenessMs(sentMs, now);

@@ -20,6 +20,11 @@ internal enum PieceVerdict : byte
 /// </summary>
 internal sealed class ReceiveBuffer(WindowBudget budget)
 {
+    /// <summary>
+    /// Buffer into which small pieces of a stream are gathered, so that a stream of single bytes costs no more than its window.
+    /// </summary>
+    private const int StreamGatherSize = 4 * 1024;
+
     private readonly Chain _control = new();
     private readonly Chain _bulk = new();
     private long _controlReceived;
@@ -112,7 +117,7 @@ internal sealed class ReceiveBuffer(WindowBudget budget)
                 (_full ??= new()).Enqueue(_last);
             }
 
-            _last = ArrayPool<byte>.Shared.Rent(Math.Max(piece.Length, Bounds.StreamGatherSize));
+            _last = ArrayPool<byte>.Shared.Rent(Math.Max(piece.Length, StreamGatherSize));
             piece.CopyTo(_last);
             _lastSize = piece.Length;
         }

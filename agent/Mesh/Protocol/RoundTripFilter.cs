@@ -8,6 +8,12 @@ namespace Cheops.Agent.Mesh.Protocol;
 /// </summary>
 internal sealed class RoundTripFilter
 {
+    /// <summary>The longest round trip that a link's time-outs grow with.</summary>
+    private const int LinkDelayMaxMs = 5_000;
+
+    /// <summary>For how long a slow round trip counts for them, once there are newer ones.</summary>
+    private const int LinkDelayKeptMs = 15_000;
+
     private const int Kept = 9;
     private const long BurstUs = Bounds.HeartbeatMs * 500L;
 
@@ -45,11 +51,11 @@ internal sealed class RoundTripFilter
         long longestUs = 0, secondUs = 0;
         for (var i = 0; i < sorted.Length; i++)
         {
-            if (nowUs - _takenUs[i] > Bounds.LinkDelayKeptMs * 1000L) continue;
+            if (nowUs - _takenUs[i] > LinkDelayKeptMs * 1000L) continue;
             secondUs = Math.Max(secondUs, Math.Min(longestUs, _samplesUs[i]));
             longestUs = Math.Max(longestUs, _samplesUs[i]);
         }
 
-        DelayUs = Math.Min(Math.Max(last, secondUs), Bounds.LinkDelayMaxMs * 1000L);
+        DelayUs = Math.Min(Math.Max(last, secondUs), LinkDelayMaxMs * 1000L);
     }
 }

@@ -9,6 +9,9 @@ namespace Cheops.Agent.Mesh.Protocol;
 /// </summary>
 internal sealed class SendQueues(LinkSession link)
 {
+    /// <summary>Most bytes of messages that wait for a link's window; further ones are refused.</summary>
+    private const int LinkMessagesQueuedSizeMax = 16 * 1024 * 1024;
+
     private readonly Queue<Outgoing>[] _queues = [new(), new(), new(), new(), new()];
     private int _count;
     private int _turn;
@@ -22,7 +25,7 @@ internal sealed class SendQueues(LinkSession link)
     public SendWindow Window { get; } = new();
 
     /// <summary>Whether no further message may wait.</summary>
-    public bool IsFull => _messageBytes > Bounds.LinkMessagesQueuedSizeMax;
+    public bool IsFull => _messageBytes > LinkMessagesQueuedSizeMax;
 
     /// <summary>The longest that something has waited for its next turn.</summary>
     public long WaitedUs(long now)

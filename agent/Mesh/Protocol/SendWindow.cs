@@ -8,9 +8,33 @@ namespace Cheops.Agent.Mesh.Protocol;
 /// </summary>
 internal sealed class SendWindow
 {
-    private const long QueueMinUs = Bounds.LineQueueMinMs * 1000L;
-    private const long QueueMaxUs = Bounds.LineQueueMaxMs * 1000L;
-    private const long KeptUs = Bounds.LineMeasureKeptMs * 1000L;
+    /// <summary>Smallest window of a link.</summary>
+    private const int LinkWindowSizeMin = 2 * StreamChunkSizeMin;
+
+    /// <summary>A window up to this size shrinks only for a queue of <see cref="LineQueueMaxMs"/>.</summary>
+    private const int LinkWindowSmallSize = 2 * StreamChunkSizeMax;
+
+    /// <summary>Largest window of a link.</summary>
+    private const int LinkWindowSizeMax = 8 * 1024 * 1024;
+
+    /// <summary>A link may fill the queue of its line for one round trip, and at least for this long.</summary>
+    private const int LineQueueMinMs = 50;
+
+    /// <summary>And at most for this long.</summary>
+    private const int LineQueueMaxMs = 300;
+
+    /// <summary>How long a line's rate and distance are believed without being measured again.</summary>
+    internal const int LineMeasureKeptMs = 30_000;
+
+    /// <summary>Largest piece of a stream in one frame.</summary>
+    internal const int StreamChunkSizeMax = 64 * 1024;
+
+    /// <summary>The same on the slowest lines: an eighth of a second at 128 kbit/s.</summary>
+    internal const int StreamChunkSizeMin = 2 * 1024;
+
+    private const long QueueMinUs = LineQueueMinMs * 1000L;
+    private const long QueueMaxUs = LineQueueMaxMs * 1000L;
+    private const long KeptUs = LineMeasureKeptMs * 1000L;
     private const int GrowthMax = 4;
 
     private readonly Queue<Flight>[] _flights = [new(), new()];
@@ -50,7 +74,7 @@ internal sealed class SendWindow
     public long InFlight => _total;
 
     /// <summary>The largest piece in one frame: nothing overtakes a frame that is on the line.</summary>
-    public int PieceSize => (int)Math.Clamp(Size / 8, Bounds.StreamChunkSizeMin, Bounds.StreamChunkSizeMax);
+    public int PieceSize => (int)Math.Clamp(Size / 8, StreamChunkSizeMin, StreamChunkSizeMax);
 
     /// <summary>What a frame takes of the window.</summary>
     public static int CostOf(int payloadSize) => payloadSize + Bounds.FrameCost;
@@ -140,11 +164,11 @@ internal sealed class SendWindow
         var backUs = now - _peerLoadedUs > 2 * _lastUs ? _lastUs - tookUs : Math.Min(_lastUs - tookUs, QueueMaxUs / 2);
 
         // A small window tolerates the longest queue, or jitter and other traffic would leave nothing of it.
-        var fitting = Math.Max(DeliveredWith(allowedUs), Math.Min(Bounds.LinkWindowSmallSize, DeliveredWith(QueueMaxUs)));
+        var fitting = Math.Max(DeliveredWith(allowedUs), Math.Min(LinkWindowSmallSize, DeliveredWith(QueueMaxUs)));
 
         // Without a queue, a low rate only shows that there was little to send.
         var size = fitting < delivered ? Math.Min(Size, fitting) : Math.Max(Size, Math.Min(fitting, GrowthMax * delivered));
-        Size = Math.Clamp(size, Bounds.LinkWindowSizeMin, Bounds.LinkWindowSizeMax);
+        Size = Math.Clamp(size, LinkWindowSizeMin, LinkWindowSizeMax);
 
         long DeliveredWith(long queueUs) => delivered * (_emptyUs + backUs + queueUs) / _lastUs;
     }

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Cheops.Proto;
 using Cheops.Proto.Links;
 
 namespace Cheops.Agent.Mesh.Protocol;
@@ -10,6 +9,12 @@ namespace Cheops.Agent.Mesh.Protocol;
 /// </summary>
 internal sealed class StatusExchange
 {
+    /// <summary>Most heartbeats for which a site does not tell its round trips anew.</summary>
+    private const int RoundTripsToldAgeMax = 120;
+
+    /// <summary>The least change of a round trip that is told before that.</summary>
+    private const int RoundTripNewsMinUs = 2_000;
+
     private ImmutableDictionary<string, long> _roundTrips = ImmutableDictionary<string, long>.Empty;
     private int _roundTripsAge;
     private long _digest;
@@ -62,12 +67,12 @@ internal sealed class StatusExchange
     // Round trips differ a little each time that they are measured.
     private bool AreNews(ImmutableDictionary<string, long> measured, bool isMetered)
     {
-        if (++_roundTripsAge >= Bounds.RoundTripsToldAgeMax || measured.Count != _roundTrips.Count) return true;
-        var mayTell = !isMetered || _roundTripsAge >= Bounds.RoundTripsToldAgeMax / 4;
+        if (++_roundTripsAge >= RoundTripsToldAgeMax || measured.Count != _roundTrips.Count) return true;
+        var mayTell = !isMetered || _roundTripsAge >= RoundTripsToldAgeMax / 4;
         foreach (var (site, us) in measured)
         {
             if (!_roundTrips.TryGetValue(site, out var toldUs)) return true;
-            if (mayTell && Math.Abs(us - toldUs) > Math.Max(Bounds.RoundTripNewsMinUs, toldUs / 5)) return true;
+            if (mayTell && Math.Abs(us - toldUs) > Math.Max(RoundTripNewsMinUs, toldUs / 5)) return true;
         }
 
         return false;

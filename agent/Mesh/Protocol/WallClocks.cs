@@ -1,5 +1,3 @@
-using Cheops.Proto;
-
 namespace Cheops.Agent.Mesh.Protocol;
 
 /// <summary>
@@ -8,6 +6,9 @@ namespace Cheops.Agent.Mesh.Protocol;
 /// </summary>
 internal sealed class WallClocks
 {
+    /// <summary>By how much a site's clock must be set or drift before its heartbeats tell that.</summary>
+    private const int ClockNewsMinMs = 2_000;
+
     private long _toldMs;
 
     /// <summary>How far the peer's clock is ahead, in whole seconds; null when the peer does not tell its time.</summary>
@@ -17,7 +18,7 @@ internal sealed class WallClocks
     public long Own(DateTimeOffset now, long steadyUs)
     {
         var beganMs = now.ToUnixTimeMilliseconds() - (uint)(steadyUs / 1000);
-        return Math.Abs(beganMs - _toldMs) < Bounds.ClockNewsMinMs ? _toldMs : _toldMs = beganMs;
+        return Math.Abs(beganMs - _toldMs) < ClockNewsMinMs ? _toldMs : _toldMs = beganMs;
     }
 
     /// <summary>Takes a heartbeat.</summary>

@@ -8,6 +8,15 @@ namespace Cheops.Agent.Mesh.Protocol;
 /// </summary>
 internal sealed class WindowBudget
 {
+    /// <summary>Most credit that an opening gives for its response, beyond the first window.</summary>
+    internal const int StreamAdvanceSizeMax = 1024 * 1024;
+
+    /// <summary>What such credit may add up to at a site.</summary>
+    internal const long StreamAdvanceBudget = 12L * 1024 * 1024;
+
+    /// <summary>What the windows of all streams of a site may add up to, beyond what each starts with.</summary>
+    internal const long StreamWindowBudget = 24L * 1024 * 1024;
+
     private long _advanced;
     private long _grown;
     private long _held;
@@ -18,15 +27,15 @@ internal sealed class WindowBudget
     /// <summary>Takes credit for an opening: the less, the more is given out already.</summary>
     public long TakeAdvance()
     {
-        var bytes = (Bounds.StreamAdvanceBudget - Volatile.Read(ref _advanced)) * Bounds.StreamAdvanceSizeMax / Bounds.StreamAdvanceBudget;
-        return bytes > 0 && TryAdd(ref _advanced, bytes, Bounds.StreamAdvanceBudget) ? bytes : 0;
+        var bytes = (StreamAdvanceBudget - Volatile.Read(ref _advanced)) * StreamAdvanceSizeMax / StreamAdvanceBudget;
+        return bytes > 0 && TryAdd(ref _advanced, bytes, StreamAdvanceBudget) ? bytes : 0;
     }
 
     /// <summary>Returns a window's new growth: at most a third of what the others leave, so that all come to equal shares.</summary>
     public long Resize(long grown, long wanted, long least)
     {
-        var next = Math.Max(least, Math.Min(wanted, (Bounds.StreamWindowBudget - Volatile.Read(ref _grown) + grown) / 3));
-        return TryAdd(ref _grown, next - grown, Bounds.StreamWindowBudget) ? next : grown;
+        var next = Math.Max(least, Math.Min(wanted, (StreamWindowBudget - Volatile.Read(ref _grown) + grown) / 3));
+        return TryAdd(ref _grown, next - grown, StreamWindowBudget) ? next : grown;
     }
 
     /// <summary>Gives back what a window has taken.</summary>

@@ -19,8 +19,11 @@ namespace Cheops.Agent.Mesh.Relaying;
 [SuppressMessage("Design", "CA1001", Justification = "A semaphore without a wait handle holds nothing to dispose of.")]
 internal sealed class OccasionalLinks(RelayedLinks relayed, IMesh mesh, Action ask, Action<string> changed, TimeProvider time)
 {
+    /// <summary>Links that a site makes at the same time to sites that have none until they are needed.</summary>
+    private const int OccasionalLinksMadeMax = 32;
+
     private readonly Lock _gate = new();
-    private readonly SemaphoreSlim _turns = new(Bounds.OccasionalLinksMadeMax);
+    private readonly SemaphoreSlim _turns = new(OccasionalLinksMadeMax);
     private volatile Dictionary<string, Known> _sites = [];
     private ImmutableArray<SiteStatus> _statuses = [];
 

@@ -1,6 +1,5 @@
 using System.Buffers;
 using Cheops.Agent.Transport;
-using Cheops.Proto;
 
 namespace Cheops.Agent.Mesh.Relaying;
 
@@ -10,6 +9,9 @@ namespace Cheops.Agent.Mesh.Relaying;
 /// </summary>
 internal sealed class Relay(RelayLimits limits, TimeProvider time)
 {
+    /// <summary>Bytes that are relayed in one turn.</summary>
+    internal const int RelayPieceSize = 16 * 1024;
+
     private readonly RelayPace _pace = new(limits.MegabytesPerSecond);
     private readonly long _startedAt = time.GetTimestamp();
     private int _links;
@@ -56,10 +58,10 @@ internal sealed class Relay(RelayLimits limits, TimeProvider time)
     {
         // While nothing comes there is no room taken for it.
         await from.ReceiveAsync(Memory<byte>.Empty);
-        var piece = ArrayPool<byte>.Shared.Rent(Bounds.RelayPieceSize);
+        var piece = ArrayPool<byte>.Shared.Rent(RelayPieceSize);
         try
         {
-            var count = await from.ReceiveAsync(piece.AsMemory(0, Bounds.RelayPieceSize));
+            var count = await from.ReceiveAsync(piece.AsMemory(0, RelayPieceSize));
             if (count == 0) return false;
             var waitUs = _pace.Take(count, (long)time.GetElapsedTime(_startedAt).TotalMicroseconds);
             if (waitUs >= 1000) await Task.Delay(TimeSpan.FromMicroseconds(waitUs), time);

@@ -49,6 +49,9 @@ internal sealed class RelayedParts
 /// </summary>
 internal sealed class RelayedLinks(RelayedParts parts)
 {
+    /// <summary>How long a link through another site is kept when the site is reached again, or nothing uses it.</summary>
+    internal const int RelayKeptMs = 10 * Bounds.HeartbeatMs;
+
     /// <summary>The service under which agents ask for a way to a site (the scope), and tell that site who asks (the client).</summary>
     private const string Service = "cheops.relay";
 
@@ -120,7 +123,7 @@ internal sealed class RelayedLinks(RelayedParts parts)
         lock (link)
         {
             // The caller ends it, and may have done so when this end has seen nothing for almost as long.
-            if (link.SpareMs >= Bounds.RelayKeptMs - (link.IsCaller ? 0 : 2 * Bounds.HeartbeatMs)) return false;
+            if (link.SpareMs >= RelayKeptMs - (link.IsCaller ? 0 : 2 * Bounds.HeartbeatMs)) return false;
             if (link.IsCaller) link.SpareMs = 0;
             return true;
         }
@@ -171,8 +174,8 @@ internal sealed class RelayedLinks(RelayedParts parts)
             link.SpareMs = IsSpare(link) ? link.SpareMs + Bounds.LinkTickMs : 0;
 
             // What the other end has sent last may still be under way.
-            isOver = link.IsCaller && link.SpareMs >= Bounds.RelayKeptMs
-                && link.SpareMs - Bounds.RelayKeptMs + Bounds.HeartbeatMs >= 2 * link.Session.Status.Delay.TotalMilliseconds;
+            isOver = link.IsCaller && link.SpareMs >= RelayKeptMs
+                && link.SpareMs - RelayKeptMs + Bounds.HeartbeatMs >= 2 * link.Session.Status.Delay.TotalMilliseconds;
         }
 
         if (link.LeftMs < 0) End(link, $"nothing is heard through {link.Session.Through}");
@@ -272,7 +275,7 @@ internal sealed class RelayedLinks(RelayedParts parts)
         link.Session.End(why);
         link.Transport.Abort();
         link.Carrier?.AddCarriers(-1);
-        parts.Ended(link.Session, link.SpareMs >= Bounds.RelayKeptMs - (2 * Bounds.HeartbeatMs));
+        parts.Ended(link.Session, link.SpareMs >= RelayKeptMs - (2 * Bounds.HeartbeatMs));
     }
 
     // ---- asked by others --------------------------------------------------------------------------------------------------

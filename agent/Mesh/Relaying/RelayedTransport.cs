@@ -3,7 +3,6 @@ using System.Buffers.Binary;
 using System.Diagnostics.CodeAnalysis;
 using Cheops.Agent.Mesh.Protocol;
 using Cheops.Agent.Transport;
-using Cheops.Proto;
 
 namespace Cheops.Agent.Mesh.Relaying;
 
@@ -16,6 +15,9 @@ namespace Cheops.Agent.Mesh.Relaying;
 [SuppressMessage("Design", "CA1001", Justification = "A semaphore without a wait handle holds nothing to dispose of.")]
 internal sealed class RelayedTransport(ByteTransport bytes, Action ended) : ILinkTransport
 {
+    /// <summary>Largest message of a link through another site: as over NATS.</summary>
+    private const int RelayedMessageSizeMax = 1024 * 1024;
+
     private const int HeadSize = 5;
 
     private readonly SemaphoreSlim _turn = new(1);
@@ -56,7 +58,7 @@ internal sealed class RelayedTransport(ByteTransport bytes, Action ended) : ILin
             while (await FillAsync(head))
             {
                 var size = BinaryPrimitives.ReadInt32LittleEndian(head);
-                if (size is < 0 or > Bounds.RelayedMessageSizeMax || head[4] > (byte)LinkLane.Bulk) break;
+                if (size is < 0 or > RelayedMessageSizeMax || head[4] > (byte)LinkLane.Bulk) break;
                 if (message.Length < size) message = new byte[size];
                 if (!await FillAsync(message.AsMemory(0, size))) break;
                 receive((LinkLane)head[4], message.AsMemory(0, size));

@@ -14,11 +14,17 @@ namespace Cheops.Agent.Replication.Admin;
 /// <summary><c>cheops replicants check</c>.</summary>
 /// <remarks>
 /// An unlimited check covers all replicants, in batches, so that it holds only their keys. Its response must still fit into what a
-/// command reads: beyond <see cref="Bounds.CheckListedMax"/> results it only counts, and leaves out those without a finding first.
+/// command reads: beyond <c>CheckCommand.CheckListedMax</c> results it only counts, and leaves out those without a finding first.
 /// </remarks>
 internal sealed class CheckCommand(
     ReplicationContext context, ReplicantFinder finder, ResourceIndex index, ReplicaChecks checks, GoneReplicants gone)
 {
+    /// <summary>Most replicants whose records a check holds at a time.</summary>
+    internal const int CheckBatchSize = 1_000;
+
+    /// <summary>Most results that a check of all replicants lists; it counts the others.</summary>
+    private const int CheckListedMax = 10_000;
+
     /// <summary>Takes <c>name=…</c>, <c>service=…</c> and <c>limit=N</c>.</summary>
     public async Task<ApiAnswer> RunAsync(ApiRequest request, CommandProgress progress)
     {
@@ -31,13 +37,13 @@ internal sealed class CheckCommand(
         progress.Enter(Phase.Checking);
 
         using var deadline = context.DeadlineOf(progress, Bounds.CheckTimeMaxMs);
-        var report = new Report(progress.IsUnlimited ? Bounds.CheckListedMax : int.MaxValue);
+        var report = new Report(progress.IsUnlimited ? CheckListedMax : int.MaxValue);
         var isComplete = true;
-        for (var start = 0; start < count && isComplete; start += Bounds.CheckBatchSize)
+        for (var start = 0; start < count && isComplete; start += CheckBatchSize)
         {
             // A replicant may have changed its sites, or ended, while earlier batches were checked.
             var batch = new List<ReplicantRecord>();
-            foreach (var entry in keys.GetRange(start, Math.Min(Bounds.CheckBatchSize, count - start)))
+            foreach (var entry in keys.GetRange(start, Math.Min(CheckBatchSize, count - start)))
             {
                 if ((index.Find(entry.Group, entry.Key) ?? index.Find(entry.Key)) is { } record) batch.Add(record);
                 else progress.Advance();

@@ -14,6 +14,9 @@ namespace Cheops.Agent.Replication.Admin;
 /// </remarks>
 internal sealed class RetryAllCommand(ReplicationContext context, GroupRegistry groups)
 {
+    /// <summary>Most retries that one command records concurrently.</summary>
+    private const int ConcurrentRetriesMax = 128;
+
     /// <summary>Takes <c>site=…</c>, and <c>limit=N</c> for the list of what is left out.</summary>
     public async Task<ApiAnswer> RunAsync(ApiRequest request)
     {
@@ -66,7 +69,7 @@ internal sealed class RetryAllCommand(ReplicationContext context, GroupRegistry 
         {
             if (WhyLeftOut(operation, site) is { } reason) tally.Leave(operation, reason);
             else recording.Add(PermitAsync(operation));
-            if (recording.Count < Bounds.ConcurrentRetriesMax) continue;
+            if (recording.Count < ConcurrentRetriesMax) continue;
             await Task.WhenAll(recording);
             recording.Clear();
         }

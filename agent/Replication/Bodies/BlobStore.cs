@@ -22,6 +22,9 @@ internal sealed class BlobLostException(string detail) : IOException(detail);
 /// </summary>
 internal sealed class BlobStore(string site, IContentStore store, IMesh mesh, Deadlines deadlines, TimeProvider time) : IAgentService
 {
+    /// <summary>How long after its receipt a stored body is read without a check of its hash.</summary>
+    internal const int BodyTrustedMs = 30_000;
+
     /// <summary>The service by which agents fetch blobs from each other. No application's service can have this name.</summary>
     public const string LinkService = "cheops.contents";
 
@@ -139,7 +142,7 @@ internal sealed class BlobStore(string site, IContentStore store, IMesh mesh, De
         if (store.Open(hash) is not { } reader) return null;
         lock (_gate)
         {
-            if (_hashedAt.TryGetValue(hash, out var at) && time.GetElapsedTime(at).TotalMilliseconds < Bounds.BodyTrustedMs) return reader;
+            if (_hashedAt.TryGetValue(hash, out var at) && time.GetElapsedTime(at).TotalMilliseconds < BodyTrustedMs) return reader;
         }
 
         return new CheckedReader(reader, hash, () =>

@@ -14,6 +14,9 @@ namespace Cheops.Agent.Replication.Consensus;
 /// <summary>Orders the operations of each set of sites with a Raft group of those sites, and with a witness for a pair.</summary>
 internal sealed class RaftProtocol : IOrderedProtocol
 {
+    /// <summary>Heartbeats between two checkpoints of the replicant table.</summary>
+    private const int CheckpointTicks = 10;
+
     private readonly GroupRunnerParts _parts;
     private readonly Func<Func<GroupFounding, IGroupMachine>, ValueTask<IGroupHost>> _openHost;
     private readonly ConcurrentDictionary<GroupRunner, RaftGroup> _groups = new();
@@ -100,7 +103,7 @@ internal sealed class RaftProtocol : IOrderedProtocol
 
         // Once the table is durable, hardly any of the log is needed.
         var host = Runners.Host.Result;
-        var isCheckpointDue = ++_ticks % Bounds.CheckpointTicks == 0;
+        var isCheckpointDue = ++_ticks % CheckpointTicks == 0;
         var isRoomShort = !isCheckpointDue && host.IsRoomShort;
         if (isCheckpointDue) _parts.Index.Store.AddCommonPaths();
         if (isCheckpointDue || isRoomShort || _parts.Index.UnloggedChanges != _durableChanges) await CheckpointAsync();

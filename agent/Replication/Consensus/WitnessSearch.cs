@@ -13,6 +13,12 @@ namespace Cheops.Agent.Replication.Consensus;
 /// </summary>
 internal sealed class WitnessSearch
 {
+    /// <summary>Heartbeats between two scans for pairs of sites that lack a witness.</summary>
+    private const int WitnessTicks = 5;
+
+    /// <summary>How long a witness may be silent before another site takes its place, if there is one, in milliseconds.</summary>
+    private const int WitnessSilentMaxMs = 600_000;
+
     private readonly GroupRunnerParts _parts;
     private readonly WorkQueue<GroupId> _queue;
 
@@ -24,7 +30,7 @@ internal sealed class WitnessSearch
 
     public void Tick()
     {
-        if (++_ticks % Bounds.WitnessTicks != 0) return;
+        if (++_ticks % WitnessTicks != 0) return;
         _queue.Sync(_parts.Groups.Where(LacksWitness).Select(runner => runner.Founding.Id));
         _queue.Tick(Bounds.WitnessesAtOnceMax);
     }
@@ -32,7 +38,7 @@ internal sealed class WitnessSearch
     private bool LacksWitness(GroupRunner runner) =>
         runner.Founding.Sites is { Length: 2 } sites && sites.Contains(_parts.Site)
         && (runner.Group!.Witness is not { } witness
-            || _parts.Shared.Silent.IsSilent(witness, TimeSpan.FromMilliseconds(Bounds.WitnessSilentMaxMs)));
+            || _parts.Shared.Silent.IsSilent(witness, TimeSpan.FromMilliseconds(WitnessSilentMaxMs)));
 
     private async Task<WorkResult> AddWitnessAsync(GroupId id)
     {

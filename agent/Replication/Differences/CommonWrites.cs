@@ -20,6 +20,9 @@ namespace Cheops.Agent.Replication.Differences;
 /// </summary>
 internal sealed class CommonWrites(DifferenceParts parts, DryRuns dryRuns) : IWriteStep
 {
+    /// <summary>Most bytes of the paths by which an operation says what its person has changed.</summary>
+    private const int ChangedFieldsSizeMax = 4 * 1024;
+
     private readonly ReplicationContext _context = parts.Context;
 
     public bool KeepsDocuments => true;
@@ -141,7 +144,7 @@ internal sealed class CommonWrites(DifferenceParts parts, DryRuns dryRuns) : IWr
     // A path stands for all that is below it, so shorter ones say the same less exactly.
     private static List<string> Shortened(List<string> paths)
     {
-        for (var depth = 8; paths.Sum(Encoding.UTF8.GetByteCount) > Bounds.ChangedFieldsSizeMax && depth > 0; depth--)
+        for (var depth = 8; paths.Sum(Encoding.UTF8.GetByteCount) > ChangedFieldsSizeMax && depth > 0; depth--)
             paths = [.. paths.Select(path => string.Join('/', path.Split('/').Take(depth + 1))).Distinct()];
         return paths;
     }

@@ -2,7 +2,6 @@ using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance.Reading;
 using Cheops.Agent.Replication.Model;
-using Cheops.Proto;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Differences;
@@ -10,6 +9,9 @@ namespace Cheops.Agent.Replication.Differences;
 /// <summary>Gives a copy the original's record of who has written each field, so that later changes mean the same at both.</summary>
 internal sealed class CopiedWriters(DifferenceParts parts) : IReplicaVariant
 {
+    /// <summary>Most attempts to give a copy its original's field managers, while controllers change it.</summary>
+    private const int WritersTriesMax = 8;
+
     /// <inheritdoc/>
     public Task<AttemptResult> RunAsync(Attempt attempt, Func<Attempt, Task<AttemptResult>> run) =>
         attempt.Operation.Kind == OperationKind.Create && attempt.Operation.IsCopy()
@@ -28,7 +30,7 @@ internal sealed class CopiedWriters(DifferenceParts parts) : IReplicaVariant
             var (form, status) = (await parts.Documents.FormOfAsync(copy, [.. attempt.Job.BodyHolders]), 409);
 
             // The site's controllers write to a new resource at once.
-            for (var tries = 0; status == 409 && tries < Bounds.WritersTriesMax; tries++)
+            for (var tries = 0; status == 409 && tries < WritersTriesMax; tries++)
             {
                 var read = (await parts.Instance.Reader.GetAsync(copy, path, ReadOptions.None, attempt.Cancellation)).Response;
                 if (read is not { Status: 200 } || rules.PatchOfWriters(form.Body, read.Body) is not { } patch) return result;

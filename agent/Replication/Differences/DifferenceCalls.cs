@@ -12,6 +12,12 @@ namespace Cheops.Agent.Replication.Differences;
 /// <summary>Tells the other sites the names of this site's own fields, and ends differences. No value travels.</summary>
 internal sealed class DifferenceCalls(DifferenceParts parts, OwnFieldKeeper keeper) : AgentService(LinkService, Bounds.GroupEntrySizeMax)
 {
+    /// <summary>How often a site looks for differences that it has still to tell, to settle or to forget.</summary>
+    private const int DifferencesSweepMs = 5_000;
+
+    /// <summary>After how long a site is told of differences again, in case it has lost its data.</summary>
+    private const int DifferencesRetellMs = 300_000;
+
     public const string LinkService = "cheops.differences";
 
     private const string NamesPath = "/names";
@@ -24,7 +30,7 @@ internal sealed class DifferenceCalls(DifferenceParts parts, OwnFieldKeeper keep
 
     // By replicant and site: the names that the site has got. Only who has the turn in _announcements reads an entry.
     private readonly ExpiringMap<string, string> _told =
-        new(4 * Bounds.DifferingReplicantsMax, TimeSpan.FromMilliseconds(Bounds.DifferencesRetellMs), parts.Context.Time);
+        new(4 * Bounds.DifferingReplicantsMax, TimeSpan.FromMilliseconds(DifferencesRetellMs), parts.Context.Time);
 
     private HashSet<DifferenceEntry> _orphans = [];
     private Task _sweep = Task.CompletedTask;
@@ -76,7 +82,7 @@ internal sealed class DifferenceCalls(DifferenceParts parts, OwnFieldKeeper keep
     /// <summary>Is called once a heartbeat.</summary>
     public void Tick()
     {
-        if (parts.Table.Count > 0 && _sweep.IsCompleted && ++_ticks % (Bounds.DifferencesSweepMs / Bounds.HeartbeatMs) == 0)
+        if (parts.Table.Count > 0 && _sweep.IsCompleted && ++_ticks % (DifferencesSweepMs / Bounds.HeartbeatMs) == 0)
             _sweep = SweepAsync();
     }
 

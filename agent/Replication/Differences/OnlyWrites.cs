@@ -21,6 +21,9 @@ namespace Cheops.Agent.Replication.Differences;
 /// </summary>
 internal sealed class OnlyWrites(DifferenceParts parts, DifferenceCalls calls) : IWriteStep
 {
+    /// <summary>Most bytes of a replica, its differences and a request that changes it alone, together.</summary>
+    private const int DifferenceSizeMax = 256 * 1024;
+
     private readonly ReplicationContext _context = parts.Context;
 
     public bool KeepsDocuments => true;
@@ -76,10 +79,10 @@ internal sealed class OnlyWrites(DifferenceParts parts, DifferenceCalls calls) :
 
         var (fields, stored, was) = (parts.FieldsOf(record, before), parts.Table.Find(record), before.Json.ToJsonString());
         var size = (stored is null ? 0 : DifferenceTable.Encode(stored).Length - stored.Before.Length) + was.Length + change.BodySize;
-        if (size > Bounds.DifferenceSizeMax || (stored is null && parts.Table.Count >= Bounds.DifferingReplicantsMax))
+        if (size > DifferenceSizeMax || (stored is null && parts.Table.Count >= Bounds.DifferingReplicantsMax))
         {
             return Refuse(site, $"a site keeps the differences of {Bounds.DifferingReplicantsMax} replicants, each of at most "
-                + $"{Bounds.DifferenceSizeMax} bytes with the request. Use a resource of {site} alone");
+                + $"{DifferenceSizeMax} bytes with the request. Use a resource of {site} alone");
         }
 
         if (stored is { IsOverwritten: true }) return Refuse(site, $"{key.MetaId} is still to get its own values back. Try again", 503);

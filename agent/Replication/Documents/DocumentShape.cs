@@ -5,7 +5,6 @@ using Cheops.Agent.Profiles;
 using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Resources;
-using Cheops.Proto;
 
 namespace Cheops.Agent.Replication.Documents;
 
@@ -24,6 +23,9 @@ internal sealed record Document(JsonObject Json, FieldSet Fields)
 /// <summary>Says which fields of one kind of resource merge.</summary>
 internal sealed class DocumentShape
 {
+    /// <summary>The characters in the paths of all fields of a mergeable document. Each path repeats the names above it.</summary>
+    private const long FieldPathsLengthMax = 64 * 1024 * 1024;
+
     private const FieldOwner SiteOwn =
         FieldOwner.Stated | FieldOwner.IdName | FieldOwner.TimeShape | FieldOwner.LinkName | FieldOwner.RevisionName;
 
@@ -71,7 +73,7 @@ internal sealed class DocumentShape
         {
             return json is JsonObject whole
                 && JsonTree.TryParse(JsonFields.Edit(JsonTree.BytesOf(whole), new BodyEdit(_ignored))) is JsonObject merged
-                    ? new(whole, new FieldSet(merged, Kind.Keys, Bounds.FieldPathsLengthMax))
+                    ? new(whole, new FieldSet(merged, Kind.Keys, FieldPathsLengthMax))
                     : null;
         }
         catch (InvalidOperationException)

@@ -4,7 +4,6 @@ using Cheops.Agent.Replication.Instance.Reading;
 using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Resources;
-using Cheops.Proto;
 using Cheops.Proto.Http;
 using Cheops.Proto.Operations;
 
@@ -16,6 +15,9 @@ namespace Cheops.Agent.Replication.Execution;
 /// </summary>
 internal sealed class ReadinessWait(ReplicationContext context, JobReader replicas, ReplicaIds ids, Journal journal)
 {
+    /// <summary>How long a service may take to finish an operation that it accepted, before later operations go on.</summary>
+    private const int ReadinessMaxMs = 3_600_000;
+
     /// <summary>Makes a following site's attempt, or goes on waiting for a request that an earlier attempt has sent.</summary>
     public async Task<AttemptResult> FollowUntilReadyAsync(Attempt attempt, Func<Attempt, Task<AttemptResult>> follow)
     {
@@ -50,7 +52,7 @@ internal sealed class ReadinessWait(ReplicationContext context, JobReader replic
             return new(done);
 
         // A deletion need not wait for the resource to become ready.
-        if (execution.IsDeletionQueued || context.Time.GetElapsedTime(retry.StartedAt) > TimeSpan.FromMilliseconds(Bounds.ReadinessMaxMs))
+        if (execution.IsDeletionQueued || context.Time.GetElapsedTime(retry.StartedAt) > TimeSpan.FromMilliseconds(ReadinessMaxMs))
             return new(done);
 
         var path = done.Result.LocalId.Length > 0 ? job.View.Key.ItemPath(done.Result.LocalId) : job.ItemPathAt(context.Site);

@@ -18,6 +18,9 @@ namespace Cheops.Agent.Replication.Handovers;
 /// </remarks>
 internal sealed class HandoverDriver
 {
+    /// <summary>The first pause before the sites of a handover are asked again, in milliseconds.</summary>
+    private const int HandoverPauseMinMs = 10;
+
     private readonly ProtocolParts _parts;
     private readonly ReplicationContext _context;
     private readonly GroupRegistry _groups;
@@ -84,7 +87,7 @@ internal sealed class HandoverDriver
     private async Task<WorkResult> AttemptAsync(OpenHandover open)
     {
         // Clients wait meanwhile, so the first attempts do not wait for a tick.
-        for (var pauseMs = Bounds.HandoverPauseMinMs; open.Phase != HandoverPhase.None; pauseMs *= 2)
+        for (var pauseMs = HandoverPauseMinMs; open.Phase != HandoverPhase.None; pauseMs *= 2)
         {
             var ageMs = _context.Time.GetElapsedTime(open.SeenAt ??= _context.Time.GetTimestamp()).TotalMilliseconds;
             var timeMaxMs = _context.TimeoutMs(Bounds.HandoverTimeMaxMs, LinkDelays.GroupRoundTrips);

@@ -34,6 +34,9 @@ internal sealed class OpenHandover(Handover handover, HandoverPhase phase)
 /// <remarks>Whoever changes a replicant holds a pass meanwhile. A handover gives out no more passes, and waits for the others.</remarks>
 internal sealed class HandoverGate
 {
+    /// <summary>Handovers that a site takes part in at once.</summary>
+    private const int HandoversMax = 32;
+
     private readonly IReplicantTable _table;
     private readonly Lock _gate = new();
     private readonly Dictionary<ReplicantKey, Pass> _passes = [];
@@ -46,7 +49,7 @@ internal sealed class HandoverGate
         var stored = new ArrayBufferWriter<byte>();
         if (!table.MayHold(IndexKeys.Handovers) || !table.TryGet(IndexKeys.Handovers, stored)) return;
         var reader = new EntryReader(stored.WrittenMemory);
-        for (var left = reader.Count(Bounds.HandoversMax); left > 0; left--)
+        for (var left = reader.Count(HandoversMax); left > 0; left--)
         {
             var phase = (HandoverPhase)reader.Byte();
             if (Handover.Decode(reader.Bytes(Bounds.TableValueSizeMax)) is { } handover) _open = [.. _open, new(handover, phase)];
@@ -98,7 +101,7 @@ internal sealed class HandoverGate
                     : throw new CommandException(409, "another move of it came first; wait until it is over and look again");
             }
 
-            if (_open.Length == Bounds.HandoversMax) throw new CommandException(503, $"{_open.Length} moves are under way; try again");
+            if (_open.Length == HandoversMax) throw new CommandException(503, $"{_open.Length} moves are under way; try again");
             open = new OpenHandover(handover, HandoverPhase.Stopped) { IsBeginning = true };
             Store([.. _open, open], open, open.Phase);
             return open;

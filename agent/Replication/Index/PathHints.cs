@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Translation.Text;
-using Cheops.Proto;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Index;
@@ -10,6 +9,9 @@ namespace Cheops.Agent.Replication.Index;
 /// <remarks>The hints are in memory only, since they depend on the present profiles. After a start, one scan restores them.</remarks>
 internal sealed class PathHints(ProfileSet profiles, bool isComplete)
 {
+    /// <summary>Most paths with capitals, and most collections from before a change of the profile, that are kept in memory.</summary>
+    private const int PathHintsMax = 16_384;
+
     private readonly ConcurrentDictionary<string, string> _withCapitals = new(StringComparer.OrdinalIgnoreCase);
     private readonly ConcurrentDictionary<string, string> _earlier = new();
     private readonly Lock _scan = new();
@@ -65,7 +67,7 @@ internal sealed class PathHints(ProfileSet profiles, bool isComplete)
 
     private void Put(ConcurrentDictionary<string, string> hints, string service, string path)
     {
-        if (!hints.ContainsKey(service + path) && hints.Count < Bounds.PathHintsMax) hints[service + path] = path;
+        if (!hints.ContainsKey(service + path) && hints.Count < PathHintsMax) hints[service + path] = path;
         _hasAny = true;
     }
 }

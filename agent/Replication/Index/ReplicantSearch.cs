@@ -1,7 +1,6 @@
 using System.Text;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Translation.Text;
-using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Store.Table;
 
@@ -15,6 +14,9 @@ internal readonly record struct NamedReplicants(IReadOnlyList<ReplicantRecord> F
 /// <summary>Finds replicants by the path or the id that a person types.</summary>
 internal sealed class ReplicantSearch(string site, ProfileSet profiles, IReplicantTable table, ResourceIndex index, TimeProvider time)
 {
+    /// <summary>How long a replicant is looked for among all of them by a name alone; less than a command waits.</summary>
+    internal const int NameSearchTimeMaxMs = 2_000;
+
     /// <summary>The most matches that are collected. More are not needed to report that a name is ambiguous.</summary>
     public const int FoundMax = 10;
 
@@ -80,7 +82,7 @@ internal sealed class ReplicantSearch(string site, ProfileSet profiles, IReplica
         bool Has(string value) => value.Contains(text, StringComparison.OrdinalIgnoreCase);
     }
 
-    /// <summary>Scans the table for at most <see cref="Bounds.NameSearchTimeMaxMs"/>.</summary>
+    /// <summary>Scans the table for at most <see cref="NameSearchTimeMaxMs"/>.</summary>
     /// <param name="hint">A text that each wanted record contains, in any case. It spares decoding the others.</param>
     /// <param name="isWanted">The filter.</param>
     /// <param name="countMax">The scan ends when it has found so many.</param>
@@ -97,7 +99,7 @@ internal sealed class ReplicantSearch(string site, ProfileSet profiles, IReplica
                 found.Add(record);
             }
 
-            isInTime = ++scanned % RecordsBetweenChecks != 0 || time.GetElapsedTime(started).TotalMilliseconds < Bounds.NameSearchTimeMaxMs;
+            isInTime = ++scanned % RecordsBetweenChecks != 0 || time.GetElapsedTime(started).TotalMilliseconds < NameSearchTimeMaxMs;
             return isInTime && found.Count < countMax;
         });
         return new([.. found.OrderBy(static record => record.Key.ToString(), StringComparer.Ordinal)], isInTime);

@@ -86,6 +86,9 @@ internal sealed class Run(ReplicantKey key, OperationId id, string resource)
 /// <summary>This site's latest runs, by their containers. The table stores them, and all are in memory.</summary>
 internal sealed class RunTable
 {
+    /// <summary>Most runs, such as jobs, whose ends a site remembers. The oldest that all sites have passed goes first.</summary>
+    private const int RunsKeptMax = 4096;
+
     private const byte Version = 1;
 
     private readonly string _site;
@@ -223,7 +226,7 @@ internal sealed class RunTable
     private void Add(Run run)
     {
         if (_all.Count == 0) _table.Put(IndexKeys.Runs, [0]);
-        if (_all.Count >= Bounds.RunsKeptMax)
+        if (_all.Count >= RunsKeptMax)
         {
             var oldest = _all.Find(static one => one.IsSettled) ?? _all[0];
             _table.Remove(KeyOf(oldest));

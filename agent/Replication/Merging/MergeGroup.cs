@@ -20,6 +20,9 @@ namespace Cheops.Agent.Replication.Merging;
 /// </summary>
 internal sealed class MergeGroup : ISiteGroup
 {
+    /// <summary>Conflicts that a response warns of by name.</summary>
+    private const int MergeWarningsMax = 3;
+
     private readonly StepParts _parts;
     private readonly MergeBacklog _backlog;
     private readonly RecordMirror _mirror;
@@ -241,9 +244,9 @@ internal sealed class MergeGroup : ISiteGroup
     {
         var conflicts = Conflicts.Of(key);
         var named =
-            conflicts.TakeLast(Bounds.MergeWarningsMax).Select(static one => $"conflict {one.Id}: {one.Summary}; see 'cheops conflicts'");
+            conflicts.TakeLast(MergeWarningsMax).Select(static one => $"conflict {one.Id}: {one.Summary}; see 'cheops conflicts'");
         if (Partners.DescribeCut() is { } cut) named = named.Append(cut);
-        return conflicts.Count > Bounds.MergeWarningsMax ? named.Append($"{key.MetaId} has {conflicts.Count} conflicts in all") : named;
+        return conflicts.Count > MergeWarningsMax ? named.Append($"{key.MetaId} has {conflicts.Count} conflicts in all") : named;
     }
 
     public Task BarrierAsync(CancellationToken cancellation) => Task.CompletedTask;

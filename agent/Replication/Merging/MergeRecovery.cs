@@ -3,7 +3,6 @@ using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Steps;
 using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Replication.Model;
-using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Store.Log;
 
@@ -13,6 +12,9 @@ namespace Cheops.Agent.Replication.Merging;
 internal sealed class MergeRecovery(
     ReplicationContext context, Func<GroupId, RecordStore?> find, Func<ImmutableArray<string>, RecordStore> open)
 {
+    /// <summary>Replicants that an incident names.</summary>
+    private const int IncidentNamesMax = 10;
+
     /// <summary>The groups that have a frame which cannot be read, with the first reason.</summary>
     public Dictionary<GroupId, string> Unreadable { get; } = [];
 
@@ -55,8 +57,8 @@ internal sealed class MergeRecovery(
     {
         var lost = damage.RecordsLost > 0 ? $"its last {damage.RecordsLost} records are cut off" : "its last records may be lost";
         var keys = Salvaged.Select(static one => one.Key).Distinct().ToList();
-        var more = keys.Count > Bounds.IncidentNamesMax ? $" and {keys.Count - Bounds.IncidentNamesMax} more" : "";
+        var more = keys.Count > IncidentNamesMax ? $" and {keys.Count - IncidentNamesMax} more" : "";
         return $"the log of '&~' in 'merge' is damaged at position {damage.Position}: {lost}"
-            + (keys.Count > 0 ? $", with changes of {string.Join(", ", keys.Take(Bounds.IncidentNamesMax))}{more}" : "");
+            + (keys.Count > 0 ? $", with changes of {string.Join(", ", keys.Take(IncidentNamesMax))}{more}" : "");
     }
 }

@@ -16,6 +16,12 @@ namespace Cheops.Agent.Replication.Needs;
 /// </summary>
 internal sealed class LoanExchange : AgentService
 {
+    /// <summary>Most borrowers that a lending site is told of; the newest count.</summary>
+    private const int LoansToldMax = 2_048;
+
+    /// <summary>Bytes of what a lending site is told.</summary>
+    private const int LoansToldSizeMax = 1024 * 1024;
+
     public const string LinkService = "cheops.loans";
 
     private readonly ReplicationContext _context;
@@ -28,10 +34,10 @@ internal sealed class LoanExchange : AgentService
     private Borrower[]? _seenLoans, _seenLent;
 
     public LoanExchange(ReplicationContext context, LoanBook loans, LoanBook lent)
-        : base(LinkService, Bounds.LoansToldSizeMax)
+        : base(LinkService, LoansToldSizeMax)
     {
         (_context, _loans, _lent) = (context, loans, lent);
-        _client = new(LinkService, new(Bounds.LoansToldSizeMax, Bounds.ResponseTimeMaxMs), context.Mesh, context.Deadlines)
+        _client = new(LinkService, new(LoansToldSizeMax, Bounds.ResponseTimeMaxMs), context.Mesh, context.Deadlines)
         {
             Compresses = true,
         };
@@ -86,12 +92,12 @@ internal sealed class LoanExchange : AgentService
     private string BorrowedFrom(string site)
     {
         var borrowers = Array.FindAll(_loans.All(), one => one.Loan.Site == site);
-        return LoanBook.Write(borrowers.AsSpan(Math.Max(0, borrowers.Length - Bounds.LoansToldMax)));
+        return LoanBook.Write(borrowers.AsSpan(Math.Max(0, borrowers.Length - LoansToldMax)));
     }
 
     private void Take(string site, ReadOnlyMemory<byte> text)
     {
-        var (grant, told) = (_context.Mesh.GrantTo(site), LoanBook.Read(Encoding.UTF8.GetString(text.Span), Bounds.LoansToldMax));
+        var (grant, told) = (_context.Mesh.GrantTo(site), LoanBook.Read(Encoding.UTF8.GetString(text.Span), LoansToldMax));
         _lent.Replace(site, Array.FindAll(told.All(), one => grant.Of(one.Loan.Service) >= Access.Read && IsSegment(one.Id)
             && _context.Profiles.For(one.Service).Resources.GetValueOrDefault(one.Resource) is { } kind
             && Lending.MayBorrow(kind, one.Loan)));

@@ -2,19 +2,21 @@ using System.Collections.Concurrent;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
-using Cheops.Proto;
 
 namespace Cheops.Agent.Replication.Needs;
 
 /// <summary>Decides whether a lookup waits long for another site's service. A service that hangs must not hold up every request.</summary>
 internal sealed class LookupPatience(ReplicationContext context)
 {
+    /// <summary>How long lookups of needs use the short timeout for a site's service, after the long one has expired.</summary>
+    internal const int LookupPatiencePauseMs = 300_000;
+
     // When a long wait last ended without a result, by site and service.
     private readonly ConcurrentDictionary<string, long> _failedAt = new(StringComparer.Ordinal);
 
     /// <summary>False while the site reports the service as failing, and for a while after a long wait has brought no result.</summary>
     public bool MayWaitFor(string site, string service) => context.Mesh.Sites.Named(site)?.Troubles.ContainsKey(service) == false
-        && (!_failedAt.TryGetValue($"{site} {service}", out var at) || MsSince(at) > Bounds.LookupPatiencePauseMs);
+        && (!_failedAt.TryGetValue($"{site} {service}", out var at) || MsSince(at) > LookupPatiencePauseMs);
 
     /// <summary>Takes in the end of a lookup.</summary>
     /// <param name="seen">Its result.</param>

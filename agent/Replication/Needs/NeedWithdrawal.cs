@@ -16,6 +16,9 @@ namespace Cheops.Agent.Replication.Needs;
 internal sealed class NeedWithdrawal(
     ReplicationContext context, GroupRegistry groups, IGroupMoves moves, ResourceIndex index, LocalInstance instance, NeedFinder finder)
 {
+    /// <summary>How long a refused <c>deep</c> request waits for the deletion of each copy that was made for it.</summary>
+    private const int NeedWithdrawalWaitMaxMs = 3_000;
+
     /// <summary>The recent operations on a need.</summary>
     public List<OperationId> OperationsOf(NeedFinding found) => finder.RecordOf(found.Need.Key) is { } record
         ? [.. groups.Find(record.Group)?.History().Where(one => one.Key == record.Key && !one.IsRefused).Select(static one => one.Id) ?? []]
@@ -68,7 +71,7 @@ internal sealed class NeedWithdrawal(
         var submitted = (await group.SubmitAsync(deletion.Sparing(context.Site), reissue: null, cancellation)).Operation;
         if (submitted.IsRefused) throw new IOException(submitted.Describe());
 
-        using var patience = context.GroupDeadlineIn(Bounds.NeedWithdrawalWaitMaxMs, cancellation);
+        using var patience = context.GroupDeadlineIn(NeedWithdrawalWaitMaxMs, cancellation);
         return await group.WaitAsync(submitted, static now => now.IsFinished, patience.Token) is { IsFinished: true, IsDiverged: false }
             ? ""
             : $"not all copies of {record.Key.DisplayPath()} are deleted again; 'cheops operations' tells why";

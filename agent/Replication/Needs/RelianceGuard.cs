@@ -30,6 +30,9 @@ internal sealed class RelianceGuard(
     ReplicationContext context, ResourceIndex index, LoanBook lent, SiteClient siteClient, IWriteGuard before)
     : IWriteGuard
 {
+    /// <summary>Most resources that the warnings of one deletion name.</summary>
+    private const int ReliantsNamedMax = 4;
+
     private static readonly CallLimits Limits = new(Bounds.OperationResponseSizeMax, Timeouts.ReliantReadMs);
 
     private readonly string _site = context.Site;
@@ -45,7 +48,7 @@ internal sealed class RelianceGuard(
         await Scheduling.Yield();
 
         var (reliants, deleted) = (FindReliants(request, admitted.Plan), NameOf(request));
-        var named = reliants.GetRange(0, Math.Min(reliants.Count, Bounds.ReliantsNamedMax));
+        var named = reliants.GetRange(0, Math.Min(reliants.Count, ReliantsNamedMax));
         var warned = new HashSet<string>();
         foreach (var subject in await Task.WhenAll(named.ConvertAll(one => DescribeAsync(request, one))))
         {

@@ -34,6 +34,11 @@ internal sealed class Preflight(
     InstanceClient client,
     IReplicaVariant variants) : AgentService(LinkService, Bounds.GroupEntrySizeMax)
 {
+    /// <summary>
+    /// Most open operations of a group whose sites still get a preflight. With more, the sites are too far behind to judge.
+    /// </summary>
+    private const int PreflightOpenMax = 1_000;
+
     public const string LinkService = "cheops.trials";
 
     private const string ReferencesPath = "/references";
@@ -112,7 +117,7 @@ internal sealed class Preflight(
     // A site that has yet to create the namespace, for example, would refuse a create that it accepts a moment later.
     private bool HasPrerequisiteLeft(string site, DecodedOperation create) => groups.All.Any(group =>
         group.Sites.Contains(site)
-        && (group.OpenCount > Bounds.PreflightOpenMax
+        && (group.OpenCount > PreflightOpenMax
             || group.Open(open => IsLeftBeside(create, open, site)).Any(earlier =>
                 MayNeed(context.ProfileOf(create.Replicant), create, earlier.Key) || MayFreeName(earlier, create))));
 
@@ -156,7 +161,7 @@ internal sealed class Preflight(
     private async Task<PreflightRefusal?> CompareReferencesAsync(DecodedOperation change)
     {
         using var deadline = context.DeadlineIn(Timeouts.PreflightMs, context.Closing);
-        var isQuiet = groups.All.All(group => group.OpenCount <= Bounds.PreflightOpenMax && group.Open(IsUnderWay).IsEmpty);
+        var isQuiet = groups.All.All(group => group.OpenCount <= PreflightOpenMax && group.Open(IsUnderWay).IsEmpty);
         try
         {
             return await references.CompareAsync(change, isQuiet, ReadOptions.None, deadline.Token) is { } mismatch

@@ -43,6 +43,9 @@ internal sealed record ContentProbe(DecodedOperation Described, Comparison OfOld
 internal sealed class ReplicaProbe(ReplicationContext context, ReplicaComparer comparer)
     : AgentService(LinkService, Bounds.GroupEntrySizeMax + Bounds.ComparedSizeMax)
 {
+    /// <summary>How long another site may read data to compare them, for a command with <c>--wait</c>.</summary>
+    private const int UnlimitedProbeTimeMaxMs = 6 * 3_600_000;
+
     public const string LinkService = "cheops.looks";
 
     private const string WholePath = "/whole";
@@ -60,7 +63,7 @@ internal sealed class ReplicaProbe(ReplicationContext context, ReplicaComparer c
         context.ClientOf(LinkService, new(4 * Bounds.ResponseExcerptSizeMax, Bounds.SlowProbeTimeMaxMs));
 
     private readonly AgentClient _unlimitedClient =
-        context.ClientOf(LinkService, new(4 * Bounds.ResponseExcerptSizeMax, Bounds.UnlimitedProbeTimeMaxMs));
+        context.ClientOf(LinkService, new(4 * Bounds.ResponseExcerptSizeMax, UnlimitedProbeTimeMaxMs));
 
     /// <summary>Asks the sites concurrently. This site may be among them.</summary>
     /// <param name="described">An operation whose body is the representation, with meta-ids, and whose user the sites read as.</param>

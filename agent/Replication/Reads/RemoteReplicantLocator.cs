@@ -25,16 +25,31 @@ internal readonly record struct LocatorCounters(long Asked, long Shed);
 internal sealed class RemoteReplicantLocator(ReplicationContext context, GroupRegistry groups, ResourceIndex index)
     : AgentService(LinkService, 0)
 {
+    /// <summary>Most sites that are asked, nearest first, whether a path names a replicant of theirs.</summary>
+    private const int RemoteSitesMax = 128;
+
+    /// <summary>How long the other sites' responses about a path are cached.</summary>
+    internal const int RemoteCacheKeepMs = 2_000;
+
+    /// <summary>Most paths whose responses are cached. While the cache is full, no site is asked about another path.</summary>
+    internal const int RemoteCachedMax = 256;
+
+    /// <summary>
+    /// How long a path means this site's own resource after that was deleted: a repeated DELETE must not delete a replicant of that name at
+    /// other sites.
+    /// </summary>
+    private const int DeletedPathKeepMs = 600_000;
+
     public const string LinkService = "cheops.replicants";
 
     private readonly Lock _gate = new();
     private readonly AgentClient _client = context.ClientOf(LinkService, new(1024, Timeouts.RemoteMs));
 
     private readonly ExpiringMap<(string Service, string Path), Task<Found?>> _cache =
-        new(Bounds.RemoteCachedMax, TimeSpan.FromMilliseconds(Bounds.RemoteCacheKeepMs), context.Time);
+        new(RemoteCachedMax, TimeSpan.FromMilliseconds(RemoteCacheKeepMs), context.Time);
 
     private readonly ExpiringMap<(string Service, string Path), bool> _deletedHere =
-        new(Bounds.DeletedPathsKeptMax, TimeSpan.FromMilliseconds(Bounds.DeletedPathKeepMs), context.Time);
+        new(Bounds.DeletedPathsKeptMax, TimeSpan.FromMilliseconds(DeletedPathKeepMs), context.Time);
 
     private Holders _holders = new([], []);
     private LocatorCounters _counters;
@@ -90,7 +105,7 @@ internal sealed class RemoteReplicantLocator(ReplicationContext context, GroupRe
         var (mesh, holders) = (context.Mesh.Sites, Volatile.Read(ref _holders));
         if (holders.Mesh == mesh) return holders.Sites;
         var sites = mesh.Where(site => site is { IsSelf: false, IsOccasional: false, HoldsReplicants: true, State: SiteState.Up });
-        holders = new Holders(mesh, [.. sites.NearestFirst().Take(Bounds.RemoteSitesMax).Select(site => site.Name)]);
+        holders = new Holders(mesh, [.. sites.NearestFirst().Take(RemoteSitesMax).Select(site => site.Name)]);
         Volatile.Write(ref _holders, holders);
         return holders.Sites;
     }

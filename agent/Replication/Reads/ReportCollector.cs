@@ -18,9 +18,24 @@ namespace Cheops.Agent.Replication.Reads;
 /// <param name="noteReported">Records durably that the next start needs no reports.</param>
 internal sealed class ReportCollector(ReplicationContext context, GroupRegistry groups, Action noteReported)
 {
+    /// <summary>How long after its start an agent without data holds requests while it waits for other sites' reports.</summary>
+    internal const int StartHoldMaxMs = 5_000;
+
+    /// <summary>How often such an agent looks for new links, and at how far it has caught up.</summary>
+    internal const int ReportPollMs = 50;
+
+    /// <summary>How long one attempt to get a site's report may take, and one to catch up with its groups.</summary>
+    private const int ReportTimeMaxMs = 5_000;
+
+    /// <summary>How long an agent that gives no report is allowed for telling of its groups.</summary>
+    private const int OlderReportTimeMs = 2 * Bounds.HeartbeatMs;
+
+    /// <summary>The largest report.</summary>
+    private const int ReportSizeMax = 4 * 1024 * 1024;
+
     private static readonly Backoff Retries = new(Bounds.FollowPauseMinMs, Bounds.FollowPauseMaxMs);
 
-    private readonly AgentClient _client = context.ClientOf(SiteReporter.LinkService, new(Bounds.ReportSizeMax, Bounds.ReportTimeMaxMs));
+    private readonly AgentClient _client = context.ClientOf(SiteReporter.LinkService, new(ReportSizeMax, ReportTimeMaxMs));
 
     // The result is null for a site that went away before its report counted.
     private readonly Dictionary<string, Task<SiteReport?>> _asked = new(StringComparer.Ordinal);
@@ -64,14 +79,14 @@ internal sealed class ReportCollector(ReplicationContext context, GroupRegistry 
             }
 
             if (AreSufficient(sites)) return;
-            if (Hold.IsHolding && context.Time.GetElapsedTime(begun).TotalMilliseconds >= Bounds.StartHoldMaxMs)
+            if (Hold.IsHolding && context.Time.GetElapsedTime(begun).TotalMilliseconds >= StartHoldMaxMs)
             {
                 Hold.Release();
                 if (AreSufficient(sites)) return;
                 context.Events.Publish(new ReplicantsUnknown());
             }
 
-            await PauseAsync(Bounds.ReportPollMs);
+            await PauseAsync(ReportPollMs);
         }
     }
 
@@ -118,20 +133,20 @@ internal sealed class ReportCollector(ReplicationContext context, GroupRegistry 
         // An agent of 0.2.0 or earlier gives no report. It tells of its groups unasked, within a heartbeat of seeing this site.
         if (context.Mesh.Sites.Named(site) is not { } older || context.Mesh.WhyNotAmong(null, site, [context.Site]) is not null)
             return SiteReport.Nothing;
-        if (older.HoldsReplicants) await PauseAsync(context.TimeoutMs(Bounds.OlderReportTimeMs, 6, [site]));
+        if (older.HoldsReplicants) await PauseAsync(context.TimeoutMs(OlderReportTimeMs, 6, [site]));
         var shared = groups.All.Where(group => group.Sites.Contains(context.Site)).Select(static group => group.Id);
         return new([.. shared], [.. older.RoundTripsFromThere.Keys]);
     }
 
     private async Task<bool> TryCatchUpAsync(string site, SiteReport report)
     {
-        using var deadline = context.GroupDeadlineIn(Bounds.ReportTimeMaxMs, context.Closing);
+        using var deadline = context.GroupDeadlineIn(ReportTimeMaxMs, context.Closing);
         try
         {
             await Task.WhenAll(report.Groups.Select(async id =>
             {
                 while (groups.Find(id) is not { IsReady: true } group || !await HasAllAsync(group))
-                    await Task.Delay(TimeSpan.FromMilliseconds(Bounds.ReportPollMs), context.Time, deadline.Token);
+                    await Task.Delay(TimeSpan.FromMilliseconds(ReportPollMs), context.Time, deadline.Token);
             }));
             return true;
         }

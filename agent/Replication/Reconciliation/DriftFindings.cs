@@ -16,9 +16,18 @@ internal sealed record DriftFinding(ReplicantKey Key, string Site);
 /// </summary>
 internal sealed class DriftFindings
 {
+    /// <summary>Most replicants whose differing replicas are remembered for the metrics.</summary>
+    private const int FindingsMax = 4_096;
+
+    /// <summary>Pause between two rounds in which differing replicas that are due are compared again.</summary>
+    private const int FindingsRoundPauseMs = 2_000;
+
+    /// <summary>Most replicants in one such round.</summary>
+    private const int FindingsPerRoundMax = 8;
+
     private const string Round = "round";
 
-    private static readonly Backoff Pauses = new(2 * Bounds.FindingsRoundPauseMs, Bounds.SamplePauseMs);
+    private static readonly Backoff Pauses = new(2 * FindingsRoundPauseMs, Bounds.SamplePauseMs);
 
     private readonly Lock _gate = new();
     private readonly ReplicationContext _context;
@@ -49,7 +58,7 @@ internal sealed class DriftFindings
     public DriftFindings(ReplicationContext context, GroupRegistry groups, ResourceIndex index, ReplicaChecks checks)
     {
         (_context, _groups, _index, _checks) = (context, groups, index, checks);
-        _queue = context.NewQueue<string>(_ => CheckDueAsync(), Backoff.Constant(Bounds.FindingsRoundPauseMs));
+        _queue = context.NewQueue<string>(_ => CheckDueAsync(), Backoff.Constant(FindingsRoundPauseMs));
         checks.Checked = Note;
         context.Events.Subscribe<OperationDecided>(decided =>
         {
@@ -71,13 +80,13 @@ internal sealed class DriftFindings
         lock (_gate)
         {
             // What can never be compared must leave room for findings.
-            if (EntryOf(key, Bounds.FindingsMax / 2) is { } entry) (entry.HasChanged, entry.IsSuspected) = (true, true);
+            if (EntryOf(key, FindingsMax / 2) is { } entry) (entry.HasChanged, entry.IsSuspected) = (true, true);
         }
 
-        _queue.Add(Round, Bounds.FindingsRoundPauseMs);
+        _queue.Add(Round, FindingsRoundPauseMs);
     }
 
-    private Entry? EntryOf(ReplicantKey key, int countMax = Bounds.FindingsMax) =>
+    private Entry? EntryOf(ReplicantKey key, int countMax = FindingsMax) =>
         _entries.GetValueOrDefault(key) ?? (_entries.Count < countMax ? _entries[key] = new(key) : null);
 
     // A replica that could not be compared, or has operations left, keeps its finding. No checks at all mean that it is repaired.
@@ -115,7 +124,7 @@ internal sealed class DriftFindings
             entry.PauseMs = Pauses.After(entry.PauseMs);
         }
 
-        _queue.Add(Round, Bounds.FindingsRoundPauseMs);
+        _queue.Add(Round, FindingsRoundPauseMs);
     }
 
     private async Task<WorkResult> CheckDueAsync()
@@ -127,7 +136,7 @@ internal sealed class DriftFindings
             {
                 lock (_gate) _entries.Remove(entry.Key);
             }
-            else if (due.Count < Bounds.FindingsPerRoundMax && IsDue(entry, record))
+            else if (due.Count < FindingsPerRoundMax && IsDue(entry, record))
             {
                 due.Add(record);
             }

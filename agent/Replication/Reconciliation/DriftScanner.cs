@@ -20,6 +20,18 @@ namespace Cheops.Agent.Replication.Reconciliation;
 /// </remarks>
 internal sealed class DriftScanner
 {
+    /// <summary>Replicants in one sample for drift.</summary>
+    internal const int SamplesMax = 3;
+
+    /// <summary>Pause between two comparisons of all replicants, in milliseconds.</summary>
+    internal const int ComparePauseMs = 3_600_000;
+
+    /// <summary>The same when a sample shows a new difference.</summary>
+    internal const int CompareAgainPauseMs = 600_000;
+
+    /// <summary>Most replicants that are compared because a sample differs.</summary>
+    private const int ComparedMax = 2_000;
+
     private const string Sample = "sample";
 
     private readonly ReplicationContext _context;
@@ -53,12 +65,12 @@ internal sealed class DriftScanner
     private async Task<WorkResult> RunAsync()
     {
         await SampleAsync();
-        var isHourly = HasPassed(_scannedAllAt, Bounds.ComparePauseMs);
+        var isHourly = HasPassed(_scannedAllAt, ComparePauseMs);
 
         // A scan within the hour leaves out what is behind metered links, so a whole one follows it.
         var isDue = isHourly
             ? _isScanOwed || _wrongSamples > 0 || _scannedAt != _scannedAllAt
-            : _isScanOwed && HasPassed(_scannedAt, Bounds.CompareAgainPauseMs);
+            : _isScanOwed && HasPassed(_scannedAt, CompareAgainPauseMs);
         if (isDue) await ScanAsync(isHourly);
         return WorkResult.Retry;
 
@@ -109,21 +121,21 @@ internal sealed class DriftScanner
     // What changed before the start is not known. The replicants that were created last stand in for it, and take one scan of the table.
     private ReplicantRecord[] Samples()
     {
-        var keys = _recent.Newest(Bounds.SamplesMax);
-        if (keys.Length < Bounds.SamplesMax && _createdLast is null)
+        var keys = _recent.Newest(SamplesMax);
+        if (keys.Length < SamplesMax && _createdLast is null)
         {
             var last = new List<ReplicantRecord>();
             _index.Visit(record =>
             {
                 if (record.IsTerminating || !record.LocalIds.ContainsKey(_context.Site)) return true;
                 last.Insert(last.FindLastIndex(other => other.CreatedUnixMs > record.CreatedUnixMs) + 1, record);
-                if (last.Count > Bounds.SamplesMax) last.RemoveAt(Bounds.SamplesMax);
+                if (last.Count > SamplesMax) last.RemoveAt(SamplesMax);
                 return true;
             });
             _createdLast = last.ConvertAll(static record => record.Key);
         }
 
-        return keys.Union(_createdLast ?? []).Select(key => _index.Find(key)).OfType<ReplicantRecord>().Take(Bounds.SamplesMax).ToArray();
+        return keys.Union(_createdLast ?? []).Select(key => _index.Find(key)).OfType<ReplicantRecord>().Take(SamplesMax).ToArray();
     }
 
     private async Task ScanAsync(bool isHourly)
@@ -134,7 +146,7 @@ internal sealed class DriftScanner
         _index.Visit(record =>
         {
             if (IsDue(record, isHourly)) records.Add(record);
-            return records.Count < Bounds.ComparedMax;
+            return records.Count < ComparedMax;
         });
 
         ImmutableArray<(string, int, int)> sites =

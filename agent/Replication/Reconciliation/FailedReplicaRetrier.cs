@@ -15,6 +15,12 @@ namespace Cheops.Agent.Replication.Reconciliation;
 /// </summary>
 internal sealed class FailedReplicaRetrier
 {
+    /// <summary>First backoff before a site that has refused a replica or a change is asked again. It doubles each time.</summary>
+    private const int RepairPauseMinMs = 10_000;
+
+    /// <summary>Longest backoff before a site that has refused a replica or a change is asked again.</summary>
+    private const int RepairPauseMaxMs = 3_600_000;
+
     private readonly ReplicationContext _context;
     private readonly GroupRegistry _groups;
     private readonly ResourceIndex _index;
@@ -34,7 +40,7 @@ internal sealed class FailedReplicaRetrier
     {
         (_context, _groups, _index, _recent, _reconciler, _origins) = (context, groups, index, recent, reconciler, origins);
         _writers = new(context);
-        _queue = context.NewQueue<(GroupId, ReplicantKey)>(RetryAsync, new Backoff(Bounds.RepairPauseMinMs, Bounds.RepairPauseMaxMs));
+        _queue = context.NewQueue<(GroupId, ReplicantKey)>(RetryAsync, new Backoff(RepairPauseMinMs, RepairPauseMaxMs));
     }
 
     /// <summary>A replicant was changed, so the sites that have refused it are asked soon.</summary>
@@ -48,7 +54,7 @@ internal sealed class FailedReplicaRetrier
         // A refusal does not show while it is retried, and its backoff must outlast that.
         var retried = Array.FindAll(_queue.Keys(), item =>
             _groups.Find(item.Group) is { Traits.MayRetryLate: true } group && !group.BacklogOf(item.Key).IsSettled);
-        _queue.Sync([.. refused, .. retried], Bounds.RepairPauseMinMs);
+        _queue.Sync([.. refused, .. retried], RepairPauseMinMs);
         _queue.Tick();
     }
 

@@ -20,6 +20,12 @@ namespace Cheops.Agent.Replication.Reconciliation;
 /// </summary>
 internal sealed class PendingDeletions
 {
+    /// <summary>Most replicants of which a site remembers that it has deleted its replica, while others may still have theirs.</summary>
+    private const int DeletedKnownMax = 4_096;
+
+    /// <summary>How long it remembers one.</summary>
+    private const int DeletedKnownTimeMs = 900_000;
+
     private readonly ReplicationContext _context;
     private readonly GroupRegistry _groups;
     private readonly ResourceIndex _index;
@@ -40,7 +46,7 @@ internal sealed class PendingDeletions
     {
         (_context, _groups, _index, _instance) = (context, groups, index, instance);
         _queue = context.NewQueue<Watched>(CheckAsync, new Backoff(Bounds.FollowPauseMinMs, Bounds.FollowPauseMaxMs), isConcurrent: true);
-        _deleted = new(Bounds.DeletedKnownMax, TimeSpan.FromMilliseconds(Bounds.DeletedKnownTimeMs), context.Time);
+        _deleted = new(DeletedKnownMax, TimeSpan.FromMilliseconds(DeletedKnownTimeMs), context.Time);
         context.Events.Subscribe<ReplicaDeleted>(deleted =>
         {
             NoteDeleted(deleted.Replicant);

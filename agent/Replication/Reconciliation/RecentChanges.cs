@@ -26,6 +26,9 @@ internal sealed record RecentChange(OperationId Id, UInt128 Fingerprint, string 
 /// <summary>The last accepted operations of the replicants that changed last. Each site fills it from its groups' decisions.</summary>
 internal sealed class RecentChanges
 {
+    /// <summary>How many changes of one replicant are remembered.</summary>
+    private const int RecentChangesOfOneMax = 8;
+
     private readonly Lock _gate = new();
     private readonly ReplicationContext _context;
     private readonly ExpiringMap<ReplicantKey, RecentChange[]> _changes;
@@ -67,7 +70,7 @@ internal sealed class RecentChanges
         {
             var before = Of(operation.Key);
             if (before.Any(known => known.Id == change.Id)) return;
-            _changes.Set(operation.Key, [.. before.TakeLast(Bounds.RecentChangesOfOneMax - 1), change]);
+            _changes.Set(operation.Key, [.. before.TakeLast(RecentChangesOfOneMax - 1), change]);
         }
     }
 }

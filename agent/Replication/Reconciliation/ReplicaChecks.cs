@@ -21,6 +21,18 @@ namespace Cheops.Agent.Replication.Reconciliation;
 /// <summary>Compares the other sites' replicas with this site's, changes nothing, and remembers the last result.</summary>
 internal sealed class ReplicaChecks(ReplicationContext context, GroupRegistry groups, LocalInstance instance, ReplicaProbe probe)
 {
+    /// <summary>Most replicants whose replicas are compared concurrently.</summary>
+    internal const int ConcurrentChecksMax = 8;
+
+    /// <summary>How long a list of replicants shows the result of a probe without probing again.</summary>
+    internal const int ListProbeAgeMs = 30_000;
+
+    /// <summary>The same for a probe that could not compare every site's replica.</summary>
+    internal const int ListProbeRetryMs = 1_000;
+
+    /// <summary>Most replicants that are probed for one list.</summary>
+    private const int ListProbesMax = 64;
+
     private static readonly byte[] NoFields = "{}"u8.ToArray();
 
     private readonly Lock _gate = new();
@@ -36,10 +48,10 @@ internal sealed class ReplicaChecks(ReplicationContext context, GroupRegistry gr
 
         public DateTimeOffset At => at;
 
-        public bool IsDue(DateTimeOffset now) => IsOlder(now, isConclusive ? Bounds.ListProbeAgeMs : Bounds.ListProbeRetryMs);
+        public bool IsDue(DateTimeOffset now) => IsOlder(now, isConclusive ? ListProbeAgeMs : ListProbeRetryMs);
 
         public bool HasStaleFinding(DateTimeOffset now) =>
-            IsOlder(now, Bounds.ListProbeAgeMs) && Array.Exists(sites, static check => check.IsWrong);
+            IsOlder(now, ListProbeAgeMs) && Array.Exists(sites, static check => check.IsWrong);
 
         private bool IsOlder(DateTimeOffset now, int ms) => (now - at).TotalMilliseconds > ms;
     }
@@ -83,7 +95,7 @@ internal sealed class ReplicaChecks(ReplicationContext context, GroupRegistry gr
         using var deadline = context.DeadlineIn(Math.Min(context.TimeoutMs(Timeouts.ListProbeMs, 2), Timeouts.ApiMs - 1_000));
         try
         {
-            await ForEachAsync(due.Take(Bounds.ListProbesMax), record => StartOrJoinAsync(record, now)).OrCancelled(deadline.Token);
+            await ForEachAsync(due.Take(ListProbesMax), record => StartOrJoinAsync(record, now)).OrCancelled(deadline.Token);
         }
         catch (OperationCanceledException)
         {
@@ -133,7 +145,7 @@ internal sealed class ReplicaChecks(ReplicationContext context, GroupRegistry gr
     private static Task ForEachAsync(IEnumerable<ReplicantRecord> records, Func<ReplicantRecord, Task> check)
     {
         var left = new ConcurrentQueue<ReplicantRecord>(records);
-        return Task.WhenAll(Enumerable.Range(0, Math.Min(left.Count, Bounds.ConcurrentChecksMax)).Select(async _ =>
+        return Task.WhenAll(Enumerable.Range(0, Math.Min(left.Count, ConcurrentChecksMax)).Select(async _ =>
         {
             await Scheduling.Yield();
             while (left.TryDequeue(out var record)) await check(record);

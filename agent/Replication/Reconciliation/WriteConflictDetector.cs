@@ -12,6 +12,9 @@ namespace Cheops.Agent.Replication.Reconciliation;
 /// </summary>
 internal sealed class WriteConflictDetector(ReplicationContext context, RecentChanges recent)
 {
+    /// <summary>Two writers are reported as a conflict if each overwrites the other twice within this time.</summary>
+    private const long ConflictTimeMaxMs = 6 * 3_600_000;
+
     private readonly ExpiringMap<ReplicantKey, ImmutableArray<string>> _reported =
         new(Bounds.RecentChangesMax, TimeSpan.MaxValue, context.Time);
 
@@ -49,7 +52,7 @@ internal sealed class WriteConflictDetector(ReplicationContext context, RecentCh
         {
             RecentChange[] theirs = [.. changes.Where(change => change.Repeats(last) || change.Repeats(other)).TakeLast(4)];
             if (theirs is [var first, var second, var third, _] && first.Repeats(other) && second.Repeats(last) && third.Repeats(other)
-                && last.AtUnixMs - first.AtUnixMs <= Bounds.ConflictTimeMaxMs)
+                && last.AtUnixMs - first.AtUnixMs <= ConflictTimeMaxMs)
             {
                 return (last, other);
             }
@@ -60,7 +63,7 @@ internal sealed class WriteConflictDetector(ReplicationContext context, RecentCh
 
     private ImmutableArray<string>? CurrentWriters(ReplicantKey key) =>
         FindAlternation(recent.Of(key)) is var (last, other)
-        && context.Time.GetUtcNow().ToUnixTimeMilliseconds() - last.AtUnixMs < Bounds.ConflictTimeMaxMs
+        && context.Time.GetUtcNow().ToUnixTimeMilliseconds() - last.AtUnixMs < ConflictTimeMaxMs
             ? [.. new[] { last.Writer, other.Writer }.Order(StringComparer.Ordinal)]
             : null;
 }

@@ -18,6 +18,9 @@ namespace Cheops.Agent.Replication.Shares;
 /// <summary>Puts the division of a write's totals into its operation, or refuses what cannot be divided.</summary>
 internal sealed class DivideTotals(ReplicationContext context, DryRuns dryRuns) : IWriteStep
 {
+    /// <summary>How long a dry run may take that converts a divided resource to JSON. The write cannot go on without it.</summary>
+    private const int DividedDryRunTimeMaxMs = 20_000;
+
     private const string Json = "application/json";
 
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
@@ -99,7 +102,7 @@ internal sealed class DivideTotals(ReplicationContext context, DryRuns dryRuns) 
         var totals = known?.Totals ?? [];
         if (known is null)
         {
-            var tried = await dryRuns.RunAsync(operation, asSent: true, Bounds.DividedDryRunTimeMaxMs);
+            var tried = await dryRuns.RunAsync(operation, asSent: true, DividedDryRunTimeMaxMs);
             if (tried is null) return NotDivisible("no dry run has told their defaults: write them into the request");
             if (tried.Status >= 400) return new WriteOutcome.Relay(tried);
             totals = DividedNumbers.In(tried.Body, resource.Divisible);
@@ -118,7 +121,7 @@ internal sealed class DivideTotals(ReplicationContext context, DryRuns dryRuns) 
         var lacksNumber = isWhole && DividedNumbers.In(operation.Body, [resource.Divisible[0]]).IsEmpty;
         if (operation.IsJson() && operation.BinaryFormat is null && !lacksNumber) return null;
 
-        var result = isWhole ? await dryRuns.RunAsync(operation, asSent: true, Bounds.DividedDryRunTimeMaxMs) : null;
+        var result = isWhole ? await dryRuns.RunAsync(operation, asSent: true, DividedDryRunTimeMaxMs) : null;
         if (result is { Status: >= 400 }) return new WriteOutcome.Relay(result);
         if (result is null && !operation.IsJson())
             return NotDivisible($"neither does it say them in JSON, nor did {operation.Replicant.Service} in time: repeat it");

@@ -14,6 +14,9 @@ namespace Cheops.Agent.Replication.Shares;
 /// <summary>Changes a replicant's division on behalf of the site's operator, by a merge patch that keeps the totals.</summary>
 internal sealed class ShareDivider(ReplicationContext context, GroupRegistry groups, OperationFactory operations)
 {
+    /// <summary>How long the command that sets weights waits for the sites that are up to take their shares, in milliseconds.</summary>
+    private const int ShareTakenWaitMaxMs = 10_000;
+
     /// <summary>Sets the sites' weights. A site that is not named gets nothing.</summary>
     /// <returns>The new division.</returns>
     /// <exception cref="CommandException">The division is not changed.</exception>
@@ -30,7 +33,7 @@ internal sealed class ShareDivider(ReplicationContext context, GroupRegistry gro
         var operation = await ChangeAsync(record, changed.Since(division), cancellation);
 
         // A site that is away takes its share when it is back.
-        using var deadline = context.GroupDeadlineIn(Bounds.ShareTakenWaitMaxMs, cancellation);
+        using var deadline = context.GroupDeadlineIn(ShareTakenWaitMaxMs, cancellation);
         operation = await groups.Require(record).WaitAsync(operation, now => Lacking(now, SiteStep.Pending) is null, deadline.Token);
         return (Lacking(operation, SiteStep.Failed) ?? Lacking(operation, SiteStep.Pending)) is not { } lacking ? changed
             : throw new CommandException(

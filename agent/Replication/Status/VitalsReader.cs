@@ -3,7 +3,6 @@ using Cheops.Agent.Replication.Handovers;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Reconciliation;
-using Cheops.Proto;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Status;
@@ -19,6 +18,9 @@ internal sealed class VitalsReader(
     Func<int> countConflicts,
     Func<int> countAtRisk)
 {
+    /// <summary>A count of operations or replicants is reused for a millisecond per this many of them.</summary>
+    private const int VitalsOperationsPerMs = 10;
+
     private readonly Lock _gate = new();
     private ReplicationVitals? _last;
     private long _readAt;
@@ -54,7 +56,7 @@ internal sealed class VitalsReader(
                 if (member.Differing++ == 0) member.DifferingPath = finding.Key.DisplayPath();
             }
 
-            (_readAt, _keptMs) = (context.Time.GetTimestamp(), counted / Bounds.VitalsOperationsPerMs);
+            (_readAt, _keptMs) = (context.Time.GetTimestamp(), counted / VitalsOperationsPerMs);
             return _last = new()
             {
                 Members = Sorted(members),
@@ -94,7 +96,7 @@ internal sealed class VitalsReader(
             count++;
             return wanted.Count > 0;
         });
-        (_scannedAt, _scanKeptMs) = (context.Time.GetTimestamp(), count / Bounds.VitalsOperationsPerMs);
+        (_scannedAt, _scanKeptMs) = (context.Time.GetTimestamp(), count / VitalsOperationsPerMs);
 
         bool IsHere(ReplicantRecord? record) => record?.LocalIds.ContainsKey(context.Site) == true;
     }

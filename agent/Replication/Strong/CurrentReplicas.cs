@@ -14,13 +14,16 @@ namespace Cheops.Agent.Replication.Strong;
 /// <summary>Finds a replica that has every change which any client was told of: this site's after a barrier, or another site's.</summary>
 internal sealed class CurrentReplicas(ReplicationContext context, IOrderedProtocol protocol, ResourceIndex index, IdTranslation translation)
 {
+    /// <summary>How long a read under <c>&amp;&amp;</c> waits for a majority and for earlier operations.</summary>
+    private const int StrongReadWaitMaxMs = 12_000;
+
     /// <summary>Passes the barrier of a replicant's group, and holds its replica. It follows moves among this site's groups.</summary>
     /// <param name="key">The replicant, which need not exist.</param>
     /// <param name="sites">Its sites, as far as the caller knows.</param>
     /// <exception cref="GroupException">There is no majority, or it has taken too long.</exception>
     public async Task<ReplicaHold> HoldAsync(ReplicantKey key, ImmutableArray<string> sites)
     {
-        using var deadline = context.GroupDeadlineIn(Bounds.StrongReadWaitMaxMs, context.Closing);
+        using var deadline = context.GroupDeadlineIn(StrongReadWaitMaxMs, context.Closing);
         try
         {
             for (var hops = 0; ; hops++)
@@ -42,7 +45,7 @@ internal sealed class CurrentReplicas(ReplicationContext context, IOrderedProtoc
         {
             throw new GroupException(
                 GroupError.NoMajority,
-                $"no majority has responded within {Bounds.StrongReadWaitMaxMs / 1000} s, or an earlier change or a move is not over");
+                $"no majority has responded within {StrongReadWaitMaxMs / 1000} s, or an earlier change or a move is not over");
         }
     }
 

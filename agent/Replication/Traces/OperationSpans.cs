@@ -2,7 +2,6 @@ using System.Numerics;
 using Cheops.Agent.Support;
 using Cheops.Agent.Tracing;
 using Cheops.Agent.Workflows;
-using Cheops.Proto;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Traces;
@@ -14,8 +13,17 @@ namespace Cheops.Agent.Replication.Traces;
 /// </remarks>
 internal sealed class OperationSpans(Tracer tracer)
 {
+    /// <summary>Attempts of one operation at one site that all have a span. Of later ones, every power of two has.</summary>
+    internal const int TraceAttemptsShown = 8;
+
+    /// <summary>Calls that have a span in one attempt, and for one operation outside its attempts.</summary>
+    private const int TraceCallsMax = 64;
+
+    /// <summary>Operations whose attempts are counted.</summary>
+    private const int TraceOperationsMax = 4_096;
+
     private readonly Lock _gate = new();
-    private readonly ExpiringMap<string, History> _histories = new(Bounds.TraceOperationsMax, TimeSpan.MaxValue, tracer.Time);
+    private readonly ExpiringMap<string, History> _histories = new(TraceOperationsMax, TimeSpan.MaxValue, tracer.Time);
 
     /// <summary>The context in which an operation is executed. One that has stored none has its id as its trace, at all sites.</summary>
     public static OperationTrace ContextOf(Operation operation) =>
@@ -51,7 +59,7 @@ internal sealed class OperationSpans(Tracer tracer)
             if (attempt is not null)
             {
                 span = tracer.BeginChild(SpanKind.Client, attempt.Span, workflow);
-                isWithinBound = ++attempt.CallCount <= Bounds.TraceCallsMax;
+                isWithinBound = ++attempt.CallCount <= TraceCallsMax;
 
                 // The service's own spans would have no parent. One that was only unreachable has made none, and is not silenced.
                 isQuiet = !IsShown(attempt.History.Reached + 1);
@@ -59,7 +67,7 @@ internal sealed class OperationSpans(Tracer tracer)
             else if (OperationTrace.Of(operation) is { } stored)
             {
                 span = tracer.Continue(SpanKind.Client, stored.Parent, stored.State, workflow);
-                (isWithinBound, isQuiet) = (++HistoryOf(operation).CallCount <= Bounds.TraceCallsMax, false);
+                (isWithinBound, isQuiet) = (++HistoryOf(operation).CallCount <= TraceCallsMax, false);
             }
             else
             {
@@ -72,7 +80,7 @@ internal sealed class OperationSpans(Tracer tracer)
         return new CallSpan(this, span, attempt) { Sent = isQuiet ? span.Context with { Flags = 0 } : span.Context };
     }
 
-    private static bool IsShown(int number) => number <= Bounds.TraceAttemptsShown || BitOperations.IsPow2(number);
+    private static bool IsShown(int number) => number <= TraceAttemptsShown || BitOperations.IsPow2(number);
 
     private History HistoryOf(Operation operation)
     {

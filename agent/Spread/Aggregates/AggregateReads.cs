@@ -63,7 +63,7 @@ internal sealed class AggregateReads(
         if (held is null) return;
         lock (held)
         {
-            var paths = held.Find(list) is { Count: < Bounds.HeldWholesMax } some ? some : [];
+            var paths = held.Find(list) is { Count: < Bounds.HeldAggregatesMax } some ? some : [];
             paths.Add(Encoding.ASCII.GetString(path));
             held.Set(list, paths);
         }

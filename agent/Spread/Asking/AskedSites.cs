@@ -4,7 +4,6 @@ using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Support;
 using Cheops.Agent.Transport;
-using Cheops.Proto;
 
 namespace Cheops.Agent.Spread.Asking;
 
@@ -19,7 +18,7 @@ internal sealed class AskedSites(ImmutableArray<AskedSite> sites, ImmutableArray
     public AskedSite this[SiteObservation chosen] => Each[All.IndexOf(chosen)];
 
     /// <summary>
-    /// Asks all sites at once, and waits for the heads of their responses: for all, or for <see cref="Bounds.ListHeadsTimeMaxMs"/> and
+    /// Asks all sites at once, and waits for the heads of their responses: for all, or for <c>Timeouts.ListHeadsTimeMaxMs</c> and
     /// the first. When none has responded by then, it is a long list, and not a site that is missing.
     /// </summary>
     /// <param name="decisive">A site whose response is awaited however long it takes; null when all are equal.</param>

@@ -10,7 +10,6 @@ using Cheops.Agent.Spread.Aggregates;
 using Cheops.Agent.Spread.Asking;
 using Cheops.Agent.Spread.Pages;
 using Cheops.Agent.Translation.Shares;
-using Cheops.Proto;
 
 namespace Cheops.Agent.Spread.Lists;
 
@@ -20,6 +19,11 @@ namespace Cheops.Agent.Spread.Lists;
 /// </summary>
 internal sealed class AggregateElements : IAsyncDisposable
 {
+    /// <summary>
+    /// How long a site that did not answer for its share of one element is not asked for those of others in the same list or watch.
+    /// </summary>
+    private const int SilentShareTimeMs = 10_000;
+
     private const int WarningsMax = 8;
 
     private readonly SiteClient _siteClient;
@@ -192,7 +196,7 @@ internal sealed class AggregateElements : IAsyncDisposable
 
     private void NoteSilence(SiteObservations asked, SiteObservation missing)
     {
-        lock (_asking) _silent[missing.Site] = new Silence(NowMs + Bounds.SilentShareTimeMs, asked.IsSilent(missing));
+        lock (_asking) _silent[missing.Site] = new Silence(NowMs + SilentShareTimeMs, asked.IsSilent(missing));
     }
 
     private void Warn(string key, string text)

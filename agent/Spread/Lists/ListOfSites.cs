@@ -33,6 +33,9 @@ internal readonly record struct ListOutcome(bool HasResponded)
 internal sealed class ListOfSites(string site, SiteClient siteClient, IReplicantIndex replicants, PlannedRequest request, TargetSites sites)
     : IAsyncDisposable
 {
+    /// <summary>What is held of a joined page before its head is sent: a failure up to there is an error response.</summary>
+    private const int ListHeldSizeMax = 1024 * 1024;
+
     private readonly List<AheadBody> _ahead = [];
     private AskedSite[] _have = [];
     private ListSurvey[] _surveys = [];
@@ -154,7 +157,7 @@ internal sealed class ListOfSites(string site, SiteClient siteClient, IReplicant
         var merger = new ListMerger(read, RulesFor(page, ranked, once, aggregates));
         var body = new HeldBody(
             new MergedBody(merger, target => ListHeaders.UrlOf(request, page is null ? Query.TargetAfter(target) : target)));
-        await body.FillAsync(Bounds.ListHeldSizeMax);
+        await body.FillAsync(ListHeldSizeMax);
         if (merger.IsEmpty && MaySearchOn) return default;
         NotePlan(Asked.Warnings(site, "list").Concat(aggregates?.Warnings(site) ?? []));
         if (once.OfNamesakes is { } namesakes) ReadResponder.Add(request.Exchange, ResponseNote.Warning(site, namesakes));

@@ -18,6 +18,9 @@ namespace Cheops.Agent.Spread.Lists;
 internal sealed class ShownOnce(
     SharedElements shared, string[] ranked, IReadOnlyList<SiteList> lists, bool mayShare, HeldLists held, string here)
 {
+    /// <summary>Most elements of a joined list whose names are kept, to warn when another site has one of them too.</summary>
+    private const int NamesakesComparedMax = 1_024;
+
     private readonly HashSet<string> _seen = new(StringComparer.Ordinal);
     private readonly Dictionary<string, string> _firstSites = new(StringComparer.Ordinal);
 
@@ -43,7 +46,7 @@ internal sealed class ShownOnce(
                 + "reaches only one of them: name one site in the scope";
         }
 
-        if (_firstSites.Count < Bounds.NamesakesComparedMax) _firstSites[name] = list.Site;
+        if (_firstSites.Count < NamesakesComparedMax) _firstSites[name] = list.Site;
         return sites;
     }
 

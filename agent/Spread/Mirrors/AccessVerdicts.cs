@@ -2,7 +2,6 @@ using System.Security.Cryptography;
 using System.Text;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Support;
-using Cheops.Proto;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Spread.Mirrors;
@@ -13,9 +12,12 @@ namespace Cheops.Agent.Spread.Mirrors;
 /// </summary>
 internal sealed class AccessVerdicts(TimeProvider time)
 {
+    /// <summary>Most remembered admissions and refusals of users by the sites of mirrored resources.</summary>
+    private const int MirrorVerdictsMax = 16_384;
+
     private const string Admitted = "admitted";
 
-    private readonly ExpiringMap<string, string> _verdicts = new(Bounds.KnownVerdictsMax, TimeSpan.MaxValue, time);
+    private readonly ExpiringMap<string, string> _verdicts = new(MirrorVerdictsMax, TimeSpan.MaxValue, time);
 
     /// <summary>Names the user of a request, with whom that impersonates.</summary>
     public static string UserOf(in PlannedRequest request)

@@ -71,7 +71,7 @@ internal sealed record Mirror(string Site, string Service, string Path)
             HeardUnixMs = reader.Number(),
             IsEnding = reader.Byte() != 0,
             Readers = reader.Text(Bounds.LocalIdSizeMax),
-            Text = reader.Bytes(Bounds.KnownTextSizeMax),
+            Text = reader.Bytes(Bounds.MirrorTextSizeMax),
             Creator = version == VersionWithCreator ? reader.Bytes(Bounds.RecordedUserSizeMax) : default,
         };
         return reader.IsWhole ? mirror : null;

@@ -36,7 +36,7 @@ internal sealed class MirrorReceiver(
         ReadOnlyMemory<byte> body;
         try
         {
-            body = await exchange.Body.ReadAllAsync(Bounds.KnownStatesSizeMax);
+            body = await exchange.Body.ReadAllAsync(Bounds.MirrorStatesSizeMax);
         }
         catch (IOException)
         {

@@ -20,7 +20,13 @@ namespace Cheops.Agent.Spread.Mirrors;
 internal sealed class MirrorRefresher(string site, MirrorStore mirrors, MirrorReaders readers, MirrorsShown shown, TimeProvider time)
     : ISeesAnswers
 {
-    private static readonly CallLimits Limits = new(Bounds.KnownTextSizeMax, Timeouts.ListHeadsMs);
+    /// <summary>How long one that is only read is not looked at again for others.</summary>
+    private const int MirrorRefreshMs = 5_000;
+
+    /// <summary>How many of them are looked at when something is deleted with what is in it, or a collection.</summary>
+    private const int MirrorRefreshesMax = 64;
+
+    private static readonly CallLimits Limits = new(Bounds.MirrorTextSizeMax, Timeouts.ListHeadsMs);
 
     /// <inheritdoc/>
     public bool Concerns(in PlannedRequest request, int status)
@@ -29,7 +35,7 @@ internal sealed class MirrorRefresher(string site, MirrorStore mirrors, MirrorRe
         if (request.Exchange.Request.Method == HttpMethod.Delete && status is >= 200 and < 300) return true;
         if (mirrors.OwnAt(request.Service, request.Exchange.Path) is not { } mirror) return false;
         if (status is < 200 or >= 300) return status is 404 or 410;
-        return !RequestPlanner.IsRead(request.Exchange.Request) || NowMs - mirror.HeardUnixMs > Bounds.KnownLookAgainMs;
+        return !RequestPlanner.IsRead(request.Exchange.Request) || NowMs - mirror.HeardUnixMs > MirrorRefreshMs;
     }
 
     private long NowMs => time.GetUtcNow().ToUnixTimeMilliseconds();
@@ -56,7 +62,7 @@ internal sealed class MirrorRefresher(string site, MirrorStore mirrors, MirrorRe
         var path = Encoding.ASCII.GetString(request.Exchange.Path.TrimEnd((byte)'/')) + "/";
         var isOfOne = request.Profile.Paths.Match(request.Exchange.Path).Kind == PathKind.Item;
         var inside = mirrors.Own.Where(one => one.Service == request.Service && one.Path.StartsWith(path, StringComparison.Ordinal));
-        foreach (var below in inside.Take(Bounds.KnownLooksMax).ToArray())
+        foreach (var below in inside.Take(MirrorRefreshesMax).ToArray())
             await LookAsync(siteClient, request, below with { IsEnding = below.IsEnding || isOfOne });
     }
 

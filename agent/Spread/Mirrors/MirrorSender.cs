@@ -15,8 +15,14 @@ namespace Cheops.Agent.Spread.Mirrors;
 /// </summary>
 internal sealed class MirrorSender : IDisposable
 {
-    private static readonly CallLimits Limits = new(Bounds.KnownStatesSizeMax, Timeouts.KnownTellMs);
-    private static readonly TimeSpan ResendPeriod = TimeSpan.FromMilliseconds(Bounds.KnownTellAgainMs);
+    /// <summary>How long until a site is told again that did not take it.</summary>
+    private const int MirrorRetryMs = 30_000;
+
+    /// <summary>How often a site is told again what it should know.</summary>
+    internal const int MirrorSendAgainMs = 300_000;
+
+    private static readonly CallLimits Limits = new(Bounds.MirrorStatesSizeMax, Timeouts.MirrorSendMs);
+    private static readonly TimeSpan ResendPeriod = TimeSpan.FromMilliseconds(MirrorSendAgainMs);
 
     private readonly IMesh _mesh;
     private readonly MirrorStore _mirrors;
@@ -35,7 +41,7 @@ internal sealed class MirrorSender : IDisposable
         (_mesh, _mirrors, _time, _expiredAt) = (mesh, mirrors, time, time.GetTimestamp());
         _client = new AgentClient(MirrorReceiver.ServiceName, Limits, mesh, deadlines);
         _compressing = new AgentClient(MirrorReceiver.ServiceName, Limits, mesh, deadlines) { Compresses = true };
-        _queue = new WorkQueue<string>(SyncAsync, Backoff.Constant(Bounds.KnownRetryMs), time) { IsConcurrent = true };
+        _queue = new WorkQueue<string>(SyncAsync, Backoff.Constant(MirrorRetryMs), time) { IsConcurrent = true };
         var period = TimeSpan.FromMilliseconds(Bounds.HeartbeatMs);
         _timer = time.CreateTimer(static state => ((MirrorSender)state!).Tick(), this, period, period);
     }

@@ -5,7 +5,6 @@ using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Translation.Text;
-using Cheops.Proto;
 using Cheops.Store;
 
 namespace Cheops.Agent.Spread.Mirrors;
@@ -16,6 +15,12 @@ namespace Cheops.Agent.Spread.Mirrors;
 /// </summary>
 internal sealed class MirrorStore
 {
+    /// <summary>Most resources that a site knows though they live at one site alone: its own and those of others.</summary>
+    private const int MirrorsMax = 4096;
+
+    /// <summary>How long one is known that was deleted, and that nobody has asked for since.</summary>
+    private const int MirrorEndingKeepMs = 3_600_000;
+
     private readonly string _site;
     private readonly ProfileSet _profiles;
     private readonly SmallFiles _files;
@@ -161,9 +166,9 @@ internal sealed class MirrorStore
     {
         try
         {
-            if (Volatile.Read(ref _ownCount) + Volatile.Read(ref _othersCount) >= Bounds.KnownThingsMax
+            if (Volatile.Read(ref _ownCount) + Volatile.Read(ref _othersCount) >= MirrorsMax
                 && !All.Any(one => one.Name == mirror.Name))
-                throw new IOException($"{Bounds.KnownThingsMax} are known already");
+                throw new IOException($"{MirrorsMax} are known already");
             if (AddressOf(mirror.Service, Encoding.ASCII.GetBytes(mirror.Path)) is null) return false;
             _files.Write(mirror.Name, mirror.Write().Span);
             Replace(mirror, mirror);
@@ -213,7 +218,7 @@ internal sealed class MirrorStore
     /// <summary>Removes the resources that were deleted long ago, and those of sites that have left the mesh.</summary>
     public void RemoveExpired(Func<string, bool> isMember)
     {
-        var deletedBefore = _time.GetUtcNow().ToUnixTimeMilliseconds() - Bounds.KnownEndingKeepMs;
+        var deletedBefore = _time.GetUtcNow().ToUnixTimeMilliseconds() - MirrorEndingKeepMs;
         var expired = All.Where(mirror => (mirror.IsEnding && mirror.HeardUnixMs < deletedBefore) || !isMember(mirror.Site));
         foreach (var mirror in expired.ToArray()) Remove(mirror);
     }

@@ -6,7 +6,6 @@ using Cheops.Agent.Profiles;
 using Cheops.Agent.Spread.Asking;
 using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Resources;
-using Cheops.Proto;
 
 namespace Cheops.Agent.Spread.Pages;
 
@@ -86,6 +85,12 @@ internal sealed record MergeRules
 /// </remarks>
 internal sealed class ListMerger(ImmutableArray<SiteList> lists, MergeRules rules)
 {
+    /// <summary>What such an element counts for beside its own size: so many are asked for at once.</summary>
+    private const int SummedAheadShare = SummedAheadSizeMax / 32;
+
+    /// <summary>What is held of one list's elements while other sites are asked for their shares of them.</summary>
+    private const int SummedAheadSizeMax = 1024 * 1024;
+
     private readonly FrameWriter _frame = new(rules.Lists, rules.Page is not null);
     private string _marker = rules.Marker;
     private readonly Queue<HeldElement> _held = [];
@@ -122,11 +127,11 @@ internal sealed class ListMerger(ImmutableArray<SiteList> lists, MergeRules rule
 
         // While others are asked for their shares of one element, those after it are looked at, and asked for, too. Before the first is
         // written, as many as there is room for: then it is known who does not answer.
-        while (_held.Count == 0 || (_heldSize < Bounds.SummedAheadSizeMax && !(_isBegun && _held.Peek().Aggregate.IsCompleted)))
+        while (_held.Count == 0 || (_heldSize < SummedAheadSizeMax && !(_isBegun && _held.Peek().Aggregate.IsCompleted)))
         {
             if (await FindAsync() is not { } next) break;
             var aggregate = await begin(next, _element);
-            var size = _element.Length + (aggregate is null ? 0 : Bounds.SummedAheadShare);
+            var size = _element.Length + (aggregate is null ? 0 : SummedAheadShare);
             aggregate ??= Task.FromResult<ReadOnlyMemory<byte>>(_element.ToArray());
             _held.Enqueue(new HeldElement(aggregate, _sites, _ownColumns, size));
             _heldSize += size;

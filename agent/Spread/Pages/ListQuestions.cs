@@ -11,6 +11,9 @@ namespace Cheops.Agent.Spread.Pages;
 /// <summary>What sites are asked for one page of a joined list, and for the pages of theirs that it needs besides.</summary>
 internal sealed class ListQuestions(SiteClient siteClient, PlannedRequest request, ListQuery query) : IDisposable
 {
+    /// <summary>Most further pages that one site is asked for to make one joined page.</summary>
+    private const int ListFollowsMax = 1000;
+
     private readonly string _accept = AcceptedTypes.JsonOf(request.Exchange.Request);
     private readonly ListSigns _signs = new(request.Profile, request.Exchange.Path);
     private readonly Dictionary<string, AskedSite> _followed = [];
@@ -82,10 +85,10 @@ internal sealed class ListQuestions(SiteClient siteClient, PlannedRequest reques
     private async Task<HeldBody> AskAsync(string site, Question question)
     {
         if (_followed.Remove(site, out var before)) before.Dispose();
-        if ((_counts[site] = _counts.GetValueOrDefault(site) + 1) > Bounds.ListFollowsMax)
+        if ((_counts[site] = _counts.GetValueOrDefault(site) + 1) > ListFollowsMax)
         {
             throw new NotJoinedException(
-                $"this page needs more than {Bounds.ListFollowsMax} pages of {site}; ask for larger pages, or follow the list's links");
+                $"this page needs more than {ListFollowsMax} pages of {site}; ask for larger pages, or follow the list's links");
         }
 
         var asked = new AskedSite(site, await siteClient.AskAsync(request, site, question));

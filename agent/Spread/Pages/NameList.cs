@@ -1,5 +1,3 @@
-using Cheops.Proto;
-
 namespace Cheops.Agent.Spread.Pages;
 
 /// <summary>
@@ -9,6 +7,9 @@ namespace Cheops.Agent.Spread.Pages;
 /// <param name="after">The name after which the list begins; null where a request cannot say that.</param>
 internal sealed class NameList(string? after)
 {
+    /// <summary>Largest joined list of names, which is held whole; each name counts 128 bytes more.</summary>
+    private const int NameListSizeMax = 32 * 1024 * 1024;
+
     private readonly Dictionary<string, string> _firstSite = new(StringComparer.Ordinal);
     private readonly Dictionary<string, string> _lastOfSite = new(StringComparer.Ordinal);
     private readonly List<NamedElement> _elements = [];
@@ -28,7 +29,7 @@ internal sealed class NameList(string? after)
         _lastOfSite[list.Site] = name;
         if (isName && !_firstSite.TryAdd(name, list.Site) && _firstSite[name] != list.Site) return false;
         _size += list.Element.Length + 128;
-        if (_size > Bounds.NameListSizeMax) throw new NotJoinedException("the sites have too many names for one list; name fewer sites");
+        if (_size > NameListSizeMax) throw new NotJoinedException("the sites have too many names for one list; name fewer sites");
         _elements.Add(new NamedElement(name, list.Element.ToArray(), sites));
         return true;
     }

@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Translation.Json;
-using Cheops.Proto;
 
 namespace Cheops.Agent.Spread.Pages;
 
@@ -17,6 +16,12 @@ internal delegate ValueTask<ListSurvey?> ProbeAsync(string site, string query);
 /// <param name="surveys">The sites' responses that are lists.</param>
 internal sealed class PagePlanner(ListQuery query, ListProfile lists, ListSurvey[] surveys, ProbeAsync probe)
 {
+    /// <summary>Most elements of a list with replicants that is read whole for each page, so that its total is exact.</summary>
+    private const int ListCountedMax = 1000;
+
+    /// <summary>Most pages of such a list.</summary>
+    private const int ListCountedPagesMax = 32;
+
     private readonly NextOfPage[] _next = [.. surveys.Select(static survey => NextUrl.Of(survey.Frame, survey.Body))];
 
     /// <summary>The query by which the sites have to be asked again; null when their responses will do.</summary>
@@ -218,7 +223,7 @@ internal sealed class PagePlanner(ListQuery query, ListProfile lists, ListSurvey
             total += own;
         }
 
-        return total <= Bounds.ListCountedMax && total <= (long)(size ?? int.MaxValue) * Bounds.ListCountedPagesMax;
+        return total <= ListCountedMax && total <= (long)(size ?? int.MaxValue) * ListCountedPagesMax;
     }
 
     // How the service links to next pages; see the members of JoinedPage.

@@ -10,7 +10,6 @@ using Cheops.Agent.Spread.Lists;
 using Cheops.Agent.Spread.Pages;
 using Cheops.Agent.Spread.Targets;
 using Cheops.Agent.Translation.Json;
-using Cheops.Proto;
 using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Spread.Unscoped;
@@ -22,6 +21,9 @@ namespace Cheops.Agent.Spread.Unscoped;
 /// <param name="replicants">Knows such places.</param>
 internal sealed class PlacesShown(string site, SiteClient siteClient, IReplicantIndex replicants) : IShownHere
 {
+    /// <summary>Lists of which is remembered whether their elements are in a place that several sites have together.</summary>
+    private const int KindsToldMax = 4096;
+
     // Lists of what is in no such place, as far as their elements have told.
     private readonly ConcurrentDictionary<(string Service, string Path), bool> _outside = new();
 
@@ -81,7 +83,7 @@ internal sealed class PlacesShown(string site, SiteClient siteClient, IReplicant
         {
             bool? isInside = null;
             if (asked.Has) await OneList.Open(request, await OneList.SurveyAsync(request, asked), SeeAsync).Body.BeginAsync();
-            if (isInside is { } told && _outside.Count < Bounds.KindsToldMax) _outside[key] = !told;
+            if (isInside is { } told && _outside.Count < KindsToldMax) _outside[key] = !told;
             return isInside != false;
 
             ValueTask<string?> SeeAsync(IListed first)

@@ -31,6 +31,9 @@ internal sealed class AggregateEvents(
     SiteClient siteClient, PlannedRequest request, IMesh mesh, IReplicantIndex replicants, SharedElements shared, WatchQuestions questions,
     IEventWriter writer, WatchMerger merger, Func<IEnumerable<string>> showing)
 {
+    /// <summary>The pause before a watch looks again at what it holds for a reason of whose end nobody tells it.</summary>
+    private const int HeldLookPauseMs = 2_000;
+
     private readonly Dictionary<string, SentAggregate> _sent = [];
     private readonly Dictionary<string, SentAggregate> _held = [];
     private AggregateElements? _elements;
@@ -201,7 +204,7 @@ internal sealed class AggregateEvents(
         lock (_held) sent = _held.GetValueOrDefault(key);
         if (sent is null) return false;
         var stamp = StampOf(path, known, sent.Sites);
-        if (stamp == sent.Stamp && !(sent.IsUnsure && NowMs >= sent.AtMs + Bounds.HeldLookPauseMs)) return false;
+        if (stamp == sent.Stamp && !(sent.IsUnsure && NowMs >= sent.AtMs + HeldLookPauseMs)) return false;
         (sent.Stamp, sent.AtMs) = (stamp, NowMs);
         return true;
     }
@@ -213,7 +216,7 @@ internal sealed class AggregateEvents(
         lock (_held)
         {
             _held.Remove(key);
-            if (sent.IsHeld && _held.Count < Bounds.HeldWholesMax && _held.TryAdd(key, sent)) _begun.TrySetResult();
+            if (sent.IsHeld && _held.Count < Bounds.HeldAggregatesMax && _held.TryAdd(key, sent)) _begun.TrySetResult();
         }
     }
 

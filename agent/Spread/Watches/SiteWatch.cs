@@ -17,6 +17,11 @@ namespace Cheops.Agent.Spread.Watches;
 /// <param name="stream">Where the news go.</param>
 internal sealed class SiteWatch(string site, SiteVersion? from, WatchQuestions questions, WatchStream stream)
 {
+    /// <summary>
+    /// How long a site's watch may be silent before it is asked anew from where it was; services send a bookmark each minute.
+    /// </summary>
+    private const int WatchSilenceMaxMs = 600_000;
+
     private readonly Lock _gate = new();
     private SiteVersion? _at = from;
     private Patience? _asking;
@@ -149,7 +154,7 @@ internal sealed class SiteWatch(string site, SiteVersion? from, WatchQuestions q
         var events = new EventReader();
         while (true)
         {
-            call.AwaitBody(Bounds.WatchSilenceMaxMs);
+            call.AwaitBody(WatchSilenceMaxMs);
             var piece = await body.ReadAsync();
             call.AwaitBody(int.MaxValue);
             if (piece.IsEmpty) return Came.All;

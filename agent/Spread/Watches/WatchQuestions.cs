@@ -6,13 +6,15 @@ using Cheops.Agent.Profiles;
 using Cheops.Agent.Spread.Asking;
 using Cheops.Agent.Spread.Pages;
 using Cheops.Agent.Translation.Resources;
-using Cheops.Proto;
 
 namespace Cheops.Agent.Spread.Watches;
 
 /// <summary>What sites are asked for a watch.</summary>
 internal sealed class WatchQuestions(SiteClient siteClient, PlannedRequest request, WatchQuery query)
 {
+    /// <summary>Elements that a site is asked for at once when a watch begins with what is there.</summary>
+    private const int WatchPageSize = 500;
+
     private readonly string _types = AcceptedTypes.JsonOf(request.Exchange.Request);
 
     /// <summary>Whether the client wants to be told nothing of what is there, but only what changes from now on.</summary>
@@ -38,7 +40,7 @@ internal sealed class WatchQuestions(SiteClient siteClient, PlannedRequest reque
     };
 
     /// <summary>What a site is asked for more of what is there.</summary>
-    public Question After(string from) => State(from, Bounds.WatchPageSize);
+    public Question After(string from) => State(from, WatchPageSize);
 
     /// <summary>Asks a site.</summary>
     public ValueTask<Call> AskAsync(string site, Question question) => siteClient.AskAsync(request, site, question);

@@ -29,6 +29,9 @@ internal sealed record ExportResult(string Failure)
 /// <summary>Posts batches by OTLP/HTTP. No message quotes the collector, whose response may repeat a secret header.</summary>
 internal sealed class Collector(TraceSettings settings, OtlpEncoder encoder, UpstreamPool pool, string version, TimeProvider time)
 {
+    /// <summary>Bytes of a collector's response.</summary>
+    private const int TraceResponseSizeMax = 1024 * 1024;
+
     /// <summary>The request that exports a batch.</summary>
     public OwnRequest RequestOf(List<TraceSpan> batch)
     {
@@ -76,7 +79,7 @@ internal sealed class Collector(TraceSettings settings, OtlpEncoder encoder, Ups
             using (cancellation.UnsafeRegister(static connection => ((UpstreamConnection)connection!).Abort(), connection))
             {
                 cancellation.ThrowIfCancellationRequested();
-                response = await connection.AskAsync(request, new CallLimits(Bounds.TraceResponseSizeMax, Bounds.ResponseTimeMaxMs));
+                response = await connection.AskAsync(request, new CallLimits(TraceResponseSizeMax, Bounds.ResponseTimeMaxMs));
             }
 
             pool.Release(connection, hasCertificate);

@@ -8,7 +8,19 @@ namespace Cheops.Agent.Tracing.Export;
 /// <summary>Takes batches from the queue and exports them, one at a time and on the thread pool. No request ever waits for it.</summary>
 internal sealed partial class SpanExporter : IAsyncDisposable
 {
-    private static readonly Backoff Pauses = new(Bounds.TracePauseMinMs, Bounds.TracePauseMaxMs);
+    /// <summary>The first pause after an export has failed.</summary>
+    private const int TracePauseMinMs = 1_000;
+
+    /// <summary>The longest such pause.</summary>
+    private const int TracePauseMaxMs = 30_000;
+
+    /// <summary>The longest pause that a collector can ask for.</summary>
+    private const int TraceRetryAfterMaxMs = 300_000;
+
+    /// <summary>How long an agent that ends tries to export its last spans.</summary>
+    private const int TraceFlushMaxMs = 4_000;
+
+    private static readonly Backoff Pauses = new(TracePauseMinMs, TracePauseMaxMs);
 
     private readonly TraceSettings _settings;
     private readonly SpanQueue _queue;
@@ -40,11 +52,11 @@ internal sealed partial class SpanExporter : IAsyncDisposable
     /// <summary>Spans that the collector has rejected in a batch that it took.</summary>
     public long Rejected => Interlocked.Read(ref _rejected);
 
-    /// <summary>Exports what is queued without retries, for <see cref="Bounds.TraceFlushMaxMs"/> at most.</summary>
+    /// <summary>Exports what is queued without retries, for <see cref="TraceFlushMaxMs"/> at most.</summary>
     public async ValueTask DisposeAsync()
     {
         await _flushing.CancelAsync();
-        await _running.OrCancelled(TimeSpan.FromMilliseconds(Bounds.TraceFlushMaxMs), _time, CancellationToken.None).IgnoringErrors();
+        await _running.OrCancelled(TimeSpan.FromMilliseconds(TraceFlushMaxMs), _time, CancellationToken.None).IgnoringErrors();
         await _ended.CancelAsync();
         await _running.IgnoringErrors();
         _flushing.Dispose();
@@ -104,7 +116,7 @@ internal sealed partial class SpanExporter : IAsyncDisposable
     private void Note(ExportResult result)
     {
         _pauseMs = result.MayRetry ? Pauses.After(_pauseMs) : 0;
-        var askedMs = result.MayRetry ? Math.Min(result.RetryAfter.TotalMilliseconds, Bounds.TraceRetryAfterMaxMs) : 0;
+        var askedMs = result.MayRetry ? Math.Min(result.RetryAfter.TotalMilliseconds, TraceRetryAfterMaxMs) : 0;
         _pause = TimeSpan.FromMilliseconds(Math.Max(askedMs, Random.Shared.Next(_pauseMs / 2, _pauseMs + 1)));
 
         var isFailing = result.Failure.Length > 0;

@@ -2,7 +2,6 @@ using System.Buffers;
 using System.Text;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Translation.Text;
-using Cheops.Proto;
 
 namespace Cheops.Agent.Translation.Ids;
 
@@ -13,6 +12,9 @@ namespace Cheops.Agent.Translation.Ids;
 /// </remarks>
 internal sealed class PathTranslator(IdTranslator ids, int depth = 0)
 {
+    /// <summary>Segments of a path, from its start, in which ids are translated.</summary>
+    private const int TranslatedSegmentsMax = 64;
+
     private const int PrefixSegmentsMax = 3;
     private const int DepthMax = 3;
 
@@ -51,7 +53,7 @@ internal sealed class PathTranslator(IdTranslator ids, int depth = 0)
     {
         var written = output.WrittenCount;
         var (raw, at, copied) = (start, 0, 0);
-        for (var count = 0; at < normalized.Length && count < Bounds.TranslatedSegmentsMax; count++)
+        for (var count = 0; at < normalized.Length && count < TranslatedSegmentsMax; count++)
         {
             var (rawEnd, end) = (EndOf(path, raw), EndOf(normalized, at));
             var suffix = SuffixOf(path[raw..rawEnd]);

@@ -1,17 +1,19 @@
 using System.Buffers;
 using System.Collections.Immutable;
 using System.Text;
-using Cheops.Proto;
 
 namespace Cheops.Agent.Translation.Json;
 
 /// <summary>Edits fields of one JSON body as it streams, from any split of its bytes, in constant memory.</summary>
 /// <remarks>
-/// All else passes byte for byte, except that at most <see cref="Bounds.JsonSpaceKeptMax"/> bytes of white space stay before a removed
+/// All else passes byte for byte, except that at most <see cref="BodyEdit.JsonSpaceKeptMax"/> bytes of white space stay before a removed
 /// member's neighbour. Malformed JSON passes unchanged from the error on.
 /// </remarks>
 public sealed class BodyEdit : IBodyFilter
 {
+    /// <summary>White space before a member that may be removed, kept as it is; more of it in one place is dropped.</summary>
+    internal const int JsonSpaceKeptMax = 1024;
+
     private readonly BodyChanges _changes;
     private readonly JsonTokenizer _tokens = new();
     private readonly JsonCursor<FieldEdit> _cursor;
@@ -71,7 +73,7 @@ public sealed class BodyEdit : IBodyFilter
         if (space.IsEmpty || _passedOver >= 0 || _dropsSpace) return;
         var held = _name.WrittenCount > 0 ? _name : _comma;
         if (held.WrittenCount == 0) output.Write(space);
-        else held.Write(space[..Math.Min(space.Length, Math.Max(0, Bounds.JsonSpaceKeptMax - held.WrittenCount))]);
+        else held.Write(space[..Math.Min(space.Length, Math.Max(0, JsonSpaceKeptMax - held.WrittenCount))]);
     }
 
     private void Take(in JsonToken token, IBufferWriter<byte> output)

@@ -11,6 +11,9 @@ namespace Cheops.Agent.Translation.Json;
 /// <param name="isWanted">Whether a member's name, with its quotes, is kept in an object that has grown large.</param>
 internal sealed class JsonOutline(Predicate<string> isWanted)
 {
+    /// <summary>Size from which on an outline takes only the members that name the resource.</summary>
+    internal const int OutlineSizeMax = 2 * 1024 * 1024;
+
     private readonly JsonTokenizer _tokens = new();
     private readonly List<byte> _output = [];
 
@@ -89,7 +92,7 @@ internal sealed class JsonOutline(Predicate<string> isWanted)
     }
 
     // An inner container gets less room than the one around it, so that it does not crowd out its siblings.
-    private bool IsLarge => _output.Count - _starts[^1] > Bounds.OutlineSizeMax >> (2 * Math.Min(_starts.Count - 1, 3));
+    private bool IsLarge => _output.Count - _starts[^1] > OutlineSizeMax >> (2 * Math.Min(_starts.Count - 1, 3));
 
     private void BeginItem()
     {

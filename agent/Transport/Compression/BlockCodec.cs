@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using System.IO.Compression;
-using Cheops.Proto;
 
 namespace Cheops.Agent.Transport.Compression;
 
@@ -12,6 +11,9 @@ namespace Cheops.Agent.Transport.Compression;
 /// </remarks>
 internal sealed class BlockCodec
 {
+    /// <summary>Bytes of a body's earlier blocks that a compressed block may refer to. Part of the format.</summary>
+    private const int CompressionHistorySize = 16 * 1024;
+
     // The head of a stored block (RFC 1951 3.2.4).
     private const int StoredHeadSize = 5;
 
@@ -75,7 +77,7 @@ internal sealed class BlockCodec
 
     private void Remember(ReadOnlySpan<byte> block)
     {
-        var size = Math.Min(_history.Length + block.Length, Bounds.CompressionHistorySize);
+        var size = Math.Min(_history.Length + block.Length, CompressionHistorySize);
         var kept = Math.Max(size - block.Length, 0);
         var history = size == _history.Length ? _history : new byte[size];
         _history.AsSpan(_history.Length - kept).CopyTo(history);

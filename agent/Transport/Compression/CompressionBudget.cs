@@ -1,5 +1,3 @@
-using Cheops.Proto;
-
 namespace Cheops.Agent.Transport.Compression;
 
 /// <summary>
@@ -8,17 +6,23 @@ namespace Cheops.Agent.Transport.Compression;
 /// </summary>
 internal sealed class CompressionBudget(TimeProvider time)
 {
+    /// <summary>A link compresses for at most one part in so many of the time.</summary>
+    private const int CompressionTimeShare = 5;
+
+    /// <summary>For how long a link may compress beyond its share, after a pause.</summary>
+    private const int CompressionBurstMs = 250;
+
     private readonly Lock _gate = new();
     private long _repaidAt = time.GetTimestamp();
 
     public long Now => time.GetTimestamp();
 
     public bool IsSpent =>
-        time.GetElapsedTime(Now, Volatile.Read(ref _repaidAt)).TotalMilliseconds > Bounds.CompressionBurstMs * Bounds.CompressionTimeShare;
+        time.GetElapsedTime(Now, Volatile.Read(ref _repaidAt)).TotalMilliseconds > CompressionBurstMs * CompressionTimeShare;
 
     /// <summary>Counts the time since <paramref name="begun"/>.</summary>
     public void Spend(long begun)
     {
-        lock (_gate) _repaidAt = Math.Max(_repaidAt, begun) + ((Now - begun) * Bounds.CompressionTimeShare);
+        lock (_gate) _repaidAt = Math.Max(_repaidAt, begun) + ((Now - begun) * CompressionTimeShare);
     }
 }

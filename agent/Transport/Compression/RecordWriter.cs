@@ -8,6 +8,21 @@ namespace Cheops.Agent.Transport.Compression;
 /// <summary>Sends one HTTP message as records, and decides which of its bytes are worth compressing. It holds nothing back.</summary>
 internal sealed class RecordWriter(ByteTransport transport, CompressionBudget budget)
 {
+    /// <summary>The smallest piece of a body that is compressed.</summary>
+    private const int CompressedBlockSizeMin = 64;
+
+    /// <summary>Bytes of a body after which it is judged whether compressing pays.</summary>
+    private const int CompressionTrialSize = 8 * 1024;
+
+    /// <summary>From this size on a body gets a quicker level, and must shrink by half instead of an eighth.</summary>
+    private const int CompressedDownloadSizeMin = 1024 * 1024;
+
+    /// <summary>The most bytes that stay plain before a body that does not shrink is tried again.</summary>
+    private const int IncompressibleSizeMax = 8 * 1024 * 1024;
+
+    /// <summary>Bytes of a body that stay plain when its link's time for compressing is spent.</summary>
+    private const int CompressionPauseSize = 256 * 1024;
+
     private const int HeadSize = CompressedTransport.HeadSize;
 
     private readonly BodyFinder _finder = new();
@@ -27,7 +42,7 @@ internal sealed class RecordWriter(ByteTransport transport, CompressionBudget bu
     /// <summary>Whether the body must stay plain. Set before it is sent.</summary>
     public bool KeepsPlain { get; set; }
 
-    private bool IsDownload => _bodySize >= Bounds.CompressedDownloadSizeMin;
+    private bool IsDownload => _bodySize >= CompressedDownloadSizeMin;
 
     public ValueTask SendAsync(ReadOnlyMemory<byte> data) =>
         _isRestPlain || data.IsEmpty ? transport.SendAsync(data) : SendRecordsAsync(data);
@@ -74,10 +89,10 @@ internal sealed class RecordWriter(ByteTransport transport, CompressionBudget bu
     private bool TryBeginPlain(MessagePart part, int size)
     {
         if (KeepsPlain) _isRestPlain = true;
-        else if (part == MessagePart.Head || size < Bounds.CompressedBlockSizeMin || _bodySize < Bounds.CompressedBodySizeMin)
+        else if (part == MessagePart.Head || size < CompressedBlockSizeMin || _bodySize < Bounds.CompressedBodySizeMin)
             _plainLeft = size;
-        else if (budget.IsSpent) _plainLeft = Bounds.CompressionPauseSize;
-        else if (_tried >= Bounds.CompressionTrialSize) _plainLeft = EndTrial();
+        else if (budget.IsSpent) _plainLeft = CompressionPauseSize;
+        else if (_tried >= CompressionTrialSize) _plainLeft = EndTrial();
         if (!_isRestPlain && _plainLeft == 0) return false;
         WriteHead(Append(HeadSize), _isRestPlain ? RecordKind.Rest : RecordKind.Plain, _plainLeft);
         return true;
@@ -87,7 +102,7 @@ internal sealed class RecordWriter(ByteTransport transport, CompressionBudget bu
     private int EndTrial()
     {
         var plainSize = _saved < _tried / (IsDownload ? 2 : 8) ? _nextPlainSize : 0;
-        _nextPlainSize = Math.Clamp(4 * plainSize, Bounds.CompressedBlockSizeMax, Bounds.IncompressibleSizeMax);
+        _nextPlainSize = Math.Clamp(4 * plainSize, Bounds.CompressedBlockSizeMax, IncompressibleSizeMax);
         _tried = _saved = 0;
         return plainSize;
     }

@@ -45,7 +45,7 @@ public sealed class ListenerTests(TestAuthority authority) : IClassFixture<TestA
         public void Unexpected(Exchange exchange, Exception error) => Assert.Fail(error.ToString());
     }
 
-    private Listener Start(bool tls, int connectionsMax = Bounds.ListenerConnectionsMax, IPEndPoint? address = null)
+    private Listener Start(bool tls, int connectionsMax = ListenerOptions.ListenerConnectionsMax, IPEndPoint? address = null)
     {
         var context = new ServerContext(_handler, _deadlines, _counters, _time, "Here", "Cheops-Site: Here\r\n"u8.ToArray(), _handler) { IsDraining = () => _draining };
         var options = new ListenerOptions(address ?? new IPEndPoint(IPAddress.Loopback, 0), "shop")
@@ -186,8 +186,8 @@ public sealed class ListenerTests(TestAuthority authority) : IClassFixture<TestA
         await silent.GetStream().WriteAsync(Encoding.Latin1.GetBytes(said));
         await using var other = await DialTlsAsync(listener);
         Assert.Contains("200 OK", await AskAsync(other), StringComparison.Ordinal);
-        var passed = await PassTimeUntilClosedAsync(silent.GetStream(), 10 * Bounds.HandshakeTimeMaxMs);
-        Assert.InRange(passed, Bounds.HandshakeTimeMaxMs, 10 * Bounds.HandshakeTimeMaxMs);
+        var passed = await PassTimeUntilClosedAsync(silent.GetStream(), 10 * Listener.HandshakeTimeMaxMs);
+        Assert.InRange(passed, Listener.HandshakeTimeMaxMs, 10 * Listener.HandshakeTimeMaxMs);
     }
 
     [Fact]

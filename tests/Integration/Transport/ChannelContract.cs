@@ -1,6 +1,7 @@
 using System.Buffers;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
+using Cheops.Proto.Http;
 using CsCheck;
 
 namespace Cheops.Tests.Integration.Transport;
@@ -329,7 +330,7 @@ public abstract class ChannelContract
     [Fact]
     public Task A_head_of_the_largest_size_can_be_held_whole() => WithPairAsync(async (left, right) =>
     {
-        var head = Bytes.Make(Bounds.HeadSizeMax + Bounds.HeadAddedSizeMax, seed: 4);
+        var head = Bytes.Make(Bounds.HeadSizeMax + MessageHead.HeadAddedSizeMax, seed: 4);
         var writing = left.Output.WriteAsync(head).AsTask();
         while (true)
         {

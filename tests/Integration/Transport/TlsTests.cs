@@ -1,8 +1,8 @@
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
+using Cheops.Agent.Interception;
 using Cheops.Agent.Transport;
-using Cheops.Proto;
 using Cheops.Tests.Integration.Support;
 using Microsoft.Extensions.Time.Testing;
 
@@ -196,12 +196,12 @@ public sealed class TlsTests(TestAuthority authority, OtherAuthority other) : IC
     public async Task A_peer_that_says_nothing_is_given_its_time_and_no_more(bool serving)
     {
         var time = new FakeTimeProvider();
-        using var limit = new CancellationTokenSource(TimeSpan.FromMilliseconds(Bounds.HandshakeTimeMaxMs), time);
+        using var limit = new CancellationTokenSource(TimeSpan.FromMilliseconds(Listener.HandshakeTimeMaxMs), time);
         var (left, right) = MemoryTransport.TransportPair();
         var shaking = serving
             ? TlsTransport.ServeAsync(right, TlsOptions.ForServer(authority.ServerIdentity, clientCa: null), limit.Token).AsTask()
             : TlsTransport.DialAsync(right, TlsOptions.ForClient("localhost", authority.Certificates, own: null), limit.Token).AsTask();
-        time.Advance(TimeSpan.FromMilliseconds(Bounds.HandshakeTimeMaxMs - 1));
+        time.Advance(TimeSpan.FromMilliseconds(Listener.HandshakeTimeMaxMs - 1));
         Assert.False(shaking.IsCompleted);
         time.Advance(TimeSpan.FromMilliseconds(1));
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => shaking.WaitAsync(Patience));

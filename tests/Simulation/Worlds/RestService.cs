@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text.Json;
+using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Translation.Text;
 using Cheops.Agent.Transport;
-using Cheops.Proto;
 
 namespace Cheops.Tests.Simulation.Worlds;
 
@@ -170,7 +170,7 @@ internal sealed class RestService(World world, string site, int number)
 
     private async Task ExecuteLateAsync(Message asked)
     {
-        await Task.Delay(TimeSpan.FromMilliseconds(_gateway.Next(Bounds.AbandonedTimeMaxMs * 19 / 20)), world.Clock);
+        await Task.Delay(TimeSpan.FromMilliseconds(_gateway.Next(RequestsInFlight.AbandonedTimeMaxMs * 19 / 20)), world.Clock);
         world.Tell(site, asked.Field("X-Thing"), $"its service gets to the abandoned {asked.First}");
         Execute(asked);
     }
@@ -182,7 +182,7 @@ internal sealed class RestService(World world, string site, int number)
         var gone = channel.Input.ReadAsync().AsTask();
         if (await Task.WhenAny(ends, gone) == gone)
         {
-            await Task.Delay(TimeSpan.FromMilliseconds(_chance.Next(Bounds.AbandonedTimeMaxMs * 19 / 20)), world.Clock);
+            await Task.Delay(TimeSpan.FromMilliseconds(_chance.Next(RequestsInFlight.AbandonedTimeMaxMs * 19 / 20)), world.Clock);
             if (done is null && _chance.Next(2) == 0) Execute(asked);
             return null;
         }

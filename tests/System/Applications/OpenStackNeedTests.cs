@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Cheops.Agent.Support;
 using Cheops.Tests.System.Harness;
 
 namespace Cheops.Tests.System.Applications;
@@ -132,7 +133,7 @@ public sealed partial class OpenStackTests
     {
         sites.Signal(2, "nova", Daemon.SigStop);
         var asking = ask();
-        await Task.WhenAny(asking, Task.Delay(Proto.Bounds.ProbeTimeMaxMs + Slack.Ms + 500));
+        await Task.WhenAny(asking, Task.Delay(Timeouts.ProbeTimeMaxMs + Slack.Ms + 500));
         sites.Signal(2, "nova", Daemon.SigCont);
         await asking;
     }

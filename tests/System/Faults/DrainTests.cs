@@ -1,3 +1,4 @@
+using Cheops.Agent.Hosting;
 using Cheops.Tests.System.Harness;
 
 namespace Cheops.Tests.System.Faults;
@@ -66,7 +67,7 @@ public sealed class DrainTests
         await watching.SendAsync("GET /watch HTTP/1.1\r\nHost: a\r\n\r\n");
         await watching.AnswerAsync();
         sites.Site1.Agent.Signal(Daemon.SigTerm);
-        Assert.Equal(0, await sites.Site1.Agent.WaitAsync(TimeSpan.FromMilliseconds(Proto.Bounds.DrainTimeMaxMs) + Wait.Long));
+        Assert.Equal(0, await sites.Site1.Agent.WaitAsync(TimeSpan.FromMilliseconds(AgentListeners.DrainTimeMaxMs) + Wait.Long));
 
         // Not before its time, and the request that was cut has its line.
         Assert.Contains("reason=agent-ends", sites.Site1.Agent.Log, StringComparison.Ordinal);

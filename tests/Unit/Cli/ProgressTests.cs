@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using Cheops.Agent.Api;
 using Cheops.Agent.Cli.LongRunning;
 using Cheops.Agent.Progress;
-using Cheops.Proto;
 using Microsoft.Extensions.Time.Testing;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
@@ -62,7 +61,7 @@ public sealed class ProgressTests
         var (commands, work) = (new LongCommands("Site1", new FakeTimeProvider()), new TaskCompletionSource<ApiAnswer>());
         var plain = new ApiRequest(HttpMethod.Post, "/", ImmutableDictionary<string, string>.Empty, MayChange: true);
         var detached = plain with { Query = plain.Query.Add("async", "1") };
-        for (var i = 0; i < Bounds.LongCommandsMax; i++)
+        for (var i = 0; i < LongCommands.LongCommandsMax; i++)
             Assert.Equal(202, (await commands.RunAsync(detached, "check", "", _ => work.Task)).Status);
         Assert.Equal(503, (await commands.RunAsync(detached, "check", "", _ => work.Task)).Status);
         var unlisted = commands.RunAsync(plain, "check", "", _ => work.Task);

@@ -2,6 +2,7 @@ using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Raft.Log;
 using Cheops.Raft.Protocol;
+using Cheops.Store.Log;
 
 namespace Cheops.Tests.Unit.Groups;
 
@@ -39,7 +40,7 @@ public sealed class UnreadableGroupTests
         var met = Enumerable.Range(0, Bounds.MembersMax)
             .ToDictionary(at => $"{at}".PadLeft(Bounds.SiteNameLengthMax, 'a'), _ => default(Incarnation));
         var bytes = MetSites.ToBytes(met);
-        Assert.InRange(bytes.Length, 1, Bounds.LogPayloadSizeMax);
+        Assert.InRange(bytes.Length, 1, OperationLogOptions.LogPayloadSizeMax);
         Assert.Equal(met.Count, MetSites.Read(bytes)?.Count);
     }
 }

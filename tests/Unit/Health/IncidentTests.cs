@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using Cheops.Agent.Health;
-using Cheops.Proto;
 using Microsoft.Extensions.Time.Testing;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
@@ -62,8 +61,8 @@ public sealed class IncidentTests
     public void One_incident_stands_for_all_beyond_the_bound()
     {
         var book = Start();
-        for (var at = 0; at < 2 * Bounds.IncidentsMax; at++) book.Raise($"change {at}", "it was interrupted");
-        Assert.Equal(Bounds.IncidentsMax + 1, book.All.Length);
+        for (var at = 0; at < 2 * IncidentBook.IncidentsMax; at++) book.Raise($"change {at}", "it was interrupted");
+        Assert.Equal(IncidentBook.IncidentsMax + 1, book.All.Length);
         Assert.Contains("more than", book.All[^1].Summary, StringComparison.Ordinal);
     }
 

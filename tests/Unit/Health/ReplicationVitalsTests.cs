@@ -1,4 +1,5 @@
 using Cheops.Agent.Health;
+using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Proto;
 using Cheops.Tests.Unit.Formats;
 
@@ -58,7 +59,7 @@ public sealed class ReplicationVitalsTests : RecordedSites
 
         // Later changes take its place among the samples.
         At("Site2").Recover();
-        for (var i = 0; i < Bounds.SamplesMax; i++) await CreateAsync(Maps, Map($"later{i}"));
+        for (var i = 0; i < DriftScanner.SamplesMax; i++) await CreateAsync(Maps, Map($"later{i}"));
         await Sites.PassAsync(Bounds.SamplePauseMs + 5_000);
         Assert.Equal(1, Of("Site2").Differing);
     }
@@ -127,24 +128,24 @@ public sealed class ReplicationVitalsTests : RecordedSites
     {
         var names = Enumerable.Range(0, 12).Select(number => $"m{number}").ToArray();
         foreach (var name in names) await CreateAsync(Maps, Map(name));
-        foreach (var lost in (string[][])[names[^Bounds.SamplesMax..], names])
+        foreach (var lost in (string[][])[names[^DriftScanner.SamplesMax..], names])
         {
             foreach (var name in lost) At("Site2").Objects[$"{Maps}/{name}"]["data"]!["of"] = "other";
             await Sites.PassAsync(2 * Bounds.SamplePauseMs);
-            foreach (var name in names[^Bounds.SamplesMax..])
+            foreach (var name in names[^DriftScanner.SamplesMax..])
                 Assert.Equal(200, (await ApiAsync("Site1", Command($"{Maps}/{name}", "repair"))).Status);
             await Sites.PassAsync(2 * Bounds.SamplePauseMs);
         }
 
-        await Sites.PassAsync(Bounds.CompareAgainPauseMs);
-        Assert.Equal(names.Length - Bounds.SamplesMax, Of("Site2").Differing + Of("Site1", at: "Site2").Differing);
+        await Sites.PassAsync(DriftScanner.CompareAgainPauseMs);
+        Assert.Equal(names.Length - DriftScanner.SamplesMax, Of("Site2").Differing + Of("Site1", at: "Site2").Differing);
 
         // That scan came within the hour, so a whole one follows although no sample differs.
-        foreach (var name in names[..^Bounds.SamplesMax]) At("Site2").Objects[$"{Maps}/{name}"]["data"]!["of"] = "one";
+        foreach (var name in names[..^DriftScanner.SamplesMax]) At("Site2").Objects[$"{Maps}/{name}"]["data"]!["of"] = "one";
         await Sites.PassAsync(2 * Bounds.SamplePauseMs);
         Assert.Equal(0, Of("Site2").Differing);
         At("Site2").Objects[$"{Maps}/{names[0]}"]["data"]!["of"] = "other";
-        await Sites.PassAsync(Bounds.ComparePauseMs);
+        await Sites.PassAsync(DriftScanner.ComparePauseMs);
         Assert.Equal(1, Of("Site2").Differing);
     }
 

@@ -3,7 +3,6 @@ using System.Text;
 using System.Threading.Channels;
 using Cheops.Agent.Applications;
 using Cheops.Agent.Hosting;
-using Cheops.Proto;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Cheops.Tests.Unit.Hosting;
@@ -43,7 +42,7 @@ public sealed class VersionWatchTests : IServiceClient, IAsyncDisposable
         await AskedAsync("kube", "glance");
 
         _services["kube"] = _ => Answer(200, """{"gitVersion":"v1.28.0"}""");
-        await AdvanceUntilAskedAsync(Bounds.VersionAskMs);
+        await AdvanceUntilAskedAsync(VersionWatch.VersionAskMs);
         Assert.Equal("glance=2.15 kube=1.28 shop=", await PublishedAsync());
     }
 
@@ -57,7 +56,7 @@ public sealed class VersionWatchTests : IServiceClient, IAsyncDisposable
 
         _services.Remove("kube");
         _services["glance"] = _ => Answer(200, """{"versions":[{"id":"v2.15"}]}""");
-        await AdvanceUntilAskedAsync(Bounds.VersionAskAgainMs);
+        await AdvanceUntilAskedAsync(VersionWatch.VersionAskAgainMs);
         Assert.Equal("glance=2.15 kube=1.27 shop=", await PublishedAsync());
     }
 

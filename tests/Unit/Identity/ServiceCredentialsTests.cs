@@ -122,7 +122,7 @@ public sealed class ServiceCredentialsTests : IDisposable
         Assert.Equal(refused.Message, (await Assert.ThrowsAsync<IOException>(() => GetAsync())).Message);
         Assert.Single(_asked);
         _status = 201;
-        _time.Advance(TimeSpan.FromMilliseconds(Bounds.CredentialPauseMs));
+        _time.Advance(TimeSpan.FromMilliseconds(ServiceCredentials.CredentialPauseMs));
         Assert.Equal("X-Auth-Token: token-2\r\n", await GetAsync());
     }
 

@@ -2,7 +2,6 @@ using System.Text;
 using Cheops.Agent.Applications;
 using Cheops.Agent.Applications.Kubernetes;
 using Cheops.Agent.Identity;
-using Cheops.Proto;
 using Cheops.Proto.Http;
 using Microsoft.Extensions.Time.Testing;
 
@@ -68,7 +67,7 @@ public sealed class TokenUsersTests
         await Users.FindAsync(_proxy, "other", "a", default);
         Assert.Equal(3, _server.Asked.Count);
 
-        _time.Advance(TimeSpan.FromMilliseconds(Bounds.TokenUserTtlMs));
+        _time.Advance(TimeSpan.FromMilliseconds(TokenUsers.TokenUserTtlMs));
         _server.Answer = new(201, """{"status":{"authenticated":false}}"""u8.ToArray());
         Assert.Null(await Users.FindAsync(_proxy, "kube", "a", default));
         Assert.Equal(4, _server.Asked.Count);
@@ -77,11 +76,11 @@ public sealed class TokenUsersTests
     [Fact]
     public async Task What_is_remembered_is_bounded()
     {
-        for (var i = 0; i <= Bounds.TokenUserCountMax; i++) await Users.FindAsync(_proxy, "kube", $"t{i}", default);
-        await Users.FindAsync(_proxy, "kube", $"t{Bounds.TokenUserCountMax}", default);
-        Assert.Equal(Bounds.TokenUserCountMax + 1, _server.Asked.Count);
+        for (var i = 0; i <= TokenUsers.TokenUserCountMax; i++) await Users.FindAsync(_proxy, "kube", $"t{i}", default);
+        await Users.FindAsync(_proxy, "kube", $"t{TokenUsers.TokenUserCountMax}", default);
+        Assert.Equal(TokenUsers.TokenUserCountMax + 1, _server.Asked.Count);
         await Users.FindAsync(_proxy, "kube", "t0", default);
-        Assert.Equal(Bounds.TokenUserCountMax + 2, _server.Asked.Count);
+        Assert.Equal(TokenUsers.TokenUserCountMax + 2, _server.Asked.Count);
     }
 
     [Theory]

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Identity;
+using Cheops.Agent.Mesh.Protocol;
 using Cheops.Agent.Support;
 using Cheops.Proto;
 using Cheops.Proto.Http;
@@ -118,7 +119,7 @@ public sealed class WideUserTests : IAsyncLifetime
         Assert.Null(UserNames.WhyNotCarried("a", groups));
         Assert.NotNull(UserNames.WhyNotCarried("abcde", groups));
         var head = new StreamHead { Service = "kube", User = "a", Groups = groups, Uid = "é" }.Encode();
-        var message = new byte[Frame.HeaderSize + sizeof(int) + head.Length + Bounds.StreamChunkSizeMax];
+        var message = new byte[Frame.HeaderSize + sizeof(int) + head.Length + SendWindow.StreamChunkSizeMax];
         new Frame { Kind = FrameKind.Open }.Write(message);
         Assert.Equal(FrameStatus.Understood, Frame.Read(message, out _, out _));
         Assert.Equal(groups[0], StreamHead.Decode(head.Span)!.Groups[0]);

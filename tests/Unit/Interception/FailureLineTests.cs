@@ -213,7 +213,7 @@ public sealed class FailureLineTests
         Assert.Equal([("_OTHER", "https", 1L), ("GET", "http", 0L)], counters.ActiveByKind());
         counters.RequestEnded(Proto.Http.HttpMethod.Other, isSecure: true, 0, isCut: false, TimeSpan.FromSeconds(60));
         var series = counters.Durations.All.ToArray();
-        Assert.InRange(series.Length, Bounds.DurationSeriesMax, Bounds.DurationSeriesMax + 10);
+        Assert.InRange(series.Length, RequestDurations.DurationSeriesMax, RequestDurations.DurationSeriesMax + 10);
         Assert.Equal(501, series.Sum(one => one.Count));
         Assert.Equal([1, 100, 100, 100, 100, 100], Enumerable.Range(0, 6).Select(counters.Answered));
         Assert.Equal(1, series.Single(one => one.MethodName == "_OTHER").Bucket(RequestDurations.BucketBounds.Length));

@@ -1,3 +1,4 @@
+using Cheops.Agent.Calls;
 using Cheops.Agent.Interception;
 using Cheops.Proto;
 
@@ -93,7 +94,7 @@ public sealed class PoolTests
         var client = rig.Connect();
         var service = await AskAsync(rig, client, null);
         var used = 0;
-        for (; used < 2 * Bounds.PoolLifeTimeMaxMs && !rig.HasDialed; used += 500)
+        for (; used < 2 * ConnectionLife.PoolLifeTimeMaxMs && !rig.HasDialed; used += 500)
         {
             Pass(rig, 500);
             await client.GetAsync();
@@ -105,7 +106,7 @@ public sealed class PoolTests
             await SimulatedTime.SettleAsync(() => rig.Counters.Active == 0, "the request is over");
         }
 
-        Assert.InRange(used, Bounds.PoolLifeTimeMaxMs - 1_000, Bounds.PoolLifeTimeMaxMs);
+        Assert.InRange(used, ConnectionLife.PoolLifeTimeMaxMs - 1_000, ConnectionLife.PoolLifeTimeMaxMs);
         var second = await rig.AcceptAsync();
         await second.ReadHeadAsync();
         await second.AnswerAsync("moved");

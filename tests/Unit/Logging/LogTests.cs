@@ -1,5 +1,4 @@
 using Cheops.Agent.Logging;
-using Cheops.Proto;
 using Cheops.Proto.Problems;
 using CsCheck;
 using Microsoft.Extensions.Logging;
@@ -41,12 +40,12 @@ public sealed class LogTests
         var line = new LineFormat(false).Format(At, LogLevel.Information, "p", "e", text, Values(("value", text)), null);
         Assert.Equal(line.Length - 1, line.IndexOf('\n', StringComparison.Ordinal));
         Assert.DoesNotContain(line[..^1], char.IsControl);
-        Assert.True(line.Length <= Bounds.LogLineLengthMax + 1);
+        Assert.True(line.Length <= LineFormat.LogLineLengthMax + 1);
     });
 
     [Fact]
     public void A_long_value_is_cut() =>
-        Assert.True(new LineFormat(false).Format(At, LogLevel.Information, "", "", new string('é', 100_000), null, null).Length <= Bounds.LogLineLengthMax + 1);
+        Assert.True(new LineFormat(false).Format(At, LogLevel.Information, "", "", new string('é', 100_000), null, null).Length <= LineFormat.LogLineLengthMax + 1);
 
     [Fact]
     public void Below_the_level_nothing_is_written_and_the_level_can_be_changed()

@@ -1,3 +1,4 @@
+using Cheops.Agent.Membership.State;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Mesh.Node;
 using Cheops.Agent.Mesh.Protocol;
@@ -78,7 +79,7 @@ public sealed class MessagesAtRestTests(Xunit.Abstractions.ITestOutputHelper out
             for (var second = 0; second < seconds; second++)
             {
                 // It compares what it knows with somebody, and somebody with it.
-                if (second % (Bounds.NewsCompareMs / 1000) == 0)
+                if (second % (Spreading.NewsCompareMs / 1000) == 0)
                 {
                     var end = ends[chance.Next(ends.Length)];
                     await node.ReachAsync(NameOf(end));

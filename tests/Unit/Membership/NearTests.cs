@@ -1,5 +1,4 @@
 using Cheops.Agent.Membership.State;
-using Cheops.Proto;
 
 namespace Cheops.Tests.Unit.Membership;
 
@@ -34,8 +33,8 @@ public sealed class NearTests
         var (before, wanted) = (new Neighbourhood(catalog), Sites[100]);
         var far = Sites.Where(one => one != wanted && !before.AreLinked(one, wanted)).Select(one => Known.Changed(one.Facts with { Near = Marks([100]) })).ToArray();
         var after = new Neighbourhood(far.Aggregate(catalog, static (all, one) => all.With(one)));
-        Assert.Equal(far.Take(Bounds.NearGuestsMax), far.Where(one => after.AreLinked(one, wanted)));
-        Assert.Equal(far.Take(Bounds.NearGuestsMax), far.Where(one => after.AreLinked(wanted, one)));
+        Assert.Equal(far.Take(Neighbourhood.NearGuestsMax), far.Where(one => after.AreLinked(one, wanted)));
+        Assert.Equal(far.Take(Neighbourhood.NearGuestsMax), far.Where(one => after.AreLinked(wanted, one)));
     }
 
     [Fact]

@@ -49,7 +49,7 @@ public sealed class TellingTests
     private static Telling Passed(Telling told, Catalog known)
     {
         var written = told.Write(7);
-        Assert.InRange(written.Length, 1, Bounds.ToldSizeMax + (16 * Bounds.NewsDigestsMax));
+        Assert.InRange(written.Length, 1, Bounds.ToldSizeMax + (16 * Telling.NewsDigestsMax));
         return Telling.Read(written, known, Known.Proof) ?? throw new InvalidOperationException("what was written is not read");
     }
 

@@ -86,7 +86,7 @@ public sealed class HostileLinkTests
             var head = new StreamHead { Service = "shop" }.Encode();
             byte[] opening = [.. BitConverter.GetBytes(head.Length), .. head.Span];
             await SendAsync(FrameKind.Open, 2, 1, 24_000, theirs.FromSession + 1, 0, opening);
-            await SendAsync(FrameKind.Open, 4, 1, 24_000 - Bounds.OpenTimeMaxMs - 1000, theirs.FromSession, 0, opening);
+            await SendAsync(FrameKind.Open, 4, 1, 24_000 - LinkStream.OpenTimeMaxMs - 1000, theirs.FromSession, 0, opening);
             await SendAsync(FrameKind.Open, 6, 2, 24_000, theirs.FromSession, 0, opening);
             byte[] cutShort = [.. BitConverter.GetBytes(head.Length + 1), .. head.Span];
             await SendAsync(FrameKind.Open, 8, 3, 24_000, theirs.FromSession, 0, cutShort);
@@ -104,7 +104,7 @@ public sealed class HostileLinkTests
                     Epoch = theirs.Epoch,
                     FromSession = 99,
                     ToSession = to,
-                    TimeToLiveMs = Bounds.OpenTimeMaxMs,
+                    TimeToLiveMs = LinkStream.OpenTimeMaxMs,
                     SentAtMs = sentAt,
                     Stream = stream,
                     Offset = offset,
@@ -156,7 +156,7 @@ public sealed class HostileLinkTests
                     }
 
                     await mesh.Simulator.Wait(TimeSpan.FromSeconds(5));
-                    Assert.InRange(mesh["Site1"].Traffic.Single().Streams, 0, Bounds.LinkStreamsMax);
+                    Assert.InRange(mesh["Site1"].Traffic.Single().Streams, 0, LinkSession.LinkStreamsMax);
                     Assert.InRange(mesh["Site1"].ReceivedHeld, 0, Bounds.LinkReceivedHeldMax);
                 });
             },

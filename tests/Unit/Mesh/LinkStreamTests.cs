@@ -1,5 +1,6 @@
 using System.Globalization;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Mesh.Protocol;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
 using Cheops.Tests.Twins;
@@ -100,7 +101,7 @@ public sealed class LinkStreamTests(ITestOutputHelper output)
         {
             await mesh.TwoUpAsync();
             var open = new List<Channel>();
-            for (var i = 0; i < Bounds.LinkStreamsMax; i++)
+            for (var i = 0; i < LinkSession.LinkStreamsMax; i++)
             {
                 var channel = mesh.Open();
                 await channel.Output.WriteAsync(new[] { (byte)i });
@@ -226,7 +227,7 @@ public sealed class LinkStreamTests(ITestOutputHelper output)
             });
 
             // A queue in the network holds the opening for longer than it is worth anything.
-            mesh.Links.Way("Site1", "Site2").Delay = TimeSpan.FromMilliseconds(Bounds.OpenTimeMaxMs + 100);
+            mesh.Links.Way("Site1", "Site2").Delay = TimeSpan.FromMilliseconds(LinkStream.OpenTimeMaxMs + 100);
             await using var channel = mesh.Open();
             await channel.Output.WriteAsync(new byte[10]);
             await Assert.ThrowsAsync<LinkException>(async () => await channel.Input.ReadAsync());
@@ -249,7 +250,7 @@ public sealed class LinkStreamTests(ITestOutputHelper output)
             output.WriteLine(string.Join(" ", got));
             Assert.True(got.Min() > got.Max() * 2 / 3, "one stream keeps others from their turn");
             Assert.True(got.Sum() > 2_500_000L * 20 * 8 / 10, "the line is not used");
-            Assert.InRange(mesh["Site1"].Traffic.Single().BulkWindow, 1, 12 * Bounds.StreamChunkSizeMax);
+            Assert.InRange(mesh["Site1"].Traffic.Single().BulkWindow, 1, 12 * SendWindow.StreamChunkSizeMax);
         });
     }
 

@@ -1,4 +1,5 @@
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Mesh.Relaying;
 using Cheops.Proto;
 
 namespace Cheops.Tests.Unit.Mesh;
@@ -6,7 +7,7 @@ namespace Cheops.Tests.Unit.Mesh;
 /// <summary>Four sites, of which Site1 and Site2 have no lasting link with each other.</summary>
 public sealed class OccasionalLinkTests
 {
-    private static readonly TimeSpan Idle = TimeSpan.FromMilliseconds(Bounds.RelayKeptMs + (2 * Bounds.HeartbeatMs));
+    private static readonly TimeSpan Idle = TimeSpan.FromMilliseconds(RelayedLinks.RelayKeptMs + (2 * Bounds.HeartbeatMs));
 
     private static bool AreLinked(string one, string other) => (one, other) is not (("Site1", "Site2") or ("Site2", "Site1"));
 
@@ -81,7 +82,7 @@ public sealed class OccasionalLinkTests
                 for (var turn = 0; turn < 60; turn++)
                 {
                     // Now at once, now about when the link ends.
-                    var first = chance.Next(2) == 0 ? 0 : Bounds.RelayKeptMs - 3000;
+                    var first = chance.Next(2) == 0 ? 0 : RelayedLinks.RelayKeptMs - 3000;
                     await mesh.Simulator.Wait(TimeSpan.FromMilliseconds(first + chance.Next(4000)));
                     var one = SayAsync(mesh, "Site1", "Site2");
                     await mesh.Simulator.Wait(TimeSpan.FromMilliseconds(chance.Next(300)));

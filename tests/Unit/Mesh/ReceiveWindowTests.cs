@@ -19,11 +19,11 @@ public sealed class ReceiveWindowTests
         }
 
         var sizes = windows.Select((window, i) => window.Limit - read[i] - Bounds.StreamWindowStartSize).ToArray();
-        Assert.InRange(sizes.Sum(), Bounds.StreamWindowBudget, Bounds.StreamWindowBudget + Bounds.StreamAdvanceBudget);
+        Assert.InRange(sizes.Sum(), WindowBudget.StreamWindowBudget, WindowBudget.StreamWindowBudget + WindowBudget.StreamAdvanceBudget);
         Assert.InRange(sizes.Max(), 0, 2 * sizes.Min());
         foreach (ref var window in windows.AsSpan()) window.Release();
-        Assert.Equal(Bounds.StreamAdvanceSizeMax, budget.TakeAdvance());
-        Assert.Equal(Bounds.StreamWindowBudget / 3, budget.Resize(0, long.MaxValue, 0));
+        Assert.Equal(WindowBudget.StreamAdvanceSizeMax, budget.TakeAdvance());
+        Assert.Equal(WindowBudget.StreamWindowBudget / 3, budget.Resize(0, long.MaxValue, 0));
 
         void ReadQuarter(int i)
         {

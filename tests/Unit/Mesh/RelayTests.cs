@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Mesh.Relaying;
-using Cheops.Proto;
 using Cheops.Tests.Unit.Planning;
 
 namespace Cheops.Tests.Unit.Mesh;
@@ -158,9 +157,9 @@ public sealed class RelayTests
     public void No_more_than_the_rate_goes_and_each_piece_waits_its_turn()
     {
         var pace = new RelayPace(2);
-        Assert.Equal(0, pace.Take(Bounds.RelayPieceSize, 1000));
-        Assert.Equal(Bounds.RelayPieceSize / 2, pace.Take(Bounds.RelayPieceSize, 1000));
-        Assert.Equal(Bounds.RelayPieceSize - 500, pace.Take(10, 1500));
+        Assert.Equal(0, pace.Take(Relay.RelayPieceSize, 1000));
+        Assert.Equal(Relay.RelayPieceSize / 2, pace.Take(Relay.RelayPieceSize, 1000));
+        Assert.Equal(Relay.RelayPieceSize - 500, pace.Take(10, 1500));
         Assert.Equal(0, pace.Take(10, 1_000_000));
     }
 }

@@ -9,12 +9,12 @@ public sealed class SendWindowTests
     // A peer that has a hundred thousand single bytes before it hears no heartbeat for seconds.
     [Theory]
     [InlineData(1)]
-    [InlineData(Bounds.StreamChunkSizeMin)]
+    [InlineData(SendWindow.StreamChunkSizeMin)]
     public void Is_bounded_in_messages_as_well_as_in_bytes(int size)
     {
         var count = Fill(new SendWindow(), size);
         Assert.InRange(count, 1, (Bounds.LinkWindowStartSize / Bounds.FrameCost) + 1);
-        Assert.InRange(count * size, 1, Bounds.LinkWindowStartSize + Bounds.StreamChunkSizeMin);
+        Assert.InRange(count * size, 1, Bounds.LinkWindowStartSize + SendWindow.StreamChunkSizeMin);
     }
 
     [Fact]
@@ -36,7 +36,7 @@ public sealed class SendWindowTests
         window.OnAcknowledged(LinkLane.Bulk, (ulong)Fill(window, 2000), 0, 1000);
         window.Age(1_000_000);
         Assert.True(window.Size > Bounds.LinkWindowStartSize);
-        window.Age(2000L * Bounds.LineMeasureKeptMs);
+        window.Age(2000L * SendWindow.LineMeasureKeptMs);
         Assert.Equal(Bounds.LinkWindowStartSize, window.Size);
     }
 

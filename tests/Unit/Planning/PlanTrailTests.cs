@@ -25,7 +25,7 @@ public class PlanTrailTests
     public void Is_bounded_and_says_how_many_are_left_out()
     {
         var trail = new PlanTrail();
-        for (var i = 0; i < Bounds.PlanTrailCountMax + 7; i++)
+        for (var i = 0; i < PlanTrail.PlanTrailCountMax + 7; i++)
             trail.Add(new SitePlan(new string('s', Bounds.SiteNameLengthMax), false), AttemptOutcome.Answered(404));
         Assert.EndsWith(", *;more=7", trail.ToString(), StringComparison.Ordinal);
         var wide = new PlanTrail();

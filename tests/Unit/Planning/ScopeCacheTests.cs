@@ -1,6 +1,5 @@
 using System.Text;
 using Cheops.Agent.Planning;
-using Cheops.Proto;
 
 namespace Cheops.Tests.Unit.Planning;
 
@@ -37,12 +36,12 @@ public class ScopeCacheTests
     {
         var cache = new ScopeCache();
         _ = cache.TryParse("kept", out var kept, out _);
-        for (var i = 0; i < 5 * Bounds.ScopeCacheCountMax; i++)
+        for (var i = 0; i < 5 * ScopeCache.ScopeCacheCountMax; i++)
         {
             _ = cache.TryParse($"Site{i}", out _, out _);
             _ = cache.TryParse("kept", out var again, out _);
             Assert.Same(kept, again);
-            Assert.InRange(cache.Count, 1, Bounds.ScopeCacheCountMax + 2);
+            Assert.InRange(cache.Count, 1, ScopeCache.ScopeCacheCountMax + 2);
         }
 
         var large = string.Join("; ", Enumerable.Repeat("Site1", 200));

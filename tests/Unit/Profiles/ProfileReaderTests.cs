@@ -194,7 +194,7 @@ public class ProfileReaderTests
         Assert.Equal(["$", "$.profil", "$.services.s.ambiguous", "$.services.s.resources.r"], mistakes.Select(mistake => mistake.Path).Order(StringComparer.Ordinal));
         var many = $$"""{"profile": "p", "services": { {{string.Join(',', Enumerable.Range(0, 500).Select(i => $"\"-{i}\": {{}}"))}} } }""";
         Assert.False(ProfileLoader.TryRead(Encoding.UTF8.GetBytes(many), out _, out mistakes));
-        Assert.Equal(Bounds.ProfileMistakeCountMax, mistakes.Length);
+        Assert.Equal(ProfileObject.ProfileMistakeCountMax, mistakes.Length);
         Assert.False(ProfileLoader.TryRead(new byte[Bounds.ProfileSizeMax + 1], out _, out mistakes));
         Assert.Contains("at most", mistakes.Single().Message, StringComparison.Ordinal);
     }

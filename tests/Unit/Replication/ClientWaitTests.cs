@@ -1,5 +1,6 @@
 using Cheops.Agent.Identity;
 using Cheops.Agent.Replication.Probing;
+using Cheops.Agent.Support;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
 using Cheops.Tests.Twins.Kubernetes;
@@ -72,7 +73,7 @@ public sealed class ClientWaitTests : IAsyncLifetime
         _sites["Site1"].Between = static (_, opening, channel) => opening.Service == "kube" ? MemoryTransport.Pair().Client : channel;
         var (answer, waitedMs) = await CreateAsync("second", "Site1 + Site2");
         Assert.Contains(" 201 ", answer.FirstLine, StringComparison.Ordinal);
-        Assert.InRange(waitedMs, Bounds.NameAskedTimeMaxMs, Bounds.NameAskedTimeMaxMs + (2 * Bounds.DeadlineSweepMs) + AgreeingMs);
+        Assert.InRange(waitedMs, Timeouts.NameAskedTimeMaxMs, Timeouts.NameAskedTimeMaxMs + (2 * Bounds.DeadlineSweepMs) + AgreeingMs);
     }
 
     private async Task<(Asked Answer, double WaitedMs)> CreateAsync(string name, string scope = "Site1 & Site2")

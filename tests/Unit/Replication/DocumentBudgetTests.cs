@@ -12,7 +12,7 @@ namespace Cheops.Tests.Unit.Replication;
 [InSimulatedTime]
 public sealed class DocumentBudgetTests
 {
-    private const long Third = Bounds.DocumentBudgetSize / 3;
+    private const long Third = DocumentBudget.DocumentBudgetSize / 3;
     private const string Json = "Content-Type: application/json\r\n";
 
     // Two such documents fit into the budget, and three do not.
@@ -24,7 +24,7 @@ public sealed class DocumentBudgetTests
     public async Task Work_waits_in_its_order_and_small_documents_pass()
     {
         var budget = new DocumentBudget(_time);
-        Work[] all = [new(budget, 2 * Third), new(budget, 2 * Third), new(budget, Third), new(budget, Bounds.DocumentCostFree)];
+        Work[] all = [new(budget, 2 * Third), new(budget, 2 * Third), new(budget, Third), new(budget, DocumentShare.DocumentCostFree)];
         await SimulatedTime.IdleAsync();
         Assert.Equal([true, false, false, true], all.Select(work => work.IsCovered));
 
@@ -70,7 +70,7 @@ public sealed class DocumentBudgetTests
     {
         var budget = new DocumentBudget(_time);
         Work[] all = [new(budget, 3 * Third), new(budget, 3 * Third), new(budget, 3 * Third)];
-        await SimulatedTime.PassAsync(_time, Bounds.DocumentStallMs * 3 / 2, 50);
+        await SimulatedTime.PassAsync(_time, DocumentBudget.DocumentStallMs * 3 / 2, 50);
         Assert.Equal([true, true, false], all.Select(work => work.IsCovered));
         foreach (var work in all) await work.EndAsync();
         Assert.Equal(0, budget.Held);
@@ -173,7 +173,7 @@ public sealed class DocumentBudgetTests
         await shops.Sites.PassAsync(1_000);
         foreach (var budget in sites.Select(site => shops.Sites[site].Replication!.Documents))
         {
-            Assert.InRange(budget.Peak, CostOfValues(), Bounds.DocumentBudgetSize);
+            Assert.InRange(budget.Peak, CostOfValues(), DocumentBudget.DocumentBudgetSize);
             Assert.Equal(0, budget.Held);
         }
     }

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Api;
+using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Proto;
 using Cheops.Tests.Twins.Kubernetes;
 using Cheops.Tests.Unit.Collaboration;
@@ -25,7 +26,7 @@ public sealed class DriftTests : TwoClusters
         return JsonNode.Parse((await Sites.WithTimeAsync(Sites["Site1"].Replication!.Api.AnswerAsync(request).AsTask())).Body.Span)!;
     }
 
-    private void LaterThanLastLook() => Sites.Time.Advance(TimeSpan.FromMilliseconds(Bounds.ListProbeAgeMs + 1));
+    private void LaterThanLastLook() => Sites.Time.Advance(TimeSpan.FromMilliseconds(ReplicaChecks.ListProbeAgeMs + 1));
 
     // An upgrade ends the version by which it was made.
     [Fact]
@@ -88,7 +89,7 @@ public sealed class DriftTests : TwoClusters
         Fail(true);
         Assert.Equal("Site1 known; Site2 known", await ListedAsync());
         Fail(false);
-        await Sites.PassAsync(2 * Bounds.ListProbeRetryMs);
+        await Sites.PassAsync(2 * ReplicaChecks.ListProbeRetryMs);
         Assert.Equal("Site1 known; Site2 differs data.of", await ListedAsync());
 
         void Fail(bool fails)
@@ -109,7 +110,7 @@ public sealed class DriftTests : TwoClusters
         Assert.Equal("Site1 known; Site2 known", await ListedAsync());
         Clusters["Site2"].Fault = null;
         await QuietAsync();
-        await Sites.PassAsync(2 * Bounds.ListProbeRetryMs);
+        await Sites.PassAsync(2 * ReplicaChecks.ListProbeRetryMs);
         Assert.Equal("Site1 known; Site2 differs data.of", await ListedAsync());
     }
 
@@ -128,14 +129,14 @@ public sealed class DriftTests : TwoClusters
     [Fact]
     public async Task Are_described_while_a_list_waits_for_others()
     {
-        for (var other = 0; other < Bounds.ConcurrentChecksMax; other++)
+        for (var other = 0; other < ReplicaChecks.ConcurrentChecksMax; other++)
             await StatusAsync("Site1", "POST", Maps, Both + Json, ConfigMaps.Object($"slow{other}", "both"));
         await StatusAsync("Site1", "POST", Maps, Both + Json, ConfigMaps.Object("web", "both"));
         await QuietAsync();
         Clusters["Site2"].Change("web", "drifted");
         var slow = HoldReadsAtSite2();
         await ListedAsync();
-        Assert.Equal(Bounds.ConcurrentChecksMax, slow.Count);
+        Assert.Equal(ReplicaChecks.ConcurrentChecksMax, slow.Count);
         Sites["Site2"].Services["kube"] = Clusters["Site2"].AnswerAsync;
         var described = await AskApiAsync(HttpMethod.Get, $"/{Uri.EscapeDataString(Web)}");
         Assert.Equal("differs", (string?)described["replicas"]!["Site2"]!["state"]);

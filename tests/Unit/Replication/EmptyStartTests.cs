@@ -1,5 +1,4 @@
 using Cheops.Agent.Replication.Reads;
-using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Tests.Unit.Collaboration;
 
@@ -74,7 +73,7 @@ public sealed class EmptyStartTests : IAsyncLifetime
     {
         await LoseDataAsync(RestorableShops.All);
         var held = Sites["Site3"].AskAsync("shop", "GET", Lamp);
-        await Sites.PassAsync(Bounds.StartHoldMaxMs - 200);
+        await Sites.PassAsync(ReportCollector.StartHoldMaxMs - 200);
         Assert.False(held.IsCompleted);
         await Sites.PassAsync(400);
         Assert.True(held.IsCompleted);
@@ -124,7 +123,7 @@ public sealed class EmptyStartTests : IAsyncLifetime
         Sites.EntryVersion = 0;
         await LoseDataAsync(scope: null);
         Link("Site1");
-        await Sites.PassAsync(3 * Bounds.ReportPollMs);
+        await Sites.PassAsync(3 * ReportCollector.ReportPollMs);
         Assert.Null((await AtOnceAsync("")).Field("Warning"));
         Assert.Equal(1, _noted);
     }

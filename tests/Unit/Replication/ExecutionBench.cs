@@ -17,7 +17,6 @@ using Cheops.Agent.Replication.Shares;
 using Cheops.Agent.Replication.Status;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Agent.Transport;
-using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Store.Log;
 using Cheops.Tests.Twins;
@@ -119,7 +118,7 @@ internal sealed class ExecutionBench : IDisposable
         while (!attempt.IsCompleted)
         {
             if (!Calls.InFlight.OverAsync(job.Operation, CancellationToken.None).IsCompleted)
-                Time.Advance(TimeSpan.FromMilliseconds(Bounds.AbandonedTimeMaxMs));
+                Time.Advance(TimeSpan.FromMilliseconds(RequestsInFlight.AbandonedTimeMaxMs));
             await Task.Yield();
         }
 

@@ -4,7 +4,6 @@ using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Transport;
-using Cheops.Proto;
 using Cheops.Store.Contents;
 using Cheops.Tests.Twins;
 using Microsoft.Extensions.Time.Testing;
@@ -115,7 +114,7 @@ public sealed class FetchTests : IAsyncLifetime, IDisposable
     [Fact]
     public async Task A_site_whose_body_has_changed_on_its_disk_tells_that_and_has_it_no_more()
     {
-        _links.Time.Advance(TimeSpan.FromMilliseconds(Bounds.BodyTrustedMs));
+        _links.Time.Advance(TimeSpan.FromMilliseconds(BlobStore.BodyTrustedMs));
         _links["Site2"].Lies = BrokenAt;
         await Assert.ThrowsAsync<IOException>(() => FetchAsync("Site2"));
         Assert.Contains($"{_hash} was damaged", Assert.Single(_links["Site2"].Damage), StringComparison.Ordinal);

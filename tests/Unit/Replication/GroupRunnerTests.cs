@@ -1,3 +1,4 @@
+using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
@@ -80,7 +81,7 @@ public sealed class GroupRunnerTests(ITestOutputHelper output)
         first.Crash();
         things.Hangs = false;
         first.Start();
-        for (var ms = 0; ms < Bounds.AbandonedTimeMaxMs - 100; ms += 5) await all.PassAsync();
+        for (var ms = 0; ms < RequestsInFlight.AbandonedTimeMaxMs - 100; ms += 5) await all.PassAsync();
         things.ExecuteLate();
         await all.QuietAsync();
         Assert.All(all.Sites, site => Assert.Equal(["made"], site.Things.ThingsOf("a")));

@@ -1,5 +1,6 @@
+using Cheops.Agent.Replication.Execution.Senders;
+using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
-using Cheops.Proto;
 using Cheops.Tests.Unit.Collaboration;
 using Cheops.Tests.Unit.Replication.Merging;
 
@@ -10,7 +11,7 @@ public sealed class InFlightTests : MergingSites
 {
     private const string Items = """ "items": { "collection": "/v1/items", "naturalKey": ["name"] } """;
     private const string Other = "/v1/things/b";
-    private const int LateMs = Bounds.AbandonedTimeMaxMs - 100;
+    private const int LateMs = RequestsInFlight.AbandonedTimeMaxMs - 100;
     private const int NoResponse = 0;
     private const int Hangs = -1;
 
@@ -97,13 +98,13 @@ public sealed class InFlightTests : MergingSites
     {
         await CreateAsync("&");
         for (var repetition = 0; repetition < 2; repetition++) await PutAsync("Site1", 2);
-        await Sites.PassAsync(2 * Bounds.UnorderedNoteKeptMs);
+        await Sites.PassAsync(2 * UnorderedChanges.UnorderedNoteKeptMs);
         await CrashAsync("Site1");
         await StartAsync("Site1");
 
         var begun = Sites.Time.GetTimestamp();
         Assert.Equal(200, await PutAsync("Site1", 3));
-        Assert.InRange(Sites.Time.GetElapsedTime(begun).TotalMilliseconds, 0, Bounds.AbandonedTimeMaxMs / 2);
+        Assert.InRange(Sites.Time.GetElapsedTime(begun).TotalMilliseconds, 0, RequestsInFlight.AbandonedTimeMaxMs / 2);
     }
 
     [Theory]
@@ -119,7 +120,7 @@ public sealed class InFlightTests : MergingSites
         Assert.Equal(429, PairOfSites.StatusOf(refused));
 
         Assert.Equal(200, await PutAsync("Site1", 3));
-        Assert.InRange(Sites.Time.GetElapsedTime(begun).TotalMilliseconds, 0, Bounds.AbandonedTimeMaxMs / 2);
+        Assert.InRange(Sites.Time.GetElapsedTime(begun).TotalMilliseconds, 0, RequestsInFlight.AbandonedTimeMaxMs / 2);
     }
 
     [Fact]
@@ -149,7 +150,7 @@ public sealed class InFlightTests : MergingSites
         Abandon(pair.Sites, site, "app", "POST", status);
 
         var response = await pair.AskAsync("POST", "/v1/items", Json + Both, """{"name":"tea"}""");
-        await pair.Sites.PassAsync(3 * Bounds.AbandonedTimeMaxMs);
+        await pair.Sites.PassAsync(3 * RequestsInFlight.AbandonedTimeMaxMs);
         Assert.DoesNotContain("\"retrySafe\":true", response.Content, StringComparison.Ordinal);
         Assert.All(shops.Values, shop => Assert.Single(shop.Ids("items")));
     }
@@ -189,7 +190,7 @@ public sealed class InFlightTests : MergingSites
     private async Task CreateAsync(string symbol)
     {
         await Sites.WithTimeAsync(Sites["Site1"].AskAsync(Service, "PUT", Item, Json + ScopeOf(symbol), Price(1)));
-        await Sites.PassAsync(2 * Bounds.AbandonedTimeMaxMs);
+        await Sites.PassAsync(2 * RequestsInFlight.AbandonedTimeMaxMs);
         Assert.All(Stores.Values, store => Assert.Contains(Item, store.Documents.Keys));
     }
 
@@ -206,7 +207,7 @@ public sealed class InFlightTests : MergingSites
     private async Task ExpectPriceAsync(int price)
     {
         await Sites.UntilAsync("the service has executed the abandoned request", () => _isExecuted);
-        await Sites.PassAsync(4 * Bounds.AbandonedTimeMaxMs);
+        await Sites.PassAsync(4 * RequestsInFlight.AbandonedTimeMaxMs);
         Assert.Equal([price, price, price], Names.Select(name => (int)Stores[name].Documents[Item]["price"]!));
     }
 

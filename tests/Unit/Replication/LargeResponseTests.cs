@@ -1,4 +1,5 @@
 using System.Text;
+using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Translation.Json;
 using Cheops.Proto;
 using Cheops.Tests.Twins;
@@ -36,7 +37,7 @@ public sealed class LargeResponseTests
         await using var shops = await StartAsync();
         (shops["Site2"].Bulk, shops["Site2"].LosesNextResponse) = (Bulk, true);
         var id = IdIn(await shops.ChangeAsync("POST", "/v1/keyed", """{"key":"k"}""", "Site1 & Site2"));
-        await shops.Sites.PassAsync(Bounds.AbandonedTimeMaxMs + 1_000);
+        await shops.Sites.PassAsync(RequestsInFlight.AbandonedTimeMaxMs + 1_000);
         Assert.Equal("Site1=applied; Site2=applied", await shops.ReplicasAsync("Site1", $"/v1/keyed/{id}"));
         Assert.Equal(["POST /v1/keyed"], shops["Site2"].Changes);
     }
@@ -80,7 +81,7 @@ public sealed class LargeResponseTests
         outline.Feed("{"u8);
         for (var i = 0; i < 5_000; i++) outline.Feed(Encoding.ASCII.GetBytes($"\"m{i}\":{{\"a\":\"{new string('x', 1_000)}\"}},"));
         outline.Feed("\"id\":7}"u8);
-        Assert.InRange(outline.Result.Length, 1, Bounds.OutlineSizeMax + 2_000);
+        Assert.InRange(outline.Result.Length, 1, JsonOutline.OutlineSizeMax + 2_000);
         Assert.EndsWith("},\"id\":7}", Encoding.ASCII.GetString(outline.Result), StringComparison.Ordinal);
     }
 }

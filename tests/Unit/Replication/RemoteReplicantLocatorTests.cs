@@ -3,6 +3,7 @@ using System.Text.Json;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Reads;
+using Cheops.Agent.Support;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
 using Cheops.Tests.Unit.Collaboration;
@@ -68,7 +69,9 @@ public sealed class RemoteReplicantLocatorTests : IAsyncLifetime
     private Task ForgetAsync()
     {
         var from = _sites.Time.GetTimestamp();
-        return _sites.UntilAsync("what was said is forgotten", () => _sites.Time.GetElapsedTime(from) > TimeSpan.FromMilliseconds(Bounds.RemoteCacheKeepMs));
+        return _sites.UntilAsync(
+            "what was said is forgotten",
+            () => _sites.Time.GetElapsedTime(from) > TimeSpan.FromMilliseconds(RemoteReplicantLocator.RemoteCacheKeepMs));
     }
 
     private int QuestionsAsked()
@@ -216,7 +219,7 @@ public sealed class RemoteReplicantLocatorTests : IAsyncLifetime
         var begun = _sites.Time.GetTimestamp();
         AssertOwn404(await AskAsync("Site3", "shop", "GET", thing));
         var waitedMs = _sites.Time.GetElapsedTime(begun).TotalMilliseconds;
-        Assert.InRange(waitedMs, Bounds.RemoteTimeMaxMs, Bounds.RemoteTimeMaxMs + (3 * Bounds.DeadlineSweepMs));
+        Assert.InRange(waitedMs, Timeouts.RemoteTimeMaxMs, Timeouts.RemoteTimeMaxMs + (3 * Bounds.DeadlineSweepMs));
     }
 
     [Fact]
@@ -244,12 +247,13 @@ public sealed class RemoteReplicantLocatorTests : IAsyncLifetime
         Assert.Equal(2, QuestionsAsked());
         for (var i = 0; i < 400; i++) AssertOwn404(await _sites["Site3"].AskAsync("shop", "GET", Numbered(i + 1)));
         Assert.Equal(TimeSpan.Zero, _sites.Time.GetElapsedTime(begun));
-        Assert.Equal(2 * Bounds.RemoteCachedMax, QuestionsAsked());
+        Assert.Equal(2 * RemoteReplicantLocator.RemoteCachedMax, QuestionsAsked());
         var lookups = _sites["Site3"].Replication!.Status.Lookups;
-        Assert.Equal((Bounds.RemoteCachedMax, 400 + 1 - Bounds.RemoteCachedMax), (lookups.Asked, lookups.Shed));
+        Assert.Equal(
+            (RemoteReplicantLocator.RemoteCachedMax, 400 + 1 - RemoteReplicantLocator.RemoteCachedMax), (lookups.Asked, lookups.Shed));
         await ForgetAsync();
         AssertOwn404(await AskAsync("Site3", "shop", "GET", Numbered(0)));
-        Assert.Equal(2 * (Bounds.RemoteCachedMax + 1), QuestionsAsked());
+        Assert.Equal(2 * (RemoteReplicantLocator.RemoteCachedMax + 1), QuestionsAsked());
     }
 
     [Theory]

@@ -5,7 +5,6 @@ using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Instance.Copies;
 using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Transport;
-using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Tests.Twins;
 using Cheops.Tests.Unit.Collaboration;
@@ -167,7 +166,7 @@ public sealed class ReplicaCopierTests : IAsyncDisposable
     public async Task A_large_representation_travels_by_its_content(int more, bool isKept)
     {
         const int Around = 8;
-        var shown = $$"""{"a":"{{new string('x', Bounds.MoveCopyBodySizeMax - Around + more)}}"}""";
+        var shown = $$"""{"a":"{{new string('x', ReplicaCopier.MoveCopyBodySizeMax - Around + more)}}"}""";
         _shop.Shown["/v1/things/5"] = (200, shown);
         var copy = Assert.Single((await CopyAsync(Record("things"))).Copies);
         Assert.Equal((isKept, shown.Length), (!copy.BodyHash.IsEmpty, copy.BodySize));

@@ -1,7 +1,6 @@
 using System.Text;
 using Cheops.Agent.Calls.Headers;
 using Cheops.Agent.Translation.Json;
-using Cheops.Proto;
 
 namespace Cheops.Tests.Unit.Replication;
 
@@ -26,7 +25,7 @@ public sealed class ReplicaWarningsTests
     {
         var value = new UTF8Encoding(false, true).GetString(WarningHeader.Unattributed(string.Concat(Enumerable.Repeat(piece, 1000))));
         var text = value["299 - \"".Length..^1];
-        Assert.InRange(text.Length, Bounds.WarningLengthMax - 2, Bounds.WarningLengthMax);
+        Assert.InRange(text.Length, WarningHeader.WarningLengthMax - 2, WarningHeader.WarningLengthMax);
         Assert.Equal(0, (text.Length - text.TrimEnd('\\').Length) % 2);
         Assert.EndsWith("\"", value, StringComparison.Ordinal);
     }

@@ -2,7 +2,6 @@ using System.Buffers;
 using System.Text;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Replication.Index;
-using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Store.Table;
 using Cheops.Tests.Twins;
@@ -108,7 +107,7 @@ public sealed class ReplicantSearchTests
         Assert.Empty(Find("nothing"));
         Assert.Equal(["kube /api/v1/namespaces/c/pods/pod-1999"], Find("pod-1999"));
 
-        _time.AutoAdvanceAmount = TimeSpan.FromMilliseconds(Bounds.NameSearchTimeMaxMs);
+        _time.AutoAdvanceAmount = TimeSpan.FromMilliseconds(ReplicantSearch.NameSearchTimeMaxMs);
         Assert.False(_search.Find("nothing", Services).IsExhaustive);
         Assert.False(_search.Containing("nothing", "", 10).IsExhaustive);
         Assert.False(_search.FindAbbreviated("0b9a3f6e", Services).IsExhaustive);

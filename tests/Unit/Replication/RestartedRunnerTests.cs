@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
+using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
-using Cheops.Proto;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Tests.Unit.Replication;
@@ -31,13 +31,13 @@ public sealed class RestartedRunnerTests
         await all.UntilAsync("the group is asked", () => isAsked);
 
         // Long after whatever an earlier run has sent is over.
-        for (var passed = 0; passed < 2 * Bounds.AbandonedTimeMaxMs; passed += 5) await all.PassAsync();
+        for (var passed = 0; passed < 2 * RequestsInFlight.AbandonedTimeMaxMs; passed += 5) await all.PassAsync();
         Assert.Equal(0, sent);
 
         await runner.ApplyAsync(3, new AppliedEntry(put.Id, "Site2", SiteResult.Applied, new ServiceResult(200, "", "")).Encode(), isReplay: false);
         group.Pass();
         await all.UntilAsync("it goes on", () => runner.Read(state => state.TryFind(put.Id, out var now) && now.StepAt("Site2") == SiteStep.Applied));
-        for (var passed = 0; passed < Bounds.AbandonedTimeMaxMs; passed += 5) await all.PassAsync();
+        for (var passed = 0; passed < RequestsInFlight.AbandonedTimeMaxMs; passed += 5) await all.PassAsync();
         Assert.Equal(0, sent);
     }
 

@@ -76,7 +76,7 @@ public sealed class RetrySafetyTests : IDisposable
         var task = TaskOf(File, decides);
         var (verdict, after) = await FinishAsync(task, await SendFirstAsync(task));
         Assert.Equal((OutcomeKind.Done, 1), (verdict.Kind, _shop.Executed));
-        Assert.InRange(after.TotalMilliseconds, 0, Bounds.AbandonedTimeMaxMs);
+        Assert.InRange(after.TotalMilliseconds, 0, RequestsInFlight.AbandonedTimeMaxMs);
         Assert.Equal(2, _shop.Puts);
         Assert.DoesNotContain(_bench.Warnings, told => told.Contains("in doubt", StringComparison.Ordinal) || told.Contains("has failed", StringComparison.Ordinal));
     }

@@ -108,7 +108,7 @@ public sealed class ServiceLimiterTests
         for (var i = 1; i < pauses.Length; i++)
         {
             Assert.Equal(i, pauses.Count(one => one.IsCompleted));
-            await PassAsync(Bounds.RetrySpacingMs, () => pauses.Count(one => one.IsCompleted) > i);
+            await PassAsync(ServiceLimiter.RetrySpacingMs, () => pauses.Count(one => one.IsCompleted) > i);
         }
     }
 

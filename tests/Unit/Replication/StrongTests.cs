@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Support;
 using Cheops.Proto;
 using Cheops.Tests.Simulation.Worlds;
 using Cheops.Tests.Twins;
@@ -72,7 +73,7 @@ public sealed class StrongTests : CommandedSites
 
     [Theory]
     [InlineData(0, "first")]
-    [InlineData(Bounds.ReadHoldMaxMs, "503")]
+    [InlineData(Timeouts.ReadHoldMaxMs, "503")]
     public async Task A_change_waits_for_a_read_for_a_while(int ms, string expected)
     {
         await CreateAsync();

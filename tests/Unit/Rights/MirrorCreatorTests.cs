@@ -2,7 +2,6 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Applications.Kubernetes;
 using Cheops.Agent.Spread.Mirrors;
-using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Tests.Unit.Collaboration;
 using Cheops.Tests.Unit.Replication;
@@ -36,7 +35,7 @@ public sealed class MirrorCreatorTests : GuardedSites
         Assert.Equal((201, 404), (StatusOf(made), await ReadAsync()));
 
         Sites["Site2"].MayCreate = static _ => true;
-        await Sites.PassAsync(2 * Bounds.KnownTellAgainMs);
+        await Sites.PassAsync(2 * MirrorSender.MirrorSendAgainMs);
         Assert.Equal(200, await ReadAsync());
     }
 

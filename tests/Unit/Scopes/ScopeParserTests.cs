@@ -125,17 +125,17 @@ public class ScopeParserTests
         AssertFails(new string('a', Bounds.SiteNameLengthMax + 1), ScopeErrorKind.NameTooLong, 0);
         Assert.True(ScopeParser.TryParse(new string('a', Bounds.SiteNameLengthMax), out _, out _));
 
-        var deepest = new string('(', Bounds.ScopeDepthMax) + "a" + new string(')', Bounds.ScopeDepthMax);
+        var deepest = new string('(', ScopeParser.ScopeDepthMax) + "a" + new string(')', ScopeParser.ScopeDepthMax);
         Assert.True(ScopeParser.TryParse(deepest, out _, out _));
-        AssertFails("(" + deepest + ")", ScopeErrorKind.TooDeep, Bounds.ScopeDepthMax);
-        AssertFails(new string('(', Bounds.ScopeLengthMax), ScopeErrorKind.TooDeep, Bounds.ScopeDepthMax);
+        AssertFails("(" + deepest + ")", ScopeErrorKind.TooDeep, ScopeParser.ScopeDepthMax);
+        AssertFails(new string('(', Bounds.ScopeLengthMax), ScopeErrorKind.TooDeep, ScopeParser.ScopeDepthMax);
     }
 
     [Fact]
     public void A_long_chain_of_changing_operators_is_nesting()
     {
         var chain = new StringBuilder("a");
-        for (var i = 0; i < Bounds.ScopeDepthMax; i++)
+        for (var i = 0; i < ScopeParser.ScopeDepthMax; i++)
             chain.Append(i % 2 == 0 ? " & b" : " && b");
         Assert.True(ScopeParser.TryParse(chain.ToString(), out var scope, out _));
         Assert.Equal(chain.ToString(), scope.ToString());

@@ -3,7 +3,6 @@ using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Traces;
 using Cheops.Agent.Tracing;
 using Cheops.Agent.Workflows;
-using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Tests.Otlp;
 using Cheops.Tests.Unit.Scopes;
@@ -91,7 +90,7 @@ public sealed class SpanTests
         Assert.Equal(("HTTP", OtlpSpan.Types.SpanKind.Server, 0x301u, null), (first.Name, first.Kind, first.Flags, first.Status));
         Assert.Equal((1_700_000_000_000_000_000ul, 1_700_000_000_003_000_000ul), (first.StartTimeUnixNano, first.EndTimeUnixNano));
         Assert.Equal(
-            ["_OTHER", "Zürich \"\n", new string('x', Bounds.TraceValueLengthMax), 0L, -5L],
+            ["_OTHER", "Zürich \"\n", new string('x', TraceSpan.TraceValueLengthMax), 0L, -5L],
             [values["http.request.method"], values["text"], values["long"], values["zero"], values["negative"]]);
         Assert.Equal((first.SpanId, OtlpSpan.Types.SpanKind.Client, 0x101u), (second.ParentSpanId, second.Kind, second.Flags));
         Assert.Equal(OpenTelemetry.Proto.Trace.V1.Status.Types.StatusCode.Error, second.Status.Code);
@@ -159,7 +158,7 @@ public sealed class SpanTests
             attempts.Select(span => span.Attributes.Single(one => one.Name == "cheops.operation.attempt").Number));
         Assert.Equal(attempts.Select(span => span.Context.ParentId), exported.Except(attempts).Select(span => span.ParentId));
         Assert.All(attempts, span => Assert.Equal((0xb7ad6b7169203331, "vendor=1"), (span.ParentId, span.State)));
-        Assert.Equal(80 + Bounds.TraceAttemptsShown + 1, told.Count(isSampled => isSampled));
+        Assert.Equal(80 + OperationSpans.TraceAttemptsShown + 1, told.Count(isSampled => isSampled));
     }
 
     [Theory]

@@ -78,11 +78,11 @@ public sealed class BodyEditTests
     [Fact]
     public void Keeps_space_up_to_the_bound_and_long_values_whole()
     {
-        var space = new string(' ', 3 * Bounds.JsonSpaceKeptMax);
+        var space = new string(' ', 3 * BodyEdit.JsonSpaceKeptMax);
         var big = new string('v', 2 * Bounds.JsonTokenSizeMax);
         foreach (var size in (int[])[1, 1000, 1 << 20])
         {
-            Assert.Equal($"{{\"b\":1,{space[..(Bounds.JsonSpaceKeptMax - 1)]}\"c\":2}}", Edit($"{{\"b\":1,{space}\"c\":2}}", "a", size: size));
+            Assert.Equal($"{{\"b\":1,{space[..(BodyEdit.JsonSpaceKeptMax - 1)]}\"c\":2}}", Edit($"{{\"b\":1,{space}\"c\":2}}", "a", size: size));
             Assert.Equal($"{{\"b\":\"{big}\",\"{big}\":[\"{big}\"]}}", Edit($"{{\"b\":\"{big}\",\"a\":\"{big}\",\"{big}\":[\"{big}\"]}}", "a", size: size));
         }
     }

@@ -79,7 +79,7 @@ public sealed class BufferedChannelTests
         var reading = channel.Input.ReadAsync();
         var filled = transport.Receiving;
         await channel.DisposeAsync();
-        var others = Enumerable.Range(0, Bounds.SmallBufferCountMax + 1).Select(_ => BufferPool.Rent(Bounds.SmallBufferSize)).ToList();
+        var others = Enumerable.Range(0, BufferPool.SmallBufferCountMax + 1).Select(_ => BufferPool.Rent(Bounds.SmallBufferSize)).ToList();
         Assert.True(System.Runtime.InteropServices.MemoryMarshal.TryGetArray<byte>(filled, out var array));
         Assert.DoesNotContain(others, other => ReferenceEquals(other, array.Array));
         others.ForEach(BufferPool.Return);
@@ -97,7 +97,7 @@ public sealed class BufferedChannelTests
         channel.Output.Write("slow"u8);
         var sending = channel.Output.FlushAsync();
         await channel.DisposeAsync();
-        var others = Enumerable.Range(0, Bounds.SmallBufferCountMax + 1).Select(_ => BufferPool.Rent(Bounds.SmallBufferSize)).ToList();
+        var others = Enumerable.Range(0, BufferPool.SmallBufferCountMax + 1).Select(_ => BufferPool.Rent(Bounds.SmallBufferSize)).ToList();
         Assert.True(System.Runtime.InteropServices.MemoryMarshal.TryGetArray(transport.Sent[0], out var array));
         Assert.DoesNotContain(others, other => ReferenceEquals(other, array.Array));
         others.ForEach(BufferPool.Return);

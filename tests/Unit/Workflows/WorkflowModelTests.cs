@@ -1,6 +1,5 @@
 using System.Text;
 using Cheops.Agent.Workflows;
-using Cheops.Proto;
 using Cheops.Proto.Scopes;
 using Cheops.Tests.Unit.Scopes;
 using CsCheck;
@@ -127,7 +126,7 @@ public class WorkflowModelTests
             _table.Sweep();
             foreach (var expired in _known.FindAll(one => one.InFlight == 0 && one.ExpiresAt <= _time.GetUtcNow()))
                 Forget(expired);
-            if (_time.GetUtcNow() - _goneAt >= TimeSpan.FromMilliseconds(Bounds.WorkflowGoneKeepMs))
+            if (_time.GetUtcNow() - _goneAt >= TimeSpan.FromMilliseconds(WorkflowTable.WorkflowGoneKeepMs))
                 _gone.Clear();
         }
 

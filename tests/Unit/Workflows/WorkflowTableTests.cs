@@ -1,6 +1,5 @@
 using System.Text;
 using Cheops.Agent.Workflows;
-using Cheops.Proto;
 using Cheops.Proto.Scopes;
 using Cheops.Tests.Unit.Scopes;
 using Microsoft.Extensions.Time.Testing;
@@ -83,9 +82,9 @@ public class WorkflowTableTests
         Assert.Equal(MatchKind.Foreign, _table.Match(new Fields(("x-openstack-request-id", chosen))).Kind);
         _table.Learn(workflow, TestProfiles.Nova, new Fields(("x-openstack-request-id", chosen), ("x-compute-request-id", chosen)));
         AssertMatched(workflow, new Fields(("x-openstack-request-id", chosen)));
-        for (var i = 0; i < 2 * Bounds.WorkflowAliasCountMax; i++)
+        for (var i = 0; i < 2 * WorkflowTable.WorkflowAliasCountMax; i++)
             _table.Learn(workflow, TestProfiles.Nova, new Fields(("x-openstack-request-id", $"other-{i}")));
-        Assert.Equal(Bounds.WorkflowAliasCountMax, workflow.Aliases.Length);
+        Assert.Equal(WorkflowTable.WorkflowAliasCountMax, workflow.Aliases.Length);
     }
 
     [Fact]
@@ -194,7 +193,7 @@ public class WorkflowTableTests
         _table.Sweep();
         Assert.Equal(MatchKind.Gone, _table.Match(Fields.None.With(set)).Kind);
         Assert.Equal(MatchKind.Gone, _table.Match(Fields.None.With(set).Only("baggage")).Kind);
-        _time.Advance(TimeSpan.FromMilliseconds(Bounds.WorkflowGoneKeepMs));
+        _time.Advance(TimeSpan.FromMilliseconds(WorkflowTable.WorkflowGoneKeepMs));
         _table.Sweep();
         Assert.Equal(MatchKind.None, _table.Match(Fields.None.With(set)).Kind);
     }
@@ -266,7 +265,7 @@ public class WorkflowTableTests
         Assert.Equal((0, 4000), (mixed, _table.Count));
     }
 
-    private WorkflowTable Table(int capacity = Bounds.WorkflowCountMax) =>
+    private WorkflowTable Table(int capacity = WorkflowTable.WorkflowCountMax) =>
         new(_time, () => WorkflowId.FromBytes(Encoding.ASCII.GetBytes($"id-{Interlocked.Increment(ref _lastId):d13}")), TestProfiles.Set, capacity);
 
     private void AssertMatched(Workflow workflow, Fields fields)

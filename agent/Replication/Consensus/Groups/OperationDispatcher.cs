@@ -18,6 +18,9 @@ namespace Cheops.Agent.Replication.Consensus.Groups;
 /// </summary>
 internal sealed class OperationDispatcher
 {
+    /// <summary>Most later operations on a replicant that are searched for a newer credential of an earlier operation's user.</summary>
+    private const int LaterCredentialsMax = 8;
+
     private readonly GroupId _groupId;
     private readonly GroupRunnerParts _parts;
     private readonly GuardedState _group;
@@ -432,7 +435,7 @@ internal sealed class OperationDispatcher
         public async Task<IReadOnlyList<Operation>> ReadSuccessorsAsync()
         {
             var operations = new List<Operation>();
-            foreach (var later in Group.Read(now => AcceptedSuccessors(now).TakeLast(Bounds.LaterCredentialsMax).Reverse().ToArray()))
+            foreach (var later in Group.Read(now => AcceptedSuccessors(now).TakeLast(LaterCredentialsMax).Reverse().ToArray()))
                 operations.Add(await dispatcher._payloads.ReadAsync(later));
             return operations;
         }

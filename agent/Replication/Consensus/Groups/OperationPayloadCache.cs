@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Replication.Consensus.State;
-using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Raft;
 
@@ -12,6 +11,9 @@ namespace Cheops.Agent.Replication.Consensus.Groups;
 /// </summary>
 internal sealed class OperationPayloadCache(GroupFounding founding, GroupRunnerParts parts, GuardedState group, GroupMember member)
 {
+    /// <summary>Bytes of operations' entries kept in memory, of all groups, so that they need not be read again.</summary>
+    private const int OperationsKeptSizeMax = 8 * 1024 * 1024;
+
     private readonly Dictionary<OperationId, Operation> _cached = [];
 
     // For each operation that a snapshot brought, the number of its piece in the table.
@@ -26,7 +28,7 @@ internal sealed class OperationPayloadCache(GroupFounding founding, GroupRunnerP
     {
         parts.Blobs.Retain(operation.BodyHash);
         var size = SizeOf(operation);
-        if (_cachedSize + size > Bounds.OperationsKeptSizeMax || !_cached.TryAdd(operation.Id, operation)) return;
+        if (_cachedSize + size > OperationsKeptSizeMax || !_cached.TryAdd(operation.Id, operation)) return;
         _cachedSize += size;
     }
 

@@ -40,6 +40,11 @@ internal readonly record struct ReplicantLocation(MoveStatus Status, ImmutableAr
 internal sealed class MoveRpc(ReplicationContext context, ReplicaGroups groups, ResourceIndex index)
     : AgentService(LinkService, Bounds.MoveCallSizeMax)
 {
+    /// <summary>
+    /// Groups through which one replicant that has moved on and on is followed, when a request names sites that it has left.
+    /// </summary>
+    private const int MoveHopsMax = 64;
+
     public const string LinkService = "cheops.moves";
 
     private const string WherePath = "/where";
@@ -132,7 +137,7 @@ internal sealed class MoveRpc(ReplicationContext context, ReplicaGroups groups, 
         CancellationToken cancellation)
     {
         ReplicantLocation? unfinished = null;
-        for (; hops < Bounds.MoveHopsMax; hops++)
+        for (; hops < MoveHopsMax; hops++)
         {
             // No log says where a mergeable replicant goes. This site has been one of its sites, and holds the name while it is.
             if (group == GroupId.Of(sites.AsSpan(), Operation.Mergeable))
@@ -179,7 +184,7 @@ internal sealed class MoveRpc(ReplicationContext context, ReplicaGroups groups, 
                 + "Name these sites in the scope, or leave the scope out at one of them");
         }
 
-        return Unknown(key, $"it has moved more than {Bounds.MoveHopsMax} times since");
+        return Unknown(key, $"it has moved more than {MoveHopsMax} times since");
     }
 
     private static ReplicantLocation? OpenAt(ImmutableArray<string> former, ReplicantKey key, IReadOnlyList<OperationState> queue) =>

@@ -22,6 +22,9 @@ namespace Cheops.Agent.Replication.Consensus.Moves;
 /// </remarks>
 internal sealed class Mover
 {
+    /// <summary>How long whoever moves a replicant may take before another member completes the move, in milliseconds.</summary>
+    private const int MoverSilentMaxMs = 10_000;
+
     private readonly GroupRunnerParts _parts;
     private readonly MoveRpc _rpc;
     private readonly SiteReturns _returns;
@@ -228,7 +231,7 @@ internal sealed class Mover
     {
         if (!move.Staying.Contains(_parts.Site)) return false;
         var age = _parts.Time.GetElapsedTime(_firstSeen.GetOrAdd(move.Id, _ => _parts.Time.GetTimestamp()));
-        return age > TimeSpan.FromMilliseconds(_parts.Shared.Context.TimeoutMs(Bounds.MoverSilentMaxMs, LinkDelays.GroupRoundTrips))
+        return age > TimeSpan.FromMilliseconds(_parts.Shared.Context.TimeoutMs(MoverSilentMaxMs, LinkDelays.GroupRoundTrips))
             || ResponsibleFor(from, move) == _parts.Site;
     }
 

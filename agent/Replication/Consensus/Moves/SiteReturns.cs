@@ -17,6 +17,9 @@ namespace Cheops.Agent.Replication.Consensus.Moves;
 /// </remarks>
 internal sealed class SiteReturns
 {
+    /// <summary>How long a request waits for a removed site to be taken back into a group, in milliseconds.</summary>
+    private const int ReturnTimeMaxMs = 8_000;
+
     private readonly GroupRunnerParts _parts;
     private readonly MoveRpc _rpc;
     private readonly WorkQueue<GroupId> _own;
@@ -87,7 +90,7 @@ internal sealed class SiteReturns
             _parts.Index.Visit(record => !(isTooOld |= record.Group == runner.Founding.Id && record.Operator == Operation.Strong));
         if (isTooOld) return ReplicationProblems.LacksOperator([site], ReplicationOperator.Strong);
 
-        using var deadline = context.GroupDeadlineIn(Bounds.ReturnTimeMaxMs, cancellation);
+        using var deadline = context.GroupDeadlineIn(ReturnTimeMaxMs, cancellation);
         try
         {
             if (runner.Group!.Status.Removed.Contains(site)) await AddToRosterAsync(runner, site, deadline.Token);

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Replication.Model;
-using Cheops.Proto;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Consensus.State;
@@ -11,6 +10,11 @@ namespace Cheops.Agent.Replication.Consensus.State;
 /// </remarks>
 internal sealed class LocalProgress(string self, OperationQueues queues)
 {
+    /// <summary>
+    /// Most operations that a group remembers as lately executed here: one of them may explain a refusal that was in flight.
+    /// </summary>
+    private const int DoneLatelyKept = 256;
+
     private readonly Dictionary<string, SortedSet<(long Index, int Part)>> _pendingByService = new(StringComparer.Ordinal);
     private readonly Dictionary<(string Service, bool AreDeletions), SortedSet<(long Index, int Part)>> _open = [];
     private readonly Queue<OperationState> _recentlyDone = [];
@@ -62,6 +66,6 @@ internal sealed class LocalProgress(string self, OperationQueues queues)
         if (!pending.Remove(operation.Place)) return;
         DoneCount++;
         _recentlyDone.Enqueue(operation);
-        if (_recentlyDone.Count > Bounds.DoneLatelyKept) _recentlyDone.Dequeue();
+        if (_recentlyDone.Count > DoneLatelyKept) _recentlyDone.Dequeue();
     }
 }

@@ -8,8 +8,11 @@ namespace Cheops.Agent.Replication.Execution.Jobs;
 /// <param name="mayBeExecuted">Whether an earlier run may have executed the operation.</param>
 internal sealed class RetryState(long startedAt, bool mayBeExecuted)
 {
+    /// <summary>Longest backoff between two reads that check whether a service has finished an operation that it accepted.</summary>
+    private const int ReadinessPauseMaxMs = 2_000;
+
     private static readonly Backoff AfterFailure = new(Bounds.FollowPauseMinMs, Bounds.FollowPauseMaxMs);
-    private static readonly Backoff UntilReady = new(Bounds.FollowPauseMinMs, Bounds.ReadinessPauseMaxMs);
+    private static readonly Backoff UntilReady = new(Bounds.FollowPauseMinMs, ReadinessPauseMaxMs);
 
     private long? _refusedAt;
     private int _pauseMs;

@@ -22,6 +22,12 @@ internal readonly record struct FoundPath(ReplicaAddress Address, string Warning
 /// <remarks>Each site finds its own path, since a guess can be right at one site by chance: two counters may stand equal there.</remarks>
 internal sealed class PathFinder(ReplicationContext context, ReplicaIds ids, JobReader replicas)
 {
+    /// <summary>The first pause before a new resource's path is read again after a 404. Each further pause is twice as long.</summary>
+    private const int PathPauseFirstMs = 60;
+
+    /// <summary>How long a create waits for its resource to show at the guessed path. Later changes read that path again.</summary>
+    private const int PathLateMaxMs = 1_000;
+
     private static readonly FoundPath Nothing = new(new ReplicaAddress(""));
 
     /// <summary>Finds the address of what a create has made.</summary>
@@ -38,11 +44,11 @@ internal sealed class PathFinder(ReplicationContext context, ReplicaIds ids, Job
 
         // A service may show a resource only a moment after its create, and one that is busy has disproved nothing.
         var began = context.Time.GetTimestamp();
-        for (var pause = Bounds.PathPauseFirstMs; ; pause = Math.Min(2 * pause, Bounds.FollowPauseMaxMs))
+        for (var pause = PathPauseFirstMs; ; pause = Math.Min(2 * pause, Bounds.FollowPauseMaxMs))
         {
             if (await TryAsync(search) is { } found) return found;
             var mayBeLate = search.AtGuess is { Status: 404 } && response.Status != 202 && resource.Collection.IsConvention;
-            var waitMs = search.WasBusy ? Bounds.FollowRefusedMs : mayBeLate ? Bounds.PathLateMaxMs : 0;
+            var waitMs = search.WasBusy ? Bounds.FollowRefusedMs : mayBeLate ? PathLateMaxMs : 0;
             if (context.Time.GetElapsedTime(began).TotalMilliseconds + pause > waitMs) return GiveUp(search);
             await Task.Delay(TimeSpan.FromMilliseconds(pause), context.Time, context.Closing);
         }

@@ -2,7 +2,6 @@ using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
-using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Store.Log;
 
@@ -15,6 +14,9 @@ namespace Cheops.Agent.Replication.Execution.Senders;
 /// <remarks>Changes that follow each other closely share one note, so that a tool which applies many manifests costs two syncs.</remarks>
 internal sealed class UnorderedChanges
 {
+    /// <summary>How long the journal's note of a change outside any group stays open, for the next such change.</summary>
+    internal const int UnorderedNoteKeptMs = 1_000;
+
     // No set of sites has this id, and ids of operations are random.
     private static readonly GroupId Owner = new(2);
     private static readonly OperationId Note = new(1);
@@ -63,7 +65,7 @@ internal sealed class UnorderedChanges
     private async Task EndAsync(Task over)
     {
         await over.IgnoringErrors();
-        await Task.Delay(TimeSpan.FromMilliseconds(Bounds.UnorderedNoteKeptMs), _context.Time, _context.Closing).IgnoringErrors();
+        await Task.Delay(TimeSpan.FromMilliseconds(UnorderedNoteKeptMs), _context.Time, _context.Closing).IgnoringErrors();
 
         // At a shutdown the note stays open, since requests are abandoned then.
         lock (_gate)

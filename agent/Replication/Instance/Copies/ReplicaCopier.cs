@@ -55,6 +55,9 @@ internal sealed record Original(DecodedOperation Template, ReplicantRecord Recor
 internal sealed class ReplicaCopier(
     ReplicationContext context, ReplicaReader reader, ReplicaContents contents, NumberedReferences references, IdTranslation translation)
 {
+    /// <summary>Bytes of a body that travels within a move's opening entry; larger ones are kept by their content.</summary>
+    internal const int MoveCopyBodySizeMax = 64 * 1024;
+
     private static readonly string[] IdNames = ["id", "uuid"];
 
     public OperationWorkflows? Workflows { get; init; }
@@ -300,7 +303,7 @@ internal sealed class ReplicaCopier(
     }
 
     private static async Task<DecodedOperation> WithBodyAsync(
-        DecodedOperation copy, ReadOnlyMemory<byte> body, BlobLease lease, int sizeMax = Bounds.MoveCopyBodySizeMax)
+        DecodedOperation copy, ReadOnlyMemory<byte> body, BlobLease lease, int sizeMax = MoveCopyBodySizeMax)
     {
         if (body.Length <= UserNames.BodySizeMax(sizeMax, copy.User, copy.UserGroups)) return copy.WithBody(body);
         await using var writer = lease.Create();

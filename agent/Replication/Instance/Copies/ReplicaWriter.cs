@@ -1,6 +1,5 @@
 using Cheops.Agent.Interception;
 using Cheops.Agent.Translation.Resources;
-using Cheops.Proto;
 
 namespace Cheops.Agent.Replication.Instance.Copies;
 
@@ -9,6 +8,9 @@ namespace Cheops.Agent.Replication.Instance.Copies;
 /// </summary>
 internal sealed class ReplicaWriter(IWrittenReplica replica, WritePolicy policy)
 {
+    /// <summary>How often a repair sends a change again that has met a newer version of the replica.</summary>
+    private const int RepairConflictsMax = 3;
+
     private readonly HashSet<string> _spentMethods = new(StringComparer.Ordinal);
     private BufferedResponse? _refusal;
     private int _form;
@@ -77,7 +79,7 @@ internal sealed class ReplicaWriter(IWrittenReplica replica, WritePolicy policy)
 
     private bool MayRepeat()
     {
-        if (_conflicts++ < Bounds.RepairConflictsMax) return true;
+        if (_conflicts++ < RepairConflictsMax) return true;
         return policy.ExaminesConflicts ? throw new IOException("the replica keeps changing") : false;
     }
 }

@@ -18,6 +18,9 @@ namespace Cheops.Agent.Replication.Instance.Credentials;
 /// </remarks>
 internal sealed class SealedCredentials(ReplicationContext context, CredentialSeal seal, SiteSigner signer, SiteKeys keys)
 {
+    /// <summary>How long after its start an agent holds an ordered change for the sealing keys of sites that it has not heard.</summary>
+    private const int SealingKeysWaitMaxMs = 5_000;
+
     // In a query these names also hold credentials, such as the signature of one request, or say as whom the client acts.
     private static readonly string[] Parameters = ["signature", "sig", "auth", "jwt", "sudo"];
 
@@ -45,7 +48,7 @@ internal sealed class SealedCredentials(ReplicationContext context, CredentialSe
     /// <summary>Waits for the keys that a request's credentials need, if the agent has just started and may soon hear them.</summary>
     public async Task AwaitKeysAsync(PlannedRequest request, ImmutableArray<string> sites)
     {
-        while (context.Time.GetElapsedTime(_startedAt).TotalMilliseconds < Bounds.SealingKeysWaitMaxMs && !sites.All(HasKeyOf)
+        while (context.Time.GetElapsedTime(_startedAt).TotalMilliseconds < SealingKeysWaitMaxMs && !sites.All(HasKeyOf)
             && request.User is null && CredentialsIn(request.Exchange.Request, request.Exchange.Target).WrittenCount > 0)
         {
             await Task.Delay(TimeSpan.FromMilliseconds(Bounds.FollowPauseMinMs), context.Time, context.Closing);

@@ -13,6 +13,12 @@ namespace Cheops.Agent.Replication.Instance.Rights;
 /// </summary>
 internal sealed class DryRunCatalog(ReplicationContext context, ReplicaReader reader)
 {
+    /// <summary>How long it is cached for which requests a service has dry runs.</summary>
+    private const int DryRunPathsKeepMs = 60_000;
+
+    /// <summary>Largest OpenAPI document that is read to find the requests that have dry runs.</summary>
+    private const int DryRunPathsSizeMax = 64 * 1024 * 1024;
+
     private readonly Lock _gate = new();
 
     // One entry for each service. An old entry is served while it is read again, so the entries do not expire.
@@ -35,7 +41,7 @@ internal sealed class DryRunCatalog(ReplicationContext context, ReplicaReader re
             {
                 _support[service] = known = (ReadSupportAsync(operation, profile), time.GetTimestamp());
             }
-            else if (known.Support.IsCompleted && ageMs > (isFresh ? Bounds.PreflightTimeMaxMs : Bounds.DryRunPathsKeepMs))
+            else if (known.Support.IsCompleted && ageMs > (isFresh ? Bounds.PreflightTimeMaxMs : DryRunPathsKeepMs))
             {
                 _support[service] = (known.Support, time.GetTimestamp());
                 var refreshed = RefreshAsync(known.Support.Result);
@@ -62,8 +68,8 @@ internal sealed class DryRunCatalog(ReplicationContext context, ReplicaReader re
         {
             var reply = await reader.GetAsync(onBehalfOf, profile.OpenApi, ReadOptions.ForAgent, context.Closing, piece =>
             {
-                if (document.WrittenCount + piece.Length > Bounds.DryRunPathsSizeMax)
-                    throw new IOException($"{profile.OpenApi} is larger than {Bounds.DryRunPathsSizeMax} bytes");
+                if (document.WrittenCount + piece.Length > DryRunPathsSizeMax)
+                    throw new IOException($"{profile.OpenApi} is larger than {DryRunPathsSizeMax} bytes");
                 document.Write(piece.Span);
                 return default;
             });

@@ -1,18 +1,23 @@
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
-using Cheops.Proto;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Instance.Sending;
 
 /// <summary>
-/// The changes that have no response, and that this site's services may still execute (<see cref="Bounds.AbandonedTimeMaxMs"/>).
+/// The changes that have no response, and that this site's services may still execute (<see cref="RequestsInFlight.AbandonedTimeMaxMs"/>).
 /// <see cref="InstanceClient"/> holds back every request of the same operation or replicant until then. So no read is taken for the
 /// outcome too early, and no later change is overtaken.
 /// </summary>
 internal sealed class RequestsInFlight(ReplicationContext context)
 {
-    private static readonly TimeSpan Lifetime = TimeSpan.FromMilliseconds(Bounds.AbandonedTimeMaxMs);
+    /// <summary>
+    /// How long a service may still execute a request after its connection has broken, a gateway has given up, or the agent has ended.
+    /// Until then the request's replica is neither read nor changed.
+    /// </summary>
+    internal const int AbandonedTimeMaxMs = 5_000;
+
+    private static readonly TimeSpan Lifetime = TimeSpan.FromMilliseconds(AbandonedTimeMaxMs);
 
     // The values are the timestamps at which the requests were abandoned. An entry may not be evicted, so only time bounds their number.
     private readonly ExpiringMap<OperationId, long> _operations = new(int.MaxValue, Lifetime, context.Time);

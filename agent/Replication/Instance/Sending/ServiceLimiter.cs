@@ -18,6 +18,9 @@ internal sealed class Permit(Action release) : IDisposable
 /// </remarks>
 internal sealed class ServiceLimiter(TimeProvider time, CancellationToken closing)
 {
+    /// <summary>Time between two retries at a service that responds but does not execute operations.</summary>
+    internal const int RetrySpacingMs = 5;
+
     private readonly Lock _gate = new();
     private readonly Lane _deciding = new();
     private readonly Lane _following = new();
@@ -88,7 +91,7 @@ internal sealed class ServiceLimiter(TimeProvider time, CancellationToken closin
         {
             var nowMs = (long)time.GetElapsedTime(0, time.GetTimestamp()).TotalMilliseconds;
             remainingMs = Math.Max(_nextRetryMs, nowMs) - nowMs;
-            _nextRetryMs = nowMs + remainingMs + Bounds.RetrySpacingMs;
+            _nextRetryMs = nowMs + remainingMs + RetrySpacingMs;
         }
 
         if (remainingMs > 0) await Task.Delay(TimeSpan.FromMilliseconds(remainingMs), time, closing);

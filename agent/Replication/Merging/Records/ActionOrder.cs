@@ -27,7 +27,7 @@ internal static class ActionOrder
 
         // A site that may lack actions also waits for one that has them and only lags, or both would reassert at once.
         var isOutranked = ready.Exists(other => Outranks(other, own)) || (own.Deviates(Deviation.Yields) && sites.Any(IsAwaited));
-        return own.Reassertions < Bounds.MergeInsistedMax && !isOutranked ? new(StepKind.Reassert) : null;
+        return own.Reassertions < Bounds.MergeReassertionsMax && !isOutranked ? new(StepKind.Reassert) : null;
 
         bool IsAwaited(string one) => record.ProgressOf(one) is var other && !other.Deviates(Deviation.Yields) && MayCompare(record, other);
     }

@@ -8,6 +8,9 @@ namespace Cheops.Agent.Replication.Merging.Records;
 /// <summary>The bytes of facts, in the log and between sites. <c>docs/internals/merging.md</c> describes them.</summary>
 internal static class FactFormat
 {
+    /// <summary>Segments of a field's path. JSON is read to a depth of 128.</summary>
+    private const int MergeDepthMax = 132;
+
     private const int SizeMax = Bounds.MergeMessageSizeMax;
     private const byte LastTag = 5;
 
@@ -161,7 +164,7 @@ internal static class FactFormat
     private static Field ReadField(ref EntryReader reader)
     {
         var field = new Field(ReadText(ref reader), ReadContent(ref reader), (FieldKind)reader.Byte(), (FieldMarks)reader.Byte());
-        reader.Require(field.Path.AsSpan().Count('/') <= Bounds.MergeDepthMax);
+        reader.Require(field.Path.AsSpan().Count('/') <= MergeDepthMax);
         return field;
     }
 

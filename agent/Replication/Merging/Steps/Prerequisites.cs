@@ -16,6 +16,9 @@ namespace Cheops.Agent.Replication.Merging.Steps;
 /// </remarks>
 internal sealed class Prerequisites(StepParts parts)
 {
+    /// <summary>Creates in one collection that a site which catches up keeps in their order. More run side by side.</summary>
+    private const int MergeOrderedCreatesMax = 1_000;
+
     // The slots with a worker, by their meta-ids and by their collections.
     private readonly Dictionary<string, List<RecordSlot>> _working = new(StringComparer.Ordinal);
     private readonly Dictionary<string, HashSet<RecordSlot>> _byCollection = new(StringComparer.Ordinal);
@@ -116,7 +119,7 @@ internal sealed class Prerequisites(StepParts parts)
         if (change is not { Kind: ChangeKind.Create, Request.Replicant.MetaId: "" }) return null;
 
         var (previous, latest, siblings) = ((RecordSlot?)null, Dot.None, _byCollection[slot.Key.Collection]);
-        foreach (var other in siblings.Count > Bounds.MergeOrderedCreatesMax ? [] : siblings)
+        foreach (var other in siblings.Count > MergeOrderedCreatesMax ? [] : siblings)
         {
             if (EarlierIn(other, slot, change) is { Kind: ChangeKind.Create } earlier && latest.IsBefore(earlier.Dot))
                 (previous, latest) = (other, earlier.Dot);

@@ -18,6 +18,9 @@ namespace Cheops.Agent.Replication.Merging.Steps;
 /// <remarks>Each method returns whether the step is over, and throws <see cref="IOException"/> to say why it waits.</remarks>
 internal sealed class RemoteValues(StepParts parts)
 {
+    /// <summary>How long a site sends another site's request as it came, before it fits one to its replica.</summary>
+    private const int MergeRepeatMaxMs = 2_000;
+
     private readonly RecordStore _store = parts.Store;
     private readonly string _site = parts.Site;
 
@@ -49,7 +52,7 @@ internal sealed class RemoteValues(StepParts parts)
         var isWhole = isOpaque || (change.Kind == ChangeKind.Values && !change.Values.Any(static value => FieldPointer.IsPart(value.Path))
             && RequestForm.BelowOf(parts.Context.ProfileOf(slot.Key), request).Length > 0);
         var mayRepeat = !retry.MayBeExecuted || isOpaque || (isWhole && request.RetrySafety == RetrySafety.Idempotent);
-        var isInStep = attempt.IsInStep && attempt.Age.TotalMilliseconds < Bounds.MergeRepeatMaxMs && !retry.MayBeExecuted;
+        var isInStep = attempt.IsInStep && attempt.Age.TotalMilliseconds < MergeRepeatMaxMs && !retry.MayBeExecuted;
         var isSent = false;
         if (retry.Accepted is not null || isInStep || (isWhole && mayRepeat && Plan([change]).Values.Count > 0))
         {
@@ -207,7 +210,7 @@ internal sealed class RemoteValues(StepParts parts)
         if (change.Request is null || read.Final().Document is not { } replica) return [];
 
         var isFirstRefusal = attempt.Unapplied is null && change.Kind != ChangeKind.Reassertion;
-        return _store.Read(() => isFirstRefusal || record.ProgressOf(_site).Reassertions < Bounds.MergeInsistedMax
+        return _store.Read(() => isFirstRefusal || record.ProgressOf(_site).Reassertions < Bounds.MergeReassertionsMax
             ? WritePlans.ToReassert(record, _site, change, written, replica)
             : []);
     }

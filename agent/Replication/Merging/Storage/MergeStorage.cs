@@ -1,4 +1,3 @@
-using Cheops.Proto;
 using Cheops.Store.Log;
 
 namespace Cheops.Agent.Replication.Merging.Storage;
@@ -10,6 +9,12 @@ namespace Cheops.Agent.Replication.Merging.Storage;
 /// <param name="Exists">Whether an earlier run has opened it.</param>
 internal sealed record MergeStorage(Func<LogRecordVisitor, Action<LogDamage?>?, IOperationLog> Open, bool Exists)
 {
+    /// <summary>Bytes of deltas that a group keeps for sites that lag. Beyond that they get whole records.</summary>
+    private const int MergeTailSizeMax = 2 * 1024 * 1024;
+
+    /// <summary>Bytes by which the log of records grows at least before it is compacted.</summary>
+    internal const int MergeLogSlack = 1024 * 1024;
+
     /// <summary>Small pages and segments, since the log is compacted often. They cannot change for a log that exists.</summary>
     public static OperationLogOptions Options { get; } = new()
     {
@@ -27,9 +32,9 @@ internal sealed record MergeStorage(Func<LogRecordVisitor, Action<LogDamage?>?, 
     /// <summary>Whether the data may be older than what the site has done.</summary>
     public bool IsCopy { get; init; }
 
-    /// <inheritdoc cref="Bounds.MergeTailSizeMax"/>
-    public int TailSizeMax { get; init; } = Bounds.MergeTailSizeMax;
+    /// <inheritdoc cref="MergeTailSizeMax"/>
+    public int TailSizeMax { get; init; } = MergeTailSizeMax;
 
-    /// <inheritdoc cref="Bounds.MergeLogSlack"/>
-    public int LogSlack { get; init; } = Bounds.MergeLogSlack;
+    /// <inheritdoc cref="MergeLogSlack"/>
+    public int LogSlack { get; init; } = MergeLogSlack;
 }

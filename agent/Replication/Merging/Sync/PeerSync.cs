@@ -22,6 +22,12 @@ internal sealed class PeerSync(
     string site,
     Action onFirstHeard)
 {
+    /// <summary>How long a change waits for others that can travel with it.</summary>
+    private const int MergeLingerMs = 20;
+
+    /// <summary>How often a site without a standing link is asked what it lacks, since nothing tells of its new start.</summary>
+    private const int MergeIdlePollMs = 600_000;
+
     private bool _isSending;
     private bool _isUrgent;
     private bool _isAsked;
@@ -68,7 +74,7 @@ internal sealed class PeerSync(
             return;
         }
 
-        var isPollDue = status.IsOccasional && context.Time.GetElapsedTime(_askedAt).TotalMilliseconds > Bounds.MergeIdlePollMs;
+        var isPollDue = status.IsOccasional && context.Time.GetElapsedTime(_askedAt).TotalMilliseconds > MergeIdlePollMs;
         var isNew = status.Incarnation.Length > 0 && status.Incarnation != _incarnation;
         if (_isSending || (_pauseTicks > 0 && --_pauseTicks > 0)) return;
         if (_isAsked && !isPollDue && !isNew && Seen.Covers(store.Seen) && store.HeardSinceLoss?.ContainsKey(site) != false) return;
@@ -89,7 +95,7 @@ internal sealed class PeerSync(
         {
             while (true)
             {
-                await Task.Delay(TimeSpan.FromMilliseconds(Bounds.MergeLingerMs), context.Time, context.Closing);
+                await Task.Delay(TimeSpan.FromMilliseconds(MergeLingerMs), context.Time, context.Closing);
                 if (!_isAsked) await SendAsync(isQuestion: true);
                 await SendAsync(isQuestion: false);
                 lock (store.Gate)

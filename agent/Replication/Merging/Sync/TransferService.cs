@@ -21,6 +21,9 @@ internal sealed class TransferService(
     ReplicationContext context, Func<string, ImmutableArray<string>, Transfer, Task<VersionVector>> receive)
     : AgentService(LinkService, 2 * Bounds.MergePartSize)
 {
+    /// <summary>How long a call of a transfer, or a transfer between two calls, may make no progress.</summary>
+    private const int MergeCallTimeMaxMs = 120_000;
+
     public const string LinkService = "cheops.merges";
 
     private const byte Version = 1;
@@ -41,7 +44,7 @@ internal sealed class TransferService(
     }
 
     public static AgentClient ClientOf(ReplicationContext context) =>
-        context.ClientOf(LinkService, new CallLimits(Bounds.MergePartSize, Bounds.MergeCallTimeMaxMs));
+        context.ClientOf(LinkService, new CallLimits(Bounds.MergePartSize, MergeCallTimeMaxMs));
 
     /// <exception cref="IOException">The site has not taken it.</exception>
     public static async Task<VersionVector> SendAsync(
@@ -70,7 +73,7 @@ internal sealed class TransferService(
             foreach (var (name, partial) in _partial)
             {
                 if (_calling.Contains(name.Split(' ')[0])) partial.HeardAt = context.Time.GetTimestamp();
-                if (context.Time.GetElapsedTime(partial.HeardAt).TotalMilliseconds > Bounds.MergeCallTimeMaxMs) _partial.Remove(name);
+                if (context.Time.GetElapsedTime(partial.HeardAt).TotalMilliseconds > MergeCallTimeMaxMs) _partial.Remove(name);
             }
         }
     }

@@ -13,6 +13,9 @@ namespace Cheops.Agent.Replication.Writes.Enter;
 internal sealed class AwaitHandover(ReplicationContext context, ResourceIndex index, OperatorPolicies policies, OperationCapture capture)
     : IWriteStep
 {
+    /// <summary>How long a write waits for the end of its replicant's handover, in milliseconds.</summary>
+    private const int HandoverWriteWaitMaxMs = 10_000;
+
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
         var planned = write.Replicant ?? write.Owner ?? Above(write);
@@ -32,7 +35,7 @@ internal sealed class AwaitHandover(ReplicationContext context, ResourceIndex in
         {
             if (gate.TryEnter(key) is { } pass) return pass;
             if (gate.Find(key) is not { } open) continue;
-            using var deadline = context.GroupDeadlineIn(Bounds.HandoverWriteWaitMaxMs, context.Closing);
+            using var deadline = context.GroupDeadlineIn(HandoverWriteWaitMaxMs, context.Closing);
             await open.Ended.Task.OrCancelled(deadline.Token).IgnoringErrors();
             if (open.Ended.Task.IsCompleted) continue;
             throw new GroupException(

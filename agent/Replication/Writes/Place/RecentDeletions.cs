@@ -27,8 +27,11 @@ internal sealed record RecentDeletion(ImmutableArray<string> Sites, byte Operato
 /// </remarks>
 internal sealed class RecentDeletions(ReplicationContext context, ResourceIndex index, LocalInstance instance)
 {
+    /// <summary>How long after a replicant's deletion a create of its name is meant for the same sites.</summary>
+    private const int ReplacementTimeMaxMs = 60_000;
+
     private readonly ExpiringMap<(string Service, string Address), RecentDeletion> _deletions =
-        new(Bounds.DeletedPathsKeptMax, TimeSpan.FromMilliseconds(Bounds.ReplacementTimeMaxMs), context.Time);
+        new(Bounds.DeletedPathsKeptMax, TimeSpan.FromMilliseconds(ReplacementTimeMaxMs), context.Time);
 
     /// <summary>False only when nothing is remembered. It costs nothing.</summary>
     public bool MayHaveAny => _deletions.MayHaveAny;

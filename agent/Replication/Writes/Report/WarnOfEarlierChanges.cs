@@ -13,6 +13,9 @@ namespace Cheops.Agent.Replication.Writes.Report;
 /// <summary>Tells the client of an accepted deletion for which earlier changes it waits at other sites.</summary>
 internal sealed class WarnOfEarlierChanges(ReplicationContext context, ResourceIndex index, ReplicaReader reader) : IWriteStep
 {
+    /// <summary>Most earlier changes that the warning of a deletion names.</summary>
+    private const int DeletionNamesMax = 3;
+
     public bool AppliesTo(WriteContext write) => write.IsAccepted && write.IsDeletion && write.Source != SiteSource.CollectionMember;
 
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
@@ -31,7 +34,7 @@ internal sealed class WarnOfEarlierChanges(ReplicationContext context, ResourceI
         if (awaited.Count == 0) return null;
 
         var names = new List<string>();
-        foreach (var earlier in awaited.Take(Bounds.DeletionNamesMax)) names.Add(await NameAsync(write.Operation, earlier));
+        foreach (var earlier in awaited.Take(DeletionNamesMax)) names.Add(await NameAsync(write.Operation, earlier));
         var more = awaited.Count > names.Count ? $" and {awaited.Count - names.Count} more" : "";
         var lagging = string.Join(" and ", sites.Where(site => awaited.Exists(earlier => HoldsUp(earlier, site))));
         write.Warn($"{ReplicaWarnings.NameOf(deletion.Key)} at {lagging}: the deletion waits there for earlier changes: "

@@ -16,6 +16,12 @@ namespace Cheops.Agent.Replication.Writes.Verbatim;
 /// <remarks>Both are remembered as they pass, for as long as an upload takes. The memory does not survive a restart.</remarks>
 internal sealed class SiteBoundValues(ReplicationContext context)
 {
+    /// <summary>Most tokens that a site has issued, and most hashes that clients have asked for, that are remembered.</summary>
+    private const int SiteBoundValuesMax = 4_096;
+
+    /// <summary>How long those are remembered.</summary>
+    private const int SiteBoundTimeMaxMs = 3_600_000;
+
     // Shorter values of a query are options, such as a language or a version.
     private const int TokenLengthMin = 16;
 
@@ -97,7 +103,7 @@ internal sealed class SiteBoundValues(ReplicationContext context)
     }
 
     private static ExpiringMap<string, string> NewMap(ReplicationContext context) =>
-        new(Bounds.SiteBoundValuesMax, TimeSpan.FromMilliseconds(Bounds.SiteBoundTimeMaxMs), context.Time);
+        new(SiteBoundValuesMax, TimeSpan.FromMilliseconds(SiteBoundTimeMaxMs), context.Time);
 
     // Each parameter as it is written, and its decoded value: a client may encode a value anew.
     private static IEnumerable<KeyValuePair<string, string>> ParametersOf(string url) =>

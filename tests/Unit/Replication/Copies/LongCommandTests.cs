@@ -5,6 +5,9 @@ using System.Text.Json.Nodes;
 using Cheops.Agent.Api;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Progress;
+using Cheops.Agent.Replication.Admin;
+using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Proto;
 using Cheops.Tests.Twins;
 using Cheops.Tests.Unit.Collaboration;
@@ -114,7 +117,7 @@ public sealed class LongCommandTests : CommandedSites
         await FailsAsync(AddAsync(Image, "Site2"), "\"moved\":false", 202);
         var repairing = await BeginAsync($"{Escaped}/repair");
         await FollowAsync(repairing, "waiting");
-        if (!isFollowed) await Sites.PassAsync(Bounds.CommandAbandonedMs + 1_000);
+        if (!isFollowed) await Sites.PassAsync(CommandProgress.CommandAbandonedMs + 1_000);
         _at["Site2"].Held!.SetResult();
         Assert.Equal(status, Outcome(await FollowAsync(repairing)).Status);
     }
@@ -134,7 +137,7 @@ public sealed class LongCommandTests : CommandedSites
     [Fact]
     public async Task An_unlimited_check_has_no_page_size()
     {
-        const int Count = Bounds.CheckBatchSize + 3;
+        const int Count = CheckCommand.CheckBatchSize + 3;
         await CreateAsync(Count);
         var all = ResponseOf(await FollowAsync(await BeginAsync("check")));
         Assert.Equal((false, Count), (all["more"]!.GetValue<bool>(), all["replicants"]!.AsArray().Count));
@@ -143,7 +146,7 @@ public sealed class LongCommandTests : CommandedSites
     [Fact]
     public async Task An_unlimited_check_outlasts_the_time_limit_and_stops_without_its_client()
     {
-        const int Count = 3 * Bounds.ConcurrentChecksMax;
+        const int Count = 3 * ReplicaChecks.ConcurrentChecksMax;
         await CreateAsync(Count);
         _at["Site1"].DownloadMs = 25_000;
         var limited = JsonNode.Parse((await CommandAsync("check")).Told)!;

@@ -153,9 +153,10 @@ public sealed class DamageTests : MergingSites
     [InlineData("&~")]
     public async Task A_path_that_the_table_could_not_take_is_refused(string joiner)
     {
-        var (scope, longest) = ($"Site1 {joiner} Site2", $"/{new string('v', Bounds.ReplicantPathSizeMax - "//things/a".Length)}/things/a");
+        var scope = $"Site1 {joiner} Site2";
+        var longest = $"/{new string('v', ReplicantKey.ReplicantPathSizeMax - "//things/a".Length)}/things/a";
         var refused = await AskAsync("PUT", $"/{new string('v', Bounds.TableKeySizeMax)}/things/a", scope);
-        Assert.Contains($"its path has more than {Bounds.ReplicantPathSizeMax} bytes", refused.Content, StringComparison.Ordinal);
+        Assert.Contains($"its path has more than {ReplicantKey.ReplicantPathSizeMax} bytes", refused.Content, StringComparison.Ordinal);
         Assert.Empty(Stores["Site1"].Documents);
 
         Assert.Equal("201", await StatusAsync("PUT", longest, scope));
@@ -170,9 +171,9 @@ public sealed class DamageTests : MergingSites
     public async Task An_entry_that_no_member_could_read_is_not_proposed()
     {
         var group = await Sites.WithTimeAsync(Site1.Replication!.Protocol.OpenAsync(["Site1", "Site2"], default));
-        var create = CreateIn("/v1/things") with { Credentials = [("Site2", new byte[Bounds.SealedSizeMax + 1])] };
+        var create = CreateIn("/v1/things") with { Credentials = [("Site2", new byte[Operation.SealedSizeMax + 1])] };
         var refused = await Assert.ThrowsAsync<GroupException>(() => Sites.WithTimeAsync(group.SubmitAsync(create, null, default)));
-        Assert.Contains($"more than {Bounds.SealedSizeMax} bytes", refused.Message, StringComparison.Ordinal);
+        Assert.Contains($"more than {Operation.SealedSizeMax} bytes", refused.Message, StringComparison.Ordinal);
         Assert.Empty(Incidents);
     }
 

@@ -1,4 +1,5 @@
 using Cheops.Agent.Api;
+using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Replication.Merging.Sync;
 using Cheops.Proto;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
@@ -138,7 +139,7 @@ public sealed class MergeRuleTests : MergingSites
         await LinkAsync((one, other) => one == other || one == "Site3" || other == "Site3");
         Assert.Equal("""{"a":2,"b":1}""", Assert.Single(Stores["Site2"].Documents).Value.ToJsonString());
         await ExpectAsync("{'a':2,'b':1}");
-        Assert.InRange(Sites["Site1"].MergeLog!.DiskBytes, 1, 2 * Bounds.MergeLogSlack);
+        Assert.InRange(Sites["Site1"].MergeLog!.DiskBytes, 1, 2 * MergeStorage.MergeLogSlack);
     }
 
     [Fact]

@@ -1,4 +1,6 @@
 using System.Text.Json.Nodes;
+using Cheops.Agent.Replication.Needs;
+using Cheops.Agent.Support;
 using Cheops.Proto;
 using Cheops.Tests.Twins.Kubernetes;
 
@@ -10,7 +12,7 @@ public sealed class UnresponsiveNeedsTests : ThreeClusters
     private const string Both = "Site1 & Site2";
     private const string Deep = $"deep({Both})";
     private const string Settings = """ "volumes":[{"configMap":{"name":"settings"}}] """;
-    private const int SlowMs = 3 * Bounds.ProbeTimeMaxMs;
+    private const int SlowMs = 3 * Timeouts.ProbeTimeMaxMs;
 
     private static readonly string Pod = Named("one", """ "spec":{"serviceAccountName":"web"} """);
 
@@ -35,7 +37,7 @@ public sealed class UnresponsiveNeedsTests : ThreeClusters
         Delay(site, "/configmaps/settings");
         var begun = Sites.Time.GetTimestamp();
         await CreateAsync(Both, Deployments, Deployment(Settings));
-        Assert.InRange(Sites.Time.GetElapsedTime(begun).TotalMilliseconds, 0, 2 * Bounds.ProbeTimeMaxMs);
+        Assert.InRange(Sites.Time.GetElapsedTime(begun).TotalMilliseconds, 0, 2 * Timeouts.ProbeTimeMaxMs);
     }
 
     [Fact]
@@ -45,7 +47,7 @@ public sealed class UnresponsiveNeedsTests : ThreeClusters
         foreach (var cluster in (FakeKubernetes[])[One, Two]) cluster.Create($"{Core}/serviceaccounts", Named("web"));
         Delay("Site2", "/serviceaccounts/web");
         Sites["Site2"].Troubles = Sites["Site2"].Troubles.Add("kube", "it does not respond");
-        Assert.InRange(await TimeOfCreateAsync("one"), 0, 2 * Bounds.ProbeTimeMaxMs);
+        Assert.InRange(await TimeOfCreateAsync("one"), 0, 2 * Timeouts.ProbeTimeMaxMs);
     }
 
     [Theory]
@@ -56,9 +58,9 @@ public sealed class UnresponsiveNeedsTests : ThreeClusters
         One.DryRunMethods = Two.DryRunMethods = [];
         foreach (var cluster in (FakeKubernetes[])[One, Two]) cluster.Create($"{Core}/serviceaccounts", Named("web"));
         Delay("Site2", "/serviceaccounts/web", times: 2, ms: 2 * Bounds.SlowProbeTimeMaxMs);
-        Assert.InRange(await TimeOfCreateAsync("first"), Bounds.SlowProbeTimeMaxMs, Bounds.SlowProbeTimeMaxMs + Bounds.ProbeTimeMaxMs);
-        Assert.InRange(await TimeOfCreateAsync("second"), 0, 2 * Bounds.ProbeTimeMaxMs);
-        await (responds ? TimeOfCreateAsync("third") : Sites.PassAsync(Bounds.LookupPatiencePauseMs));
+        Assert.InRange(await TimeOfCreateAsync("first"), Bounds.SlowProbeTimeMaxMs, Bounds.SlowProbeTimeMaxMs + Timeouts.ProbeTimeMaxMs);
+        Assert.InRange(await TimeOfCreateAsync("second"), 0, 2 * Timeouts.ProbeTimeMaxMs);
+        await (responds ? TimeOfCreateAsync("third") : Sites.PassAsync(LookupPatience.LookupPatiencePauseMs));
 
         One.Create($"{Core}/serviceaccounts", Named("other"));
         Delay("Site2", "/serviceaccounts/other");

@@ -1,4 +1,3 @@
-using Cheops.Proto;
 using Cheops.Store.Log;
 using Cheops.Store.Log.Segments;
 using Cheops.Tests.Twins;
@@ -50,7 +49,7 @@ public sealed class FasterOperationLogTests : OperationLogContract, IDisposable
     }
 
     // What was acknowledged is told from what was not once a slot tells of it.
-    private void LetSlotsTell() => _time.Advance(TimeSpan.FromMilliseconds(Bounds.LogSlotDelayMs));
+    private void LetSlotsTell() => _time.Advance(TimeSpan.FromMilliseconds(FasterOperationLog.LogSlotDelayMs));
 
     [Fact]
     public async Task After_a_start_only_the_segments_that_there_are_are_given_back()

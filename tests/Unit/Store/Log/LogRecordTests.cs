@@ -1,6 +1,7 @@
 using System.Text;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
+using Cheops.Store.Log;
 using CsCheck;
 
 namespace Cheops.Tests.Unit.Store.Log;
@@ -109,9 +110,15 @@ public sealed class LogRecordTests
     [Fact]
     public void Bounds_of_the_log_go_together()
     {
-        Assert.True(Bounds.LogPayloadSizeMax + LogRecord.HeaderSize + 128 <= 1 << Bounds.LogPageSizeBits, "a record fits on a page");
-        Assert.True(Bounds.BodyMemorySizeMax + Bounds.HeadSizeMax < Bounds.LogPayloadSizeMax, "an operation fits into a record");
-        Assert.True(Bounds.LogInFlightSizeMax <= 1 << (Bounds.LogMemorySizeBits - 1), "what is in flight leaves room for a page turn");
-        Assert.True(Bounds.LogSegmentSizeBits >= Bounds.LogPageSizeBits, "a page lies in one segment");
+        Assert.True(
+            OperationLogOptions.LogPayloadSizeMax + LogRecord.HeaderSize + 128 <= 1 << Bounds.LogPageSizeBits,
+            "a record fits on a page");
+        Assert.True(
+            Bounds.BodyMemorySizeMax + Bounds.HeadSizeMax < OperationLogOptions.LogPayloadSizeMax,
+            "an operation fits into a record");
+        Assert.True(
+            OperationLogOptions.LogInFlightSizeMax <= 1 << (OperationLogOptions.LogMemorySizeBits - 1),
+            "what is in flight leaves room for a page turn");
+        Assert.True(OperationLogOptions.LogSegmentSizeBits >= Bounds.LogPageSizeBits, "a page lies in one segment");
     }
 }

@@ -21,7 +21,7 @@ public abstract class OperationLogContract : IAsyncLifetime
     protected abstract void Limit(IOperationLog log, long? bytes);
 
     /// <summary>Largest payload that <see cref="Make"/>'s logs take.</summary>
-    protected virtual int PayloadSizeMax => Bounds.LogPayloadSizeMax;
+    protected virtual int PayloadSizeMax => OperationLogOptions.LogPayloadSizeMax;
 
     /// <summary>Payload with which a thousand records take several segments.</summary>
     protected virtual int FillSize => 500;

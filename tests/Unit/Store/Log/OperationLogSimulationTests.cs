@@ -1,4 +1,3 @@
-using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Store.Log;
 using Cheops.Tests.Twins;
@@ -125,7 +124,7 @@ public sealed class OperationLogSimulationTests
 
         private Task SlotsTellAsync()
         {
-            _time.Advance(TimeSpan.FromMilliseconds(Bounds.LogSlotDelayMs));
+            _time.Advance(TimeSpan.FromMilliseconds(FasterOperationLog.LogSlotDelayMs));
             return Task.CompletedTask;
         }
 
