@@ -1,7 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
-using Cheops.Raft.Consensus;
 using Cheops.Raft.Log;
 using Cheops.Raft.Protocol;
 

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
+using Cheops.Raft.Consensus;
 using Cheops.Raft.Founding;
 using Cheops.Raft.Groups;
 using Cheops.Raft.Protocol;
@@ -10,7 +11,7 @@ using Cheops.Store.Log;
 namespace Cheops.Raft;
 
 /// <summary>
-/// The groups of a site on DotNext's Raft: their records in one operation log, their messages over one transport. A group
+/// The Raft groups of a site: their records in one operation log, their messages over one transport. A group
 /// that nobody uses is asleep, and costs what its log does.
 /// </summary>
 public sealed class GroupHost : IGroupHost
@@ -32,7 +33,7 @@ public sealed class GroupHost : IGroupHost
     /// <param name="transport">Carries messages to other sites' hosts.</param>
     /// <param name="machines">Gives the machine of a group, once for each group at a start.</param>
     /// <param name="retention">What is needed of the log; shared with whoever else writes to it.</param>
-    /// <param name="time">The clock of pauses and bounds; Raft's own timers are the system's.</param>
+    /// <param name="time">The clock of pauses and bounds. The timers of elections are the system's.</param>
     /// <param name="chance">Numbers the questions of this process differently than those of the one before.</param>
     /// <param name="options">Times; the defaults when null.</param>
     /// <param name="isCopy">Whether the log is a copy of the one that this site wrote, and so perhaps a backup.</param>
@@ -40,6 +41,14 @@ public sealed class GroupHost : IGroupHost
         IOperationLog log, GroupLogRecovery recovery, IGroupTransport transport, Func<GroupFounding, IGroupMachine> machines,
         LogRetention retention, TimeProvider time, Random chance, GroupOptions? options = null,
         bool isCopy = false)
+        : this(log, recovery, transport, machines, retention, time, chance, options ?? new GroupOptions(), isCopy, DotNextElection.Make)
+    {
+    }
+
+    /// <summary>Makes a host whose groups have another implementation of the election.</summary>
+    internal GroupHost(
+        IOperationLog log, GroupLogRecovery recovery, IGroupTransport transport, Func<GroupFounding, IGroupMachine> machines,
+        LogRetention retention, TimeProvider time, Random chance, GroupOptions options, bool isCopy, ElectionFactory elections)
     {
         _site = new GroupSite
         {
@@ -48,8 +57,9 @@ public sealed class GroupHost : IGroupHost
             Transport = transport,
             Log = log,
             Retention = retention,
-            Options = options ?? new GroupOptions(),
+            Options = options,
             Time = time,
+            Elections = elections,
             Copy = new CopiedData(isCopy),
         };
         _groups = new SiteGroups(_site, machines) { StrangerMet = OnStrangerMet };

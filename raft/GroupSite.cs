@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Cheops.Raft.Consensus;
 using Cheops.Raft.Log;
 using Cheops.Raft.Protocol;
 using Cheops.Store.Log;
@@ -36,8 +37,11 @@ internal sealed class GroupSite : IDisposable
     /// <summary>Times.</summary>
     public required GroupOptions Options { get; init; }
 
-    /// <summary>The clock of pauses and bounds; Raft's own timers are the system's.</summary>
+    /// <summary>The clock of pauses and bounds. An election has timers of its own.</summary>
     public required TimeProvider Time { get; init; }
+
+    /// <summary>Makes the election of a group that wakes.</summary>
+    public required ElectionFactory Elections { get; init; }
 
     /// <summary>Time since some fixed moment.</summary>
     public TimeSpan Now => Time.GetElapsedTime(0);

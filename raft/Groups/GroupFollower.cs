@@ -1,7 +1,7 @@
+using Cheops.Raft.Consensus;
 using Cheops.Raft.Log;
 using Cheops.Raft.Protocol;
 using Cheops.Store.Log;
-using DotNext.Net.Cluster.Consensus.Raft;
 
 namespace Cheops.Raft.Groups;
 
@@ -22,21 +22,22 @@ internal sealed class GroupFollower(GroupSite site, GroupMembers members, GroupN
         var lacks = question.C < term || (question.C == term && question.B < index);
         var awake = await node.WakeAsync(campaigns: lacks, site.Closing);
         var isVacant = lead.IsVacant;
-        if (isVacant) awake.ForgetLeader();
+        if (isVacant) awake.Election.ForgetLeader();
 
-        // DotNext refuses a pre-vote for an earlier term, and the asker learns no term from the refusal. The vote that follows tells it.
-        var result = await awake.TakePreVoteAsync(node.IdOf(from), question with { A = Math.Max(question.A, log.Term) }, site.Closing);
-        await members.ReplyAsync(from, question, result.Term, (long)result.Value);
+        // A pre-vote for an earlier term is refused, and the asker learns no term from the refusal. The vote that follows tells it.
+        var candidacy = new Candidacy(Math.Max(question.A, log.Term), question.B, question.C);
+        var response = await awake.Election.TakePreVoteAsync(from, candidacy, site.Closing);
+        await members.ReplyAsync(from, question, response.Term, (long)response.Result);
         if (lacks && isVacant) await awake.CampaignAsync(site.Closing);
     }
 
     public async ValueTask AnswerVoteAsync(string from, GroupFrame question)
     {
         var awake = await node.WakeAsync(campaigns: false, site.Closing);
-        if (lead.IsVacant) awake.ForgetLeader();
-        var result = await awake.TakeVoteAsync(node.IdOf(from), question, site.Closing);
-        if (result.Value) Volatile.Write(ref _votedTerm, question.A);
-        await members.ReplyAsync(from, question, result.Term, result.Value ? 1 : 0);
+        if (lead.IsVacant) awake.Election.ForgetLeader();
+        var response = await awake.Election.TakeVoteAsync(from, new Candidacy(question.A, question.B, question.C), site.Closing);
+        if (response.Result == VoteResult.Granted) Volatile.Write(ref _votedTerm, question.A);
+        await members.ReplyAsync(from, question, response.Term, (long)response.Result);
     }
 
     /// <summary>Completes when the entries are in the log. The response follows when they are durable, so appends share syncs.</summary>
@@ -51,16 +52,16 @@ internal sealed class GroupFollower(GroupSite site, GroupMembers members, GroupN
 
         var awake = await node.WakeAsync(campaigns: false, site.Closing);
         if (entries.Count > 0) node.Touch();
-        var result = await awake.TakeEntriesAsync(node.IdOf(from), append, entries, site.Closing);
-        if (result.Value.Result is not (HeartbeatResult.Replicated or HeartbeatResult.ReplicatedWithLeaderTerm))
+        var response = await awake.Election.TakeEntriesAsync(from, new Append(append.A, append.B, append.C, entries), site.Closing);
+        if (response.Result == AppendResult.Rejected)
         {
-            await members.ReplyAsync(from, append, result.Term, (long)result.Value.Result, result.Value.LastIndex);
+            await members.ReplyAsync(from, append, response.Term, (long)response.Result, response.LastIndex);
             return;
         }
 
         if (append.A == Volatile.Read(ref _votedTerm) && log.VotedFor == from && log.Term == append.A)
             Volatile.Write(ref _electedTerm, Math.Min(_electedTerm, append.A));
-        _ = AcknowledgeAsync(from, append, result.Value, entries.Count > 0 ? entries[^1].Term : append.C);
+        _ = AcknowledgeAsync(from, append, response, entries.Count > 0 ? entries[^1].Term : append.C);
     }
 
     /// <summary>Takes a commit notice. Entries are alike up to one that has the same index and term.</summary>
@@ -69,14 +70,14 @@ internal sealed class GroupFollower(GroupSite site, GroupMembers members, GroupN
     /// <summary>Takes another site's report from the leader.</summary>
     public ValueTask TakeReportedAsync(string from, GroupMessage notice)
     {
-        if (members.Founding.Sites is var sites && notice.Frame.A < sites.Length && node.Current?.Leader?.Site == from)
+        if (members.Founding.Sites is var sites && notice.Frame.A < sites.Length && node.Current?.Leader == from)
             applier.Reported(sites[(int)notice.Frame.A], notice.Body);
         return default;
     }
 
     private async ValueTask CommitAsync(long index) => await log.CommitAsync(index);
 
-    private async Task AcknowledgeAsync(string from, GroupFrame append, ReplicationStatus taken, long lastTerm)
+    private async Task AcknowledgeAsync(string from, GroupFrame append, AppendResponse taken, long lastTerm)
     {
         try
         {
@@ -85,7 +86,7 @@ internal sealed class GroupFollower(GroupSite site, GroupMembers members, GroupN
 
             // A later leader may have replaced the entries during the sync.
             var isKept = log.Term == append.A || log.TermOf(taken.LastIndex) == lastTerm;
-            await members.ReplyAsync(from, append, log.Term, (long)(isKept ? taken.Result : HeartbeatResult.Rejected), taken.LastIndex);
+            await members.ReplyAsync(from, append, log.Term, (long)(isKept ? taken.Result : AppendResult.Rejected), taken.LastIndex);
             await committing;
         }
         catch (Exception e) when (e is OperationLogException or ObjectDisposedException)

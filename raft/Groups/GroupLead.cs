@@ -1,9 +1,7 @@
 using System.Text;
 using Cheops.Proto.Operations;
-using Cheops.Raft.Consensus;
 using Cheops.Raft.Log;
 using Cheops.Raft.Protocol;
-using DotNext.Net.Cluster.Consensus.Raft;
 
 namespace Cheops.Raft.Groups;
 
@@ -58,8 +56,8 @@ internal sealed class GroupLead(
                 var node = await _node.WakeAsync(campaigns: _site.IsHere(site), cancellation);
                 if (await _node.EstablishedAsync(node, cancellation) is not null)
                     return await LeadFromHereAsync(node, site, cancellation) ? 1 : 0;
-                if (node.Leader is not { IsRemote: true } leader) return await _node.WaitForLeaderAsync(node, cancellation);
-                return await AskForHandOverAsync(leader.Site, site, isAsked: true, cancellation) ? 1 : await _node.PauseAsync(cancellation);
+                if (node.RemoteLeader is not { } leader) return await _node.WaitForLeaderAsync(node, cancellation);
+                return await AskForHandOverAsync(leader, site, isAsked: true, cancellation) ? 1 : await _node.PauseAsync(cancellation);
             },
             cancellation);
     }
@@ -111,7 +109,7 @@ internal sealed class GroupLead(
             if (!_members.IsWitness) _choice.Stay(_site.Now);
             if (!await _links.ServesLessAsync(site)) await HandOverAsync(node, site, isAsked: false, _site.Closing);
         }
-        catch (Exception e) when (e is IOException or TimeoutException or InvalidOperationException or OperationCanceledException or QuorumUnreachableException)
+        catch (Exception e) when (e is IOException or TimeoutException or InvalidOperationException or OperationCanceledException)
         {
             // Another one leads by now, or none: whoever leads next counts anew.
         }
@@ -124,13 +122,13 @@ internal sealed class GroupLead(
     /// <summary>A site reaches no leader. A member that follows one takes the lead if it would serve that site and all others.</summary>
     public async ValueTask TakeLeadForAsync(string leaderless)
     {
-        if (_node.Current is not { Leader: { IsRemote: true } leader } || leader.Site == leaderless) return;
+        if (_node.Current is not { RemoteLeader: { } leader } || leader == leaderless) return;
         if (!_members.Founding.Sites.Contains(leaderless) || !_members.MayCampaign || !_members.ReachesMajority) return;
         if (Interlocked.Exchange(ref _isTaking, 1) != 0) return;
         try
         {
-            if (await _links.ServesMoreAsync(leader.Site, leaderless))
-                await AskForHandOverAsync(leader.Site, _site.Name, isAsked: false, _site.Closing);
+            if (await _links.ServesMoreAsync(leader, leaderless))
+                await AskForHandOverAsync(leader, _site.Name, isAsked: false, _site.Closing);
         }
         finally
         {
@@ -173,7 +171,7 @@ internal sealed class GroupLead(
         if (!await GrantsAsync(site, GrantCampaign, isAsked)) return false;
         for (var deadline = new Deadline(_site.Time, GrantTime); !deadline.IsPast; await _node.PauseAsync(cancellation))
         {
-            if (node.Leader is { } leader && string.Equals(leader.Site, site, StringComparison.Ordinal)) return true;
+            if (node.Leader == site) return true;
         }
 
         return false;
@@ -186,7 +184,7 @@ internal sealed class GroupLead(
         leadership.IsHandingOver = true;
         try
         {
-            return await FirstCaughtUpAsync(node, [successor], cancellation) is not null && await node.ResignAsync(cancellation);
+            return await FirstCaughtUpAsync(node, [successor], cancellation) is not null && await node.Election.ResignAsync(cancellation);
         }
         finally
         {
@@ -218,7 +216,7 @@ internal sealed class GroupLead(
     public async ValueTask AnswerGrantAsync(string from, GroupFrame question)
     {
         var node = await _node.WakeAsync(campaigns: false, _site.Closing);
-        var leader = node.Leader?.Site;
+        var leader = node.Leader;
         var isGranted = question.A switch
         {
             GrantLeaderLost => (leader is null || (!_site.IsHere(leader) && await IsLostAsync(leader))) && !GoesBefore(from),
@@ -239,7 +237,7 @@ internal sealed class GroupLead(
     // ---- lost -----------------------------------------------------------------------------------------------------------
 
     /// <summary>The mesh knows that the leader is gone: nobody has to wait until it has been silent for long.</summary>
-    public async Task ReplaceLeaderAsync(RaftNode node, RaftMember lost)
+    public async Task ReplaceLeaderAsync(RaftNode node, string lost)
     {
         try
         {
@@ -247,12 +245,12 @@ internal sealed class GroupLead(
             await Task.Delay(turn, _site.Time, _site.Closing);
             for (var attempt = 0; attempt < 10 && _node.Current == node && (node.Leader is null || node.Leader == lost); attempt++)
             {
-                if (_members.IsReachable(lost.Site)) return;
+                if (_members.IsReachable(lost)) return;
                 if (!HasGranted) await AskAndCampaignAsync(node);
                 await Task.Delay((GrantTime / 2) + turn, _site.Time, _site.Closing);
             }
         }
-        catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException or QuorumUnreachableException)
+        catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)
         {
             // The group is asleep, or the host closes.
         }

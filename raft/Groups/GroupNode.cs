@@ -4,8 +4,8 @@ using Cheops.Proto.Operations;
 using Cheops.Raft.Consensus;
 using Cheops.Raft.Leading;
 using Cheops.Raft.Log;
+using Cheops.Raft.Protocol;
 using Cheops.Store.Log;
-using DotNext.Net.Cluster;
 
 namespace Cheops.Raft.Groups;
 
@@ -14,14 +14,13 @@ namespace Cheops.Raft.Groups;
 /// started anew when it is stuck or the voters are others.
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "A semaphore without a wait handle holds nothing to dispose of; the node is stopped.")]
-internal sealed class GroupNode(GroupSite site, GroupMembers members, GroupLog log, Applier applier, LeadChoice choice) : IMemberContext
+internal sealed class GroupNode(GroupSite site, GroupMembers members, GroupLog log, Applier applier, LeadChoice choice)
 {
     private readonly GroupSite _site = site;
     private readonly GroupMembers _members = members;
     private readonly GroupLog _log = log;
     private readonly Applier _applier = applier;
     private readonly LeadChoice _choice = choice;
-    private readonly Voters _voters = new(members.Founding.Voters);
 
     // Held while the node is started or stopped.
     private readonly SemaphoreSlim _lifecycle = new(1, 1);
@@ -41,7 +40,7 @@ internal sealed class GroupNode(GroupSite site, GroupMembers members, GroupLog l
 
     /// <summary>Whether this site leads, or follows a leader that it reaches.</summary>
     public bool HasLeader =>
-        Current is { } node && (node.IsLeader || (node.Leader is { IsRemote: true } leader && _members.IsReachable(leader.Site)));
+        Current is { } node && (node.IsLeader || (node.RemoteLeader is { } leader && _members.IsReachable(leader)));
 
     /// <summary>Whether another member lacks what this one has, and nobody has led since: until then whoever falls asleep leaves it behind.</summary>
     public bool Owes
@@ -56,26 +55,40 @@ internal sealed class GroupNode(GroupSite site, GroupMembers members, GroupLog l
     /// <summary>How long nobody has used it.</summary>
     public TimeSpan Unused => _site.Time.GetElapsedTime(Volatile.Read(ref _lastUse));
 
-    /// <inheritdoc/>
+    /// <summary>How long a member may be silent, by the links as they are now.</summary>
     public TimeSpan ElectionTime => TimeSpan.FromTicks(
         Math.Max(ElectionTimeAt(_members.Slowest(static peer => peer.RoundTrip ?? default)).Ticks, 8 * _members.Delay.Ticks));
 
-    /// <inheritdoc/>
+    /// <summary>How long nobody leads, at least, before this site campaigns.</summary>
     /// <remarks>A witness leads only where it alone has what was committed, until a site has that from it: sites go first.</remarks>
     public TimeSpan CampaignTime => _members.IsWitness ? 2 * ElectionTime : ElectionTime;
 
     private string ReasonNotToCampaign => $"{_site.Name} has not applied a change of the members of group {_members.Id} yet; try again";
 
-    bool IMemberContext.IsReachable(string site) => _members.IsReachable(site);
+    public bool IsReachable(string site) => _members.IsReachable(site);
 
-    // DotNext campaigns by its own timer, and counts the votes among the voters that its node was started with.
-    Task<Protocol.GroupFrame> IMemberContext.AskAsync(string site, Protocol.GroupFrame question, CancellationToken token) =>
+    /// <summary>Asks a member for a vote or a pre-vote. Only the incarnation that belongs to the group responds.</summary>
+    /// <remarks>An election campaigns by its own timer, and counts the votes among the voters that it was started with.</remarks>
+    /// <exception cref="IOException">The member is not reached or refuses, or this site must not campaign.</exception>
+    /// <exception cref="TimeoutException">The member did not respond.</exception>
+    public Task<GroupFrame> AskVoterAsync(string site, GroupFrame question, CancellationToken cancellation) =>
         _members.IsOutdated || !_startedWith.SequenceEqual(_members.Record.Voters)
-            ? Task.FromException<Protocol.GroupFrame>(new IOException(ReasonNotToCampaign))
-            : _members.AskAsync(site, question, default, _site.Options.ElectionTimeMin / 2, token);
+            ? Task.FromException<GroupFrame>(new IOException(ReasonNotToCampaign))
+            : _members.AskAsync(site, question, default, _site.Options.ElectionTimeMin / 2, cancellation);
 
-    /// <summary>What DotNext calls a site.</summary>
-    public ClusterMemberId IdOf(string site) => _voters.IdOf(site);
+    /// <summary>A node names another leader. A voter alone has no role yet at that moment, so it begins to lead after its start.</summary>
+    public void OnLeaderChanged(RaftNode node, string? leader)
+    {
+        if (leader == _site.Name && node.Settings.Voters.Length > 1) Lead(node);
+        Interlocked.Exchange(ref _leaderChanged, null)?.SetResult();
+    }
+
+    /// <summary>A node could not write what it must, and is stuck: whoever needs the group next starts it anew.</summary>
+    public void OnFailed(RaftNode node, Exception reason)
+    {
+        _failure = reason.Message;
+        _ = Task.Run(() => StopAsync(node));
+    }
 
     /// <summary>Somebody uses the group.</summary>
     public void Touch() => Volatile.Write(ref _lastUse, _site.Time.GetTimestamp());
@@ -83,7 +96,7 @@ internal sealed class GroupNode(GroupSite site, GroupMembers members, GroupLog l
     /// <summary>Lets the election time follow the links.</summary>
     public void FollowLinks()
     {
-        if (Current is { Leader: not null } node) node.SetElectionTime(CampaignTime);
+        if (Current is { Leader: not null } node) node.Election.SetElectionTime(CampaignTime);
     }
 
     /// <summary>The node; started when the group is asleep.</summary>
@@ -119,8 +132,7 @@ internal sealed class GroupNode(GroupSite site, GroupMembers members, GroupLog l
             if (_node is not { } node || (only is not null && node != only)) return;
             Volatile.Write(ref _node, null);
             _sleepsTogether = together;
-            await node.StopAsync(CancellationToken.None);
-            node.Dispose();
+            await node.Election.StopAsync();
             _log.Forget();
             Interlocked.Exchange(ref _leaderChanged, null)?.SetResult();
         }
@@ -193,30 +205,19 @@ internal sealed class GroupNode(GroupSite site, GroupMembers members, GroupLog l
     {
         var voters = _startedWith = _members.IsAlone ? [_site.Name] : _members.Record.Voters;
         if (voters.Length == 1) await CampaignAloneAsync();
-        RaftNode? started = null;
-        var node = started = new RaftNode(Settings()) { AuditTrail = AuditTrail.Make(_log, _voters, reason => OnFailed(started, reason)) };
-
-        // DotNext raises this under its lock, so neither the term nor the role changes meanwhile. A voter alone has no role yet.
-        node.LeaderChanged += (_, leader) =>
-        {
-            if (leader is { IsRemote: false } && voters.Length > 1) Lead(node, voters);
-            Interlocked.Exchange(ref _leaderChanged, null)?.SetResult();
-        };
-        var (ballot, grantsPreVote) = (new Ballot(voters.Length), campaigns && (_sleepsTogether || _log.Term == 0));
-        await node.StartAsync(
-            voters.Select(voter => new RaftMember(this, node, ballot, voter, !_site.IsHere(voter)) { GrantsPreVote = grantsPreVote }),
-            campaigns && _members.MayCampaign && voters.Length > 1,
-            cancellation);
-        if (voters.Length == 1 && node.Leader is not null) Lead(node, voters);
+        var node = new RaftNode(this, Settings(voters), _log, _site.Elections, campaigns && (_sleepsTogether || _log.Term == 0));
+        await node.Election.StartAsync(campaigns && _members.MayCampaign && voters.Length > 1, cancellation);
+        if (voters.Length == 1 && node.Leader is not null) Lead(node);
         _failure = "";
         Volatile.Write(ref _node, node);
         return node;
     }
 
-    private void Lead(RaftNode node, ImmutableArray<string> voters)
+    private void Lead(RaftNode node)
     {
         if (!_members.IsWitness) _choice.Stay(_site.Now);
-        var leadership = node.Leadership = new Leadership(_site, _members, _log, _applier, voters.Remove(_site.Name), node.ConsensusToken)
+        var followers = node.Settings.Voters.Remove(_site.Name);
+        var leadership = node.Leadership = new Leadership(_site, _members, _log, _applier, followers, node.Election.LeadEnded)
         {
             Failed = reason => OnFailed(node, reason),
         };
@@ -224,7 +225,7 @@ internal sealed class GroupNode(GroupSite site, GroupMembers members, GroupLog l
     }
 
     // Heartbeats come as often as the nearest follower may expect them.
-    private RaftSettings Settings()
+    private ElectionSettings Settings(ImmutableArray<string> voters)
     {
         var (least, nearest) = (CampaignTime, ElectionTime);
         foreach (var other in _members.Others)
@@ -232,12 +233,7 @@ internal sealed class GroupNode(GroupSite site, GroupMembers members, GroupLog l
             if (ElectionTimeAt(_site.Transport.Peer(other)?.RoundTrip ?? default) is var there && there < nearest) nearest = there;
         }
 
-        return new RaftSettings
-        {
-            ElectionTimeout = new() { LowerValue = (int)least.TotalMilliseconds, UpperValue = 2 * (int)least.TotalMilliseconds },
-            HeartbeatThreshold = 0.3 * (nearest / least),
-            Standby = !_members.MayCampaign,
-        };
+        return new ElectionSettings(_site.Name, voters, least, HeartbeatTime: 0.3 * nearest, IsStandby: !_members.MayCampaign);
     }
 
     private TimeSpan ElectionTimeAt(TimeSpan roundTrip) =>
@@ -255,13 +251,6 @@ internal sealed class GroupNode(GroupSite site, GroupMembers members, GroupLog l
         {
             throw Failure(e);
         }
-    }
-
-    // DotNext could not write what it must, and is stuck: whoever needs the group next starts it anew.
-    private void OnFailed(RaftNode? node, Exception reason)
-    {
-        _failure = reason.Message;
-        _ = Task.Run(() => StopAsync(node));
     }
 
     private static GroupError ErrorOf(OperationLogException e) => e.Error switch

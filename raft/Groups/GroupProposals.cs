@@ -213,9 +213,9 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
             return index == 0 ? 0 : await AppliedAsync(index, leadership.Term, deadline, cancellation);
         }
 
-        if (node.Leader is not { IsRemote: true } leader || !_members.IsReachable(leader.Site))
+        if (node.RemoteLeader is not { } leader || !_members.IsReachable(leader))
             return await _node.WaitForLeaderAsync(node, cancellation);
-        return await ProposeThereAsync(leader.Site, entry, kind, deadline, cancellation);
+        return await ProposeThereAsync(leader, entry, kind, deadline, cancellation);
     }
 
     private async Task<long> ProposeThereAsync(
@@ -283,10 +283,10 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
             {
                 index = await leadership.ConfirmAsync(timeout, cancellation);
             }
-            else if (node.Leader is { IsRemote: true } leader && _members.IsReachable(leader.Site))
+            else if (node.RemoteLeader is { } leader && _members.IsReachable(leader))
             {
                 var question = new GroupFrame { Kind = GroupFrameKind.Barrier, A = _log.CommitIndex };
-                index = await _members.AskAsync(leader.Site, question, default, timeout, cancellation) is { A: 1 } answer ? answer.B : -1;
+                index = await _members.AskAsync(leader, question, default, timeout, cancellation) is { A: 1 } answer ? answer.B : -1;
             }
             else
             {

@@ -1,5 +1,4 @@
 using Cheops.Proto.Operations;
-using Cheops.Raft.Consensus;
 using Cheops.Raft.Log;
 using Cheops.Raft.Protocol;
 using Cheops.Store.Log;

@@ -1,10 +1,8 @@
 using System.Collections.Immutable;
 using Cheops.Proto.Operations;
-using Cheops.Raft.Consensus;
 using Cheops.Raft.Log;
 using Cheops.Raft.Protocol;
 using Cheops.Store.Log;
-using DotNext.Net.Cluster.Consensus.Raft;
 
 namespace Cheops.Raft.Groups;
 
@@ -98,7 +96,7 @@ internal sealed class ReplicaGroup : IReplicaGroup
         {
             var node = _node.Current;
             return new GroupStatus(
-                node?.Leader?.Site, node is not null, _log.Term, _members.Record.Generation, _log.LastIndex, _log.CommitIndex, _applier.Index, _proposals.Problem)
+                node?.Leader, node is not null, _log.Term, _members.Record.Generation, _log.LastIndex, _log.CommitIndex, _applier.Index, _proposals.Problem)
             {
                 Removed = _members.IsRemoved ? [.. _members.Record.Removed.Remove(_site.Name), _site.Name] : _members.Record.Removed,
                 Dispute = _members.Dispute,
@@ -190,9 +188,9 @@ internal sealed class ReplicaGroup : IReplicaGroup
         {
             if (_members.IsStranger(site)) _ = _changes.LetInAsync();
         }
-        else if (_node.Current is { Leader: { } leader } node && !_members.IsWitness && string.Equals(leader.Site, site, StringComparison.Ordinal))
+        else if (_node.Current is { } node && node.Leader == site && !_members.IsWitness)
         {
-            _ = _lead.ReplaceLeaderAsync(node, leader);
+            _ = _lead.ReplaceLeaderAsync(node, site);
         }
     }
 
@@ -260,7 +258,6 @@ internal sealed class ReplicaGroup : IReplicaGroup
     {
         GroupException { Error: GroupError.Busy } => GroupRefusal.Busy,
         GroupException { Error: GroupError.Full } => GroupRefusal.Full,
-        NotLeaderException => GroupRefusal.NotLeader,
         _ => GroupRefusal.Unable,
     };
 

@@ -1,6 +1,5 @@
 using System.Text;
 using Cheops.Proto.Operations;
-using Cheops.Raft.Consensus;
 using Cheops.Raft.Log;
 using Cheops.Raft.Protocol;
 using Cheops.Store.Log;
@@ -73,7 +72,7 @@ internal sealed class RosterChanges(GroupSite site, GroupMembers members, GroupN
                 var node = await _node.WakeAsync(campaigns: true, cancellation);
                 if (await _node.EstablishedAsync(node, cancellation) is not null)
                     return await ChangeAsync(node, record => record.WithWitness(site, incarnation), cancellation);
-                return node.Leader is { IsRemote: true } ? 1 : await _node.WaitForLeaderAsync(node, cancellation);
+                return node.RemoteLeader is not null ? 1 : await _node.WaitForLeaderAsync(node, cancellation);
             },
             cancellation);
         return _members.Record.IncarnationOf(site) == incarnation;
@@ -90,12 +89,12 @@ internal sealed class RosterChanges(GroupSite site, GroupMembers members, GroupN
     {
         var site = Encoding.ASCII.GetString(question.Body.Span);
         var node = await _node.WakeAsync(campaigns: false, _site.Closing);
-        if (_members.Record.Voters.Contains(site) && question.Frame.A == 1 && node.Leader is { IsRemote: true } leader)
+        if (_members.Record.Voters.Contains(site) && question.Frame.A == 1 && node.RemoteLeader is { } leader)
         {
             // The leader will ask for the voters' consent, and take this site for the one that wants the removal.
             var deadline = new Deadline(_site.Time, _node.ElectionTime);
             if (_site.Consents.WasGiven(site) || _site.Transport.Honours(from, site) || IsDismissal(from, site))
-                await AskToRemoveAsync(leader.Site, site, relays: false, deadline, _site.Closing);
+                await AskToRemoveAsync(leader, site, relays: false, deadline, _site.Closing);
         }
         else if (_members.Record.Voters.Contains(site) && node.IsLeader
             && (IsDismissal(from, site) || await _site.Consents.WhyNotAsync(_members, site, from, isLeader: true, _site.Closing) is null))
@@ -146,9 +145,9 @@ internal sealed class RosterChanges(GroupSite site, GroupMembers members, GroupN
     /// <summary>A node that was started before this site might vote takes part as soon as it may.</summary>
     public async Task RejoinAsync(RaftNode node)
     {
-        if (node.IsStandby && node.Standby && _members.MayCampaign)
+        if (node.Settings.IsStandby && node.Election.IsStandby && _members.MayCampaign)
         {
-            await node.RevertToNormalModeAsync(_site.Closing);
+            await node.Election.LeaveStandbyAsync(_site.Closing);
             if (node.Leader is null && _proposals.Count > 0) await node.CampaignAsync(_site.Closing);
         }
 
@@ -168,9 +167,9 @@ internal sealed class RosterChanges(GroupSite site, GroupMembers members, GroupN
         {
             await ChangeAsync(node, site, default, cancellation);
         }
-        else if (node.Leader is { IsRemote: true } leader && _members.IsReachable(leader.Site))
+        else if (node.RemoteLeader is { } leader && _members.IsReachable(leader))
         {
-            await AskToRemoveAsync(leader.Site, site, relays: false, deadline, cancellation);
+            await AskToRemoveAsync(leader, site, relays: false, deadline, cancellation);
         }
         else
         {
@@ -211,7 +210,7 @@ internal sealed class RosterChanges(GroupSite site, GroupMembers members, GroupN
             return true;
         }
 
-        if (node.Leader is { IsRemote: true }) return false;
+        if (node.RemoteLeader is not null) return false;
         await _node.WaitForLeaderAsync(node, _site.Closing);
         return true;
     }

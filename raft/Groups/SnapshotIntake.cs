@@ -2,7 +2,6 @@ using System.Threading.Channels;
 using Cheops.Proto;
 using Cheops.Raft.Log;
 using Cheops.Raft.Protocol;
-using DotNext.Net.Cluster.Consensus.Raft;
 
 namespace Cheops.Raft.Groups;
 
@@ -23,21 +22,21 @@ internal sealed class SnapshotIntake(GroupSite site, GroupMembers members, Group
         var frame = question.Frame;
         if (frame.A < _log.Term || frame.B <= _log.CommitIndex || question.Body.Length > Bounds.GroupEntrySizeMax)
         {
-            await _members.ReplyAsync(from, frame, _log.Term, (long)HeartbeatResult.Rejected);
+            await _members.ReplyAsync(from, frame, _log.Term, (long)AppendResult.Rejected);
             return;
         }
 
         _node.Touch();
         if (Find(from, frame) is not { } restore)
         {
-            await _members.ReplyAsync(from, frame, _log.Term, (long)HeartbeatResult.Rejected);
+            await _members.ReplyAsync(from, frame, _log.Term, (long)AppendResult.Rejected);
             return;
         }
 
         var isLast = (frame.D & 1) != 0;
         var isTaken = isLast ? await restore.CompleteAsync() : await restore.TakeAsync(question.Body, _site.Closing);
         if (isLast || !isTaken) Forget(restore);
-        await _members.ReplyAsync(from, frame, _log.Term, (long)(isTaken ? HeartbeatResult.Replicated : HeartbeatResult.Rejected), c: 1);
+        await _members.ReplyAsync(from, frame, _log.Term, (long)(isTaken ? AppendResult.Taken : AppendResult.Rejected), c: 1);
     }
 
     // The first piece begins a restore; what does not follow the one before ends it.

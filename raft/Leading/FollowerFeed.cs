@@ -3,7 +3,6 @@ using Cheops.Proto;
 using Cheops.Raft.Log;
 using Cheops.Raft.Protocol;
 using Cheops.Store.Log;
-using DotNext.Net.Cluster.Consensus.Raft;
 
 namespace Cheops.Raft.Leading;
 
@@ -169,7 +168,7 @@ internal sealed class FollowerFeed(Leadership leader, string follower, long firs
         lock (leader.Gate)
         {
             var isReply = response.Kind == GroupFrameKind.Reply;
-            if (isReply && (HeartbeatResult)response.B is HeartbeatResult.Replicated or HeartbeatResult.ReplicatedWithLeaderTerm)
+            if (isReply && (AppendResult)response.B is AppendResult.Taken or AppendResult.TakenWithLeaderTerm)
             {
                 _progress.Taken(last, batch.Length);
             }

@@ -7,7 +7,7 @@ using Cheops.Store.Log;
 namespace Cheops.Raft.Leading;
 
 /// <summary>One term in which this site leads a group. It feeds each follower, commits what a majority holds, and confirms reads.</summary>
-/// <remarks>DotNext replicates in rounds, one at a time, which costs an entry up to a round trip more. So it only elects here.</remarks>
+/// <remarks>Each entry leaves at once. Replication in rounds, one at a time, would cost it up to a round trip more.</remarks>
 internal sealed class Leadership
 {
     private readonly FollowerFeed[] _feeds;

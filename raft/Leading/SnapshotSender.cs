@@ -1,6 +1,5 @@
 using Cheops.Proto;
 using Cheops.Raft.Protocol;
-using DotNext.Net.Cluster.Consensus.Raft;
 
 namespace Cheops.Raft.Leading;
 
@@ -37,7 +36,7 @@ internal static class SnapshotSender
                 for (bytes = 0; unsettled.TryDequeue(out var sent);)
                 {
                     var response = await sent;
-                    if (response.B == (long)HeartbeatResult.Rejected) return false;
+                    if (response.B == (long)AppendResult.Rejected) return false;
                     keepsOrder = response.C == 1;
                 }
 

@@ -279,6 +279,13 @@ public sealed class ArchitectureTests
             select $"Bounds.{name} is used by {users[name].Count()} files");
     }
 
+    [Fact]
+    public void Only_the_adapter_of_the_election_names_DotNext() => AssertNone(
+        from project in (string[])["agent", "raft", "store", "proto"]
+        from file in ReadFiles(project)
+        where $"{project}/{file.Folder}" != "raft/Consensus" && Matches(file.Text, @"\b(DotNext)\.[A-Z]").Any()
+        select $"{project}/{file.Folder}/{file.Name} names DotNext");
+
     private static void AssertNone(IEnumerable<string> violations)
     {
         var all = string.Join('\n', violations.Order(StringComparer.Ordinal));

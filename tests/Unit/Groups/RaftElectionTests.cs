@@ -1,10 +1,8 @@
 using System.Collections.Concurrent;
 using Cheops.Proto.Operations;
 using Cheops.Raft;
-using Cheops.Raft.Consensus;
 using Cheops.Raft.Groups;
 using Cheops.Raft.Protocol;
-using DotNext.Net.Cluster.Consensus.Raft;
 
 namespace Cheops.Tests.Unit.Groups;
 
@@ -143,33 +141,6 @@ public sealed class RaftElectionTests : IAsyncLifetime
 
         var before = sent.TakeWhile(message => message.Kind is not (GroupFrameKind.PreVote or GroupFrameKind.Vote)).ToArray();
         Assert.All(new[] { "B", "C" }, site => Assert.True(before.Count(message => message == (site, GroupFrameKind.Grant)) <= 1, $"{site} asked again before anybody stood: {string.Join(", ", before)}"));
-    }
-
-    [Fact]
-    public async Task Whoever_votes_or_campaigns_at_once_keeps_the_time_that_was_drawn_for_it()
-    {
-        // Of a million times the longest one is hardly ever drawn.
-        var times = new ElectionTimeout { LowerValue = 1_000, UpperValue = 1_000_000 };
-        for (var i = 0; i < 3; i++)
-        {
-            using var node = new RaftNode(new RaftSettings { ElectionTimeout = times, Standby = false }) { AuditTrail = new ConsensusOnlyState() };
-            var drawn = node.ElectionTimeout;
-            node.ForgetLeader();
-            await node.CampaignAsync(CancellationToken.None);
-            Assert.Equal(drawn, node.ElectionTimeout);
-        }
-    }
-
-    [Fact]
-    public void The_election_time_of_a_running_node_follows_its_links()
-    {
-        var settings = new RaftSettings { ElectionTimeout = new() { LowerValue = 1_000, UpperValue = 2_000 }, Standby = false };
-        using var node = new RaftNode(settings) { AuditTrail = new ConsensusOnlyState() };
-        var drawn = node.ElectionTimeout.TotalMilliseconds;
-        node.SetElectionTime(TimeSpan.FromSeconds(6));
-        Assert.Equal(6 * drawn, node.ElectionTimeout.TotalMilliseconds, tolerance: 1);
-        node.SetElectionTime(TimeSpan.FromSeconds(1));
-        Assert.Equal(drawn, node.ElectionTimeout.TotalMilliseconds, tolerance: 1);
     }
 
     [Fact]

@@ -3,7 +3,6 @@ using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Raft;
 using Cheops.Raft.Protocol;
-using DotNext.Net.Cluster.Consensus.Raft;
 
 namespace Cheops.Tests.Unit.Groups;
 
@@ -89,7 +88,7 @@ public sealed class RaftHostTests : IAsyncLifetime
         Assert.DoesNotContain(sent, frame => frame.Kind == GroupFrameKind.PreVote);
         Assert.Equal(2, sent.Count(frame => frame.Kind == GroupFrameKind.Vote));
         var appends = sent.Where(frame => frame.Kind == GroupFrameKind.Append).Select(frame => frame.Request).ToHashSet();
-        Assert.DoesNotContain(answers, frame => appends.Contains(frame.Request) && (HeartbeatResult)frame.B == HeartbeatResult.Rejected);
+        Assert.DoesNotContain(answers, frame => appends.Contains(frame.Request) && (AppendResult)frame.B == AppendResult.Rejected);
     }
 
     [Fact]

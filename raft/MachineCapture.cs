@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using Cheops.Proto;
 
-namespace Cheops.Raft.Consensus;
+namespace Cheops.Raft;
 
 /// <summary>A snapshot of a group's machine that is being written, of which the first piece has been asked for.</summary>
 /// <param name="index">The last entry in it.</param>

@@ -1,6 +1,6 @@
-namespace Cheops.Raft.Consensus;
+namespace Cheops.Raft.Groups;
 
-/// <summary>Counts a candidate's votes. DotNext waits for every voter, also for a far or silent one whose vote is not needed.</summary>
+/// <summary>Counts a candidate's votes. The election waits for every voter, also for a far or silent one whose vote is not needed.</summary>
 internal sealed class Ballot(int voters)
 {
     private readonly Lock _gate = new();
