@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Cheops.Proto;
 
 /// <summary>
@@ -16,6 +18,16 @@ public static class Waiting
     public static Task OrCancelled(this Task task, TimeSpan time, TimeProvider clock, CancellationToken cancellation) =>
         Seen(task).WaitAsync(time, clock, cancellation);
 
+    /// <inheritdoc cref="OrCancelled(Task, TimeSpan, TimeProvider, CancellationToken)"/>
+    public static Task<T> OrCancelled<T>(this Task<T> task, TimeSpan time, TimeProvider clock, CancellationToken cancellation) =>
+        Seen(task).WaitAsync(time, clock, cancellation);
+
+    /// <summary>Waits until a task has ended, however it does.</summary>
+    public static ConfiguredTaskAwaitable Ended(this Task task) =>
+        task.ConfigureAwait(ConfigureAwaitOptions.ContinueOnCapturedContext | ConfigureAwaitOptions.SuppressThrowing);
+
     // Whoever completes an async method's task runs what waits for it.
     private static async Task Seen(Task task) => await task;
+
+    private static async Task<T> Seen<T>(Task<T> task) => await task;
 }

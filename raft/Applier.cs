@@ -84,7 +84,7 @@ internal sealed class Applier
             _isRunning = true;
         }
 
-        _ = Task.Run(RunAsync, CancellationToken.None);
+        _ = RunAsync();
     }
 
     /// <summary>Nothing is given any more: whoever waits is told that it is not known what comes of it.</summary>
@@ -101,7 +101,7 @@ internal sealed class Applier
     public async ValueTask<MachineCapture?> CaptureAsync(CancellationToken cancellation)
     {
         if (IsPartial) return null;
-        await _use.WaitAsync(cancellation);
+        await _use.EnterAsync(cancellation);
         try
         {
             return await MachineCapture.BeginAsync(_machine, Index, cancellation);
@@ -117,7 +117,7 @@ internal sealed class Applier
     public async ValueTask<bool> RestoreAsync(
         long index, long term, IAsyncEnumerable<ReadOnlyMemory<byte>> pieces, CancellationToken cancellation)
     {
-        await _use.WaitAsync(cancellation);
+        await _use.EnterAsync(cancellation);
         try
         {
             if (index <= Index) return false;
@@ -135,6 +135,8 @@ internal sealed class Applier
 
     private async Task RunAsync()
     {
+        // Whoever commits does not wait for the machine.
+        await Task.Yield();
         for (var pause = TimeSpan.FromMilliseconds(10); ;)
         {
             try
@@ -151,7 +153,7 @@ internal sealed class Applier
 #pragma warning restore CA1031
             {
                 Problem = $"the entry after {Index} is not applied: {e.Message}";
-                await Task.Delay(pause, _time, _closing).ContinueWith(static _ => { }, TaskScheduler.Default);
+                await Task.Delay(pause, _time, _closing).Ended();
                 pause = pause < TimeSpan.FromSeconds(1) ? pause * 2 : pause;
                 if (_closing.IsCancellationRequested) return;
             }
@@ -160,7 +162,7 @@ internal sealed class Applier
 
     private async Task<bool> StepAsync()
     {
-        await _use.WaitAsync(_closing);
+        await _use.EnterAsync(_closing);
         try
         {
             if (!_isReplayed && Index >= _replayUntil)

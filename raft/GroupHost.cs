@@ -109,8 +109,10 @@ public sealed class GroupHost : IGroupHost
     {
         var founding = FoundingCheck.Of(_site.Name, sites, witness);
         if (_groups.Find(founding.Id) is { BelongsHere: true } known) return known;
-        await Task.WhenAll(founding.Voters.Where(voter => !_site.IsHere(voter) && !IsMet(voter)).Select(_meetings.MeetAsync));
+        await Task.WhenAll(founding.Voters.Where(voter => !_site.IsHere(voter) && !IsMet(voter)).Select(MeetAsync));
         return await _founder.FoundAsync(founding, cancellation);
+
+        async Task MeetAsync(string site) => await _meetings.MeetAsync(site);
 
         bool IsMet(string site) => _site.Met.GetValueOrDefault(site) == _site.IncarnationOf(site) && !_site.Copy.Awaits(site);
     }
@@ -233,8 +235,13 @@ public sealed class GroupHost : IGroupHost
             return;
         }
 
-        ThreadPool.UnsafeQueueUserWorkItem(
-            static state => _ = state.Host.AnswerAsync(state.From, state.Question), (Host: this, From: from, Question: question), preferLocal: false);
+        _ = AnswerSoonAsync(from, question);
+    }
+
+    private async Task AnswerSoonAsync(string from, GroupMessage question)
+    {
+        await Task.Yield();
+        await AnswerAsync(from, question);
     }
 
     private async Task AnswerAsync(string from, GroupMessage question)

@@ -62,7 +62,7 @@ internal sealed class GroupPost : IDisposable
         try
         {
             await SendAsync(site, frame with { Request = number }, body, timeout);
-            return await question.Answer.Task.WaitAsync(timeout, _time, cancellation);
+            return await question.Answer.Task.OrCancelled(timeout, _time, cancellation);
         }
         finally
         {

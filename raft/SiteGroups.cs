@@ -23,6 +23,9 @@ internal sealed class SiteGroups(GroupSite site, Func<GroupFounding, IGroupMachi
     private readonly Func<GroupFounding, IGroupMachine> _machines = machines;
     private readonly ConcurrentDictionary<GroupId, ReplicaGroup> _open = new();
 
+    // The same groups. The order of a hash differs between processes, so a simulation could not repeat it. Guarded by itself.
+    private readonly List<ReplicaGroup> _inOrder = [];
+
     // Records that this site has accepted, of groups that are not open yet.
     private readonly ConcurrentDictionary<GroupId, FoundingRecord> _accepted = new();
 
@@ -35,8 +38,14 @@ internal sealed class SiteGroups(GroupSite site, Func<GroupFounding, IGroupMachi
     /// <summary>Told of a member that does not know a group, or not as the one that belongs to it.</summary>
     public required Action<ReplicaGroup, string> StrangerMet { get; init; }
 
-    /// <summary>Those that are open.</summary>
-    public ICollection<ReplicaGroup> Open => _open.Values;
+    /// <summary>The groups that are open, in the order in which they were opened.</summary>
+    public ReplicaGroup[] Open
+    {
+        get
+        {
+            lock (_inOrder) return [.. _inOrder];
+        }
+    }
 
     /// <inheritdoc cref="IGroupHost.Unreadable"/>
     public IReadOnlyDictionary<GroupId, UnreadableGroup> Unreadable => _unreadable;
@@ -87,13 +96,23 @@ internal sealed class SiteGroups(GroupSite site, Func<GroupFounding, IGroupMachi
         recovered.Complete();
         // Where the record was made by an entry that is there, that entry was applied.
         recovered.CommitIndex = Math.Max(recovered.CommitIndex, Math.Min(record.Since == 0 ? record.Index : 0, recovered.Entries.Last));
-        _open[id] = new ReplicaGroup(_site, record, recovered, machine) { StrangerMet = StrangerMet };
+        Add(record, recovered, machine);
+    }
+
+    private ReplicaGroup Add(FoundingRecord record, RecoveredGroup recovered, IGroupMachine machine)
+    {
+        var group = new ReplicaGroup(_site, record, recovered, machine) { StrangerMet = StrangerMet };
+        lock (_inOrder)
+        {
+            _inOrder.Add(group);
+            return _open[group.Id] = group;
+        }
     }
 
     /// <summary>This site accepts a record of its own, unless it has accepted one before.</summary>
     public async ValueTask<FoundingRecord> BeginAsync(GroupFounding founding, CancellationToken cancellation)
     {
-        await _gate.WaitAsync(cancellation);
+        await _gate.EnterAsync(cancellation);
         try
         {
             if (_accepted.TryGetValue(founding.Id, out var accepted)) return accepted;
@@ -121,7 +140,7 @@ internal sealed class SiteGroups(GroupSite site, Func<GroupFounding, IGroupMachi
     /// <summary>The founding that was accepted before is begun again, with the data that its members have now.</summary>
     public async Task BeginAgainAsync(FoundingRecord accepted, CancellationToken cancellation)
     {
-        await _gate.WaitAsync(cancellation);
+        await _gate.EnterAsync(cancellation);
         try
         {
             if (_accepted.GetValueOrDefault(accepted.Founding.Id) != accepted) return;
@@ -137,7 +156,7 @@ internal sealed class SiteGroups(GroupSite site, Func<GroupFounding, IGroupMachi
     /// <summary>Takes the record that another member has accepted, and tells when asked; whether the group is open then.</summary>
     public async Task<bool> TakeAnswerAsync(FoundingRecord answered, CancellationToken cancellation)
     {
-        await _gate.WaitAsync(cancellation);
+        await _gate.EnterAsync(cancellation);
         try
         {
             var own = Own(answered.Founding.Id)!;
@@ -193,7 +212,7 @@ internal sealed class SiteGroups(GroupSite site, Func<GroupFounding, IGroupMachi
     /// <summary>Writes again what was accepted of a group that is not open, so that the old record can go.</summary>
     public async Task ForwardAcceptedAsync(GroupId id)
     {
-        await _gate.WaitAsync(_site.Closing);
+        await _gate.EnterAsync(_site.Closing);
         try
         {
             // It may have become a group meanwhile.
@@ -257,8 +276,7 @@ internal sealed class SiteGroups(GroupSite site, Func<GroupFounding, IGroupMachi
             return;
         }
 
-        var group = new ReplicaGroup(_site, record, recovered, _machines(founding)) { StrangerMet = StrangerMet };
-        _open[founding.Id] = group;
+        var group = Add(record, recovered, _machines(founding));
         _accepted.TryRemove(founding.Id, out _);
         group.Replay();
     }

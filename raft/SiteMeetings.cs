@@ -80,17 +80,21 @@ internal sealed class SiteMeetings(GroupSite site, SiteGroups groups, GroupFound
         var begun = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var running = _meetings.GetOrAdd(site, begun.Task);
         if (running != begun.Task) return running;
-        _ = Task.Run(async () =>
-        {
-            for (var attempt = 0; attempt < 5 && !await TryTellGroupsAsync(site); attempt++)
-            {
-                // A message was lost.
-            }
-
-            _meetings.TryRemove(site, out _);
-            begun.SetResult();
-        });
+        _ = RunMeetingAsync(site, begun);
         return begun.Task;
+    }
+
+    private async Task RunMeetingAsync(string site, TaskCompletionSource ended)
+    {
+        // The caller may be the transport, whose thread must not go through all groups.
+        await Task.Yield();
+        for (var attempt = 0; attempt < 5 && !await TryTellGroupsAsync(site); attempt++)
+        {
+            // A message was lost.
+        }
+
+        _meetings.TryRemove(site, out _);
+        ended.SetResult();
     }
 
     /// <summary>Sites whose meeting failed are met again.</summary>
@@ -132,7 +136,7 @@ internal sealed class SiteMeetings(GroupSite site, SiteGroups groups, GroupFound
     /// <summary>Writes again which sites were met, so that the old record can go.</summary>
     public async Task ForwardMetAsync()
     {
-        await _metGate.WaitAsync(_site.Closing);
+        await _metGate.EnterAsync(_site.Closing);
         try
         {
             await RecordMetAsync([.. _site.Met], RoomFor.Reclaiming);
@@ -207,7 +211,7 @@ internal sealed class SiteMeetings(GroupSite site, SiteGroups groups, GroupFound
         _told[from] = frame.A + 1;
         if (frame.B == 1) _site.Copy.NoteHeard(from);
         if (frame.B != 1 || (_site.Met.TryGetValue(from, out var known) && known == frame.Incarnation)) return;
-        await _metGate.WaitAsync(_site.Closing);
+        await _metGate.EnterAsync(_site.Closing);
         try
         {
             await RecordMetAsync([.. _site.Met.Where(m => m.Key != from), new(from, frame.Incarnation)]);

@@ -28,13 +28,16 @@ internal sealed class SiteRemovals(GroupSite site, SiteGroups groups, GroupFound
     public async ValueTask<ImmutableArray<SiteRemoval>> RemoveSiteAsync(string site, string? asker, CancellationToken cancellation)
     {
         if (_site.IsHere(site)) throw new GroupException(GroupError.NotMember, "a site does not remove itself: the others decide that");
-        var removals = new ConcurrentBag<SiteRemoval>();
-        var groups = _groups.Open.Where(g => g.Founding.Voters.Contains(site)).ToArray();
-        var options = new ParallelOptions { MaxDegreeOfParallelism = Bounds.GroupRemovalsMax };
-        if (asker is null && groups.Length > 0) _site.Consents.Give(site);
-        await Parallel.ForEachAsync(
-            groups, options, async (group, _) => removals.Add(await RemoveFromAsync(group, site, asker, cancellation)));
+        var removals = new ConcurrentQueue<SiteRemoval>();
+        var groups = new ConcurrentQueue<ReplicaGroup>(_groups.Open.Where(g => g.Founding.Voters.Contains(site)));
+        if (asker is null && !groups.IsEmpty) _site.Consents.Give(site);
+        await Task.WhenAll(Enumerable.Range(0, Bounds.GroupRemovalsMax).Select(_ => RemoveInTurnAsync()));
         return [.. removals.OrderBy(one => string.Join('&', one.Sites), StringComparer.Ordinal)];
+
+        async Task RemoveInTurnAsync()
+        {
+            while (groups.TryDequeue(out var group)) removals.Enqueue(await RemoveFromAsync(group, site, asker, cancellation));
+        }
     }
 
     /// <inheritdoc cref="IGroupHost.RemoveSiteAtAsync"/>
@@ -92,8 +95,8 @@ internal sealed class SiteRemovals(GroupSite site, SiteGroups groups, GroupFound
         }
         else
         {
-            using var bound = CancellationTokenSource.CreateLinkedTokenSource(_site.Closing);
-            bound.CancelAfter(TimeSpan.FromMilliseconds(Bounds.SiteRemovalTimeMaxMs));
+            using var late = new CancellationTokenSource(TimeSpan.FromMilliseconds(Bounds.SiteRemovalTimeMaxMs), _site.Time);
+            using var bound = CancellationTokenSource.CreateLinkedTokenSource(_site.Closing, late.Token);
             // Should one message not take all, it takes what a person has to know.
             var removals = (await RemoveSiteAsync(site, from == site ? null : from, bound.Token)).OrderBy(one => one.IsDone);
             await _site.Post.AnswerAsync(from, question.Frame, new GroupFrame { Kind = GroupFrameKind.Reply }, RemovedGroups.ToBytes(removals));

@@ -45,7 +45,8 @@ internal sealed class DotNextElection : RaftCluster<DotNextMember>, IElection
     public static IElection Make(ElectionSettings settings, GroupLog log, IElectorate electorate)
     {
         var voters = new Voters(settings.Voters);
-        return new DotNextElection(settings, electorate, voters) { AuditTrail = Consensus.AuditTrail.Make(log, voters, electorate.OnFailed) };
+        var trail = Consensus.AuditTrail.Make(log, voters, electorate.OnFailed);
+        return new DotNextElection(settings, electorate, voters) { AuditTrail = trail };
     }
 
     async Task IElection.StartAsync(bool campaigns, CancellationToken cancellation)

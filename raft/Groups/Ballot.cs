@@ -1,6 +1,6 @@
 namespace Cheops.Raft.Groups;
 
-/// <summary>Counts a candidate's votes. The election waits for every voter, also for a far or silent one whose vote is not needed.</summary>
+/// <summary>Counts a candidate's votes. An election waits for every voter, also for a silent one whose vote is not needed.</summary>
 internal sealed class Ballot(int voters)
 {
     private readonly Lock _gate = new();
@@ -9,13 +9,16 @@ internal sealed class Ballot(int voters)
     private int _votes;
 
     /// <summary>Completes when a majority has voted for this site in a term.</summary>
-    public Task WonAsync(long term)
+    public async Task WonAsync(long term)
     {
+        Task won;
         lock (_gate)
         {
             if (term > _term) (_term, _votes, _won) = (term, 1, new(TaskCreationOptions.RunContinuationsAsynchronously));
-            return _won.Task;
+            won = _won.Task;
         }
+
+        await won;
     }
 
     /// <summary>Counts the vote of another site.</summary>

@@ -1,4 +1,5 @@
 using System.Text;
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Raft.Log;
 using Cheops.Raft.Protocol;
@@ -274,11 +275,12 @@ internal sealed class GroupLead(
     }
 
     // That a site is gone is known when something was sent to it: then it answers, or the mesh learns that nobody is there.
+    // The question ends when the host closes. A wait that was cancelled too would spin until then.
     private async Task<bool> IsLostAsync(string leader)
     {
         var answer = AnswersAsync(leader);
         for (var deadline = new Deadline(_site.Time, GrantTime / 2); !answer.IsCompleted && _members.IsReachable(leader) && !deadline.IsPast;)
-            await Task.WhenAny(answer, Task.Delay(TimeSpan.FromMilliseconds(5), _site.Time, _site.Closing));
+            await answer.WaitAsync(TimeSpan.FromMilliseconds(5), _site.Time).Ended();
         return !_members.IsReachable(leader);
     }
 

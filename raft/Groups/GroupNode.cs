@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Raft.Consensus;
 using Cheops.Raft.Leading;
@@ -87,7 +88,14 @@ internal sealed class GroupNode(GroupSite site, GroupMembers members, GroupLog l
     public void OnFailed(RaftNode node, Exception reason)
     {
         _failure = reason.Message;
-        _ = Task.Run(() => StopAsync(node));
+        _ = StopSoonAsync();
+
+        // The election reports under its lock, which its stop needs.
+        async Task StopSoonAsync()
+        {
+            await Task.Yield();
+            await StopAsync(node);
+        }
     }
 
     /// <summary>Somebody uses the group.</summary>
@@ -106,7 +114,7 @@ internal sealed class GroupNode(GroupSite site, GroupMembers members, GroupLog l
     public async ValueTask<RaftNode> WakeAsync(bool campaigns, CancellationToken cancellation)
     {
         if (Current is { } awake) return awake;
-        await _lifecycle.WaitAsync(cancellation);
+        await _lifecycle.EnterAsync(cancellation);
         try
         {
             if (_node is { } node) return node;
@@ -145,6 +153,9 @@ internal sealed class GroupNode(GroupSite site, GroupMembers members, GroupLog l
     /// <summary>The voters have changed: a node that has others is started anew.</summary>
     public async Task FollowVotersAsync()
     {
+        // The caller may be applying an entry, which must not wait for a restart.
+        await Task.Yield();
+
         // A node that is starting may have read the voters before the change.
         await _lifecycle.WaitAsync();
         var outdated = _startedWith.SequenceEqual(_members.Record.Voters) ? null : _node;
@@ -186,7 +197,7 @@ internal sealed class GroupNode(GroupSite site, GroupMembers members, GroupLog l
         var signal = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         signal = Interlocked.CompareExchange(ref _leaderChanged, signal, null) ?? signal;
         if (node != Current || HasLeader) return 0;
-        await Task.WhenAny(signal.Task, Task.Delay(TimeSpan.FromMilliseconds(100), _site.Time, cancellation));
+        await signal.Task.OrCancelled(TimeSpan.FromMilliseconds(100), _site.Time, cancellation).Ended();
         cancellation.ThrowIfCancellationRequested();
         return 0;
     }

@@ -178,7 +178,7 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
         var isCommitted = true;
         try
         {
-            await _log.WaitCommittedAsync(index).WaitAsync(_members.ProposeTime, _site.Time, _site.Closing);
+            await _log.WaitCommittedAsync(index).OrCancelled(_members.ProposeTime, _site.Time, _site.Closing);
         }
         catch (TimeoutException)
         {
@@ -260,7 +260,7 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
         {
             try
             {
-                await applied.WaitAsync(deadline.Left < LookPause ? deadline.Left : LookPause, _site.Time, cancellation);
+                await applied.OrCancelled(deadline.Left < LookPause ? deadline.Left : LookPause, _site.Time, cancellation);
                 return true;
             }
             catch (TimeoutException)

@@ -1,3 +1,4 @@
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Raft.Log;
 using Cheops.Raft.Protocol;
@@ -71,7 +72,7 @@ internal sealed class GroupSleep(
 
         // The leader says so only when all of its entries are committed.
         await _log.CommitAsync(question.A);
-        await _applier.WaitAsync(question.A).WaitAsync(_site.Closing);
+        await _applier.WaitAsync(question.A).OrCancelled(_site.Closing);
         if (_node.Current is { } node) await FallAsleepAsync(node);
         await _members.ReplyAsync(from, question, 1);
     }

@@ -22,11 +22,13 @@ internal sealed class LeaderMessages(Func<string, GroupMessage, Task> answer)
             _isRunning = true;
         }
 
-        ThreadPool.UnsafeQueueUserWorkItem(static messages => _ = messages.RunAsync(), this, preferLocal: false);
+        _ = RunAsync();
     }
 
     private async Task RunAsync()
     {
+        // The transport's thread only queues.
+        await Task.Yield();
         while (true)
         {
             Arrived? next;

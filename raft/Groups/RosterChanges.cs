@@ -1,4 +1,5 @@
 using System.Text;
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Raft.Log;
 using Cheops.Raft.Protocol;
@@ -30,7 +31,7 @@ internal sealed class RosterChanges(GroupSite site, GroupMembers members, GroupN
         _members.Adopt(record);
         if (record.Voters.Length > before.Voters.Length) _members.Dispute = "";
         if (record.Since != before.Since) _applier.Forgot(record.Index);
-        if (!before.Voters.SequenceEqual(record.Voters)) _ = Task.Run(_node.FollowVotersAsync);
+        if (!before.Voters.SequenceEqual(record.Voters)) _ = _node.FollowVotersAsync();
     }
 
     /// <summary>A change is applied: it is committed, and counts from here on.</summary>
@@ -192,7 +193,7 @@ internal sealed class RosterChanges(GroupSite site, GroupMembers members, GroupN
             var question = new GroupFrame { Kind = GroupFrameKind.Remove, A = relays ? 1 : 0 };
             var answer = await _members.AskAsync(leader, question, Encoding.ASCII.GetBytes(site), deadline.Left, cancellation);
             if (answer.A == 0) await _node.PauseAsync(cancellation);
-            else await _applier.WaitAsync(answer.B).WaitAsync(deadline.Left, _site.Time, cancellation);
+            else await _applier.WaitAsync(answer.B).OrCancelled(deadline.Left, _site.Time, cancellation);
         }
         catch (Exception e) when ((e is IOException or TimeoutException) && e is not GroupException)
         {
@@ -224,7 +225,7 @@ internal sealed class RosterChanges(GroupSite site, GroupMembers members, GroupN
         if (await _node.EstablishedAsync(node, cancellation) is not { Term: var term } leadership)
             return await _node.PauseAsync(cancellation);
         // One change after the other: each is made of the one before.
-        await _applier.WaitAsync(_log.CommitIndex).WaitAsync(_members.ProposeTime, _site.Time, cancellation);
+        await _applier.WaitAsync(_log.CommitIndex).OrCancelled(_members.ProposeTime, _site.Time, cancellation);
         if (_log.RosterAfter(_applier.Index) is not null) return await _node.PauseAsync(cancellation);
         if (change(_members.Record) is not { } next) return 1;
         var index = await _log.TryAppendAsync(term, EntryKind.Roster, next.ToBytes(), cancellation: cancellation);
@@ -249,7 +250,7 @@ internal sealed class RosterChanges(GroupSite site, GroupMembers members, GroupN
             await _node.StopAsync();
             // The other one lacks everything.
             _node.Owes = !incarnation.IsUnknown;
-            if (_node.Owes) _ = _node.WakeAsync(campaigns: true, _site.Closing).AsTask().ContinueWith(static _ => { }, TaskScheduler.Default);
+            if (_node.Owes) _ = _node.WakeAsync(campaigns: true, _site.Closing).AsTask();
         }
     }
 

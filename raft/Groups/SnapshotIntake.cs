@@ -73,8 +73,7 @@ internal sealed class SnapshotIntake(GroupSite site, GroupMembers members, Group
         private Task<bool> _restored = Task.FromResult(false);
         private long _next;
 
-        public void Begin(Func<IAsyncEnumerable<ReadOnlyMemory<byte>>, ValueTask<bool>> restore) =>
-            _restored = Task.Run(async () => await restore(_pieces.Reader.ReadAllAsync()));
+        public void Begin(Func<IAsyncEnumerable<ReadOnlyMemory<byte>>, ValueTask<bool>> restore) => _restored = RunAsync(restore);
 
         public bool Follows(string sender, GroupFrame frame, long number) =>
             string.Equals(from, sender, StringComparison.Ordinal) && frame.A == term && frame.B == index && number == _next++;
@@ -84,7 +83,7 @@ internal sealed class SnapshotIntake(GroupSite site, GroupMembers members, Group
         {
             while (!_pieces.Writer.TryWrite(piece))
             {
-                var room = _pieces.Writer.WaitToWriteAsync(cancellation).AsTask();
+                var room = WaitForRoomAsync(cancellation);
                 if (await Task.WhenAny(room, _restored) == _restored || !await room) return false;
             }
 
@@ -98,5 +97,23 @@ internal sealed class SnapshotIntake(GroupSite site, GroupMembers members, Group
         }
 
         public void Abandon() => _pieces.Writer.TryComplete(new IOException("the snapshot was not sent to its end"));
+
+        // It is begun under a lock, which the machine's work must not hold.
+        private async Task<bool> RunAsync(Func<IAsyncEnumerable<ReadOnlyMemory<byte>>, ValueTask<bool>> restore)
+        {
+            await Task.Yield();
+            return await restore(ReadAllAsync());
+        }
+
+        // The channel's own enumerator and tasks hop over the thread pool, where a simulation cannot follow.
+        private async IAsyncEnumerable<ReadOnlyMemory<byte>> ReadAllAsync()
+        {
+            while (await _pieces.Reader.WaitToReadAsync())
+            {
+                while (_pieces.Reader.TryRead(out var piece)) yield return piece;
+            }
+        }
+
+        private async Task<bool> WaitForRoomAsync(CancellationToken cancellation) => await _pieces.Writer.WaitToWriteAsync(cancellation);
     }
 }

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Cheops.Proto;
 using Cheops.Raft.Groups;
 using Cheops.Raft.Log;
 using Cheops.Raft.Protocol;
@@ -117,8 +118,8 @@ internal sealed class Leadership
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation, Ended);
         try
         {
-            await confirmation.Task.WaitAsync(timeout, Site.Time, ending.Token);
-            await Log.WaitCommittedAsync(index).WaitAsync(timeout, Site.Time, ending.Token);
+            await confirmation.Task.OrCancelled(timeout, Site.Time, ending.Token);
+            await Log.WaitCommittedAsync(index).OrCancelled(timeout, Site.Time, ending.Token);
             return IsCurrent ? index : -1;
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)

@@ -121,7 +121,7 @@ internal sealed class GroupLog
     public async ValueTask<long> TryAppendAsync(
         long term, EntryKind kind, ReadOnlyMemory<byte> data, RoomFor room = RoomFor.Record, CancellationToken cancellation = default)
     {
-        await _appending.WaitAsync(cancellation);
+        await _appending.EnterAsync(cancellation);
         try
         {
             // No other leader has appended anything in this term, and none can: terms change under the same semaphore.
@@ -147,7 +147,7 @@ internal sealed class GroupLog
     {
         if (entries.Count == 0) return;
         var last = start + entries.Count - 1;
-        await _appending.WaitAsync(cancellation);
+        await _appending.EnterAsync(cancellation);
         try
         {
             for (var index = start; index <= last; index++)

@@ -286,6 +286,13 @@ public sealed class ArchitectureTests
         where $"{project}/{file.Folder}" != "raft/Consensus" && Matches(file.Text, @"\b(DotNext)\.[A-Z]").Any()
         select $"{project}/{file.Folder}/{file.Name} names DotNext");
 
+    // A simulated run finds only what it reaches.
+    [Fact]
+    public void Raft_stays_on_the_scheduler_of_its_caller() => AssertNone(
+        from file in ReadFiles("raft")
+        from use in Matches(file.Text, @"\b(Task\.Run|ThreadPool\.|Parallel\.|ContinueWith|ConfigureAwait|CancelAfter|Random\.Shared)")
+        select $"raft/{file.Folder}/{file.Name} uses {use}");
+
     private static void AssertNone(IEnumerable<string> violations)
     {
         var all = string.Join('\n', violations.Order(StringComparer.Ordinal));

@@ -335,7 +335,8 @@ public abstract class ElectionContract : IAsyncLifetime
 
     private static VoteResponse Refused(long term) => new(term, VoteResult.Refused);
 
-    private static List<LoggedEntry> EntriesOf(long[] terms) => [.. terms.Select(term => LoggedEntry.Make(term, EntryKind.Proposed, 0, []))];
+    private static List<LoggedEntry> EntriesOf(long[] terms) =>
+        [.. terms.Select(term => LoggedEntry.Make(term, EntryKind.Proposed, 0, []))];
 
     private async Task FillLogAsync(params long[] terms)
     {
