@@ -92,6 +92,9 @@ public sealed class GroupHost : IGroupHost
     /// <summary>Messages that this host has sent.</summary>
     public long MessagesSent => _site.Post.Sent;
 
+    /// <summary>Cancelled when the host closes.</summary>
+    internal CancellationToken Closing => _site.Closing;
+
     /// <inheritdoc/>
     public bool IsRoomShort => _reclaimer.IsRoomShort;
 

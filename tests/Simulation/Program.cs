@@ -13,7 +13,7 @@ internal static class Program
         simulate [--seeds N] [--seed S] [--sites N] [--steps N] [--changes 0|1] [--neighbours 0|1] [--herds 0|1] [--merges 0|1]
                  [--real-ids 0|1] [--offers 0|1] [--rights 0|1] [--strong 0|1] [--cascades 0|1] [--slow 0|1] [--mixed 0|1]
                  [--no-extras] [--no-shrink]
-        simulate --round-trips    counts those of writes through real Raft
+        simulate --round-trips    counts the round trips of writes
 
           --seeds N    how many worlds, each from a seed of its own (default 100)
           --seed S     the first seed (default: by chance)
@@ -36,7 +36,7 @@ internal static class Program
 
     public static int Main(string[] args)
     {
-        if (args is ["--round-trips"]) return Counting.RoundTrips.Judge() ? 0 : 1;
+        if (args is ["--round-trips"]) return new Counting.RoundTrips(Console.Out).Judge() ? 0 : 1;
         if (!TryRead(args, out var seeds, out var seed, out var wishes, out var shrinks))
         {
             Console.Error.WriteLine(Help);

@@ -102,6 +102,18 @@ public sealed class MemoryOperationLog(bool syncsByItself = true) : IOperationLo
         }
     }
 
+    /// <summary>The disk fails, and loses the end of the log although that was durable.</summary>
+    /// <param name="keptPerMille">How many of a thousand records are left.</param>
+    public void LoseEnd(int keptPerMille)
+    {
+        Fail();
+        lock (_gate)
+        {
+            for (var kept = _records.Count * keptPerMille / 1000; _records.Count > kept; _records.RemoveAt(_records.Count - 1))
+                DurableUntil = Math.Min(DurableUntil, _records.GetKeyAtIndex(_records.Count - 1));
+        }
+    }
+
     /// <inheritdoc/>
     public ValueTask<long> AppendAsync(LogRecord record, CancellationToken cancellation = default) =>
         AppendAsync(record, RoomFor.Record, cancellation);

@@ -23,12 +23,9 @@ internal sealed record Write(string What, string Method, string Collection, int 
     ];
 }
 
-/// <summary>Counts the round trips of writes with <c>&amp;</c> through real Raft, and holds them against their limits.</summary>
-internal static class RoundTrips
+/// <summary>Counts the round trips of writes with <c>&amp;</c>, and holds them against their limits.</summary>
+internal sealed class RoundTrips(TextWriter output)
 {
-    // A real timer that is late only ever adds to a count, so a count that is too high is taken again with more patience.
-    private static readonly int[] PatiencesMs = [25, 100, 500];
-
     private static readonly Setting Three = new("three sites", 3, 3);
     private static readonly Setting Pair = new("a pair with a witness", 3, 2);
 
@@ -39,7 +36,7 @@ internal static class RoundTrips
     }
 
     /// <summary>Prints each count; false when one is beyond its limit.</summary>
-    public static bool Judge()
+    public bool Judge()
     {
         bool[] verdicts =
         [
@@ -98,28 +95,21 @@ internal static class RoundTrips
         }
     }
 
-    private static bool Judge(Setting setting, Func<SteppedMesh, IEnumerable<Count>> measure)
+    private bool Judge(Setting setting, Func<SteppedMesh, IEnumerable<Count>> measure)
     {
         var counts = new List<Count>();
-        foreach (var patience in PatiencesMs)
+        try
         {
-            counts.Clear();
-            try
-            {
-                foreach (var count in measure(new SteppedMesh(setting, patience))) counts.Add(count);
-            }
-            catch (Exception e) when (e is InvalidOperationException or IOException)
-            {
-                counts.Add(new(e.Message, double.NaN, 0));
-                break;
-            }
-
-            if (counts.All(count => count.Holds)) break;
+            foreach (var count in measure(new SteppedMesh(setting))) counts.Add(count);
+        }
+        catch (Exception e) when (e is InvalidOperationException or IOException)
+        {
+            counts.Add(new(e.Message, double.NaN, 0));
         }
 
         foreach (var count in counts)
         {
-            Console.WriteLine(string.Create(
+            output.WriteLine(string.Create(
                 CultureInfo.InvariantCulture,
                 $"{(count.Holds ? "ok" : "FAILED"),-6} {count.Trips,5:0.00} of {count.Limit:0.0}  {setting.Name}: {count.What}"));
         }

@@ -1,30 +1,25 @@
 using System.Text.Json.Nodes;
 using Cheops.Tests.Simulation.Worlds;
 using Cheops.Tests.Twins;
-using Microsoft.Extensions.Time.Testing;
 
 namespace Cheops.Tests.Simulation.Counting;
 
-/// <summary>
-/// Agents on the thread pool, whose clock moves only while no thread of the pool has work. So only lines and pauses take time, however
-/// busy the machine is. It needs a process of its own, and a caller that is no thread of the pool.
-/// </summary>
+/// <summary>Agents on a scheduler on which what is ready takes no time. So only lines and pauses do, and a count is exact.</summary>
 internal sealed class SteppedMesh
 {
-    private const int StepsMax = 60_000;
+    private static readonly TimeSpan WaitMax = TimeSpan.FromMinutes(1);
 
-    private readonly FakeTimeProvider _time = new();
+    private readonly Scheduler _scheduler = new(new Random(1), isInstant: true);
+    private readonly Life _life;
+    private readonly LifeClock _time;
     private readonly SteppedSite[] _sites;
     private readonly Setting _setting;
-    private readonly int _patienceMs;
     private int _writes;
-    private int _leaderless;
 
-    /// <param name="setting">The sites and their lines.</param>
-    /// <param name="patienceMs">How long the real timer may take with which DotNext begins a campaign.</param>
-    public SteppedMesh(Setting setting, int patienceMs)
+    public SteppedMesh(Setting setting)
     {
-        (_setting, _patienceMs) = (setting, patienceMs);
+        (_setting, _life) = (setting, new Life(_scheduler, 0, "the mesh"));
+        _time = new LifeClock(_scheduler, _life);
         _sites = [.. Enumerable.Range(1, setting.Sites).Select(number => new SteppedSite(number))];
         var links = new MemoryLinks(_time, new Random(1));
         foreach (var site in _sites)
@@ -100,7 +95,7 @@ internal sealed class SteppedMesh
 
     private async Task<Message> WriteAsync(int site, Write write, string name)
     {
-        var value = Interlocked.Increment(ref _writes);
+        var value = ++_writes;
         var members = _sites[.._setting.Members].Select(member => member.Name).ToArray();
         var answer = await _sites[site - 1].AskAsync(Message.Encode(
             $"{write.Method} {write.Collection}{(write.Method == "POST" ? "" : $"/{name}")} HTTP/1.1",
@@ -116,38 +111,20 @@ internal sealed class SteppedMesh
 
     private void Run(Func<Task> begin)
     {
-        var task = Task.Run(begin);
+        var task = _life.Make(begin);
         Until("it is done", () => task.IsCompleted);
         task.GetAwaiter().GetResult();
     }
 
-    private void Pass(int ms) => Until("time has passed", () => ms-- == 0);
+    private void Pass(int ms) => Run(() => Task.Delay(TimeSpan.FromMilliseconds(ms), _time));
 
     private void Until(string what, Func<bool> holds)
     {
-        for (var step = 0; step < StepsMax; step++)
+        for (var end = _scheduler.Now + WaitMax.Ticks; !holds();)
         {
-            WaitForThePool();
-            var before = _leaderless;
-            _leaderless = Groups.Count(group => group is { IsAwake: true, Leader: null });
-            if (_leaderless > before) Thread.Sleep(_patienceMs);
-            WaitForThePool();
-            if (holds()) return;
-            _time.Advance(TimeSpan.FromMilliseconds(1));
+            if (!_scheduler.Next(end)) throw Failure($"not within a simulated minute: {what}; {string.Join("; ", Groups)}");
         }
 
-        throw Failure($"not within a simulated minute: {what}; {string.Join("; ", Groups)}");
-    }
-
-    private static void WaitForThePool()
-    {
-        if (!SpinWait.SpinUntil(IsIdle, TimeSpan.FromMinutes(1))) throw new InvalidOperationException("a thread is busy without end");
-
-        static bool IsIdle()
-        {
-            ThreadPool.GetMaxThreads(out var all, out _);
-            ThreadPool.GetAvailableThreads(out var available, out _);
-            return available == all && ThreadPool.PendingWorkItemCount == 0;
-        }
+        if (_scheduler.Escape is { } escape) throw Failure(escape);
     }
 }

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Collections.Frozen;
 using System.Collections.Immutable;
 using System.Text;
@@ -24,7 +23,7 @@ using Cheops.Tests.Twins;
 
 namespace Cheops.Tests.Simulation.Counting;
 
-/// <summary>An agent with real link sessions and real Raft, and a service that keeps documents. Disk and service take no time.</summary>
+/// <summary>An agent with real link sessions and groups, and a service that keeps documents. Disk and service take no time.</summary>
 internal sealed class SteppedSite(int number) : IRequestLog
 {
     private const string ProfileText = """
@@ -35,21 +34,18 @@ internal sealed class SteppedSite(int number) : IRequestLog
                     "operations": { "put": { "method": "PUT", "creates": true, "idempotent": true } } } } } } }
         """;
 
-    // DotNext's timers are real. They must neither depose a leader on a busy machine, nor help a protocol that waits for them.
-    private static readonly GroupOptions Options = new() { ElectionTimeMin = TimeSpan.FromMinutes(2) };
-
-    private readonly ConcurrentDictionary<string, string> _kept = new();
+    private readonly Dictionary<string, string> _kept = [];
+    private readonly Random _chance = new(number);
     private ServerContext _context = null!;
-    private int _executed;
 
     public string Name { get; } = $"Site{number}";
 
-    public ConcurrentQueue<string> Warnings { get; } = new();
+    public List<string> Warnings { get; } = [];
 
     public GroupHost? Host { get; private set; }
 
     /// <summary>The writes that the service has executed.</summary>
-    public int Executed => Volatile.Read(ref _executed);
+    public int Executed { get; private set; }
 
     public async Task StartAsync(IEnumerable<string> others, MemoryLinks links, TimeProvider time, TimeSpan heartbeat)
     {
@@ -65,7 +61,7 @@ internal sealed class SteppedSite(int number) : IRequestLog
             Incarnation = $"of {Name}",
             Services = ImmutableDictionary<string, string>.Empty.Add(World.Service, ""),
         };
-        var mesh = new MeshNode(options, peer => links.Connect(Name, peer), () => (uint)number, new Random(number), time, Warn)
+        var mesh = new MeshNode(options, peer => links.Connect(Name, peer), () => (uint)number, _chance, time, Warn)
         {
             StreamHandler = inbound => ServeAsync(inbound.Channel, inbound.Opening.Service, inbound),
         };
@@ -88,10 +84,12 @@ internal sealed class SteppedSite(int number) : IRequestLog
             SiteKeys = SiteKeys.InMemory(),
             Deadlines = deadlines,
             Time = time,
-            Random = bytes => Random.Shared.NextBytes(bytes),
+            Random = bytes => _chance.NextBytes(bytes),
             Protocol = parts => new RaftProtocol(
                 parts,
-                machines => new(Host = new GroupHost(log, new GroupLogRecovery(), transport, machines, retention, time, new(1), Options)),
+                machines => new(Host = new GroupHost(
+                    log, new GroupLogRecovery(), transport, machines, retention, time, _chance, new GroupOptions(), isCopy: false,
+                    SeededElection.With(time, _chance))),
                 static () => []),
             Warn = (_, line) => Warn(line),
         });
@@ -101,7 +99,7 @@ internal sealed class SteppedSite(int number) : IRequestLog
             Services = services,
             Profiles = profiles,
             Mesh = mesh,
-            Workflows = new WorkflowTable(time, () => WorkflowId.FromBytes(Guid.NewGuid().ToByteArray()), profiles),
+            Workflows = new WorkflowTable(time, () => WorkflowId.FromBytes(NewId()), profiles),
             Bodies = new MemoryBodyStore(),
             Tokens = new TokenUsers(new LocalServiceClient(Name, services), time),
             Calls = new CallCounters(time),
@@ -126,7 +124,14 @@ internal sealed class SteppedSite(int number) : IRequestLog
 
     public void Unexpected(Exchange exchange, Exception error) => Warn($"{error}");
 
-    private void Warn(string message) => Warnings.Enqueue($"{Name}: {message}");
+    private void Warn(string message) => Warnings.Add($"{Name}: {message}");
+
+    private byte[] NewId()
+    {
+        var id = new byte[16];
+        _chance.NextBytes(id);
+        return id;
+    }
 
     private Task ServeAsync(Channel channel, string service, InboundStream? link) => new ServerConnection(
         channel, new ExchangeOrigin { Service = service, Scheme = "http", ClientAddress = "192.0.2.1", Link = link }, _context).RunAsync();
@@ -150,10 +155,10 @@ internal sealed class SteppedSite(int number) : IRequestLog
     private (int Status, string Body) Execute(string method, string path, string body)
     {
         if (method == "GET") return _kept.TryGetValue(path, out var found) ? (200, found) : (404, "{}");
-        Interlocked.Increment(ref _executed);
-        if (method == "DELETE") return (_kept.TryRemove(path, out _) ? 200 : 404, "{}");
+        Executed++;
+        if (method == "DELETE") return (_kept.Remove(path) ? 200 : 404, "{}");
         var document = JsonNode.Parse(body)!;
-        if (path == "/things") document["id"] = Guid.NewGuid().ToString();
+        if (path == "/things") document["id"] = new Guid(NewId()).ToString();
         if (method == "POST") path += $"/{document["id"] ?? document["name"]}";
         return (_kept.ContainsKey(path) ? 200 : 201, _kept[path] = document.ToJsonString());
     }

@@ -1,15 +1,13 @@
 using Cheops.Agent.Planning;
-using Cheops.Proto.Operations;
 using Cheops.Tests.Simulation.Checkers;
 using Cheops.Tests.Twins;
 
 namespace Cheops.Tests.Simulation.Worlds;
 
 /// <summary>A site as a backup holds it.</summary>
-/// <param name="Table">Its table.</param>
-/// <param name="Logs">How much of each group's log it has.</param>
+/// <param name="HasGroups">Whether the world had any group when the backup was made.</param>
 /// <param name="RestoreService">Puts its service back.</param>
-internal sealed record SiteBackup(MemoryReplicantTable Table, IReadOnlyDictionary<GroupId, long> Logs, Action RestoreService);
+internal sealed record SiteBackup(MemoryReplicantTable Table, MemoryOperationLog? Log, bool HasGroups, Action RestoreService);
 
 // What comes after a world was judged. A site that was lost joins again under its name, with its old data or as an empty machine. In a
 // third of the worlds without any loss, a site is put back to a backup instead, with its service or without.
@@ -28,7 +26,7 @@ internal sealed partial class World
         site ??= SiteNamed(Scenario.Sites[chance.Next(Scenario.Sites.Length)]);
 
         // What only this site had is lost with its data.
-        if (Groups.All.Any(group => group.Voters is [var only] && only == site.Name)) return;
+        if (Groups.IsOnlyVoter(site.Name)) return;
         IsJudged = true;
         var (before, isRejoining) = (History.Applied.Count, site.IsLost);
         Life.Run(() => Bring(site, chance));
@@ -64,19 +62,17 @@ internal sealed partial class World
         {
             var isEmpty = chance.Next(2) == 0;
             Tell(site.Name, null, $"joins again under its name, {(isEmpty ? "as an empty machine" : "with its old data")}");
-            if (isEmpty) Groups.Lose(site.Name);
             site.Rejoin(isEmpty);
             return;
         }
 
         // A backup of a running agent may hold an operation as pending, which only a noticed copy doubts.
         var (backup, withService) = (site.Backup, chance.Next(3) > 0);
-        var isNoticed = backup.Logs.Count > 0 || chance.Next(2) == 0;
+        var isNoticed = backup.HasGroups || chance.Next(2) == 0;
         Tell(site.Name, null, $"is put back to a backup{(withService ? ", and its service too" : "")}");
         site.Crash();
-        Groups.Restore(site.Name, backup.Logs, isNoticed);
         if (withService) backup.RestoreService();
-        site.Restore(backup.Table, isNoticed);
+        site.Restore(backup, isNoticed);
     }
 
     private List<ReturnedReplica> ReplicasOf(Site site)

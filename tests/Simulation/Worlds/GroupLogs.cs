@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Replication.Consensus.State;
 using Cheops.Proto.Operations;
-using Cheops.Raft.Simulated;
 
 namespace Cheops.Tests.Simulation.Worlds;
 
@@ -17,12 +16,7 @@ internal sealed record MoveOver(ReplicantKey Key, ImmutableArray<string> From, I
 /// <summary>A group's log.</summary>
 /// <param name="Sites">The group's sites.</param>
 /// <param name="Entries">Its entries, from place 1; null for what is none.</param>
-internal sealed record GroupLog(ImmutableArray<string> Sites, IEnumerable<GroupEntry?> Entries)
-{
-    /// <summary>The logs of all groups.</summary>
-    public static IEnumerable<GroupLog> Of(SimulatedGroups groups) => groups.All.Select(group =>
-        new GroupLog(group.Founding.Sites, Enumerable.Range(1, (int)group.LastIndex).Select(index => group[index] is { } bytes ? GroupEntry.Decode(bytes) : null)));
-}
+internal sealed record GroupLog(ImmutableArray<string> Sites, IEnumerable<GroupEntry?> Entries);
 
 /// <summary>
 /// What the groups' logs say when all is over: which operations were accepted, each in which group, and where replicants have

@@ -33,9 +33,10 @@ internal sealed partial class World
     // Two sites that began alone have a witness by now: either of them may go.
     private void GoOnWithoutOne()
     {
-        RunUntil(NowMs + 60_000, () => Groups.All.All(HasWitness));
-        foreach (var group in Groups.All.Where(group => !HasWitness(group))) Violate("a pair gets a witness", $"{string.Join(" & ", group.Founding.Sites)} have none");
-        if (!Groups.All.All(HasWitness)) return;
+        RunUntil(NowMs + 60_000, () => Groups.Rosters.All(HasWitness) && IsAtRest);
+        foreach (var group in Groups.Rosters.Where(group => !HasWitness(group)))
+            Violate("a pair gets a witness", $"{string.Join(" & ", group.Founding.Sites)} have none");
+        if (!Groups.Rosters.All(HasWitness)) return;
         var pair = Scenario.Things[LateWitness.Last];
         var (gone, left) = Scenario.Seed % 2 == 0 ? (pair[0], pair[1]) : (pair[1], pair[0]);
         Life.Run(SiteNamed(gone).Crash);
@@ -47,5 +48,5 @@ internal sealed partial class World
         RunUntil(NowMs + RestMaxMs, () => _clients.AreQuiet && IsAtRest);
     }
 
-    private static bool HasWitness(Raft.Simulated.SharedGroup group) => group.Founding.Sites.Length != 2 || group.Voters.Length == 3;
+    private static bool HasWitness(Raft.Protocol.FoundingRecord group) => group.Founding.Sites.Length != 2 || group.Voters.Length == 3;
 }

@@ -6,12 +6,12 @@ namespace Cheops.Tests.Simulation.Worlds;
 /// <summary>Looks whether a world has come to rest, and what it holds then; <see cref="RestJudge"/> judges it.</summary>
 internal static class Rest
 {
-    /// <summary>Whether every site has applied what its groups have, and has nothing left to do.</summary>
-    public static bool IsIn(IReadOnlyCollection<Site> sites)
+    /// <summary>Whether every site hears the others, has applied what its groups have, and has nothing left to do.</summary>
+    public static bool IsIn(World world, IReadOnlyCollection<Site> sites)
     {
-        if (!sites.All(site => site.Replication is not null && Vaults.OpenMergesAt(site) is [])) return false;
+        if (!sites.All(site => site.Replication is not null && site.Hears(sites) && Vaults.OpenMergesAt(site) is [])) return false;
         var groups = sites.SelectMany(site => site.Replication!.Groups).ToLookup(runner => runner.Founding.Id);
-        return groups.All(group => RestJudge.IsAtRest([.. group.Select(ProgressOf)]));
+        return groups.All(group => RestJudge.IsAtRest([.. group.Select(ProgressOf)])) && world.Groups.AreRostersSettled;
     }
 
     private static GroupProgress ProgressOf(GroupRunner runner)
@@ -25,7 +25,12 @@ internal static class Rest
     /// <summary>Writes into the history what the sites hold, and tells what is wrong beyond what a history shows.</summary>
     public static void Judge(World world, IReadOnlyCollection<Site> sites, double waited)
     {
-        if (!IsIn(sites)) world.Violate("comes to rest", $"{waited:0} s after everything was healed: {string.Join("; ", sites.SelectMany(WhatIsOpen))}");
+        if (!IsIn(world, sites))
+        {
+            var open = string.Join("; ", sites.SelectMany(WhatIsOpen).Concat(sites.SelectMany(HowGroupsStand)));
+            world.Violate("comes to rest", $"{waited:0} s after everything was healed: {open}");
+        }
+
         var standing = world.Scenario.HasChanges ? new Standing(world, sites) : null;
         standing?.Settle();
         standing?.Judge();
@@ -42,6 +47,12 @@ internal static class Rest
 
         foreach (var site in sites.Where(site => site.Replication is not null)) JudgeIds(world, site, sites);
     }
+
+    private static IEnumerable<string> HowGroupsStand(Site site) =>
+        from member in site.Host?.Groups ?? []
+        let status = member.Status
+        select $"{site.Name} in {string.Join(" & ", member.Founding.Voters)}: generation {status.Generation}, term {status.Term}, "
+            + $"applied {status.AppliedIndex}, committed {status.CommitIndex} of {status.LastIndex} {status.Problem}";
 
     private static IEnumerable<string> WhatIsOpen(Site site)
     {

@@ -188,7 +188,7 @@ internal sealed record Scenario
     /// <summary>Whether depots look themselves whether a change means what is there; else agents look just before.</summary>
     public bool DepotsLook { get; init; }
 
-    /// <summary>Of a thousand proposals, those under which the leader is lost.</summary>
+    /// <summary>Of a thousand proposals, those under which the leader is lost (<see cref="LeaderLosses"/>).</summary>
     public int LeaderLostPerMille { get; init; }
 
     /// <summary>Whether a site that starts does not know how far its groups were committed.</summary>

@@ -21,18 +21,21 @@ internal sealed partial class Site
         return answered is { IsCompletedSuccessfully: true, Result.Status: 200 } ? JsonDocument.Parse(answered.Result.Body) : throw new InvalidOperationException($"{target} was not answered at once");
     }
 
+    /// <summary>Whether the agent runs, and knows some sites as up.</summary>
+    public bool Hears(IEnumerable<Site> sites) => _agent is { Life.IsStill: false } agent && sites.All(site => agent.Hears(site.Name));
+
     /// <summary>How far this run's machine has taken in a group's log.</summary>
     public long TakenOf(GroupId group) => _agent!.LogOf(group).Until;
 
     /// <summary>Waits until all that is committed in one of the groups here was taken in, and reads how far that is; in vain when it is not reached.</summary>
     public async Task ReadLogAsync(int which)
     {
-        if (_agent?.Groups is not { Groups: { IsEmpty: false } groups }) return;
+        if (_agent is not { Life.IsStill: false, Groups.Groups: { IsEmpty: false } groups }) return;
         try
         {
-            await groups[which % groups.Length].BarrierAsync();
+            await _agent.Life.Make(() => groups[which % groups.Length].BarrierAsync().AsTask());
         }
-        catch (GroupException)
+        catch (Exception e) when (e is GroupException or OperationCanceledException or ObjectDisposedException)
         {
             // Nobody was told anything.
         }
@@ -42,11 +45,12 @@ internal sealed partial class Site
     {
         private readonly Dictionary<GroupId, SiteLog> _logs = [];
         private AgentApi? _looks;
-        private SiteGroups? _siteGroups;
 
-        public SiteGroups? Groups => _siteGroups;
+        public RecordedGroups? Groups { get; private set; }
 
         public AgentApi Looks => _looks ??= new AgentApi(this, Clock, TimeSpan.FromMilliseconds(Bounds.HeartbeatMs * (Bounds.HeartbeatsMissedMax + 1)), Api!);
+
+        public bool Hears(string site) => _mesh!.Sites.Any(known => known.Name == site && known.State == SiteState.Up);
 
         public SiteLog LogOf(GroupId group)
         {

@@ -17,16 +17,14 @@ using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Transport;
 using Cheops.Agent.Workflows;
-using Cheops.Proto.Operations;
 using Cheops.Raft;
-using Cheops.Raft.Simulated;
 using Cheops.Tests.Twins;
 
 namespace Cheops.Tests.Simulation.Worlds;
 
 /// <summary>
 /// One site: its service and its disk, which outlive its agent, and the agent: all of the product from the bytes of a
-/// connection on, over links, groups, a disk and a clock that are the world's.
+/// connection on, its groups among it, over links, a disk and a clock that are the world's.
 /// </summary>
 internal sealed partial class Site
 {
@@ -43,7 +41,7 @@ internal sealed partial class Site
         (_world, Name, _number) = (world, name, number);
         Service = new RestService(world, name, number);
         _disk = new SiteDisk(world, world.ChanceFor($"disk of {name}"));
-        _empty = new SiteBackup(new MemoryReplicantTable(), new Dictionary<GroupId, long>(), Service.Backup());
+        _empty = new SiteBackup(new MemoryReplicantTable(), Log: null, HasGroups: false, Service.Backup());
     }
 
     public string Name { get; }
@@ -59,6 +57,9 @@ internal sealed partial class Site
     public SiteBackup Backup => _atFirstCrash ?? _empty;
 
     public SiteReplication? Replication => _agent?.Replication;
+
+    /// <summary>The groups of its agent, or as the last one left them; null before the first start.</summary>
+    public GroupHost? Host { get; private set; }
 
     /// <summary>How far its time of day is off.</summary>
     public TimeSpan ClockOff { get; private set; }
@@ -93,12 +94,11 @@ internal sealed partial class Site
         Start();
     }
 
-    /// <summary>Starts the agent, which is down, with the table of a backup.</summary>
-    /// <param name="table">The table.</param>
+    /// <summary>Starts the agent, which is down, with the data of a backup.</summary>
     /// <param name="isCopy">Whether the agent sees that its data are a copy.</param>
-    public void Restore(MemoryReplicantTable table, bool isCopy)
+    public void Restore(SiteBackup backup, bool isCopy)
     {
-        _disk.Restore(table);
+        _disk.Restore(backup);
         _isCopy = isCopy;
         Start();
     }
@@ -113,7 +113,7 @@ internal sealed partial class Site
         _world.Tell(Name, null, $"the agent ends without a word{(loss is null ? "" : $"; lost: {loss}")}");
         _world.Reachability.OnSite(Name, false, _world.Now);
         _agent.End();
-        if (!_world.IsJudged) _atFirstCrash ??= new SiteBackup(_disk.Table, _world.Groups.Backup(Name), Service.Backup());
+        if (!_world.IsJudged) _atFirstCrash ??= new SiteBackup(_disk.Table, _disk.Log, _world.Groups.Rosters.Any(), Service.Backup());
         _disk.Crash(loss);
         _agent = null;
     }
@@ -191,7 +191,6 @@ internal sealed partial class Site
         private readonly List<Channel> _channels = [];
         private MeshNode? _mesh;
         private Deadlines? _deadlines;
-        private SimulatedGroupHost? _groups;
         private ServerContext? _context;
 
         public Agent(Site site)
@@ -217,7 +216,8 @@ internal sealed partial class Site
         public async Task StartAsync()
         {
             var name = _site.Name;
-            var incarnation = (_world.Stores?.History.LostAtMs.ContainsKey(name) == true ? "second of " : "of ") + name;
+            var log = _site._disk.Open();
+            var incarnation = $"{_site._disk.Renewals + 1} of {name}";
             _deadlines = new Deadlines(Clock);
             var seal = Seals.Of(_site._number);
             var profiles = _world.Profiles;
@@ -249,7 +249,7 @@ internal sealed partial class Site
                 Profiles = profiles,
                 Mesh = _mesh,
                 Table = _site._disk.Table,
-                Journal = _site._disk.Open(),
+                Journal = log.Journal,
                 MergeStorage = _site._disk.OpenMerges(),
                 Blobs = contents,
                 Service = new PooledReplicaService(name, services),
@@ -263,7 +263,7 @@ internal sealed partial class Site
                 Random = bytes => _chance.NextBytes(bytes),
                 Protocol = parts => new RaftProtocol(
                     parts with { AcceptCopy = _site._isCopy ? () => _site._isCopy = false : null },
-                    machines => new(_siteGroups = new SiteGroups(_world.Life, Join(founding => Life.Make(() => machines(founding))), LogOf)),
+                    machines => new(Groups = OpenGroups(log, incarnation, machines)),
                     static () => []),
                 Warn = (_, line) => Warn(line),
             });
@@ -285,8 +285,14 @@ internal sealed partial class Site
             _mesh.Start();
         }
 
-        private SimulatedGroupHost Join(Func<GroupFounding, IGroupMachine> machines) =>
-            _groups = _world.Life.Make(() => _world.Groups.Join(_site.Name, founding => SiteGroups.MachineAt(Life, _world.Clock, LogOf(founding.Id), machines(founding))));
+        private RecordedGroups OpenGroups(OpenedLog log, string incarnation, Func<GroupFounding, IGroupMachine> machines)
+        {
+            var transport = _world.LeaderLosses.Wrap(new MeshGroupTransport(_site.Name, incarnation, _mesh!, static () => []), Life);
+            _site.Host = new GroupHost(
+                log.Log, log.Groups, transport, founding => RecordedGroups.Record(machines(founding), founding, LogOf(founding.Id)),
+                log.Retention, Clock, _chance, _world.GroupOptions, _site._isCopy, SeededElection.With(Clock, _chance));
+            return new RecordedGroups(_site.Host, LogOf);
+        }
 
         private WorkflowId NewWorkflowId()
         {
@@ -329,7 +335,6 @@ internal sealed partial class Site
         {
             Life.End();
             foreach (var peer in _world.Scenario.Sites) _world.Links.Remove(_site.Name, peer);
-            if (_groups is not null) _ = _groups.DisposeAsync().AsTask();
             foreach (var channel in _channels) _ = channel.DisposeAsync().AsTask();
         }
 

@@ -1,11 +1,16 @@
 using Cheops.Agent.Identity;
+using Cheops.Agent.Replication.Consensus.Groups;
 using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Proto.Operations;
+using Cheops.Raft;
 using Cheops.Store.Log;
 using Cheops.Tests.Twins;
 
 namespace Cheops.Tests.Simulation.Worlds;
+
+/// <summary>The operation log as one start of an agent has opened it, with what the start has found in it.</summary>
+internal sealed record OpenedLog(IOperationLog Log, LogRetention Retention, GroupLogRecovery Groups, Journal Journal);
 
 /// <summary>What a site's agent keeps: it outlives the agent, without what was not synced when it ended.</summary>
 internal sealed class SiteDisk(World world, Random chance)
@@ -14,6 +19,12 @@ internal sealed class SiteDisk(World world, Random chance)
     private MemoryOperationLog? _log;
     private MemoryOperationLog? _merges;
     private bool _isFull;
+
+    /// <summary>How often the data have lost what others were told of. They have another incarnation each time.</summary>
+    public int Renewals { get; private set; }
+
+    /// <summary>The operation log of the agent's last start; null before the first.</summary>
+    public MemoryOperationLog? Log => _log;
 
     public MemoryReplicantTable Table { get; private set; } = new();
 
@@ -24,13 +35,28 @@ internal sealed class SiteDisk(World world, Random chance)
 
     public MemoryContentStore Contents { get; private set; } = new(world.Clock);
 
-    /// <summary>The log as this start finds it, for as long as the agent lives; with what the agent notes in it.</summary>
-    public Journal Open()
+    /// <summary>Opens the log as <see cref="Agent.Hosting.ReplicationStores"/> does, for as long as the agent lives.</summary>
+    public OpenedLog Open()
     {
-        var recovery = new Journal.Recovery();
-        _log = _log?.Crash(chance, recovery.Visit) ?? new MemoryOperationLog(syncsByItself: false);
+        var (groups, journal, retention) = (new GroupLogRecovery(), new Journal.Recovery(), new LogRetention());
+        _log = _log?.Crash(chance, Visit) ?? new MemoryOperationLog(syncsByItself: false);
+        var marks = CheckpointMark.Read(Table.Mark);
+        if (groups.Lacks(group => marks.GetValueOrDefault(group, 1)))
+        {
+            (_log, Renewals) = (null, Renewals + 1);
+            return Open();
+        }
+
+        if (world.Scenario.ForgetsCommit) groups.ForgetCommits();
         Fill(_isFull);
-        return recovery.Open(new SyncedLog(_log, _clock, chance), new LogRetention());
+        var log = new SyncedLog(_log, _clock, chance);
+        return new OpenedLog(log, retention, groups, journal.Open(log, retention));
+
+        void Visit(long position, in LogRecord record, ReadOnlySpan<byte> payload)
+        {
+            groups.Visit(position, record, payload);
+            journal.Visit(position, record, payload);
+        }
     }
 
     /// <summary>The log of <c>&amp;~</c>. Worlds are short, so in half of them it is compacted early, and whole records travel.</summary>
@@ -64,15 +90,15 @@ internal sealed class SiteDisk(World world, Random chance)
         if (loss == DataLoss.Everything) _merges = null;
         Table = loss == DataLoss.Everything ? new MemoryReplicantTable { Capacity = Table.Capacity } : Table.Crash(loss == DataLoss.Table ? "a block was not what was written" : null);
         Contents = loss == DataLoss.Everything ? new MemoryContentStore(_clock) : Contents.Crash(chance);
-
-        // Of the log only what the agent noted itself is here; what its groups have of it is the world's.
-        if (loss is DataLoss.Everything or DataLoss.EndOfLog) _log = null;
+        if (loss == DataLoss.Everything) _log = null;
+        if (loss == DataLoss.EndOfLog) _log?.LoseEnd(world.ChanceFor("loss").Next(1000));
+        if (loss is DataLoss.Everything or DataLoss.EndOfLog) Renewals++;
     }
 
-    /// <summary>The disk is put back to a backup: a table as of its last checkpoint, and nothing that the agent has noted since.</summary>
-    public void Restore(MemoryReplicantTable table)
+    /// <summary>The disk is put back to a backup: a table as of its last checkpoint, and what was durable of the log then.</summary>
+    public void Restore(SiteBackup backup)
     {
-        (Table, _log) = (table.Crash(), null);
+        (Table, _log) = (backup.Table.Crash(), backup.Log);
         Fill(false);
     }
 

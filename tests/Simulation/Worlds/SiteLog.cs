@@ -14,15 +14,27 @@ internal sealed class SiteLog(World world, string site, LogHistory history)
     public void OnOpened(long from) => Until = from - 1;
 
     /// <summary>The machine is given an entry.</summary>
-    public void OnGiven(long index, ReadOnlySpan<byte> entry) => history.OnGiven(site, Until, index, LogHistory.NameOf(entry));
+    public void OnGiven(GroupFounding founding, long index, ReadOnlySpan<byte> entry)
+    {
+        history.OnGiven(site, Until, index, LogHistory.NameOf(entry));
+        world.Groups.OnGiven(founding, index, entry);
+    }
 
     /// <summary>It has taken it.</summary>
     public void OnTaken(long index) => Until = index;
 
+    /// <summary>It was replaced by a snapshot.</summary>
+    public void OnRestored(long index)
+    {
+        world.Tell(site, null, $"takes a snapshot of a group, up to entry {index}");
+        Until = index;
+    }
+
     /// <summary>Proposes an entry.</summary>
-    public async Task<long> ProposeAsync(ReadOnlyMemory<byte> entry, Func<ValueTask<long>> propose)
+    public async ValueTask<long> ProposeAsync(IReplicaGroup group, ReadOnlyMemory<byte> entry, Func<ValueTask<long>> propose)
     {
         world.OnProposed(entry);
+        world.LeaderLosses.OnProposed(group);
         var call = history.OnCalled(site, LogHistory.NameOf(entry.Span));
         try
         {
@@ -38,11 +50,10 @@ internal sealed class SiteLog(World world, string site, LogHistory history)
     }
 
     /// <summary>Waits until all that is committed was taken here, and reads how far that is.</summary>
-    public async Task<bool> BarrierAsync(IReplicaGroup group, CancellationToken cancellation)
+    public async ValueTask BarrierAsync(IReplicaGroup group, CancellationToken cancellation)
     {
         var call = history.OnCalled(site, null);
         await group.BarrierAsync(cancellation);
         history.OnAnswered(call, Until);
-        return true;
     }
 }

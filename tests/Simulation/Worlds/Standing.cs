@@ -13,7 +13,7 @@ internal sealed class Standing
 
     public Standing(World world, IReadOnlyCollection<Site> sites)
     {
-        (_world, _logs) = (world, new GroupLogs(GroupLog.Of(world.Groups)));
+        (_world, _logs) = (world, new GroupLogs(world.Groups.Logs));
         _found = new Standings
         {
             Sites = [.. sites.Select(site => site.Name)],

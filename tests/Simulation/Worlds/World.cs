@@ -3,7 +3,6 @@ using System.Text;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Profiles;
 using Cheops.Raft;
-using Cheops.Raft.Simulated;
 using Cheops.Tests.Simulation.Checkers;
 using Cheops.Tests.Simulation.Merging;
 using Cheops.Tests.Twins;
@@ -63,17 +62,7 @@ internal sealed partial class World
         Life = NewLife("world");
         Clock = new LifeClock(_scheduler, Life);
         Links = new MemoryLinks(Clock, ChanceFor("links"));
-        var faults = new SimulatedFaults
-        {
-            LeaderLostPerMille = scenario.LeaderLostPerMille,
-            ForgetsCommit = scenario.ForgetsCommit,
-            DelayMax = TimeSpan.FromMilliseconds(5 + scenario.JitterMs),
-        };
-        // Worlds are short: leaders change as often as in a day of a real one.
-        Groups = new SimulatedGroups(Clock, ChanceFor("groups"), faults, new GroupOptions { LeadTimeMin = TimeSpan.FromSeconds(2) })
-        {
-            Line = scenario.Lines is null ? null : TimeOnLine,
-        };
+        (Groups, LeaderLosses) = (new WorldGroups(() => _sites!.Values), new LeaderLosses(this));
         string[] profiles = [scenario.Layout.Profile, .. scenario.Boxes.IsEmpty ? (string[])[] : [Depots.ProfileOf(scenario)], .. scenario.Herds.IsEmpty ? (string[])[] : [Farms.Profile]];
         if (scenario.Merges is { } merges) profiles = [.. profiles, .. (Stores = new Stores(this, merges)).Profiles];
         if (!scenario.Offers.IsEmpty) (Markets, profiles) = (new Markets(this), [.. profiles, Markets.Profile]);
@@ -112,7 +101,12 @@ internal sealed partial class World
 
     public MemoryLinks Links { get; }
 
-    public SimulatedGroups Groups { get; }
+    public WorldGroups Groups { get; }
+
+    public LeaderLosses LeaderLosses { get; }
+
+    /// <summary>Worlds are short: leaders change as often as in a day of a real one.</summary>
+    public GroupOptions GroupOptions { get; } = new() { LeadTimeMin = TimeSpan.FromSeconds(2) };
 
     public ProfileSet Profiles { get; }
 
@@ -317,10 +311,9 @@ internal sealed partial class World
     // Whatever has happened, changes are as quick as in a new mesh. Chance only ever adds time, so the best of a few counts.
     private void CountRoundTrips(SlowLines slow)
     {
-        Groups.Faults = Groups.Faults with { DelayMax = TimeSpan.FromMilliseconds(1) };
         foreach (var way in Scenario.Sites.SelectMany(from => Scenario.Sites.Select(to => Links.Way(from, to))))
             (way.Jitter, way.BulkDelay, way.BytesPerSecond) = (default, default, 0);
-        var (group, number) = (Groups.All.Single(one => one.Founding.Sites.Length == _sites.Count), 9100);
+        var (group, number) = (Groups.Rosters.Single(one => one.Founding.Sites.Length == _sites.Count), 9100);
         foreach (var isAtLeader in (bool[])[true, false])
         {
             var wrong = Enumerable.Range(0, CountsMax).Select(_ => Change(isAtLeader)).TakeWhile(found => found is not null).ToArray();
@@ -329,13 +322,15 @@ internal sealed partial class World
 
         string? Change(bool isAtLeader)
         {
-            var site = Scenario.Sites.First(one => (one == group.Leader) == isAtLeader);
+            // Whoever wakes a group leads it. That change takes longer, and the next one counts.
+            var leader = Groups.LeaderOf(group.Founding.Id);
+            var site = Scenario.Sites.First(one => leader is null || (one == leader) == isAtLeader);
             _clients.LastWrite = default;
             _clients.Begin(new Ask(0, ++number, site, Deed.Put, Scenario.LastThingOf(Scenario.Sites.IndexOf(site)), false, 0));
             RunUntil(NowMs + RestMaxMs, () => _clients.LastWrite != default && IsAtRest);
             var (took, replicas) = _clients.LastWrite;
             var roundTrips = (took.TotalMilliseconds - ServicesMs) / slow.RoundTripMs;
-            return RoundTripJudge.Judge(roundTrips, group.Voters.Length, isAtLeader, replicas);
+            return leader is null ? "the group has no leader" : RoundTripJudge.Judge(roundTrips, group.Voters.Length, isAtLeader, replicas);
         }
     }
 
@@ -347,7 +342,7 @@ internal sealed partial class World
         RunUntil(NowMs + RestMaxMs, () => AreQuiet && IsAtRest);
     }
 
-    private bool IsAtRest => Rest.IsIn(Present) && Groups.All.All(group => group.Strangers.Count == 0);
+    private bool IsAtRest => Rest.IsIn(this, Present);
 
     private long NowMs => _scheduler.Now / TimeSpan.TicksPerMillisecond;
 
@@ -371,12 +366,6 @@ internal sealed partial class World
         way.BulkDelay = TimeSpan.FromMilliseconds(Scenario.BulkDelayMs);
         if (Scenario.Lines is { } slow && slow.IsBetween(from, to))
             (way.Delay, way.BytesPerSecond) = (TimeSpan.FromMilliseconds(slow.MsFor(0)), slow.KbitPerSecond * 1000 / 8);
-    }
-
-    private TimeSpan TimeOnLine(string from, string to, int bytes)
-    {
-        var way = Links.Way(from, to);
-        return way.Delay + TimeSpan.FromSeconds(way.BytesPerSecond > 0 ? (double)bytes / way.BytesPerSecond : 0);
     }
 
     private void Carry(Step step)
@@ -431,8 +420,6 @@ internal sealed partial class World
                 Tell(freeze.Site, null, $"its machine stands still for {freeze.ForMs} ms");
                 _sites[freeze.Site].Freeze(TimeSpan.FromMilliseconds(freeze.ForMs));
                 Reachability.OnStill(freeze.Site, Now, Now + (freeze.ForMs * TimeSpan.TicksPerMillisecond));
-                Groups.CutOff(freeze.Site, true);
-                Later(freeze.ForMs, () => Groups.CutOff(freeze.Site, false));
                 break;
             case DiskFull full:
                 Tell(full.Site, null, "its disk is full");
@@ -449,7 +436,7 @@ internal sealed partial class World
             case ChangeSites change:
                 _operators.Begin(change);
                 break;
-            case LoseData lose when _sites[lose.Site].IsUp && (lose.Loss == DataLoss.Table || !Groups.All.Any(group => group.Voters is [var only] && only == lose.Site)):
+            case LoseData lose when _sites[lose.Site].IsUp && (lose.Loss == DataLoss.Table || !Groups.IsOnlyVoter(lose.Site)):
                 LoseDataAt(_sites[lose.Site], lose);
                 break;
             case LoseSite lose when Places.CanLose(lose.Site) && Farms?.CanLose(lose.Site) != false:
@@ -468,7 +455,6 @@ internal sealed partial class World
         site.Crash(lose.Loss);
         Places.OnForgot(site.Name);
         _clients.Forget(site.Name);
-        if (lose.Loss != DataLoss.Table) Groups.Lose(site.Name, lose.Loss == DataLoss.Everything ? 0 : ChanceFor("loss").Next(1000));
         Later(lose.DownMs, site.Start);
     }
 
@@ -510,7 +496,6 @@ internal sealed partial class World
             Tell(cut.From, null, $"the way to {cut.To}{(cut.BothWays ? " and back" : "")} is {(isCut ? "cut" : "there again")}");
             SetCut(cut.From, cut.To, isCut);
             if (cut.BothWays) SetCut(cut.To, cut.From, isCut);
-            Groups.Cut(cut.From, cut.To, isCut);
         }
     }
 
@@ -525,7 +510,7 @@ internal sealed partial class World
     {
         foreach (var heal in _healing.ToArray()) heal();
         _healing.Clear();
-        Groups.Faults = Groups.Faults with { LeaderLostPerMille = 0 };
+        LeaderLosses.PerMille = 0;
         foreach (var site in _sites.Values)
         {
             site.Heal();

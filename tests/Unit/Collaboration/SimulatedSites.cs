@@ -23,11 +23,12 @@ using Cheops.Agent.Transport;
 using Cheops.Agent.Workflows;
 using Cheops.Proto.Links;
 using Cheops.Proto.Operations;
-using Cheops.Raft.Simulated;
+using Cheops.Raft;
 using Cheops.Store;
 using Cheops.Store.Bodies;
 using Cheops.Store.Log;
 using Cheops.Tests.Twins;
+using Cheops.Tests.Unit.Groups;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Cheops.Tests.Unit.Collaboration;
@@ -92,12 +93,12 @@ internal sealed class SimulatedSites : IAsyncDisposable
     /// <summary>The same with a key for each site.</summary>
     public async Task ReplicateAsync(int seed, Func<string, CredentialSeal> sealOf)
     {
-        Groups = new SimulatedGroups(Time, new Random(seed));
+        Groups = MemoryGroups.Simulated(Time, seed);
         foreach (var site in _sites.Values) await site.ReplicateAsync(Groups, sealOf(site.Name), new Random(++seed));
     }
 
     /// <summary>Their groups; null before they replicate.</summary>
-    public SimulatedGroups? Groups { get; private set; }
+    public MemoryGroups? Groups { get; private set; }
 
     /// <summary>Lets time pass until something is done.</summary>
     public async Task<T> WithTimeAsync<T>(Task<T> task)
@@ -230,7 +231,7 @@ internal sealed class SimulatedSites : IAsyncDisposable
         public Cheops.Agent.Api.LongCommands? LongCommands { get; private set; }
 
         /// <summary>Its groups' host; null before there is one.</summary>
-        public SimulatedGroupHost? Host { get; private set; }
+        public GroupHost? Host { get; private set; }
 
         /// <summary>What its protocol is built on; null before it replicates.</summary>
         public ProtocolParts? ProtocolParts { get; private set; }
@@ -275,7 +276,7 @@ internal sealed class SimulatedSites : IAsyncDisposable
         /// <summary>The state machines of its groups.</summary>
         public Dictionary<GroupId, Cheops.Raft.IGroupMachine> Machines { get; } = [];
 
-        public async Task ReplicateAsync(SimulatedGroups groups, CredentialSeal seal, Random chance)
+        public async Task ReplicateAsync(MemoryGroups groups, CredentialSeal seal, Random chance)
         {
             _sealingKey = seal.PublicKey;
             var contents = new BlobStore(Name, new MemoryContentStore(_all.Time), this, _deadlines, _all.Time);

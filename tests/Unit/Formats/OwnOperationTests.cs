@@ -1,3 +1,6 @@
+using Cheops.Raft.Groups;
+using Cheops.Raft.Protocol;
+
 namespace Cheops.Tests.Unit.Formats;
 
 /// <summary>The operations that agents propose by themselves or add headers to, and what the services get of them.</summary>
@@ -76,12 +79,14 @@ public sealed class OwnOperationTests : RecordedSites
     private void Record(string title)
     {
         var entries = new List<string>();
-        foreach (var group in Sites.Groups!.All.OrderBy(one => string.Join('&', one.Founding.Sites), StringComparer.Ordinal))
+        var newest = Names.SelectMany(site => Sites[site].Host!.Groups).Cast<ReplicaGroup>()
+            .GroupBy(group => string.Join(" & ", group.Founding.Sites), (name, all) => (name, all.MaxBy(one => one.Log.CommitIndex)!));
+        foreach (var (name, group) in newest.OrderBy(one => one.name, StringComparer.Ordinal))
         {
-            var name = string.Join(" & ", group.Founding.Sites);
-            for (var index = _seen.GetValueOrDefault(name) + 1; index <= group.LastIndex; _seen[name] = index++)
+            for (var index = _seen.GetValueOrDefault(name) + 1; index <= group.Log.CommitIndex; _seen[name] = index++)
             {
-                if (group[index] is [_, 1 or 6 or 7 or 8 or 11, ..] entry)
+                var logged = group.Log.ReadAsync(index).AsTask().GetAwaiter().GetResult();
+                if (logged.Kind == EntryKind.Proposed && logged.Data.ToArray() is [_, 1 or 6 or 7 or 8 or 11, ..] entry)
                     entries.Add($"{name}: {Layouts.Show(entry, one => one.Entry())}");
             }
         }

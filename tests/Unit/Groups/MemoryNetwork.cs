@@ -12,8 +12,12 @@ public sealed class MemoryNetwork
     private readonly ConcurrentDictionary<(string, string), bool> _cut = new();
     private readonly Lock _chanceGate = new();
     private readonly Random _chance;
+    private readonly TimeProvider _time;
 
-    public MemoryNetwork(int seed) => _chance = new Random(seed);
+    public MemoryNetwork(int seed, TimeProvider? time = null) => (_chance, _time) = (new Random(seed), time ?? TimeProvider.System);
+
+    /// <summary>How long a message to a site takes; no time for one that is not named.</summary>
+    public ConcurrentDictionary<string, TimeSpan> Delays { get; } = new(StringComparer.Ordinal);
 
     /// <summary>Share of messages that are lost, in thousandths.</summary>
     public int LostPerMille { get; set; }
@@ -67,6 +71,12 @@ public sealed class MemoryNetwork
         foreach (var other in _transports.Values) other.Tell(site);
     }
 
+    /// <summary>A site goes down, unless it has come up again with another transport.</summary>
+    public void Leave(IGroupTransport transport)
+    {
+        if (_transports.GetValueOrDefault(transport.Site) == transport) Leave(transport.Site);
+    }
+
     /// <summary>Cuts the link of two sites, or mends it.</summary>
     public void Cut(string a, string b, bool isCut)
     {
@@ -111,7 +121,14 @@ public sealed class MemoryNetwork
         if (Drops?.Invoke(from, to, frame) == true) return;
         if (IsLost() || !_transports.TryGetValue(to, out var transport)) return;
         Delivered++;
-        transport.Handler?.Invoke(from, message);
+        if (Delays.TryGetValue(to, out var delay)) _ = DeliverLaterAsync(delay, from, transport, message.ToArray());
+        else transport.Handler?.Invoke(from, message);
+    }
+
+    private async Task DeliverLaterAsync(TimeSpan delay, string from, Transport to, byte[] message)
+    {
+        await Task.Delay(delay, _time);
+        to.Handler?.Invoke(from, message);
     }
 
     private sealed class Transport(MemoryNetwork network, string site, string incarnation) : IGroupTransport

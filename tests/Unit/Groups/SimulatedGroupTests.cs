@@ -1,58 +1,59 @@
-using System.Text;
-using Cheops.Proto.Operations;
-using Cheops.Raft;
-using Cheops.Raft.Simulated;
-using Cheops.Tests.Unit.Mesh;
+using Cheops.Raft.Protocol;
 
 namespace Cheops.Tests.Unit.Groups;
 
-/// <summary>The twin keeps the contract, and fails as it is told to.</summary>
+/// <summary>The real host keeps the contract also with the election's twin, and then never leaves the scheduler.</summary>
 [InSimulatedTime]
 public sealed class SimulatedGroupTests : GroupContract
 {
     protected override GroupCluster Make() => new SimulatedCluster(1);
 
-    protected override GroupCluster MakePatient() => new SimulatedCluster(1, options: new GroupOptions { LeadTimeMin = TimeSpan.FromMilliseconds(300) });
+    protected override GroupCluster MakePatient() => new SimulatedCluster(1) { Options = RaftGroupTests.Patient };
 
     [Fact]
-    public void Lost_leaders_leave_an_entry_committed_or_not_and_the_same_seed_gives_the_same_run()
+    public async Task A_snapshot_travels_without_leaving_the_scheduler()
     {
-        var (first, unknown) = Run(7);
-        Assert.Equal(first, Run(7).Entries);
-        Assert.NotEmpty(unknown);
-        Assert.Contains(unknown, first.Contains);
-        Assert.Contains(unknown, e => !first.Contains(e));
+        await using var cluster = new SimulatedCluster(1);
+        cluster.Options = cluster.Options with { LogSizeKept = 4_096 };
+        var group = await cluster.FoundAsync("A", "B", "C");
+        var id = group.Founding.Id;
+        await cluster.ProposeAsync(group, "first");
+        await cluster.CrashAsync("C");
+        var last = 0L;
+        for (var i = 0; i < 40; i++) last = await cluster.InsistAsync(() => group, $"e{i}".PadRight(500));
+        foreach (var site in (string[])["A", "B"])
+        {
+            await cluster.UntilAsync(() => cluster.Host(site).Find(id)!.Status.AppliedIndex >= last, $"{site} has all");
+            cluster.Machine(site, id).ReplayFrom = last + 1;
+            await cluster.RunAsync(cluster.Host(site).ReclaimAsync());
+        }
+
+        var hasSnapshot = false;
+        cluster.Network.Sent = (_, _, frame) => hasSnapshot |= frame.Kind == GroupFrameKind.Snapshot;
+        await cluster.StartAsync("C");
+        await cluster.UntilAsync(() => cluster.Machine("C", id).Entries.Count == 41, "C catches up");
+        Assert.True(hasSnapshot);
     }
 
-    private static (List<string> Entries, List<string> Unknown) Run(int seed)
+    [Fact]
+    public async Task A_host_closes_at_once_while_it_asks_a_silent_leader_whether_it_is_there()
     {
-        var simulator = new Simulator();
-        var machine = new ListMachine();
-        var unknown = new List<string>();
-        simulator.Run(async () =>
-        {
-            var groups = new SimulatedGroups(simulator.Time, new Random(seed), new SimulatedFaults { LeaderLostPerMille = 200 });
-            var host = groups.Join("A", _ => machine);
-            var other = groups.Join("B", _ => new ListMachine());
-            var group = await host.FoundAsync(["A", "B"], null);
-            for (var i = 0; i < 100; i++) await TryProposeAsync(group, $"e{i}", unknown);
-            await group.BarrierAsync();
-            await host.DisposeAsync();
-            await other.DisposeAsync();
-        });
-        return (machine.Entries, unknown);
-    }
+        await using var cluster = new SimulatedCluster(1);
+        var group = await cluster.FoundAsync("A", "B", "C");
+        await cluster.RunAsync(group.LeadAsync("A").AsTask());
+        var members = new[] { await cluster.FindAsync("B", group.Founding.Id), await cluster.FindAsync("C", group.Founding.Id) };
+        await cluster.UntilAsync(() => members.All(member => member.Status.Leader == "A"), "both follow A");
 
-    private static async Task TryProposeAsync(IReplicaGroup group, string entry, List<string> unknown)
-    {
-        try
-        {
-            await group.ProposeAsync(Encoding.ASCII.GetBytes(entry));
-        }
-        catch (GroupException e) when (e.Error == GroupError.Unknown)
-        {
-            Assert.False(e.SurelyNotCommitted);
-            unknown.Add(entry);
-        }
+        var isAsking = false;
+        cluster.Network.Drops = (from, _, frame) => (from, frame.Kind) == ("B", GroupFrameKind.Barrier) && (isAsking = true);
+        cluster.Cut("A", "C", true);
+        await cluster.UntilAsync(() => isAsking, "C wants B's vote, and B asks A first");
+
+        // A host that spins is stopped by a bar, so that the test fails and does not hang.
+        var looks = 0;
+        cluster.Network.Looked = () => looks++;
+        cluster.Network.Bars = (_, _) => looks > 1_000;
+        await cluster.CrashAsync("B");
+        Assert.InRange(looks, 0, 100);
     }
 }

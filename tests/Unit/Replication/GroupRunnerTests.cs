@@ -3,7 +3,7 @@ using Cheops.Agent.Replication.Model;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Raft;
-using Cheops.Raft.Simulated;
+using Cheops.Raft.Protocol;
 using Cheops.Store.Table;
 using Xunit.Abstractions;
 
@@ -16,7 +16,7 @@ public sealed class GroupRunnerTests(ITestOutputHelper output)
     [Fact]
     public async Task What_was_executed_before_a_crash_is_looked_for_although_it_comes_after_the_replay()
     {
-        using var all = new SimulatedReplicas(1, new SimulatedFaults { ForgetsCommit = true });
+        using var all = new SimulatedReplicas(1, forgetsCommit: true);
         foreach (var site in all.Sites) site.Start();
         await all.CompleteAsync(all.Sites[0].FoundAsync());
         all.Sites[0].Things.Executed = all.Sites[0].Crash;
@@ -31,7 +31,7 @@ public sealed class GroupRunnerTests(ITestOutputHelper output)
     [Fact]
     public async Task What_is_recorded_further_on_in_the_log_is_not_executed_again_after_a_crash()
     {
-        using var all = new SimulatedReplicas(1, new SimulatedFaults { ForgetsCommit = true });
+        using var all = new SimulatedReplicas(1, forgetsCommit: true);
         foreach (var site in all.Sites) site.Start();
         await all.CompleteAsync(all.Sites[0].FoundAsync());
         await all.CompleteAsync(all.Sites[0].Runner!.Proposer.SubmitAsync(all.Create(1, "Site1", "a"), CancellationToken.None));
@@ -120,6 +120,7 @@ public sealed class GroupRunnerTests(ITestOutputHelper output)
         var create = all.Create(1, "Site1", "a");
         _ = Quiet(first.Runner!.Proposer.SubmitAsync(create, CancellationToken.None));
         await all.UntilAsync("it is under way", () => first.Things.Waiting == 1);
+        await all.UntilAsync("the second knows of it", () => second.Runner!.Read(state => state.TryFind(create.Id, out _)));
         first.Crash();
         first.Things.Hangs = false;
         if (isExecuted) first.Things.ExecuteLate();
@@ -143,11 +144,12 @@ public sealed class GroupRunnerTests(ITestOutputHelper output)
     public async Task Nothing_is_lost_or_doubled_when_sites_crash(int seed)
     {
         output.WriteLine($"seed {seed}");
-        using var all = new SimulatedReplicas(seed, new SimulatedFaults { LeaderLostPerMille = 30, ForgetsCommit = seed % 2 == 1 });
+        using var all = new SimulatedReplicas(seed, forgetsCommit: seed % 2 == 1);
         var chance = new Random(seed);
         foreach (var site in all.Sites) site.Start();
         await all.CompleteAsync(all.Sites[0].FoundAsync());
         foreach (var site in all.Sites) site.Things.LostPerMille = 20;
+        all.Network.LostPerMille = 30;
         for (var number = 1; number <= 60; number++)
         {
             var site = all.Sites[chance.Next(3)];
@@ -158,6 +160,7 @@ public sealed class GroupRunnerTests(ITestOutputHelper output)
             foreach (var down in all.Sites.Where(one => !one.IsUp && chance.Next(4) == 0)) down.Start();
         }
 
+        all.Network.LostPerMille = 0;
         foreach (var site in all.Sites)
         {
             site.Things.LostPerMille = 0;
@@ -222,11 +225,22 @@ public sealed class GroupRunnerTests(ITestOutputHelper output)
     [Fact]
     public async Task What_a_lost_leader_has_committed_is_not_proposed_again()
     {
-        using var all = new SimulatedReplicas(1, new SimulatedFaults { LeaderLostPerMille = 400, DelayMax = TimeSpan.FromMilliseconds(50) });
+        using var all = new SimulatedReplicas(1);
         foreach (var site in all.Sites) site.Start();
         await all.CompleteAsync(all.Sites[0].FoundAsync());
         var runner = all.Sites[0].Runner!;
-        for (var number = 1; number <= 30; number++) await all.CompleteAsync(runner.Proposer.SubmitAsync(all.Create(number, "Site1", $"k{number}"), CancellationToken.None));
+        for (var number = 1; number <= 30; number++)
+        {
+            await all.CompleteAsync(runner.Group!.LeadAsync("Site2").AsTask());
+            var lost = SwallowProposalAsync(all, isCommitted: number % 2 == 0);
+            var submitted = runner.Proposer.SubmitAsync(all.Create(number, "Site1", $"k{number}"), CancellationToken.None);
+            await lost;
+            all.CutOff("Site2", true);
+            await all.CompleteAsync(submitted);
+            all.CutOff("Site2", false);
+            await all.QuietAsync();
+        }
+
         await all.QuietAsync();
         var proposed = new List<OperationId>();
         for (var index = 1; index <= runner.AppliedIndex; index++)
@@ -242,6 +256,21 @@ public sealed class GroupRunnerTests(ITestOutputHelper output)
         }
 
         Assert.Equal(Enumerable.Range(1, 30).Select(number => new OperationId((UInt128)number)), proposed);
+    }
+
+    // Site1's next proposal does not reach the leader; or it does, and Site1 hears nothing more of that leader.
+    private static async Task SwallowProposalAsync(SimulatedReplicas all, bool isCommitted)
+    {
+        var isProposed = false;
+        all.Network.Drops = (from, to, frame) =>
+        {
+            var isProposal = (from, frame.Kind) == ("Site1", GroupFrameKind.Propose);
+            isProposed |= isProposal;
+            return isCommitted ? isProposed && (from, to) == ("Site2", "Site1") : isProposal;
+        };
+        while (!isProposed) await all.PassAsync();
+        await SimulatedTime.IdleAsync();
+        all.Network.Drops = null;
     }
 
     [Fact]

@@ -121,7 +121,7 @@ internal sealed class RestorableShops : IAsyncDisposable
     public async Task StartAsync(string site, Data? data)
     {
         if (data is null) Sites.Groups!.Lose(site);
-        else Sites.Groups!.Restore(site, data.Logs, isNoticed: false);
+        else Sites.Groups!.Restore(site, data.Log, isNoticed: false);
         Sites[site].Table = data?.Table.Crash() ?? new MemoryReplicantTable();
         Sites.Down.Remove(site);
         await Sites[site].ReplicateAsync(Sites.Groups, _seal, new Random(100 + ++_starts));
@@ -135,7 +135,7 @@ internal sealed class RestorableShops : IAsyncDisposable
         _directory.Delete(recursive: true);
     }
 
-    internal sealed record Data(MemoryReplicantTable Table, IReadOnlyDictionary<Cheops.Proto.Operations.GroupId, long> Logs);
+    internal sealed record Data(MemoryReplicantTable Table, MemoryOperationLog Log);
 
     /// <summary>Keeps JSON documents by their paths. Its ids count up from what it holds, so they repeat after a restore.</summary>
     internal sealed class Shop(int firstId)

@@ -20,9 +20,9 @@ using Cheops.Agent.Replication.Status;
 using Cheops.Agent.Transport;
 using Cheops.Proto.Operations;
 using Cheops.Raft;
-using Cheops.Raft.Simulated;
 using Cheops.Store.Log;
 using Cheops.Tests.Twins;
+using Cheops.Tests.Unit.Groups;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Cheops.Tests.Unit.Replication;
@@ -40,15 +40,16 @@ internal sealed class SimulatedReplicas : IDisposable
 
     private readonly FakeTimeProvider _time = SimulatedTime.NewClock();
     private readonly ProfileSet _profiles;
-    private readonly SimulatedGroups _groups;
+    private readonly MemoryGroups _groups;
     private readonly Random _chance;
     private readonly CredentialSeal _seal;
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("cheops-unit-");
 
-    public SimulatedReplicas(int seed, SimulatedFaults? faults = null)
+    public SimulatedReplicas(int seed, bool forgetsCommit = false)
     {
         _chance = new Random(seed);
-        _groups = new SimulatedGroups(_time, new Random(seed), faults);
+        _groups = MemoryGroups.Simulated(_time, seed);
+        _groups.ForgetsCommit = forgetsCommit;
         Assert.True(ProfileLoader.TryRead(Encoding.UTF8.GetBytes(Profile), out var profile, out _));
         _profiles = ProfileLoader.Combine([profile!], out _);
         _seal = CredentialSeal.Open(Path.Combine(_directory.FullName, "key"));
@@ -63,6 +64,9 @@ internal sealed class SimulatedReplicas : IDisposable
     public HashSet<string> Gone { get; } = [];
 
     public ConcurrentQueue<string> Warnings { get; } = new();
+
+    /// <summary>What carries the messages of the groups.</summary>
+    public MemoryNetwork Network => _groups.Network;
 
     public void Dispose()
     {
@@ -99,8 +103,8 @@ internal sealed class SimulatedReplicas : IDisposable
         "everything is done everywhere",
         () =>
         {
-            var last = Sites.Max(site => site.Runner!.AppliedIndex);
-            return Sites.All(site => site.Runner!.AppliedIndex == last && site.Runner.Read(state => state.OpenCount == 0));
+            var last = Sites.Max(site => site.Runner!.Group!.Status.LastIndex);
+            return Sites.All(site => site.Runner!.Group!.Status.AppliedIndex == last && site.Runner.Read(state => state.OpenCount == 0));
         });
 
     /// <summary>Lets time pass until a task completes, and gives what it threw.</summary>
@@ -147,7 +151,7 @@ internal sealed class SimulatedReplicas : IDisposable
         private MemoryReplicantTable? _table;
         private MemoryOperationLog? _log;
         private CancellationTokenSource? _running;
-        private SimulatedGroupHost? _host;
+        private GroupHost? _host;
         private ReplicaGroups? _groups;
 
         public string Name => name;
@@ -221,6 +225,7 @@ internal sealed class SimulatedReplicas : IDisposable
             things.Crash(_running);
             _running = null;
             _log!.Fail();
+            all._groups.Crash(name);
             _ = _host!.DisposeAsync().AsTask();
         }
 

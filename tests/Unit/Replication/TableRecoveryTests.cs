@@ -1,7 +1,6 @@
 using System.Text;
 using Cheops.Agent.Replication.Consensus.Groups;
 using Cheops.Proto.Operations;
-using Cheops.Raft.Simulated;
 using Cheops.Store.Log;
 
 namespace Cheops.Tests.Unit.Replication;
@@ -10,7 +9,7 @@ namespace Cheops.Tests.Unit.Replication;
 [InSimulatedTime]
 public sealed class TableRecoveryTests : IDisposable
 {
-    private readonly SimulatedReplicas _all = new(1, new SimulatedFaults { ForgetsCommit = true });
+    private readonly SimulatedReplicas _all = new(1, forgetsCommit: true);
     private byte[] _path = [];
 
     private SimulatedReplicas.Site First => _all.Sites[0];
@@ -53,7 +52,10 @@ public sealed class TableRecoveryTests : IDisposable
         _all.CutOff("Site1", true);
         First.Start();
         Assert.NotNull(await PassAsync(First.Recovery!.WaitAsync("numbers", _path, isRead: false)));
-        Assert.Null(await PassAsync(First.Recovery.WaitAsync("numbers", _path, isRead: true)));
+
+        // The service knows the replica only by its own id, and would respond to the meta-id that there is no such thing.
+        Assert.Null(await PassAsync(First.Recovery.WaitAsync("numbers", "/v1/things/1000"u8.ToArray(), isRead: true)));
+        Assert.NotNull(await PassAsync(First.Recovery.WaitAsync("numbers", _path, isRead: true)));
         Assert.Null(await PassAsync(First.Recovery.WaitAsync("numbers", "/v1/things/1001"u8.ToArray(), isRead: false)));
 
         // Once the group has said that it has no majority, nobody waits any more.

@@ -56,7 +56,7 @@ public sealed class RestRepairTests : CommandedSites
     public async Task A_replica_that_is_still_shown_after_its_deletion_is_recreated_however_late_its_site_reads_the_log()
     {
         await CreateAsync();
-        (_second.Ignores, Sites.Groups!.Faults) = (true, new() { DelayMax = TimeSpan.FromMilliseconds(400) });
+        (_second.Ignores, Sites.Groups!.Network.Delays["Site2"]) = (true, TimeSpan.FromMilliseconds(400));
         for (var copies = 1; copies <= 6; copies++)
         {
             _second.Things.Values.Last()["price"] = 9;

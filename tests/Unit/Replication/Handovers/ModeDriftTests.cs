@@ -67,6 +67,7 @@ public sealed class ModeDriftTests : StockedSites
         await CreateAsync(from);
         Shops["Site3"]["tea"]["price"] = 7;
         await SucceedsAsync(ModeAsync(to, more: more));
+        await Sites.PassAsync(500);
         Assert.Equal(($"{to} {to} {to}", "Site3 differs price"), (Operators(), await CheckAsync()));
     }
 }
