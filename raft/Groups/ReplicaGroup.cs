@@ -94,9 +94,12 @@ internal sealed class ReplicaGroup : IReplicaGroup
     {
         get
         {
-            var node = _node.Current;
+            // After the log has lost its end, the machine may hold entries that the log lacks. They count as a snapshot's do.
+            var (node, applied) = (_node.Current, _applier.Index);
+            var committed = Math.Max(_log.CommitIndex, applied);
             return new GroupStatus(
-                node?.Leader, node is not null, _log.Term, _members.Record.Generation, _log.LastIndex, _log.CommitIndex, _applier.Index, _proposals.Problem)
+                node?.Leader, node is not null, _log.Term, _members.Record.Generation, Math.Max(_log.LastIndex, committed), committed,
+                applied, _proposals.Problem)
             {
                 Removed = _members.IsRemoved ? [.. _members.Record.Removed.Remove(_site.Name), _site.Name] : _members.Record.Removed,
                 Dispute = _members.Dispute,

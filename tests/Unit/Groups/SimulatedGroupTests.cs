@@ -11,6 +11,20 @@ public sealed class SimulatedGroupTests : GroupContract
     protected override GroupCluster MakePatient() => new SimulatedCluster(1) { Options = RaftGroupTests.Patient };
 
     [Fact]
+    public async Task A_site_whose_log_has_lost_its_end_tells_no_more_entries_as_applied_than_as_committed()
+    {
+        await using var cluster = new SimulatedCluster(1);
+        var group = await cluster.FoundAsync("A", "B", "C");
+        var (id, last) = (group.Founding.Id, 0L);
+        for (var i = 0; i < 10; i++) last = await cluster.ProposeAsync(group, $"e{i}");
+        foreach (var site in (string[])["A", "B", "C"]) await cluster.CrashAsync(site);
+        cluster.Log("A").LoseEnd(keptPerMille: 600);
+        await cluster.StartAsync("A", checkpoint: cluster.Machine("A", id).Applied);
+        var status = cluster.Host("A").Find(id)!.Status;
+        Assert.Equal((last, last, last), (status.AppliedIndex, status.CommitIndex, status.LastIndex));
+    }
+
+    [Fact]
     public async Task A_snapshot_travels_without_leaving_the_scheduler()
     {
         await using var cluster = new SimulatedCluster(1);
