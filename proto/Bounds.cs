@@ -158,9 +158,6 @@ public static class Bounds
     /// <summary>How often sites compare without a cause, where a link is metered or digests tell of no change.</summary>
     public const int RestTalkMs = 3_600_000;
 
-    /// <summary>Most heartbeats between two comparisons of groups that differ and stay as they are.</summary>
-    public const int MeetingPauseMax = 256;
-
     /// <summary>By how many times the rest of it the silence may be longer: TCP's time-out for a lost packet, and its way.</summary>
     public const int LinkSilenceRoundTrips = 4;
 
@@ -259,12 +256,6 @@ public static class Bounds
     /// </summary>
     public const int LogReserveSize = 2 * 1024 * 1024;
 
-    /// <summary>Bytes that a record of the operation log takes beside what it carries, and a little for what that is framed in.</summary>
-    public const int LogRecordOverhead = 128;
-
-    /// <summary>Looks at a log that has grown between two tries to give it back, when nothing could be given back the last times.</summary>
-    public const int LogReclaimTicksMax = 16;
-
     /// <summary>Largest OpenAPI document from which a profile is inferred (Kubernetes' has 5 MB).</summary>
     public const int OpenApiSizeMax = 32 * 1024 * 1024;
 
@@ -273,14 +264,8 @@ public static class Bounds
     /// <summary>Bytes of one entry of a group's log, or of one piece of a snapshot; a record's payload must hold it with its framing.</summary>
     public const int GroupEntrySizeMax = 352 * 1024;
 
-    /// <summary>Largest index of an entry, and largest term; a record that tells of more is none that a group has written.</summary>
-    public const ulong GroupIndexMax = 1UL << 62;
-
     /// <summary>Largest message between the hosts of two sites, before it is cut into frames: one largest entry and its framing.</summary>
     public const int GroupMessageSizeMax = GroupEntrySizeMax + 4 * 1024;
-
-    /// <summary>Bytes of entries sent in one append, unless a single entry is larger.</summary>
-    public const int GroupAppendSizeMax = 256 * 1024;
 
     /// <summary>The round trip from which a site is far: saving a round trip is then worth more messages and syncs.</summary>
     public const int FarRoundTripMs = 20;
@@ -291,29 +276,8 @@ public static class Bounds
     /// <summary>Bytes in flight to a follower, behind which no further append leaves.</summary>
     public const int GroupPipelineSizeMax = 16 * 1024;
 
-    /// <summary>Bytes a second that time-outs expect of a line at least: a quarter of 128 kbit/s, since transfers share it.</summary>
-    public const int LineRateMin = 4_000;
-
     /// <summary>The most by which slow links lengthen a wait for a group, and so a command.</summary>
     public const int LinkAllowanceMaxMs = 120_000;
-
-    /// <summary>Bytes held of one site's messages whose fragments have not all arrived.</summary>
-    public const int GroupPartialSizeMax = 4 * GroupMessageSizeMax;
-
-    /// <summary>Most questions of one site that are being answered at once; further ones are dropped, as lost ones are.</summary>
-    public const int GroupQuestionsMax = 4096;
-
-    /// <summary>Most entries that are proposed at one site to one group and not applied yet; further ones are refused as busy.</summary>
-    public const int GroupProposalsMax = 4096;
-
-    /// <summary>Bytes of a group's newest entries kept in memory, so that they need not be read again; more only while they are not durable.</summary>
-    public const int GroupRecentSizeMax = 256 * 1024;
-
-    /// <summary>Bytes of the newest entries of all groups of a site kept in memory; more only while they are not durable.</summary>
-    public const long GroupRecentTotalMax = 8L * 1024 * 1024;
-
-    /// <summary>Groups that a site is removed from at once.</summary>
-    public const int GroupRemovalsMax = 16;
 
     /// <summary>How long one site tries to remove another from its groups, in milliseconds; what is not decided by then is told as not done.</summary>
     public const int SiteRemovalTimeMaxMs = 20_000;
@@ -324,23 +288,11 @@ public static class Bounds
     /// <summary>Replicants that the log names when their sites stop allowing each other to write.</summary>
     public const int NarrowedNamesMax = 20;
 
-    /// <summary>How long a group shows that a member has not honoured a removal, in milliseconds.</summary>
-    public const int DisputeShownMs = 24 * 3_600_000;
-
     /// <summary>Times that sites were removed from a group and came back, which a replay of its log can tell apart.</summary>
     public const int AbsencesKept = 1024;
 
     /// <summary>How long the command waits until a site, and the others that it asks, have told what became of it, in milliseconds.</summary>
     public const int SiteRemovalAnswerTimeMaxMs = 10 * SiteRemovalTimeMaxMs;
-
-    /// <summary>Fewest operations, of those that have not faded, of which a leader tells where most of them come from.</summary>
-    public const int GroupLeadOperationsMin = 20;
-
-    /// <summary>Share of a group's operations, in percent, from which on the site that sends them is given the lead.</summary>
-    public const int GroupLeadPercentMin = 67;
-
-    /// <summary>Most groups that a site is a member of. The mark of the table's checkpoint names them all.</summary>
-    public const int GroupCountMax = 32_768;
 
     // ---- the replicant table and contents (store/) -----------------------------------------------------------------
 

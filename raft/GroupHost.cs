@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
-using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Raft.Consensus;
 using Cheops.Raft.Founding;
@@ -16,6 +15,9 @@ namespace Cheops.Raft;
 /// </summary>
 public sealed class GroupHost : IGroupHost
 {
+    /// <summary>Most questions of one site that are being answered at once; further ones are dropped, as lost ones are.</summary>
+    private const int GroupQuestionsMax = 4096;
+
     private readonly GroupSite _site;
     private readonly SiteGroups _groups;
     private readonly Witnesses _witnesses;
@@ -226,7 +228,7 @@ public sealed class GroupHost : IGroupHost
     private void OnAsked(string from, GroupMessage question)
     {
         if (_site.IsClosing) return;
-        if (_questions.AddOrUpdate(from, 1, static (_, n) => n + 1) > Bounds.GroupQuestionsMax)
+        if (_questions.AddOrUpdate(from, 1, static (_, n) => n + 1) > GroupQuestionsMax)
         {
             _questions.AddOrUpdate(from, 0, static (_, n) => n - 1);
             return;

@@ -330,6 +330,9 @@ public delegate void GroupMessageHandler(string site, ReadOnlySpan<byte> message
 /// <param name="RoundTrip">Round-trip time; null when not measured.</param>
 public sealed record GroupPeer(bool IsUp, string Incarnation, TimeSpan? RoundTrip)
 {
+    /// <summary>Bytes a second that time-outs expect of a line at least: a quarter of 128 kbit/s, since transfers share it.</summary>
+    private const int LineRateMin = 4_000;
+
     /// <summary>How long a round trip may take now, with the line's queue.</summary>
     public TimeSpan Delay { get; init; } = RoundTrip ?? TimeSpan.Zero;
 
@@ -337,7 +340,7 @@ public sealed record GroupPeer(bool IsUp, string Incarnation, TimeSpan? RoundTri
     public bool IsFar => RoundTrip?.TotalMilliseconds >= Proto.Bounds.FarRoundTripMs;
 
     /// <summary>How long the slowest line takes for some bytes.</summary>
-    public static TimeSpan TimeToCarry(int bytes) => TimeSpan.FromSeconds((double)bytes / Proto.Bounds.LineRateMin);
+    public static TimeSpan TimeToCarry(int bytes) => TimeSpan.FromSeconds((double)bytes / LineRateMin);
 
     /// <summary>Whether it is known to be gone, and not merely not heard from yet.</summary>
     public bool IsAway { get; init; }

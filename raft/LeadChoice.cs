@@ -1,5 +1,3 @@
-using Cheops.Proto;
-
 namespace Cheops.Raft;
 
 /// <summary>
@@ -13,6 +11,12 @@ namespace Cheops.Raft;
 /// <param name="options">Its times.</param>
 internal sealed class LeadChoice(GroupOptions options)
 {
+    /// <summary>Fewest operations, of those that have not faded, of which a leader tells where most of them come from.</summary>
+    internal const int GroupLeadOperationsMin = 20;
+
+    /// <summary>Share of a group's operations, in percent, from which on the site that sends them is given the lead.</summary>
+    private const int GroupLeadPercentMin = 67;
+
     private readonly Lock _gate = new();
     private readonly Dictionary<string, double> _sent = new(StringComparer.Ordinal);
     private TimeSpan _fadedAt;
@@ -48,7 +52,7 @@ internal sealed class LeadChoice(GroupOptions options)
             if (_sent.Count == 0) return null;
             var (best, most) = _sent.MaxBy(one => one.Value);
             var total = _sent.Values.Sum();
-            var isClear = total >= Bounds.GroupLeadOperationsMin && 100 * most >= Bounds.GroupLeadPercentMin * total;
+            var isClear = total >= GroupLeadOperationsMin && 100 * most >= GroupLeadPercentMin * total;
             return isClear && !string.Equals(best, leader, StringComparison.Ordinal) ? best : null;
         }
     }

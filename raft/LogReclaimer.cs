@@ -15,6 +15,9 @@ namespace Cheops.Raft;
 /// </remarks>
 internal sealed class LogReclaimer(GroupSite site, SiteGroups groups, SiteMeetings meetings)
 {
+    /// <summary>Looks at a log that has grown between two tries to give it back, when nothing could be given back the last times.</summary>
+    private const int LogReclaimTicksMax = 16;
+
     private readonly GroupSite _site = site;
     private readonly SiteGroups _groups = groups;
     private readonly SiteMeetings _meetings = meetings;
@@ -78,7 +81,7 @@ internal sealed class LogReclaimer(GroupSite site, SiteGroups groups, SiteMeetin
 
     private void NoteGiven(bool isGiven)
     {
-        _ticksBetween = isGiven ? 1 : Math.Min(2 * _ticksBetween, Bounds.LogReclaimTicksMax);
+        _ticksBetween = isGiven ? 1 : Math.Min(2 * _ticksBetween, LogReclaimTicksMax);
         _ticksToReclaim = _ticksBetween;
         var isFull = !isGiven && Room < 2 << Bounds.LogPageSizeBits;
         Volatile.Write(ref _diskProblem, isFull ? DescribeHeld() : "");

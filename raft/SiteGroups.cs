@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
-using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Raft.Founding;
 using Cheops.Raft.Groups;
@@ -19,6 +18,9 @@ namespace Cheops.Raft;
 [SuppressMessage("Design", "CA1001", Justification = "A semaphore without a wait handle holds nothing to dispose of.")]
 internal sealed class SiteGroups(GroupSite site, Func<GroupFounding, IGroupMachine> machines)
 {
+    /// <summary>Most groups that a site is a member of. The mark of the table's checkpoint names them all.</summary>
+    internal const int GroupCountMax = 32_768;
+
     private readonly GroupSite _site = site;
     private readonly Func<GroupFounding, IGroupMachine> _machines = machines;
     private readonly ConcurrentDictionary<GroupId, ReplicaGroup> _open = new();
@@ -264,8 +266,8 @@ internal sealed class SiteGroups(GroupSite site, Func<GroupFounding, IGroupMachi
             return;
         }
 
-        if (_open.Count + _accepted.Count >= Bounds.GroupCountMax)
-            throw new GroupException(GroupError.Busy, $"{_site.Name} is a member of {Bounds.GroupCountMax} groups already");
+        if (_open.Count + _accepted.Count >= GroupCountMax)
+            throw new GroupException(GroupError.Busy, $"{_site.Name} is a member of {GroupCountMax} groups already");
         var recovered = new RecoveredGroup { Founding = record, OldestPosition = _site.Log.Tail };
         _site.Retention.Keep(founding.Id, recovered.OldestPosition);
         // Where the next record was to be none may be: one that does not fit on the rest of a page is on the next.

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
-using Cheops.Proto;
 using Cheops.Proto.Links;
 using Cheops.Proto.Operations;
 using Cheops.Raft.Founding;
@@ -18,6 +17,9 @@ namespace Cheops.Raft;
 [SuppressMessage("Design", "CA1001", Justification = "A semaphore without a wait handle holds nothing to dispose of.")]
 internal sealed class SiteMeetings(GroupSite site, SiteGroups groups, GroupFounder founder)
 {
+    /// <summary>Most heartbeats between two comparisons of groups that differ and stay as they are.</summary>
+    internal const int MeetingPauseMax = 256;
+
     private readonly GroupSite _site = site;
     private readonly SiteGroups _groups = groups;
     private readonly GroupFounder _founder = founder;
@@ -68,7 +70,7 @@ internal sealed class SiteMeetings(GroupSite site, SiteGroups groups, GroupFound
         _differences.TryUpdate(site, new Difference(here, there, count), before);
 
         // A difference that meetings do not end, as in a group without a majority, is looked at more and more rarely.
-        return here != there && (int.IsPow2(count) || count % Bounds.MeetingPauseMax == 0);
+        return here != there && (int.IsPow2(count) || count % MeetingPauseMax == 0);
     }
 
     private IEnumerable<ReplicaGroup> SharedWith(string site) => _groups.Open.Where(group => group.Founding.Voters.Contains(site));

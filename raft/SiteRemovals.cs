@@ -16,6 +16,9 @@ namespace Cheops.Raft;
 /// </summary>
 internal sealed class SiteRemovals(GroupSite site, SiteGroups groups, GroupFounder founder)
 {
+    /// <summary>Groups that a site is removed from at once.</summary>
+    private const int GroupRemovalsMax = 16;
+
     private readonly GroupSite _site = site;
     private readonly SiteGroups _groups = groups;
     private readonly GroupFounder _founder = founder;
@@ -31,7 +34,7 @@ internal sealed class SiteRemovals(GroupSite site, SiteGroups groups, GroupFound
         var removals = new ConcurrentQueue<SiteRemoval>();
         var groups = new ConcurrentQueue<ReplicaGroup>(_groups.Open.Where(g => g.Founding.Voters.Contains(site)));
         if (asker is null && !groups.IsEmpty) _site.Consents.Give(site);
-        await Task.WhenAll(Enumerable.Range(0, Bounds.GroupRemovalsMax).Select(_ => RemoveInTurnAsync()));
+        await Task.WhenAll(Enumerable.Range(0, GroupRemovalsMax).Select(_ => RemoveInTurnAsync()));
         return [.. removals.OrderBy(one => string.Join('&', one.Sites), StringComparer.Ordinal)];
 
         async Task RemoveInTurnAsync()
@@ -111,7 +114,7 @@ internal sealed class SiteRemovals(GroupSite site, SiteGroups groups, GroupFound
         foreach (var group in _groups.Open.Where(static group => group.BelongsHere && !group.Members.IsWitness))
         {
             var (members, sites) = (group.Members, group.Members.Remaining);
-            if (_excluding.Count >= Bounds.GroupRemovalsMax || (!members.ReachesMajority && members.Others.Length > 1)) continue;
+            if (_excluding.Count >= GroupRemovalsMax || (!members.ReachesMajority && members.Others.Length > 1)) continue;
             if (members.Others.FirstOrDefault(members.IsUnfitWitness) is { } witness) _ = ExcludeAsync(group, witness, null);
             else if (sites.Length < 3) continue;
             else if (sites.FirstOrDefault(site => _site.Transport.Peer(site) is { IsBarred: true }) is { } barred)

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Raft.Log;
 using Cheops.Raft.Protocol;
@@ -14,6 +13,9 @@ namespace Cheops.Raft.Groups;
 /// </remarks>
 internal sealed class GroupMembers
 {
+    /// <summary>How long a group shows that a member has not honoured a removal, in milliseconds.</summary>
+    private const int DisputeShownMs = 24 * 3_600_000;
+
     private readonly GroupSite _site;
     private readonly GroupLog _log;
     private readonly Applier _applier;
@@ -61,7 +63,7 @@ internal sealed class GroupMembers
     /// <inheritdoc cref="GroupStatus.Dispute"/>
     public string Dispute
     {
-        get => _dispute.Length > 0 && _site.Time.GetElapsedTime(_disputedAt).TotalMilliseconds < Bounds.DisputeShownMs ? _dispute : "";
+        get => _dispute.Length > 0 && _site.Time.GetElapsedTime(_disputedAt).TotalMilliseconds < DisputeShownMs ? _dispute : "";
         set => (_disputedAt, _dispute) = (_site.Time.GetTimestamp(), value);
     }
 

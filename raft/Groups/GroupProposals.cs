@@ -23,6 +23,9 @@ internal enum ProposalKind
 /// <summary>Gets entries into the group's log, here or where its leader is, and waits until they are applied here.</summary>
 internal sealed class GroupProposals(GroupSite site, GroupMembers members, GroupNode node, GroupLog log, Applier applier, LeadChoice choice)
 {
+    /// <summary>Most entries that are proposed at one site to one group and not applied yet; further ones are refused as busy.</summary>
+    private const int GroupProposalsMax = 4096;
+
     // How often it is looked, while an entry waits, whether there is anybody to wait for.
     private static readonly TimeSpan LookPause = TimeSpan.FromMilliseconds(100);
 
@@ -81,10 +84,10 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
         var deadline = new Deadline(_site.Time, _members.ProposeTime);
         Deadline? away = null;
         Deadline? leaderless = null;
-        if (Interlocked.Increment(ref _proposing) > Bounds.GroupProposalsMax)
+        if (Interlocked.Increment(ref _proposing) > GroupProposalsMax)
         {
             Interlocked.Decrement(ref _proposing);
-            throw new GroupException(GroupError.Busy, $"{Bounds.GroupProposalsMax} proposals to group {_members.Id} are under way here");
+            throw new GroupException(GroupError.Busy, $"{GroupProposalsMax} proposals to group {_members.Id} are under way here");
         }
 
         try

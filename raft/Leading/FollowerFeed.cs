@@ -10,6 +10,9 @@ namespace Cheops.Raft.Leading;
 /// <remarks>A heartbeat names only what the follower is known to hold, so it may overtake a large append.</remarks>
 internal sealed class FollowerFeed(Leadership leader, string follower, long firstIndex)
 {
+    /// <summary>Bytes of entries sent in one append, unless a single entry is larger.</summary>
+    private const int GroupAppendSizeMax = 256 * 1024;
+
     private readonly GroupLog _log = leader.Log;
     private readonly FollowerProgress _progress = new(firstIndex);
     private GroupPeer? _peer;
@@ -243,7 +246,7 @@ internal sealed class FollowerFeed(Leadership leader, string follower, long firs
         do
         {
             var entry = await _log.ReadAsync(index);
-            if (size > 0 && size + EntryBatch.SizeOf(entry) > Bounds.GroupAppendSizeMax) break;
+            if (size > 0 && size + EntryBatch.SizeOf(entry) > GroupAppendSizeMax) break;
             size += EntryBatch.SizeOf(entry);
             entries.Add(entry);
         }

@@ -14,6 +14,9 @@ namespace Cheops.Raft.Log;
 [SuppressMessage("Design", "CA1001", Justification = "A semaphore without a wait handle holds nothing to dispose of.")]
 internal sealed class GroupLog
 {
+    /// <summary>Bytes that a record of the operation log takes beside what it carries, and a little for what that is framed in.</summary>
+    private const int LogRecordOverhead = 128;
+
     private readonly IOperationLog _log;
     private readonly GroupLogState _state;
 
@@ -266,9 +269,9 @@ internal sealed class GroupLog
     public async Task<long> SizeToForwardAsync(long before, long neededFrom, long max)
     {
         // The five records that tell of the group itself.
-        var size = 5L * Bounds.LogRecordOverhead;
+        var size = 5L * LogRecordOverhead;
         for (long index = _state.FirstNeeded(neededFrom), until = _state.LastBefore(before); index <= until && size <= max; index++)
-            size += (await ReadAsync(index)).Bytes.Length + Bounds.LogRecordOverhead;
+            size += (await ReadAsync(index)).Bytes.Length + LogRecordOverhead;
         return size;
     }
 

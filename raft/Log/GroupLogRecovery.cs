@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using System.Text;
-using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Raft.Log;
 using Cheops.Raft.Protocol;
@@ -17,6 +16,9 @@ namespace Cheops.Raft;
 /// </remarks>
 public sealed class GroupLogRecovery
 {
+    /// <summary>Largest index of an entry, and largest term; a record that tells of more is none that a group has written.</summary>
+    private const ulong GroupIndexMax = 1UL << 62;
+
     /// <summary>Groups of which there are records.</summary>
     public int GroupCount => Groups.Count;
 
@@ -58,7 +60,7 @@ public sealed class GroupLogRecovery
 
     private static bool Take(RecoveredGroup group, long position, in LogRecord record, ReadOnlySpan<byte> payload)
     {
-        if (record.Index > Bounds.GroupIndexMax || record.Term > Bounds.GroupIndexMax) return false;
+        if (record.Index > GroupIndexMax || record.Term > GroupIndexMax) return false;
         var (index, term) = ((long)record.Index, (long)record.Term);
         switch ((GroupRecordKind)record.Kind)
         {

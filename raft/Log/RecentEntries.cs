@@ -1,4 +1,3 @@
-using Cheops.Proto;
 using Cheops.Raft.Protocol;
 
 namespace Cheops.Raft.Log;
@@ -6,13 +5,16 @@ namespace Cheops.Raft.Log;
 /// <summary>What the groups of a site hold of their newest entries together.</summary>
 internal sealed class RecentBudget
 {
+    /// <summary>Bytes of the newest entries of all groups of a site kept in memory; more only while they are not durable.</summary>
+    private const long GroupRecentTotalMax = 8L * 1024 * 1024;
+
     private long _held;
 
     /// <summary>Bytes held.</summary>
     public long Held => Volatile.Read(ref _held);
 
     /// <summary>Whether groups should hold less.</summary>
-    public bool IsSpent => Held > Bounds.GroupRecentTotalMax;
+    public bool IsSpent => Held > GroupRecentTotalMax;
 
     /// <summary>Holds more, or less.</summary>
     public void Change(long bytes) => Interlocked.Add(ref _held, bytes);
@@ -21,6 +23,11 @@ internal sealed class RecentBudget
 /// <summary>A group's newest entries in memory, without a gap up to its last one. Guarded by its owner.</summary>
 internal sealed class RecentEntries(RecentBudget budget)
 {
+    /// <summary>
+    /// Bytes of a group's newest entries kept in memory, so that they need not be read again; more only while they are not durable.
+    /// </summary>
+    private const int GroupRecentSizeMax = 256 * 1024;
+
     private LoggedEntry?[] _ring = [];
     private int _start;
     private int _count;
@@ -49,7 +56,7 @@ internal sealed class RecentEntries(RecentBudget budget)
     }
 
     /// <summary>Whether there are entries that should be let go of.</summary>
-    public bool HoldsTooMuch => _count > 0 && (_bytes > Bounds.GroupRecentSizeMax || budget.IsSpent);
+    public bool HoldsTooMuch => _count > 0 && (_bytes > GroupRecentSizeMax || budget.IsSpent);
 
     /// <summary>Lets go of the oldest entry.</summary>
     public void DropFirst()

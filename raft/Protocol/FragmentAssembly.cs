@@ -9,6 +9,9 @@ namespace Cheops.Raft.Protocol;
 /// </summary>
 internal sealed class FragmentAssembly
 {
+    /// <summary>Bytes held of one site's messages whose fragments have not all arrived.</summary>
+    internal const int GroupPartialSizeMax = 4 * Bounds.GroupMessageSizeMax;
+
     /// <summary>Bytes of each fragment's piece but the last.</summary>
     public const int PieceSize = Bounds.FramePayloadSizeMax - GroupFrame.HeaderSize;
 
@@ -45,7 +48,7 @@ internal sealed class FragmentAssembly
             if (known.Number == number) return known;
         }
 
-        while (HeldSize + size > Bounds.GroupPartialSizeMax) HeldSize -= _partials.Dequeue().Message.Length;
+        while (HeldSize + size > GroupPartialSizeMax) HeldSize -= _partials.Dequeue().Message.Length;
         var partial = new Partial(number, new byte[size]);
         _partials.Enqueue(partial);
         HeldSize += size;

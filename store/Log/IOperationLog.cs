@@ -94,9 +94,8 @@ public sealed record LogRecovery(long Records, long Begin, long Until, LogDamage
 
 /// <summary>
 /// Acknowledged records that are lost, of those that a slot tells of: all but the last <c>FasterOperationLog.LogSlotDelayMs</c>
-/// before a crash, which may
-/// be longer on a disk that is slow. The groups must get them from their other members before this site votes or
-/// acknowledges again.
+/// before a crash, which may be longer on a disk that is slow. The groups must get them from their other members before this site
+/// votes or acknowledges again.
 /// </summary>
 /// <param name="Reason">What was found.</param>
 /// <param name="Position">Position of the first record lost.</param>

@@ -3,6 +3,7 @@ using Cheops.Agent.Replication.Reads;
 using Cheops.Agent.Support;
 using Cheops.Proto;
 using Cheops.Proto.Http;
+using Cheops.Raft;
 using Cheops.Store.Table;
 
 namespace Cheops.Tests.Unit;
@@ -24,7 +25,7 @@ public sealed class BoundsTests
         Assert.True(
             Bounds.AppliedManyMax * (Bounds.LocalIdSizeMax + 64) < Bounds.GroupEntrySizeMax,
             "what is told of together fits into an entry");
-        Assert.True(5 + (Bounds.GroupCountMax * 28) <= Bounds.TableMarkSizeMax, "the mark of a checkpoint names every group");
+        Assert.True(5 + (SiteGroups.GroupCountMax * 28) <= Bounds.TableMarkSizeMax, "the mark of a checkpoint names every group");
         Assert.True(
             2 * ReplicantSearch.NameSearchTimeMaxMs < Bounds.ApiTimeMaxMs,
             "a command is still there when a search for a name was given up");

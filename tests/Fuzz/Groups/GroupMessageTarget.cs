@@ -122,7 +122,7 @@ internal sealed class GroupMessageTarget : IFuzzTarget
         var assembly = new FragmentAssembly();
         var whole = assembly.Take(frame, piece);
         for (var number = 0; number < 8; number++) assembly.Take(frame with { A = number, B = 1, C = Bounds.GroupMessageSizeMax }, piece);
-        Demand(assembly.HeldSize <= Bounds.GroupPartialSizeMax, "what is held is bounded");
+        Demand(assembly.HeldSize <= FragmentAssembly.GroupPartialSizeMax, "what is held is bounded");
         return whole is null ? 1 : 2;
     }
 }

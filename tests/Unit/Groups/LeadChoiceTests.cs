@@ -1,4 +1,3 @@
-using Cheops.Proto;
 using Cheops.Raft;
 
 namespace Cheops.Tests.Unit.Groups;
@@ -14,12 +13,12 @@ public sealed class LeadChoiceTests
     [Fact]
     public void It_belongs_to_the_site_that_clearly_sends_most_of_the_operations()
     {
-        Send(("B", Bounds.GroupLeadOperationsMin - 1));
+        Send(("B", LeadChoice.GroupLeadOperationsMin - 1));
         Assert.Null(Better("A"));
         Send(("B", 1));
         Assert.Equal("B", Better("A"));
         Assert.Null(Better("B"));
-        Send(("A", Bounds.GroupLeadOperationsMin / 2));
+        Send(("A", LeadChoice.GroupLeadOperationsMin / 2));
         Assert.Null(Better("A"));
         Send(("B", 1));
         Assert.Equal("B", Better("A"));
@@ -43,7 +42,7 @@ public sealed class LeadChoiceTests
         Assert.Equal("B", Better("A"));
         Pass(3 * Options.LeadWindow);
         Assert.Null(Better("A"));
-        Send(("C", Bounds.GroupLeadOperationsMin));
+        Send(("C", LeadChoice.GroupLeadOperationsMin));
         Assert.Equal("C", Better("A"));
     }
 

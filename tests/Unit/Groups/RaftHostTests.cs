@@ -114,7 +114,7 @@ public sealed class RaftHostTests : IAsyncLifetime
         {
             await AsleepAsync("A", "B", "C");
             var delivered = _cluster.Network.Delivered;
-            for (var beat = 0; beat < Proto.Bounds.MeetingPauseMax; beat++) _cluster.Network.Beat();
+            for (var beat = 0; beat < SiteMeetings.MeetingPauseMax; beat++) _cluster.Network.Beat();
             await Task.Delay(_cluster.Options.ElectionTimeMin);
             isSilent = delivered == _cluster.Network.Delivered;
         }

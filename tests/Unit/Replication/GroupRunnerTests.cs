@@ -1,6 +1,5 @@
 using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
-using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Raft;
 using Cheops.Raft.Protocol;
@@ -59,7 +58,7 @@ public sealed class GroupRunnerTests(ITestOutputHelper output)
         var metaId = all.Sites[0].Runner!.Read(state => state.RecentlyFinished.Single().Key.MetaId);
         for (var passed = TimeSpan.Zero; passed < new GroupOptions().LeadTimeMin; passed += TimeSpan.FromMilliseconds(5)) await all.PassAsync();
         // Of one operation three sites record what became of it: were that counted, no site would have enough.
-        for (var number = 2; number <= 2 * Bounds.GroupLeadOperationsMin; number++)
+        for (var number = 2; number <= 2 * LeadChoice.GroupLeadOperationsMin; number++)
         {
             await all.CompleteAsync(all.Sites[1].Runner!.Proposer.SubmitAsync(all.Put(number, "Site2", metaId, "a", $"v{number}"), CancellationToken.None));
             await all.QuietAsync();
