@@ -1,6 +1,6 @@
-using Cheops.Agent.Api.Contracts;
 using System.Collections.Immutable;
 using System.Text;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Mesh;
 using Cheops.Proto;
 using Cheops.Proto.Http;

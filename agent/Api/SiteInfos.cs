@@ -1,5 +1,5 @@
-using Cheops.Agent.Api.Contracts;
 using System.Collections.Immutable;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Mesh;
 
 namespace Cheops.Agent.Api;

@@ -1,5 +1,5 @@
-using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Api;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Mesh.Nats;

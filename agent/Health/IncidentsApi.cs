@@ -1,6 +1,6 @@
-using Cheops.Agent.Api.Contracts;
 using System.Collections.Immutable;
 using Cheops.Agent.Api;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Translation.Text;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 

@@ -1,7 +1,7 @@
-using Cheops.Agent.Api.Contracts;
 using System.Globalization;
 using System.Text;
 using Cheops.Agent.Api;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Runs;

@@ -1,5 +1,5 @@
-using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Api;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto;

@@ -1,6 +1,6 @@
-using Cheops.Agent.Api.Contracts;
 using System.Text;
 using Cheops.Agent.Api;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Index;

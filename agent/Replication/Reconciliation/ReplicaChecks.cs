@@ -1,4 +1,3 @@
-using Cheops.Agent.Replication.Instance.Sending;
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Cheops.Agent.Progress;
@@ -6,6 +5,7 @@ using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Instance.Copies;
 using Cheops.Agent.Replication.Instance.Credentials;
+using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Support;
