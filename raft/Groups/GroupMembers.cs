@@ -227,7 +227,11 @@ internal sealed class GroupMembers
         if (!Counts(site, answer.Frame.Incarnation) || answer.Refuses(GroupRefusal.UnknownGroup) || answer.Refuses(GroupRefusal.Incarnation) || answer.Refuses(GroupRefusal.NotMember))
         {
             StrangerMet?.Invoke(site);
-            throw new IOException($"{site} does not belong to group {Id} now");
+            var reason = $"{site} does not belong to group {Id} now";
+
+            // A leader may have appended the entry before its removal.
+            var isAppended = question.Kind == GroupFrameKind.Propose && answer.Frame.Kind == GroupFrameKind.Reply;
+            throw isAppended ? new GroupException(GroupError.Unknown, reason, false) : new IOException(reason);
         }
 
         return answer;

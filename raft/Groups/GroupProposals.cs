@@ -160,11 +160,11 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
     }
 
     /// <summary>Another member proposes an entry, and this site leads; answered when it is committed, or could not be in time.</summary>
+    /// <remarks>A refusal other than <see cref="GroupRefusal.Unable"/> says that nothing was appended, so the member may retry.</remarks>
     public async ValueTask AnswerProposeAsync(string from, GroupMessage question)
     {
         _node.Touch();
-        var node = await _node.WakeAsync(campaigns: false, _site.Closing);
-        if (node.Leadership is not { Term: var term, IsHandingOver: false } leadership || !_members.ReachesMajority)
+        if (await WakeLeadershipAsync() is not { Term: var term, IsHandingOver: false } leadership || !_members.ReachesMajority)
         {
             await _members.RefuseAsync(from, question.Frame, GroupRefusal.NotLeader);
             return;
@@ -183,12 +183,28 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
         {
             await _log.WaitCommittedAsync(index).OrCancelled(_members.ProposeTime, _site.Time, _site.Closing);
         }
-        catch (TimeoutException)
+        catch (Exception e) when (e is TimeoutException or OperationCanceledException)
         {
+            // The next leader may still commit the entry, so the member must learn its index.
             isCommitted = false;
         }
 
         await _members.ReplyAsync(from, question.Frame, index, term, isCommitted && _log.TermOf(index) == term ? 1 : 0);
+    }
+
+    // Null where this site does not lead, or its host closes.
+    private async ValueTask<Leadership?> WakeLeadershipAsync()
+    {
+        try
+        {
+            var node = await _node.WakeAsync(campaigns: false, _site.Closing);
+            return _site.IsClosing ? null : node.Leadership;
+        }
+        catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException
+            or GroupException { Error: not (GroupError.Full or GroupError.Busy) })
+        {
+            return null;
+        }
     }
 
     /// <summary>Another member asks how far is committed, and this site leads.</summary>
@@ -247,6 +263,9 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
                 throw new GroupException(GroupError.Busy, $"{leader}, which leads group {_members.Id}, has too much to do");
             case (GroupFrameKind.Refused, GroupRefusal.Full):
                 throw new GroupException(GroupError.Full, $"the disk of {leader}, which leads group {_members.Id}, is full; free some room there");
+            case (GroupFrameKind.Refused, GroupRefusal.Unable):
+                throw new GroupException(
+                    GroupError.Unknown, $"{leader}, which leads group {_members.Id}, failed or stopped after it got the entry", false);
             case (GroupFrameKind.Refused, _):
                 return await _node.PauseAsync(cancellation);
         }

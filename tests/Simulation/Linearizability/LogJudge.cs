@@ -86,7 +86,8 @@ public static class LogJudge
         foreach (var (index, place) in log.Where(one => one.Value.Call is null))
         {
             if (open.TryGetValue(place.Entry, out var same) && same.TryPeek(out var first) && first.BegunAt < place.GivenAt) place.Call = same.Dequeue();
-            else yield return $"{place.Entry} at place {index} was proposed by nobody, or by somebody who was told that it is not there";
+            else yield return $"{place.Entry} at place {index} was proposed by nobody, or by somebody who was told that it is not there"
+                + string.Concat(calls.Where(call => call.Entry == place.Entry).Select(call => $"; {call}"));
         }
     }
 

@@ -25,6 +25,27 @@ public sealed class SimulatedGroupTests : GroupContract
     }
 
     [Fact]
+    public async Task An_entry_whose_leader_stops_before_the_commit_is_not_appended_again()
+    {
+        await using var cluster = new SimulatedCluster(1);
+        var group = await cluster.FoundAsync("A", "B", "C");
+        var id = group.Founding.Id;
+        await cluster.RunAsync(group.LeadAsync("A").AsTask());
+        var member = await cluster.FindAsync("B", id);
+        var before = await cluster.InsistAsync(() => member, "first");
+
+        // Both followers get the entry, and the leader hears from neither.
+        cluster.Network.Drops = (_, to, frame) => (to, frame.Kind) == ("A", GroupFrameKind.Reply);
+        var proposing = cluster.ProposeAsync(member, "once");
+        await cluster.UntilAsync(() => member.Status.LastIndex > before, "B has the entry");
+        await cluster.RunAsync(cluster.Host("A").DisposeAsync().AsTask());
+
+        Assert.Equal(before + 1, await proposing);
+        await cluster.InsistAsync(() => member, "last");
+        Assert.Equal(3, cluster.Machine("B", id).Entries.Count);
+    }
+
+    [Fact]
     public async Task A_snapshot_travels_without_leaving_the_scheduler()
     {
         await using var cluster = new SimulatedCluster(1);
