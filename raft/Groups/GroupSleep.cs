@@ -18,6 +18,9 @@ internal sealed class GroupSleep(
     private readonly GroupLog _log = log;
     private readonly Applier _applier = applier;
 
+    // Only a leader can commit the log's last entries or drop them, also where all members hold the same.
+    private bool HasUndecidedEnd => _log.CommitIndex < _log.LastIndex;
+
     /// <summary>
     /// Puts the group to sleep when nobody has used it for a while: at the leader, when all members that are reached have
     /// what it has; elsewhere only when nobody leads, and there is nothing to wait for.
@@ -27,7 +30,7 @@ internal sealed class GroupSleep(
         if (_node.Current is not { } node) return;
         await _changes.RejoinAsync(node);
         if (node.Leader is not null) _node.Owes = false;
-        if (!IsIdle() || (_node.Owes && _members.ReachesMajority)) return;
+        if (!IsIdle() || ((_node.Owes || HasUndecidedEnd) && _members.ReachesMajority)) return;
         if (node.Leader is null) await _node.StopAsync(node);
         if (node.Leadership is not { IsEstablished: true, IsFallingAsleep: false } leadership || _members.HasStrangers()) return;
         if (!_members.Others.All(other => !_members.IsReachable(other) || leadership.FeedOf(other)?.MatchIndex == _log.LastIndex)) return;
@@ -48,7 +51,8 @@ internal sealed class GroupSleep(
         var (index, term) = _log.Last;
         var isAhead = term > there.LastTerm || (term == there.LastTerm && index > there.LastIndex);
         var isAlike = term == there.LastTerm && index == there.LastIndex;
-        if (!_members.BelongsHere || !(isAhead || (isAlike && _log.CommitIndex > there.CommitIndex))) return;
+        var sleepsUndecided = HasUndecidedEnd && _node.Current is null;
+        if (!_members.BelongsHere || !(isAhead || (isAlike && (_log.CommitIndex > there.CommitIndex || sleepsUndecided)))) return;
         try
         {
             _node.Touch();

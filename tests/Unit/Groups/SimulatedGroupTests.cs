@@ -1,3 +1,4 @@
+using Cheops.Proto.Operations;
 using Cheops.Raft.Protocol;
 
 namespace Cheops.Tests.Unit.Groups;
@@ -43,6 +44,29 @@ public sealed class SimulatedGroupTests : GroupContract
         Assert.Equal(before + 1, await proposing);
         await cluster.InsistAsync(() => member, "last");
         Assert.Equal(3, cluster.Machine("B", id).Entries.Count);
+    }
+
+    [Fact]
+    public async Task An_entry_that_all_hold_and_nobody_knows_as_committed_is_applied_when_the_links_are_back()
+    {
+        await using var cluster = new SimulatedCluster(1);
+        cluster.Options = cluster.Options with { IdleTime = TimeSpan.FromSeconds(1) };
+        string[] sites = ["A", "B", "C"];
+        var group = await cluster.FoundAsync(sites);
+        var id = group.Founding.Id;
+        await cluster.RunAsync(group.LeadAsync("A").AsTask());
+        var before = await cluster.ProposeAsync(group, "first");
+
+        cluster.Network.Drops = (_, to, frame) => (to, frame.Kind) == ("A", GroupFrameKind.Reply);
+        var proposing = cluster.ProposeAsync(group, "undecided");
+        await cluster.UntilAsync(() => sites.All(site => cluster.Host(site).Find(id)?.Status.LastIndex > before), "all have the entry");
+        foreach (var site in sites) cluster.CutOff(site, true);
+        await Assert.ThrowsAsync<GroupException>(() => proposing);
+        await cluster.UntilAsync(() => sites.All(site => !cluster.Host(site).Find(id)!.Status.IsAwake), "all sleep");
+
+        cluster.Network.Drops = (_, _, _) => false;
+        foreach (var site in sites) cluster.CutOff(site, false);
+        await cluster.UntilAsync(() => sites.All(site => cluster.Machine(site, id).Entries.Count == 2), "all apply it");
     }
 
     [Fact]
