@@ -30,7 +30,7 @@ internal sealed class GroupSleep(
         if (_node.Current is not { } node) return;
         await _changes.RejoinAsync(node);
         if (node.Leader is not null) _node.Owes = false;
-        if (!IsIdle() || ((_node.Owes || HasUndecidedEnd) && _members.ReachesMajority)) return;
+        if (!IsIdle() || (_node.Owes && _members.ReachesMajority)) return;
         if (node.Leader is null) await _node.StopAsync(node);
         if (node.Leadership is not { IsEstablished: true, IsFallingAsleep: false } leadership || _members.HasStrangers()) return;
         if (!_members.Others.All(other => !_members.IsReachable(other) || leadership.FeedOf(other)?.MatchIndex == _log.LastIndex)) return;
