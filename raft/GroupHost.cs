@@ -79,6 +79,7 @@ public sealed class GroupHost : IGroupHost
         var pause = _site.Options.IdleTime / 4;
         _tick = time.CreateTimer(_ => Tick(), null, pause, pause);
         foreach (var group in _groups.Open) group.Replay();
+        foreach (var group in _groups.Open) _ = group.WakeIfUndecidedAsync();
         foreach (var site in _groups.Open.SelectMany(g => g.Record.Voters).Distinct().Where(s => !_site.IsHere(s))) _ = _meetings.MeetAsync(site);
     }
 
@@ -186,10 +187,7 @@ public sealed class GroupHost : IGroupHost
         _removals.ExcludeShutOut();
         if (_site.Copy is { IsDoubted: true, HasHeardAny: true } && _groups.Open.All(group => group.IsWhole)) _site.Copy.EndDoubt();
         _reclaimer.ReclaimAtTick();
-        foreach (var group in _groups.Open)
-        {
-            if (group.Node.IsAwake) _ = TickAsync(group);
-        }
+        foreach (var group in _groups.Open) _ = group.Node.IsAwake ? TickAsync(group) : group.WakeIfUndecidedAsync();
     }
 
     private static async Task TickAsync(ReplicaGroup group)

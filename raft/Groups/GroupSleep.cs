@@ -30,7 +30,7 @@ internal sealed class GroupSleep(
         if (_node.Current is not { } node) return;
         await _changes.RejoinAsync(node);
         if (node.Leader is not null) _node.Owes = false;
-        if (!IsIdle() || (_node.Owes && _members.ReachesMajority)) return;
+        if (!IsIdle() || ((_node.Owes || HasUndecidedEnd) && _members.ReachesMajority)) return;
         if (node.Leader is null) await _node.StopAsync(node);
         if (node.Leadership is not { IsEstablished: true, IsFallingAsleep: false } leadership || _members.HasStrangers()) return;
         if (!_members.Others.All(other => !_members.IsReachable(other) || leadership.FeedOf(other)?.MatchIndex == _log.LastIndex)) return;
@@ -46,24 +46,18 @@ internal sealed class GroupSleep(
     }
 
     /// <summary>Another member stands elsewhere: whoever has more campaigns, and gives it to the other.</summary>
-    public async Task CompareAsync(ComparedGroup there)
+    public Task CompareAsync(ComparedGroup there)
     {
         var (index, term) = _log.Last;
         var isAhead = term > there.LastTerm || (term == there.LastTerm && index > there.LastIndex);
         var isAlike = term == there.LastTerm && index == there.LastIndex;
-        var sleepsUndecided = HasUndecidedEnd && _node.Current is null;
-        if (!_members.BelongsHere || !(isAhead || (isAlike && (_log.CommitIndex > there.CommitIndex || sleepsUndecided)))) return;
-        try
-        {
-            _node.Touch();
-            _node.Owes = true;
-            await _node.WakeAsync(campaigns: !_members.IsWitness, _site.Closing);
-        }
-        catch (Exception e) when (e is GroupException or OperationCanceledException or OperationLogException or ObjectDisposedException)
-        {
-            // It is woken when it is used.
-        }
+        if (isAhead || (isAlike && _log.CommitIndex > there.CommitIndex)) return WakeForElectionAsync();
+        return isAlike ? WakeIfUndecidedAsync() : Task.CompletedTask;
     }
+
+    /// <summary>Wakes a sleeping group whose last entries can be decided now. A group of one site has no comparison that would.</summary>
+    public Task WakeIfUndecidedAsync() =>
+        !_node.IsAwake && HasUndecidedEnd && _members.ReachesMajority ? WakeForElectionAsync() : Task.CompletedTask;
 
     /// <summary>The leader asks whether this site can fall asleep too: not when it is used, or holds something else.</summary>
     public async ValueTask AnswerSleepAsync(string from, GroupFrame question)
@@ -79,6 +73,21 @@ internal sealed class GroupSleep(
         await _applier.WaitAsync(question.A).OrCancelled(_site.Closing);
         if (_node.Current is { } node) await FallAsleepAsync(node);
         await _members.ReplyAsync(from, question, 1);
+    }
+
+    private async Task WakeForElectionAsync()
+    {
+        if (!_members.BelongsHere) return;
+        try
+        {
+            _node.Touch();
+            _node.Owes = true;
+            await _node.WakeAsync(campaigns: !_members.IsWitness, _site.Closing);
+        }
+        catch (Exception e) when (e is GroupException or OperationCanceledException or OperationLogException or ObjectDisposedException)
+        {
+            // The next tick, comparison or use tries again.
+        }
     }
 
     private bool IsIdle() =>

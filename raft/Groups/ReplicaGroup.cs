@@ -148,6 +148,9 @@ internal sealed class ReplicaGroup : IReplicaGroup
     /// <inheritdoc cref="GroupSleep.SleepIfIdleAsync"/>
     public Task SleepIfIdleAsync() => _sleep.SleepIfIdleAsync();
 
+    /// <inheritdoc cref="GroupSleep.WakeIfUndecidedAsync"/>
+    public Task WakeIfUndecidedAsync() => _sleep.WakeIfUndecidedAsync();
+
     /// <inheritdoc cref="GroupLead.GiveLeadAsync"/>
     public Task GiveLeadAsync() => _lead.GiveLeadAsync();
 

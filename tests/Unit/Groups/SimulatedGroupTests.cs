@@ -70,6 +70,71 @@ public sealed class SimulatedGroupTests : GroupContract
     }
 
     [Fact]
+    public async Task A_group_that_has_a_majority_stays_awake_until_its_last_entry_is_decided()
+    {
+        await using var cluster = new SimulatedCluster(1);
+        cluster.Options = cluster.Options with { IdleTime = TimeSpan.FromSeconds(1) };
+        string[] sites = ["A", "B", "C"];
+        var group = await cluster.FoundAsync(sites);
+        var id = group.Founding.Id;
+        await cluster.RunAsync(group.LeadAsync("A").AsTask());
+        await cluster.ProposeAsync(group, "first");
+
+        // The links stay up, so no comparison follows.
+        cluster.Network.Drops = (_, _, frame) => frame.Kind == GroupFrameKind.Reply;
+        await Assert.ThrowsAsync<GroupException>(() => cluster.ProposeAsync(group, "undecided"));
+        for (var begun = cluster.Time.GetTimestamp(); cluster.Time.GetElapsedTime(begun).TotalSeconds < 10; await cluster.PassAsync())
+            Assert.All(sites, site => Assert.True(cluster.Host(site).Find(id)!.Status.IsAwake));
+
+        cluster.Network.Drops = null;
+        await cluster.UntilAsync(() => sites.All(site => cluster.Machine(site, id).Entries.Count == 2), "all apply it");
+    }
+
+    [Fact]
+    public async Task A_group_of_one_site_applies_its_last_entry_again_after_a_crash()
+    {
+        await using var cluster = new SimulatedCluster(1);
+        var group = await cluster.FoundAsync("A");
+        await cluster.ProposeAsync(group, "last");
+
+        await cluster.CrashAsync("A");
+        await cluster.StartAsync("A");
+
+        await cluster.UntilAsync(() => cluster.Machine("A", group.Founding.Id).Entries.Contains("last"), "A applies it unasked");
+    }
+
+    [Fact]
+    public async Task A_leader_that_gives_no_reason_for_a_refusal_may_have_appended_the_entry()
+    {
+        await using var cluster = new SimulatedCluster(1);
+        var group = await cluster.FoundAsync("A", "B", "C");
+        await cluster.RunAsync(group.LeadAsync("A").AsTask());
+        var member = await cluster.FindAsync("B", group.Founding.Id);
+        await cluster.InsistAsync(() => member, "first");
+        GroupFrame? ofLeader = null;
+        cluster.Network.Sent = (from, _, frame) => ofLeader = from == "A" ? frame : ofLeader;
+        await cluster.UntilAsync(() => ofLeader is not null, "A sends a heartbeat");
+
+        // Releases up to 0.2.0 respond so when they stop while they wait for the commit.
+        var proposals = new List<GroupFrame>();
+        cluster.Network.Drops = (_, _, frame) =>
+        {
+            if (frame.Kind == GroupFrameKind.Propose) proposals.Add(frame);
+            return frame.Kind == GroupFrameKind.Propose;
+        };
+        var proposing = cluster.ProposeAsync(member, "perhaps");
+        await cluster.UntilAsync(() => proposals.Count > 0, "B proposes");
+        var refusal = new byte[GroupFrame.HeaderSize];
+        var unable = ofLeader!.Value with { Kind = GroupFrameKind.Refused, Request = proposals[0].Request, A = (long)GroupRefusal.Unable };
+        unable.Write(refusal);
+        cluster.Network.Inject("A", "B", refusal);
+
+        var failure = await Assert.ThrowsAsync<GroupException>(() => proposing);
+        Assert.Contains("failed or stopped after it got the entry", failure.Message, StringComparison.Ordinal);
+        Assert.Equal((GroupError.Unknown, 1), (failure.Error, proposals.Count));
+    }
+
+    [Fact]
     public async Task A_snapshot_travels_without_leaving_the_scheduler()
     {
         await using var cluster = new SimulatedCluster(1);
