@@ -126,6 +126,9 @@ internal sealed class NumbersSites : IAsyncDisposable
                 $"no operation is left at Site{site}",
                 async () =>
                 {
+                    // After a start, a site lists an operation only when a leader has committed its entry again.
+                    last = "a group has entries that are not applied";
+                    if (!await HasAppliedAllAsync(site)) return false;
                     var open = await OperationsAsync(site);
                     last = string.Join('\n', open.Take(10));
                     return open.Count == 0;
@@ -163,6 +166,14 @@ internal sealed class NumbersSites : IAsyncDisposable
     public void AssertNowhere(string key)
     {
         foreach (var service in _services) Assert.DoesNotContain(service.Things, thing => thing.Key == key);
+    }
+
+    private async Task<bool> HasAppliedAllAsync(int site)
+    {
+        using var document = JsonDocument.Parse(await Impatient.GetStringAsync(new Uri($"{Mesh[site].ApiUrl}/_cheops/v1/groups")));
+        return document.RootElement.GetProperty("groups").EnumerateArray().All(group =>
+            group.TryGetProperty("operator", out _)
+            || group.GetProperty("appliedIndex").GetInt64() >= group.GetProperty("lastIndex").GetInt64());
     }
 
     public async ValueTask DisposeAsync()

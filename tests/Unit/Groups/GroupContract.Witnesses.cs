@@ -48,6 +48,8 @@ public abstract partial class GroupContract
         await Cluster.GiveWitnessAsync(id, "W");
         foreach (var site in new[] { "A", "B" }) Assert.Null(await Cluster.LookForWitnessAsync(site, id, "X"));
 
+        // A witness that goes before it has heard of the group has nothing to learn later.
+        await Cluster.FindAsync("W", id);
         await Cluster.CrashAsync("W");
         await Cluster.GiveWitnessAsync(id, "X");
         await Cluster.StartAsync("W");
