@@ -662,7 +662,7 @@ public static class Bounds
     /// <summary>Fields of a replicant that sites compare after actions.</summary>
     public const int MergeTouchedMax = 256;
 
-    /// <summary>How often a site insists between two changes of users.</summary>
+    /// <summary>How often a site reasserts its values between two changes of users.</summary>
     public const int MergeReassertionsMax = 2;
 
     /// <summary>Operations of each site that a replicant's backlog names.</summary>

@@ -69,7 +69,7 @@ internal readonly struct PlannedRequest
     /// <summary>Whether the request runs here only because nothing says otherwise: what it names may be a replicant of other sites.</summary>
     public bool MayBeElsewhere { get; init; }
 
-    /// <summary>Whether a client's own scope names the service's sites, so that it sees replicants as wholes.</summary>
+    /// <summary>Whether a client's own scope names the service's sites, so that it sees replicants as aggregates.</summary>
     public bool ReadsAggregates { get; init; }
 
     /// <summary>The scope's <c>&amp;</c>, where a client's request names one resource that any of its sites may have; else null.</summary>

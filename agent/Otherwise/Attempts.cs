@@ -37,8 +37,8 @@ internal sealed class Attempts : IDisposable
     private readonly bool _isOfItem;
     private FirstStep _step = new(FirstAction.TryNext, 0, true);
     private bool _mayBeAnother;
-    private Call? _kept;
-    private Call? _last;
+    private OwnedCall? _kept;
+    private OwnedCall? _last;
 
     public Attempts(string site, Exchange exchange, FirstPlan plan)
     {
@@ -56,26 +56,27 @@ internal sealed class Attempts : IDisposable
     public Plan Next => _alternatives[_step.Index];
 
     /// <summary>Becomes the owner of the call to <see cref="Next"/>.</summary>
-    public Call Add(Call call) => _last = call;
+    public Call Add(Call call) => (_last = new(call)).Call;
 
     /// <summary>Judges the call that was added last; null when another location is to be tried.</summary>
     /// <param name="notKept">Why the request's body cannot be sent again; null when it can.</param>
     public Conclusion? Judge(BodyStoreException? notKept)
     {
-        var outcome = _last!.Outcome;
+        var last = _last!.Call;
+        var outcome = last.Outcome;
         Trail.Add(Next, outcome);
-        if (_last.Problem is { Kind: CallProblems.NotAllowedKind } refusal) _notAllowed.Add(refusal.Detail);
+        if (last.Problem is { Kind: CallProblems.NotAllowedKind } refusal) _notAllowed.Add(refusal.Detail);
 
         // The site has refused a change of its own resource. The next one may have any other under that number.
-        if (_isOfItem && _last is { HasAnswer: true, Outcome: { Kind: AttemptKind.Answered, Status: 400 or 409 or 412 or 422 } })
+        if (_isOfItem && last is { HasAnswer: true, Outcome: { Kind: AttemptKind.Answered, Status: 400 or 409 or 412 or 422 } })
             return new(Take(ref _last), CallProblems.Lost());
 
         _step = _decision.Next(outcome);
-        if (_kept is not null && Supersedes(outcome, _kept.Outcome)) Take(ref _kept)!.Release();
-        if (_step.Action != FirstAction.TryNext) return Conclude(_last);
+        if (_kept is not null && Supersedes(outcome, _kept.Call.Outcome)) Drop(ref _kept);
+        if (_step.Action != FirstAction.TryNext) return Conclude(last);
         _mayBeAnother |= _number is not null && outcome is not { Kind: AttemptKind.Answered, Status: 404 or 410 };
-        if (_kept is null && IsWorthKeeping(_last)) _kept = Take(ref _last);
-        else Take(ref _last)!.Release();
+        if (_kept is null && IsWorthKeeping(last)) (_kept, _last) = (_last, null);
+        else Drop(ref _last);
 
         // A refusal of one location is no response to a scope that names further ones, which were not asked.
         return notKept is null ? null : new(null, OtherwiseProblems.BodyNotKept(notKept, _step.RetrySafe, Trail.ToString()));
@@ -84,13 +85,19 @@ internal sealed class Attempts : IDisposable
     /// <inheritdoc/>
     public void Dispose()
     {
-        Take(ref _kept)?.Release();
-        Take(ref _last)?.Release();
+        Drop(ref _kept);
+        Drop(ref _last);
     }
 
-    private static Call? Take(ref Call? held)
+    private static void Drop(ref OwnedCall? held)
     {
-        var call = held;
+        held?.Dispose();
+        held = null;
+    }
+
+    private static Call? Take(ref OwnedCall? held)
+    {
+        var call = held?.Take();
         held = null;
         return call;
     }

@@ -71,7 +71,7 @@ internal sealed class FastestReads(SiteClient siteClient, WorkflowTable workflow
     {
         public async ValueTask HandleAsync(Exchange exchange)
         {
-            (await siteClient.TryAsync(request with { Exchange = exchange, IsProbe = true }, site)).Release();
+            new OwnedCall(await siteClient.TryAsync(request with { Exchange = exchange, IsProbe = true }, site)).Dispose();
             exchange.AbortClient();
         }
     }

@@ -19,14 +19,14 @@ internal sealed class LentReads(SiteClient siteClient, UserFinder users, Lending
     /// <inheritdoc/>
     public async ValueTask RunAsync(PlannedRequest request, Plan plan)
     {
-        var call = await siteClient.TryAsync(request, ((SitePlan)plan).Site);
-        if (call is { HasAnswer: true, Outcome.Status: 404 } && await TryLenderAsync(request) is { } there)
-        {
-            call.Release();
-            call = there;
-        }
-
+        var call = await FindAsync(request, ((SitePlan)plan).Site);
         await call.AnswerClientAsync();
+    }
+
+    private async ValueTask<Call> FindAsync(PlannedRequest request, string here)
+    {
+        using var local = new OwnedCall(await siteClient.TryAsync(request, here));
+        return local.Status == 404 ? await TryLenderAsync(request) ?? local.Take() : local.Take();
     }
 
     private async ValueTask<Call?> TryLenderAsync(PlannedRequest request)
@@ -34,9 +34,7 @@ internal sealed class LentReads(SiteClient siteClient, UserFinder users, Lending
         if (lending.LenderOf(request) is not { } site) return null;
         var (user, problem) = await users.FindAsync(request.Exchange, request.Profile, new SitePlan(site, IsLocal: false));
         if (problem is not null || request.Exchange.ClientGone) return null;
-        var call = await siteClient.TryAsync(request with { User = user ?? request.User }, site);
-        if (call is { HasAnswer: true, Outcome.Status: >= 200 and < 400 }) return call;
-        call.Release();
-        return null;
+        using var lent = new OwnedCall(await siteClient.TryAsync(request with { User = user ?? request.User }, site));
+        return lent.Status is >= 200 and < 400 ? lent.Take() : null;
     }
 }

@@ -25,15 +25,16 @@ internal sealed class OneSite(SiteClient siteClient, TokenUsers tokens) : IColla
     private async ValueTask AnswerAsync(ValueTask<Call> trying, Exchange? ofOther, ServiceProfile profile, bool isKnown, string at)
     {
         var call = await trying;
-        if (ofOther is null || call.Outcome.Status != 401 || !(isKnown || await IsAcceptedHereAsync(ofOther, profile)))
-        {
-            await call.AnswerClientAsync();
-            return;
-        }
+        if (ofOther is not null && call.Outcome.Status == 401) call = await ExplainAsync(call, ofOther, profile, isKnown, at);
+        await call.AnswerClientAsync();
+    }
 
-        // Told of a 401, clients get themselves a new token and repeat: that helps only where this site does not take the old one either.
-        call.Release();
-        await ofOther.RespondAsync(RequestProblems.UserNotTaken(at, isKnown));
+    // After a 401, clients get themselves a new token and repeat. That helps only where this site does not take the old one either.
+    private async Task<Call> ExplainAsync(Call call, Exchange exchange, ServiceProfile profile, bool isKnown, string at)
+    {
+        using var refusal = new OwnedCall(call);
+        var isUser = isKnown || await IsAcceptedHereAsync(exchange, profile);
+        return isUser ? new Call(exchange, RequestProblems.UserNotTaken(at, isKnown)) : refusal.Take();
     }
 
     private Task<bool> IsAcceptedHereAsync(Exchange exchange, ServiceProfile profile) =>

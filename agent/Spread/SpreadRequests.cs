@@ -80,7 +80,8 @@ internal sealed class SpreadRequests(
         {
             ReadWay.MarkedList => RespondedAsync(_marked.RunAsync(request)),
             ReadWay.OwnSite => RespondedAsync(ReadResponder.ForwardAsync(siteClient, request, site)),
-            ReadWay.List => _lists.TryAsync(request, sites, read.Query),
+            // The query is parsed anew: a read under '&&' may have put meta-ids into the path since it was classified.
+            ReadWay.List => _lists.TryAsync(request, sites),
             ReadWay.Search => new(_searches.TryAsync(request, sites)),
             ReadWay.Watch => new(_watches.TryAsync(request, sites)),
             ReadWay.RefusedWatch => RespondedAsync(JoinedWatches.RefuseAsync(request.Exchange, sites)),

@@ -4,8 +4,8 @@ using Cheops.Proto;
 namespace Cheops.Agent.Support;
 
 /// <summary>
-/// The short time-outs after which a client gets another response, though nothing has failed. They are those of <see cref="Bounds"/>,
-/// unless a test has started this process: a busy machine misses them, so <see cref="SlackVariable"/> lengthens them all alike.
+/// The short time-outs after which a client gets another response, though nothing has failed. A busy machine misses them, so a test
+/// that starts this process can lengthen them all alike with <see cref="SlackVariable"/>.
 /// </summary>
 public static class Timeouts
 {

@@ -107,7 +107,13 @@ internal sealed class DotNextElection : RaftCluster<DotNextMember>, IElection
         var result = await AppendEntriesAsync(
             _voters.IdOf(from), append.Term, new ReceivedEntries(append.Entries), append.IndexBefore, append.TermBefore, commitIndex: 0,
             stateVersion: 1, cancellation);
-        return new AppendResponse(result.Term, (AppendResult)result.Value.Result, result.Value.LastIndex);
+        var taken = result.Value.Result switch
+        {
+            HeartbeatResult.Replicated => AppendResult.Taken,
+            HeartbeatResult.ReplicatedWithLeaderTerm => AppendResult.TakenWithLeaderTerm,
+            _ => AppendResult.Rejected,
+        };
+        return new AppendResponse(result.Term, taken, result.Value.LastIndex);
     }
 
     async Task IElection.StopAsync()

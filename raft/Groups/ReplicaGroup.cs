@@ -213,7 +213,9 @@ internal sealed class ReplicaGroup : IReplicaGroup
 
         if (_members.IsUnheard(from))
         {
-            await _members.RefuseAsync(from, question.Frame, GroupRefusal.Unable);
+            // Unable would tell a proposer that its entry may have been appended.
+            var refusal = question.Frame.Kind == GroupFrameKind.Propose ? GroupRefusal.NotLeader : GroupRefusal.Unable;
+            await _members.RefuseAsync(from, question.Frame, refusal);
             return;
         }
 

@@ -15,8 +15,7 @@ public sealed class FasterOperationLog : IOperationLog
 {
     /// <summary>
     /// Milliseconds after a commit of the operation log until its slots tell of it. Damage of what was appended after that can be mistaken
-    /// for
-    /// what a crash left half written.
+    /// for what a crash left half written.
     /// </summary>
     internal const int LogSlotDelayMs = 100;
 

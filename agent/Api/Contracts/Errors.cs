@@ -1,3 +1,5 @@
+using System.Text.Json.Serialization;
+
 namespace Cheops.Agent.Api.Contracts;
 
 /// <summary>What commands read of an error: of a problem document, or of a response of <c>/readyz</c> or <c>/explain</c>.</summary>
@@ -9,6 +11,8 @@ internal sealed class ErrorResponse : ApiBody
 
     public string? Detail { get; set; }
 
+    /// <summary>A service's listener, at which a command was pointed by mistake, may have an object here.</summary>
+    [JsonConverter(typeof(AnyAsTextConverter))]
     public string? Error { get; set; }
 }
 

@@ -22,7 +22,6 @@ internal sealed class HeadPreparation(Passages passages)
     ];
 
     /// <summary>Sets the edits of one call.</summary>
-    /// <param name="request">The request.</param>
     /// <param name="edits">The edits, still empty.</param>
     /// <param name="asserted">The user to assert in the head, as a front proxy does; null where it travels in the link's opening.</param>
     /// <param name="isRead">Whether the agent must read the answer.</param>

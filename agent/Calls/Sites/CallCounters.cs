@@ -5,7 +5,6 @@ using Cheops.Agent.Planning;
 namespace Cheops.Agent.Calls.Sites;
 
 /// <summary>What calls came to, for metrics and for <c>fastest</c>.</summary>
-/// <param name="time">The clock.</param>
 internal sealed class CallCounters(TimeProvider time)
 {
     private readonly ConcurrentDictionary<(string Service, string Peer), SendingCounters> _sendings = new();

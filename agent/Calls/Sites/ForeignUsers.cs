@@ -29,7 +29,6 @@ internal sealed class ForeignUsers(string site, IMesh mesh, ISiteSigner? signer)
     }
 
     /// <summary>The user that a service is told of.</summary>
-    /// <param name="service">The service.</param>
     /// <param name="proxy">Its rules for names.</param>
     /// <param name="user">The user at the site where the request entered.</param>
     /// <param name="via">The request's way, whose last site is proven; empty for a request of this site.</param>

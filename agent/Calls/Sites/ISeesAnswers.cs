@@ -7,7 +7,6 @@ internal interface ISeesAnswers
     bool Concerns(in PlannedRequest request, int status);
 
     /// <summary>Sees one. The client waits.</summary>
-    /// <param name="request">The request.</param>
     /// <param name="status">The status of the answer.</param>
     ValueTask SeeAsync(SiteClient siteClient, PlannedRequest request, int status);
 

@@ -58,8 +58,6 @@ internal sealed class Lending(LoanBook book)
 
     /// <summary>2. The instance here has accepted a change.</summary>
     /// <param name="workflow">The change's workflow.</param>
-    /// <param name="service">The service.</param>
-    /// <param name="profile">Its profile.</param>
     /// <param name="method">The request's method.</param>
     /// <param name="path">The request's path.</param>
     /// <param name="location">The response's <c>Location</c>; empty for none.</param>

@@ -60,9 +60,7 @@ internal sealed class SiteClient(
     /// <summary>Names the users of other sites.</summary>
     public ForeignUsers Users { get; init; } = new(site, mesh, signer: null);
 
-    /// <summary>Sends a request to one site and reads its answer up to the head. Whoever calls releases the call.</summary>
-    /// <param name="request">The request.</param>
-    /// <param name="at">The site.</param>
+    /// <summary>Sends a request to one site and reads its answer up to the head. The caller owns the call.</summary>
     public ValueTask<Call> TryAsync(in PlannedRequest request, string at) =>
         request.Workflow is { Scope.HasFastest: true } && IsTimed(request) ? TryTimedAsync(request, at) : TryAtAsync(request, at);
 
@@ -136,7 +134,6 @@ internal sealed class SiteClient(
 
     /// <summary>Asks one site something on behalf of the client: any number at once, beside each other.</summary>
     /// <param name="request">The client's request.</param>
-    /// <param name="at">The site.</param>
     /// <param name="question">What is asked.</param>
     public ValueTask<Call> AskAsync(in PlannedRequest request, string at, Question question) =>
         TryAsync(request with { Question = question }, at);
@@ -290,7 +287,7 @@ internal sealed class SiteClient(
         return call;
     }
 
-    /// <summary>Sends a request, unchanged, to a handler within this agent. Whoever calls releases the call.</summary>
+    /// <summary>Sends a request, unchanged, to a handler within this agent. The caller owns the call.</summary>
     public static async ValueTask<Call> TryWithinAsync(PlannedRequest request, IExchangeHandler handler)
     {
         var call = BeginWithAgent(request, request.Exchange.ConnectTo(handler));

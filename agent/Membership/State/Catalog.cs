@@ -28,7 +28,7 @@ internal sealed class Catalog
     /// <summary>Most entries that a site passes on: those of members, of removed keys, and of sites that it does not honour.</summary>
     private const int SitesHeardMax = 4 * Bounds.MembersMax;
 
-    /// <summary>Bytes of a signed invitation or removal, with that list.</summary>
+    /// <summary>Bytes of a signed invitation or removal, with its list of the deeds that stay in effect.</summary>
     private const int DeedSizeMax = 160 * 1024;
 
     private static readonly ImmutableSortedDictionary<string, RemovedKey> NoneRemoved = ImmutableSortedDictionary.Create<string, RemovedKey>(StringComparer.Ordinal);

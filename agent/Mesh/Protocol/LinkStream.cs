@@ -11,7 +11,7 @@ namespace Cheops.Agent.Mesh.Protocol;
 /// </summary>
 internal sealed class LinkStream : ByteTransport, ILine
 {
-    /// <summary>The round trip from which openings give it.</summary>
+    /// <summary>The least round trip at which an opening gives credit for its response, beyond the first window.</summary>
     private const int StreamAdvanceFromMs = 5;
 
     /// <summary>How long an opening is worth carrying out.</summary>

@@ -27,7 +27,7 @@ internal sealed class ChangeBody
     public JsonArray? Steps => _form.Body as JsonArray;
 
     /// <summary>Null for a request whose effect only a read can show.</summary>
-    public static ChangeBody? Of(ReplicationContext context, RequestForm form) =>
+    public static ChangeBody? Of(RequestForm form) =>
         form is { Request.Method: "PUT" or "PATCH", Body: JsonObject } or { Request.Method: "PATCH", Body: JsonArray }
         && (form.EditsItem ? form.Sent is not null || form.Body is JsonArray : form.Request.KindOfBody is not null)
             ? new(form)

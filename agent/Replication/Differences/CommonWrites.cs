@@ -71,7 +71,7 @@ internal sealed class CommonWrites(DifferenceParts parts, DryRuns dryRuns) : IWr
             form = await parts.Documents.FormOfAsync(change, [site]);
         }
 
-        if (ChangeBody.Of(_context, form) is not { } body) return null;
+        if (ChangeBody.Of(form) is not { } body) return null;
         var isCopy = IsCopy(form, replica);
         change = WithCommon(form, body, replica, fields, isCopy || body.IsWhole);
         var spared = new List<string>();

@@ -34,7 +34,7 @@ internal sealed class OnlyWrites(DifferenceParts parts, DifferenceCalls calls) :
     {
         var (site, record) = (_context.Site, write.Replicant!);
         var form = await parts.Documents.FormOfAsync(write.Operation, [site]);
-        if (form.Shape.Kind.IsVerbatim || (!form.EditsItem && ChangeBody.Of(_context, form) is null))
+        if (form.Shape.Kind.IsVerbatim || (!form.EditsItem && ChangeBody.Of(form) is null))
         {
             return Refuse(site, "this request is an action, or for a file or a part such as metadata. "
                 + "Only fields that a PUT or PATCH of the resource itself sets can be a site's own");
@@ -106,9 +106,9 @@ internal sealed class OnlyWrites(DifferenceParts parts, DifferenceCalls calls) :
     }
 
     // A part that stands in the representation is compared and repaired by its elements, and not as a field.
-    private string? ChangedPart(RequestForm form, Document before)
+    private static string? ChangedPart(RequestForm form, Document before)
     {
-        if (form.Shape.Parts.IsEmpty || ChangeBody.Of(_context, form)?.After(before.Json) is not { } after) return null;
+        if (form.Shape.Parts.IsEmpty || ChangeBody.Of(form)?.After(before.Json) is not { } after) return null;
         var (was, wanted) = (ResourceContent.Of("{}"u8), ResourceContent.Of("{}"u8));
         foreach (var part in form.Shape.Parts)
         {

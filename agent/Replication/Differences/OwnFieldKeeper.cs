@@ -69,7 +69,7 @@ internal sealed class OwnFieldKeeper(DifferenceParts parts) : IOwnFields, IRepli
         if (parts.Table.Find(record) is not { HasOwn: true } entry) return change;
         var shape = parts.Documents.ShapeOf(record.Key, record.Resource);
         var form = new RequestForm(_context.ProfileOf(record.Key), shape, change, change.Body);
-        if (entry is not { Before: "", IsOverwritten: false } || ChangeBody.Of(_context, form) is not { } body) return null;
+        if (entry is not { Before: "", IsOverwritten: false } || ChangeBody.Of(form) is not { } body) return null;
         if (JsonTree.TryParse(replica.Span) is not JsonObject actual) return null;
         var fields = Present(entry.Fields, actual);
         return body.After(FieldValues.With(actual, fields, own: false)) is { } after
@@ -167,7 +167,7 @@ internal sealed class OwnFieldKeeper(DifferenceParts parts) : IOwnFields, IRepli
             await parts.SaveAsync(record, fields, isOverwritten: entry.IsOverwritten);
 
         var form = await parts.Documents.FormOfAsync(change, [.. job.BodyHolders]);
-        var body = ChangeBody.Of(_context, form);
+        var body = ChangeBody.Of(form);
         var kept = changed is null || replica is null || body is null
             ? fields
             : WithControllerFields(fields, form, body, replica, changed, spared);

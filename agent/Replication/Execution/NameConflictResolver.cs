@@ -10,6 +10,7 @@ using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance.Rights;
 using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Proto.Http;
@@ -96,7 +97,7 @@ internal sealed class NameConflictResolver(
         var operation = job.Operation;
         var unknown = $"and whether the user may change it cannot be asked; {job.View.Key.Advice("add-site", context.Site)} ties it";
         if (operation.User.Length > 0)
-            job = job with { Operation = operation.WithHeader("Content-Type", "application/merge-patch+json") };
+            job = job with { Operation = operation.WithHeader("Content-Type", MergePatch.MediaType) };
         else if (operation.Credentials.IsEmpty || operation.Profile.Identity != IdentityRule.PassCredential)
             return null;
         else if (ResourceDiff.Differences(operation.ResourceProfile, existing.Body, requests.Desired(operation), true) is not [])

@@ -107,7 +107,6 @@ internal sealed class OperationExecutor
         return await FindExecutedAsync(await NextJobAsync(execution), known);
     }
 
-    /// <inheritdoc cref="FindExecutedAsync(IExecutionContext, ExecutionOutcome?)"/>
     /// <summary>Makes one attempt, for a protocol that holds the permit and makes the pauses itself.</summary>
     /// <returns>Null when the operation is to be retried.</returns>
     /// <exception cref="IOException">The body or the service cannot be had now.</exception>
@@ -120,6 +119,7 @@ internal sealed class OperationExecutor
     public async Task<ExecutionOutcome?> FindOutcomeAsync(IExecutionContext execution) =>
         await _resolver.FindAsync(await NextJobAsync(execution), _context.Closing);
 
+    /// <inheritdoc cref="FindExecutedAsync(IExecutionContext, ExecutionOutcome?)"/>
     internal async Task<ServiceResult?> FindExecutedAsync(ExecutionJob job, ExecutionOutcome? known)
     {
         if (known is null or { Kind: OutcomeKind.InDoubt }) known = await _resolver.ResolveRefusedAsync(job, _context.Closing);

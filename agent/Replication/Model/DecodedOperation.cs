@@ -10,7 +10,7 @@ namespace Cheops.Agent.Replication.Model;
 
 /// <summary>
 /// An operation as this site understands it: with its profile, the match of its path, its headers, and what its fields refer to. It is
-/// made once where an operation enters (<see cref="ReplicationContext.Decode"/>), and passed down to the request for the service.
+/// made where a request or a record is read (<see cref="ReplicationContext.Decode"/>), and passed down to the request for the service.
 /// </summary>
 /// <remarks>
 /// Each part is computed at its first use. A copy by <c>with</c> shares the parts whose source it leaves alone, and computes the others

@@ -116,25 +116,12 @@ internal sealed class RelianceGuard(
         if (kind is null || context.Mesh.GrantTo(reliant.ReadAt).Of(request.Service) < Access.Write) return unnamed;
 
         var reader = new PlannedRequest { Exchange = request.Exchange, Service = reliant.Service, Profile = profile, User = request.User };
-        var call = await siteClient.AskAsync(reader, reliant.ReadAt, new Question(path) { TimeMaxMs = Limits.TimeMaxMs });
-        if (call is { HasAnswer: true, Outcome.Status: 301 or 307 or 308 })
-        {
-            // Some services have a slash at the end of each path.
-            var withSlash = new Question((byte[])[.. path, (byte)'/']) { TimeMaxMs = Limits.TimeMaxMs };
-            call.Release();
-            call = await siteClient.AskAsync(reader, reliant.ReadAt, withSlash);
-        }
-
-        if (call is not { HasAnswer: true, Outcome.Status: 200 })
-        {
-            var isGone = call is { HasAnswer: true, Outcome.Status: 404 } && profile.Identity == IdentityRule.FrontProxy;
-            call.Release();
-            return isGone ? null : unnamed;
-        }
-
+        using var read = new OwnedCall(await ReadAsync(reader, reliant.ReadAt, path));
+        if (read.Status == 404 && profile.Identity == IdentityRule.FrontProxy) return null;
+        if (read.Status != 200) return unnamed;
         try
         {
-            var body = (await call.KeepAnswerAsync(Limits)).Body;
+            var body = (await read.Take().KeepAnswerAsync(Limits)).Body;
             var id = (kind.Id is { } field ? JsonFields.Read(field, body.Span) : null) ?? reliant.Path.Split('/')[^1];
             var name = kind.NaturalKey is [var key, ..] ? JsonFields.Read(key, body.Span) : null;
             return $"{kind.Name}/{id}{(string.IsNullOrEmpty(name) || name == id ? "" : $" ({name})")} at {sites}";
@@ -143,6 +130,17 @@ internal sealed class RelianceGuard(
         {
             return unnamed;
         }
+    }
+
+    // Some services have a slash at the end of each path.
+    private async Task<Call> ReadAsync(PlannedRequest reader, string site, byte[] path)
+    {
+        using (var read = new OwnedCall(await siteClient.AskAsync(reader, site, new Question(path) { TimeMaxMs = Limits.TimeMaxMs })))
+        {
+            if (read.Status is not (301 or 307 or 308)) return read.Take();
+        }
+
+        return await siteClient.AskAsync(reader, site, new Question((byte[])[.. path, (byte)'/']) { TimeMaxMs = Limits.TimeMaxMs });
     }
 
     /// <summary>A resource that relies on the deleted one at some sites, and where it can be read.</summary>

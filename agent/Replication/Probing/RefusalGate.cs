@@ -36,14 +36,14 @@ internal sealed class RefusalGate(string site, ResourceIndex index, ReplicaProbe
         }
 
         var question = QuestionOf(request, record, out var hasReplica);
-        var call = await siteClient.AskAsync(request with { IsStrong = false }, site, question);
-        var status = call.HasAnswer ? call.Outcome.Status : 0;
+        using var read = new OwnedCall(await siteClient.AskAsync(request with { IsStrong = false }, site, question));
+        var status = read.Status;
 
         // A 404 below a replicant may hide that one. A service whose users are asserted refuses them openly.
         if (status == 404 && !hasReplica && record is null && request.User is null
             && index.FindAbove(request.Service, exchange.ResourcePath)?.Record is { } parent)
         {
-            call.Release();
+            read.Dispose();
             await RespondAsync(request, problem, parent);
             return;
         }
@@ -55,11 +55,12 @@ internal sealed class RefusalGate(string site, ResourceIndex index, ReplicaProbe
         // A user who may change a resource without reading it must still be told to try again.
         if (isRefused && (problem.Status < 500 || status == 401))
         {
-            await call.AnswerClientAsync();
+            await read.Take().AnswerClientAsync();
             return;
         }
 
-        call.Release();
+        // The service's connection does not wait for a slow client.
+        read.Dispose();
         if (!isRefused) exchange.Admit();
         else problem = problem with { Detail = "the reason is told to users who may read the resource" };
         await exchange.RespondAsync(problem);

@@ -160,7 +160,7 @@ internal sealed class ReplicaComparer(
             : ResourceDiff.Differences(WithIgnoredFields(resource, record, isReplica), own, other, comparison == Comparison.Whole);
         return differences switch
         {
-            null when !ResourceContent.Of(response.Body.Span).IsJson => differs with { Detail = ResourceContent.Itself },
+            null when !JsonTree.IsObject(response.Body.Span) => differs with { Detail = ResourceContent.Itself },
             null => differs with { Detail = "what cannot be compared" },
             { IsEmpty: true } => differs with { Condition = ReplicaCondition.Same },
             { } fields => differs with { Detail = string.Join(", ", fields) },

@@ -59,11 +59,10 @@ internal sealed class RemoteReplicantRequests(
         if (exchange.Request.Method == HttpMethod.Delete && call.Outcome.Status != 404 && NamesOneResource(request))
             locator.NoteDeleted(request.Service, exchange.Path);
 
-        if (call is { HasAnswer: true, Outcome.Status: 404 } && kept?.NotKept is null && NamesOneResource(request)
-            && await TryRemoteAsync(request) is { } remote)
+        if (call is { HasAnswer: true, Outcome.Status: 404 } && kept?.NotKept is null && NamesOneResource(request))
         {
-            call.Release();
-            call = remote;
+            using var local = new OwnedCall(call);
+            call = await TryRemoteAsync(request) ?? local.Take();
         }
 
         await call.AnswerClientAsync();
@@ -80,21 +79,14 @@ internal sealed class RemoteReplicantRequests(
 
         // The site has not taken the request if it was unreachable, or has no such replicant any more.
         request = request with { User = user ?? request.User, Replicate = true };
-        var call = await siteClient.TryAsync(request, site);
-        var stands = call.Outcome.Kind != AttemptKind.NotReached || call is { HasAnswer: true, Answer.Status: not 404 };
+        using var remote = new OwnedCall(await siteClient.TryAsync(request, site));
+        if (remote.Call is { Outcome.Kind: AttemptKind.NotReached } and not { HasAnswer: true, Answer.Status: not 404 }) return null;
+        if (remote.Call is not { Outcome: { Kind: AttemptKind.Answered, Status: 401 or 403 or 404 } }) return remote.Take();
 
         // That site's refusal would show that it has the resource, which only a user who may read it there is to know.
-        if (stands && call is { Outcome: { Kind: AttemptKind.Answered, Status: 401 or 403 or 404 } })
-        {
-            var item = exchange.Path[..^request.Match.Action.Length].ToArray();
-            var question = new Question(item) { TimeMaxMs = Timeouts.NameAskedMs };
-            var read = isRead && item.Length == exchange.Path.Length ? null : await siteClient.AskAsync(request, site, question);
-            stands = read?.Outcome.Status == 200;
-            read?.Release();
-        }
-
-        if (stands) return call;
-        call.Release();
-        return null;
+        var item = exchange.Path[..^request.Match.Action.Length].ToArray();
+        if (isRead && item.Length == exchange.Path.Length) return null;
+        using var read = new OwnedCall(await siteClient.AskAsync(request, site, new Question(item) { TimeMaxMs = Timeouts.NameAskedMs }));
+        return read.Call.Outcome.Status == 200 ? remote.Take() : null;
     }
 }

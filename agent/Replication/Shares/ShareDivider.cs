@@ -5,6 +5,7 @@ using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Instance.Credentials;
 using Cheops.Agent.Replication.Instance.Reading;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Json;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
@@ -55,7 +56,7 @@ internal sealed class ShareDivider(ReplicationContext context, GroupRegistry gro
         var patch = operations.Read(Principal.Operator(record.Key.Service, context.ProfileOf(record.Key)), record)
             .WithBody(TotalsPatch(change.After(Division.Parse(record.Shares))))
             .WithHeader("Accept", "application/json")
-            .WithHeader("Content-Type", "application/merge-patch+json")
+            .WithHeader("Content-Type", MergePatch.MediaType)
             .With(change);
         patch = patch with { Operator = record.Operator, Method = "PATCH" };
         var (_, operation, response) = await group.SubmitAsync(patch, reissue: null, cancellation);

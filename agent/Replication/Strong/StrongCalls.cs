@@ -95,18 +95,21 @@ internal sealed class StrongCalls(
         var version = hold.Record is { Operator: Operation.Strong } record ? ExpectedVersion.VersionOf(record) : null;
         var expected = request.Question is null ? EntityTags.VersionIn(ValueIn(head, "if-match"u8)) : null;
         if (expected is not null && expected != version) return await RefuseAsync(siteClient, request, ReplicationProblems.Outdated(412));
-        var call = await siteClient.TryAsync(request with { IsTagChecked = expected is not null }, _site);
-        if (!call.HasAnswer) return call;
-        if (!hold.IsIntact)
-        {
-            call.Release();
-            return await RefuseAsync(siteClient, request, ReplicationProblems.NotCurrent("it was changed or moved while it was read"));
-        }
+        return await ReadIntactAsync(siteClient, request with { IsTagChecked = expected is not null }, hold, version)
+            ?? await RefuseAsync(siteClient, request, ReplicationProblems.NotCurrent("it was changed or moved while it was read"));
+    }
 
-        var isGet = request.Question is not null || head.Method is HttpMethod.Get or HttpMethod.Head;
+    // Null when the replica was changed or moved meanwhile.
+    private async Task<Call?> ReadIntactAsync(SiteClient siteClient, PlannedRequest request, ReplicaHold hold, string? version)
+    {
+        using var read = new OwnedCall(await siteClient.TryAsync(request, _site));
+        var call = read.Call;
+        if (!call.HasAnswer) return read.Take();
+        if (!hold.IsIntact) return null;
+        var isGet = request.Question is not null || request.Exchange.Request.Method is HttpMethod.Get or HttpMethod.Head;
         if (version is not null && isGet && call.Answer.Status is < 300 or 304)
             call.Version = new ShownVersion(version, EntityTags.For(ValueIn(call.Answer, "etag"u8), version));
-        return call;
+        return read.Take();
     }
 
     // The other site learns the sites, since it may not have heard of the replicant. It hands such a request no further.
@@ -125,10 +128,10 @@ internal sealed class StrongCalls(
         var plan = new AllPlan(ReplicationOperator.Strong, ImmutableArray.CreateRange(sites, Plan (site) => new SitePlan(site, false)));
         foreach (var site in replicas.Others(key, sites))
         {
-            var call = await siteClient.TryAsync(request with { Chosen = plan, ForJoining = false }, site);
+            using var relayed = new OwnedCall(await siteClient.TryAsync(request with { Chosen = plan, ForJoining = false }, site));
             var canRepeat = request.Question is not null || exchange.Request.Framing == BodyFraming.None;
-            if (call.Outcome.Kind != AttemptKind.NotReached || call is { HasAnswer: true, Answer.Status: < 500 } || !canRepeat) return call;
-            call.Release();
+            var isReached = relayed.Call is { Outcome.Kind: not AttemptKind.NotReached } or { HasAnswer: true, Answer.Status: < 500 };
+            if (isReached || !canRepeat) return relayed.Take();
         }
 
         return null;
@@ -137,20 +140,17 @@ internal sealed class StrongCalls(
     // What the index knows is told only to a user whom the service lets read the resource.
     private async Task<Call> RefuseAsync(SiteClient siteClient, PlannedRequest request, Problem problem)
     {
-        var call = await AskHereAsync(siteClient, request);
-        var status = call.HasAnswer ? call.Outcome.Status : 0;
-        if (status is 401 or 403 || (status is 302 or 303 or 307 or 404 && problem.Status < 500)) return call;
-        call.Release();
+        using var read = new OwnedCall(await AskHereAsync(siteClient, request));
+        var status = read.Status;
+        if (status is 401 or 403 || (status is 302 or 303 or 307 or 404 && problem.Status < 500)) return read.Take();
         if (status is >= 300 and < 500) problem = problem with { Detail = "the reason is told to users who may read the resource" };
         return new Call(request.Exchange, problem);
     }
 
     private async Task<int> StatusHereAsync(SiteClient siteClient, PlannedRequest request)
     {
-        var call = await AskHereAsync(siteClient, request);
-        var status = call.HasAnswer ? call.Outcome.Status : 0;
-        call.Release();
-        return status;
+        using var read = new OwnedCall(await AskHereAsync(siteClient, request));
+        return read.Status;
     }
 
     private ValueTask<Call> AskHereAsync(SiteClient siteClient, in PlannedRequest request) =>

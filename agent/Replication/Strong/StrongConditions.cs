@@ -85,11 +85,11 @@ internal sealed class StrongConditions(ReplicationContext context, CurrentReplic
             // A part below the item may have a tag of its own.
             foreach (var asked in path == item || write.Operation.Method == "POST" ? [item] : (string[])[path, item])
             {
-                var call = await siteClient.AskAsync(request, site, QuestionOf(request, asked));
+                using var read = new OwnedCall(await siteClient.AskAsync(request, site, QuestionOf(request, asked)));
+                var call = read.Call;
                 var (status, problem) = (call.HasAnswer ? call.Answer.Status : 0, call.Problem);
                 var version = status != 200 ? "" : call.Version?.Version ?? StrongCalls.ValueIn(call.Answer, ShownVersion.Field);
                 var matches = version.Length > 0 && EntityTags.Match(condition, StrongCalls.ValueIn(call.Answer, "etag"u8), version);
-                call.Release();
                 if (matches) return version;
                 if (status is 0 or 429 or >= 500)
                     throw new GroupException(GroupError.NoMajority, $"its tag cannot be read at {site}: {problem?.Detail ?? $"{status}"}");

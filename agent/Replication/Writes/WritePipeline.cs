@@ -8,6 +8,7 @@ using Cheops.Agent.Replication.Writes.Capture;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Replication.Writes.Verbatim;
 using Cheops.Agent.Support;
+using Cheops.Proto.Operations;
 using Cheops.Store.Bodies;
 
 namespace Cheops.Agent.Replication.Writes;
@@ -82,7 +83,9 @@ internal sealed class WritePipeline
         {
             var outcome = await RunAsync(FirstPhasesOf(write), write) ?? await DecideAsync(write);
             isRefused = outcome.IsRefusal && write.EarlyResponse is null;
-            if (outcome is WriteOutcome.Unchanged || (outcome is WriteOutcome.Decided && write.IsAccepted))
+
+            // The decision may be that of a collection's member, while the write itself has none.
+            if (outcome is WriteOutcome.Unchanged or WriteOutcome.Decided { Submission.Operation.Decision: Decision.Accepted })
             {
                 foreach (var lack in await write.Needs.FindLacksAsync()) write.Warn(lack);
             }

@@ -20,10 +20,10 @@ namespace Cheops.Agent.Spread.Mirrors;
 internal sealed class MirrorRefresher(string site, MirrorStore mirrors, MirrorReaders readers, MirrorsShown shown, TimeProvider time)
     : ISeesAnswers
 {
-    /// <summary>How long one that is only read is not looked at again for others.</summary>
+    /// <summary>How long a read of a resource does not refresh its mirror again.</summary>
     private const int MirrorRefreshMs = 5_000;
 
-    /// <summary>How many of them are looked at when something is deleted with what is in it, or a collection.</summary>
+    /// <summary>Most mirrors that are refreshed after the deletion of a container or a collection.</summary>
     private const int MirrorRefreshesMax = 64;
 
     private static readonly CallLimits Limits = new(Bounds.MirrorTextSizeMax, Timeouts.ListHeadsMs);

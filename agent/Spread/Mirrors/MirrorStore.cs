@@ -18,7 +18,7 @@ internal sealed class MirrorStore
     /// <summary>Most resources that a site knows though they live at one site alone: its own and those of others.</summary>
     private const int MirrorsMax = 4096;
 
-    /// <summary>How long one is known that was deleted, and that nobody has asked for since.</summary>
+    /// <summary>How long the mirror of a deleted resource is kept if nobody asks for it.</summary>
     private const int MirrorEndingKeepMs = 3_600_000;
 
     private readonly string _site;

@@ -85,7 +85,7 @@ internal sealed record MergeRules
 /// </remarks>
 internal sealed class ListMerger(ImmutableArray<SiteList> lists, MergeRules rules)
 {
-    /// <summary>What such an element counts for beside its own size: so many are asked for at once.</summary>
+    /// <summary>What an element that awaits other sites' shares counts for beside its size, so that at most 32 wait at once.</summary>
     private const int SummedAheadShare = SummedAheadSizeMax / 32;
 
     /// <summary>What is held of one list's elements while other sites are asked for their shares of them.</summary>

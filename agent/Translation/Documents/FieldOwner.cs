@@ -69,6 +69,15 @@ internal enum FieldOwner
     /// <summary>The site's controllers have written it.</summary>
     Controller = 1 << 19,
 
+    /// <summary>It is named <c>id</c> or <c>uuid</c>, which a service makes anew for a copy.</summary>
+    AssignedId = 1 << 20,
+
+    /// <summary>It is named like a number that a service counts up: <c>number</c>, <c>index</c>, <c>iid</c>, <c>pk</c>.</summary>
+    RunningNumber = 1 << 21,
+
+    /// <summary>Its name is a usual one for the revision that a change expects. An API's version is none.</summary>
+    ExpectedRevision = 1 << 22,
+
     /// <summary>The signs that an application, a profile or a replica states. All others are guesses.</summary>
     Stated = Timestamp | Choosable | Controller,
 }

@@ -14,6 +14,7 @@ internal static class FieldOwnership
     private static readonly string[] LinkEndings = ["url", "uri", "href", "self", "link"];
     private static readonly string[] CounterEndings = ["_count", "_counter", "Count"];
     private static readonly string[] RevisionEndings = ["rev", "revision", "version", "etag", "generation"];
+    private static readonly string[] ExpectedEndings = ["rev", "revision", "version", "etag"];
 
     /// <param name="kind">The kind of resource. Nothing is guessed where its profile names all fields of a site.</param>
     /// <param name="path">The field's <see cref="FieldPointer"/>.</param>
@@ -42,6 +43,8 @@ internal static class FieldOwnership
     {
         var isNamed = name is "id" or "_id" or "uuid";
         return If(FieldOwner.PlainId, name == "id")
+            | If(FieldOwner.AssignedId, name is "id" or "uuid")
+            | If(FieldOwner.RunningNumber, name is "number" or "index" or "iid" or "pk")
             | If(FieldOwner.IdName, isNamed)
             | If(FieldOwner.GeneratedId, isNamed && IdShape.Of(value.Text) != IdKind.Name)
             | If(FieldOwner.UniqueId, value.Kind == JsonValueKind.String && IdShape.IsUnique(value.Text));
@@ -83,8 +86,13 @@ internal static class FieldOwnership
         return If(FieldOwner.RevisionName, EndsInAny(name, RevisionEndings, StringComparison.OrdinalIgnoreCase))
             | If(FieldOwner.RevisionNumber, isCount)
             | If(FieldOwner.RevisionTag, isScalar && name is "_rev" or "_etag" or "etag")
-            | If(FieldOwner.DocumentRevision, name == "_rev");
+            | If(FieldOwner.DocumentRevision, name == "_rev")
+            | If(FieldOwner.ExpectedRevision, NamesExpectedRevision(name));
     }
+
+    private static bool NamesExpectedRevision(string name) =>
+        !name.StartsWith("api", StringComparison.OrdinalIgnoreCase) && !name.EndsWith("prev", StringComparison.OrdinalIgnoreCase)
+        && EndsInAny(name, ExpectedEndings, StringComparison.OrdinalIgnoreCase);
 
     private static FieldOwner If(FieldOwner sign, bool isShown) => isShown ? sign : FieldOwner.User;
 

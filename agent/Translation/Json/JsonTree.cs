@@ -39,6 +39,19 @@ internal static class JsonTree
         }
     }
 
+    /// <summary>Whether a text is a JSON object, also one that <see cref="Parse"/> cannot read for half of a surrogate pair.</summary>
+    public static bool IsObject(ReadOnlySpan<byte> text)
+    {
+        try
+        {
+            return TryParse(text) is JsonObject;
+        }
+        catch (InvalidOperationException)
+        {
+            return text.TrimStart(" \t\r\n"u8) is [(byte)'{', ..];
+        }
+    }
+
     /// <summary>The value at a path of member names; null when it is absent.</summary>
     public static JsonNode? At(JsonNode? node, IEnumerable<string> names) =>
         names.Aggregate(node, static (holder, name) => (holder as JsonObject)?[name]);

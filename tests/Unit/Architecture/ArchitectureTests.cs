@@ -148,9 +148,11 @@ public sealed class ArchitectureTests
     [InlineData("Calls.Call.AnswerClientAsync", "Spread/Responding/ReadResponder")]
     [InlineData("Spread.Asking.AskedSite.TakeCall", "Spread/Asking/AskedSite Spread/Responding/ReadResponder")]
     [InlineData("Calls.Call.KeepAnswerAsync", "Spread/Asking/AskedSite")]
-    [InlineData("Calls.Call.Release", "Spread/Asking/AskedSite")]
-    public void One_place_responds_to_a_read_and_one_releases_its_calls(string method, string callers) =>
+    public void One_place_responds_to_a_read(string method, string callers) =>
         Assert.Equal(callers.Split(' '), CallersOf(method).Where(caller => IsIn(caller, "Spread")));
+
+    [Fact]
+    public void Calls_are_released_by_disposing() => Assert.Equal(["Calls/Call", "Calls/OwnedCall"], CallersOf("Calls.Call.Release"));
 
     [Theory]
     [InlineData("ReadClassifier")]
@@ -166,10 +168,10 @@ public sealed class ArchitectureTests
     // The others have JSON that is not the API's: keystone's, the output of 'cheops contexts', the incidents' file, a conflict's value.
     [Theory]
     [InlineData("System.Text.Json.JsonSerializer", "Api/Contracts/ApiJson")]
-    [InlineData("System.Text.Json.JsonElement", "Cli/Named/CloudCatalog Health/IncidentBook")]
+    [InlineData("System.Text.Json.JsonElement", "Api/Contracts/AnyAsTextConverter Cli/Named/CloudCatalog Health/IncidentBook")]
     [InlineData(
         "System.Text.Json.Utf8JsonWriter",
-        "Api/Contracts/ApiJson Api/Contracts/SecondsAgoConverter Api/Contracts/UtcTimeConverter "
+        "Api/Contracts/AnyAsTextConverter Api/Contracts/ApiJson Api/Contracts/SecondsAgoConverter Api/Contracts/UtcTimeConverter "
         + "Cli/Named/NamedOptions Replication/Status/ConflictInfos")]
     public void Routes_and_commands_use_the_records_of_the_api(string json, string users)
     {

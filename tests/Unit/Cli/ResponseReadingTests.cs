@@ -74,6 +74,13 @@ public sealed class ResponseReadingTests : IDisposable
     }
 
     [Fact]
+    public async Task An_error_that_is_an_object_is_shown()
+    {
+        _agent.Responses["/sites"] = """{"status":401,"error":{"message":"no token"}}""";
+        Assert.Contains("no token", (await RunAsync("sites")).Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Json_output_keeps_unknown_members()
     {
         _agent.Responses["/ping"] = """{"ok":true,"later":[1]}""";

@@ -89,6 +89,20 @@ public sealed class CollectionRequestsTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_member_whose_deletion_is_refused_gives_the_client_that_refusal()
+    {
+        await AskAsync("kube", "POST", Maps, Both, """{"metadata":{"name":"one"}}""");
+        _sites["Site1"].Services["kube"] = asked => asked.FirstLine.Split(' ') is ["DELETE", var target, _]
+            ? Task.FromResult<string?>(SimulatedSites.Answer(target == Maps ? 202 : 403, "{}", Json))
+            : _clusters["Site1"].AnswerAsync(asked);
+
+        Assert.Contains(" 403 ", (await AskAsync("kube", "DELETE", Maps)).FirstLine, StringComparison.Ordinal);
+
+        Assert.Equal(["one"], At("Site1", Maps));
+        Assert.Equal(["one"], At("Site2", Maps));
+    }
+
+    [Fact]
     public async Task A_part_of_a_replicant_is_made_at_all_its_sites_and_one_of_something_else_here()
     {
         var shared = IdIn(await AskAsync("shop", "POST", Groups, Both, """{"security_group":{"name":"web"}}"""));

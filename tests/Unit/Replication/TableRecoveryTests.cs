@@ -46,7 +46,7 @@ public sealed class TableRecoveryTests : IDisposable
     }
 
     [Fact]
-    public async Task Where_the_group_has_no_majority_a_change_is_told_why_and_a_read_goes_on()
+    public async Task Where_the_group_has_no_majority_a_change_is_told_why_and_a_read_by_the_local_id_goes_on()
     {
         await CreateAndCrashAsync();
         _all.CutOff("Site1", true);

@@ -159,7 +159,7 @@ internal sealed class ReplicaContents(ReplicationContext context, ReplicaReader 
         var isElsewhere = record.LocalIds.Values.Any(id => ReplicaAddress.Parse(id).Kind == AddressKind.Elsewhere);
         foreach (var (name, value) in own.Item)
         {
-            if (!isElsewhere && name is not ("number" or "index" or "iid" or "pk")) continue;
+            if (!isElsewhere && !FieldOwnership.Of(name, default).IsAny(FieldOwner.RunningNumber)) continue;
             if (Ends(localId, value) && record.LocalIds.Values.Any(other => Ends(other, wanted.Item[name])))
                 yield return new FieldPath(name, [name]);
         }

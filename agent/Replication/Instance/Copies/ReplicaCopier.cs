@@ -11,6 +11,7 @@ using Cheops.Agent.Replication.Instance.Reading;
 using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Changes;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Ids;
 using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Resources;
@@ -57,8 +58,6 @@ internal sealed class ReplicaCopier(
 {
     /// <summary>Bytes of a body that travels within a move's opening entry; larger ones are kept by their content.</summary>
     internal const int MoveCopyBodySizeMax = 64 * 1024;
-
-    private static readonly string[] IdNames = ["id", "uuid"];
 
     public OperationWorkflows? Workflows { get; init; }
 
@@ -268,7 +267,7 @@ internal sealed class ReplicaCopier(
         if (resource?.IdChosenBy != IdChooser.Client)
         {
             var holder = resource?.Id is { Segments.Length: 2 } path && root[path.Segments[0]] is JsonObject inner ? inner : root;
-            foreach (var id in resource?.Id is { } declared ? [declared.Segments[^1]] : IdNames)
+            foreach (var id in resource?.Id is { } declared ? [declared.Segments[^1]] : IdsIn(holder))
             {
                 if (name is null || JsonTree.TextOf(holder[id]) == name) holder.Remove(id);
             }
@@ -321,4 +320,7 @@ internal sealed class ReplicaCopier(
         for (ReadOnlyMemory<byte> piece; !(piece = await translated.ReadAsync()).IsEmpty;) await writer.AppendAsync(piece, cancellation);
         return await lease.StoreAsync(writer, cancellation);
     }
+
+    private static string[] IdsIn(JsonObject holder) =>
+        [.. holder.Select(static member => member.Key).Where(static name => FieldOwnership.Of(name, default).IsAny(FieldOwner.AssignedId))];
 }

@@ -4,6 +4,7 @@ using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Changes;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Json;
 using Cheops.Proto.Operations;
 
@@ -13,8 +14,6 @@ namespace Cheops.Agent.Replication.Instance.Revisions;
 internal static class RevisionRules
 {
     private const int MessageLengthMax = 100;
-
-    private static readonly string[] Endings = ["rev", "revision", "version", "etag"];
 
     /// <summary>Where a change has the deciding site's revision; null when it has none that the profile names.</summary>
     public static RevisionProfile? NamedRevision(this DecodedOperation operation) =>
@@ -90,8 +89,5 @@ internal static class RevisionRules
     private static bool Mentions(DecodedOperation operation, RevisionProfile profile) =>
         profile.Fields.Any(field => operation.Body.Span.IndexOf(Encoding.UTF8.GetBytes(field.Segments[^1])) >= 0);
 
-    // An API's version is no revision.
-    private static bool IsUsual(string name) =>
-        !name.StartsWith("api", StringComparison.OrdinalIgnoreCase) && !name.EndsWith("prev", StringComparison.OrdinalIgnoreCase)
-        && Endings.Any(ending => name.EndsWith(ending, StringComparison.OrdinalIgnoreCase));
+    private static bool IsUsual(string name) => FieldOwnership.Of(name, default).IsAny(FieldOwner.ExpectedRevision);
 }

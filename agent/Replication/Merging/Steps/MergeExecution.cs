@@ -40,7 +40,7 @@ internal sealed class MergeExecution(StepParts parts, RecordSlot slot, Execution
     public Task<IReadOnlyList<Operation>> ReadSuccessorsAsync() => Task.FromResult(parts.Store.Read<IReadOnlyList<Operation>>(() =>
     [
         .. slot.Record.Chains.SelectMany(static chain => chain.TakeLast(Bounds.MergeReplacedKept).Reverse())
-            .Select(static change => change.Request).OfType<DecodedOperation>(),
+            .Select(static change => change.Request).OfType<Operation>(),
     ]));
 
     public void OnRetry()

@@ -82,10 +82,8 @@ internal sealed class DefaultScopes(
     {
         if (request.Exchange.Request.Method == HttpMethod.Post) return false;
         var asClient = request with { User = UserFinder.OfCertificate(request.Exchange, request.Profile) };
-        var call = await siteClient.AskAsync(asClient, site, new Question(request.Exchange.Path.ToArray()));
-        var isMissing = call is { HasAnswer: true, Outcome.Status: 404 };
-        call.Release();
-        return !isMissing;
+        using var read = new OwnedCall(await siteClient.AskAsync(asClient, site, new Question(request.Exchange.Path.ToArray())));
+        return read.Status != 404;
     }
 
     // A variable of the path names the place, unless the request creates the place itself.

@@ -40,17 +40,12 @@ internal sealed class SiteContents(ReplicationContext context, SiteClient siteCl
             IsHead = !withHash,
             TimeMaxMs = isOwn ? Bounds.ResponseTimeMaxMs : Timeouts.ProbeMs,
         };
-        var call = await siteClient.AskAsync(request with { Replicate = false }, site, question);
-        var status = call.Outcome.Status;
-        if (!withHash || status != 200)
-        {
-            call.Release();
-            return new(site, status);
-        }
-
+        using var read = new OwnedCall(await siteClient.AskAsync(request with { Replicate = false }, site, question));
+        var status = read.Call.Outcome.Status;
+        if (!withHash || status != 200) return new(site, status);
         try
         {
-            return new(site, status, Convert.ToHexString(SHA256.HashData((await call.KeepAnswerAsync(Limits)).Body.Span)));
+            return new(site, status, Convert.ToHexString(SHA256.HashData((await read.Take().KeepAnswerAsync(Limits)).Body.Span)));
         }
         catch (IOException)
         {

@@ -67,7 +67,10 @@ public sealed class ModeDriftTests : StockedSites
         await CreateAsync(from);
         Shops["Site3"]["tea"]["price"] = 7;
         await SucceedsAsync(ModeAsync(to, more: more));
-        await Sites.PassAsync(500);
+
+        // The first change of a merging group may still be on its way, and a site is "behind" until then.
+        for (var looks = 0; looks < 20 && (await CheckAsync()).Contains(" behind ", StringComparison.Ordinal); looks++)
+            await Sites.PassAsync(100);
         Assert.Equal(($"{to} {to} {to}", "Site3 differs price"), (Operators(), await CheckAsync()));
     }
 }

@@ -78,10 +78,17 @@ public sealed class ItemCasesTests : IDisposable
         var response = await sites.WithTimeAsync(
             sites["Site1"].AskAsync(service, request[0], item + below, headers + (body.Length > 0 ? Json : ""), body));
         Assert.Empty(Names.SelectMany(name => sites[name].Errors));
-        var isChange = body.Length > 0 || request[0] == "DELETE";
-        if (isChange && response.Field("Cheops-Replicas") is not null) return "  replicated";
-        return string.Join('\n', Describe(response, sites, item).Select(line => $"  {line}"));
+        var isReplicated = (body.Length > 0 || request[0] == "DELETE") && response.Field("Cheops-Replicas") is not null;
+        var lines = Describe(response, sites, item).Where(line => !isReplicated || !TellsProgress(line));
+        return string.Join('\n', lines.Select(line => $"  {line}"));
     }
+
+    // How far the other sites have come with a replicated change at its response depends on the schedule.
+    private static bool TellsProgress(string line) =>
+        line.StartsWith("Cheops-Replicas:", StringComparison.Ordinal) || line.StartsWith("Site1 got ", StringComparison.Ordinal)
+        || (line.StartsWith("Warning: 299 - ", StringComparison.Ordinal) && Names.Any(name => IsAbout(name, line)));
+
+    private static bool IsAbout(string site, string warning) => warning.Contains($" at {site}: ", StringComparison.Ordinal);
 
     private static async Task PrepareAsync(SimulatedSites sites, string service, Instance[] instances, string before)
     {
