@@ -68,9 +68,8 @@ public sealed class ModeDriftTests : StockedSites
         Shops["Site3"]["tea"]["price"] = 7;
         await SucceedsAsync(ModeAsync(to, more: more));
 
-        // The first change of a merging group may still be on its way, and a site is "behind" until then.
-        for (var looks = 0; looks < 20 && (await CheckAsync()).Contains(" behind ", StringComparison.Ordinal); looks++)
-            await Sites.PassAsync(100);
+        // The command returns while an operation may still wait at another site, which a check shows as "behind".
+        await Sites.PassAsync(500);
         Assert.Equal(($"{to} {to} {to}", "Site3 differs price"), (Operators(), await CheckAsync()));
     }
 }
