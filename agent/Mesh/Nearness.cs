@@ -28,7 +28,7 @@ internal static class Nearness
     private static IEnumerable<T> ThenByDistance<T>(this IOrderedEnumerable<T> sites, Func<T, TimeSpan?> trip, Func<T, string> name) =>
         sites.ThenBy(site => trip(site) ?? TimeSpan.MaxValue).ThenBy(name, StringComparer.Ordinal);
 
-    /// <summary>The names of sites that are there first, each part by distance. A site that is not known comes last.</summary>
+    /// <summary>Orders names: the sites that are up come first, nearest first. An unknown site comes last.</summary>
     public static IEnumerable<string> NearestFirst(this ImmutableArray<SiteStatus> known, IEnumerable<string> names)
     {
         var sites = known.ToDictionary(site => site.Name, StringComparer.Ordinal);

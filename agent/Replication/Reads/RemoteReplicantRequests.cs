@@ -80,7 +80,8 @@ internal sealed class RemoteReplicantRequests(
         // The site has not taken the request if it was unreachable, or has no such replicant any more.
         request = request with { User = user ?? request.User, Replicate = true };
         using var remote = new OwnedCall(await siteClient.TryAsync(request, site));
-        if (remote.Call is { Outcome.Kind: AttemptKind.NotReached } and not { HasAnswer: true, Answer.Status: not 404 }) return null;
+        var isTaken = remote.Call is { Outcome.Kind: not AttemptKind.NotReached } or { HasAnswer: true, Answer.Status: not 404 };
+        if (!isTaken) return null;
         if (remote.Call is not { Outcome: { Kind: AttemptKind.Answered, Status: 401 or 403 or 404 } }) return remote.Take();
 
         // That site's refusal would show that it has the resource, which only a user who may read it there is to know.

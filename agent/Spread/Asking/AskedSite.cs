@@ -3,7 +3,7 @@ using Cheops.Agent.Interception;
 
 namespace Cheops.Agent.Spread.Asking;
 
-/// <summary>The observation of a site, with the call whose response waits to be read. Disposing releases it unless it was taken.</summary>
+/// <summary>The observation of a site, with its unread response. Disposing releases the call unless it was taken.</summary>
 internal sealed class AskedSite : SiteObservation, IDisposable
 {
     private OwnedCall _call;

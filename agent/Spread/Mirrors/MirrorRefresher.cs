@@ -20,7 +20,7 @@ namespace Cheops.Agent.Spread.Mirrors;
 internal sealed class MirrorRefresher(string site, MirrorStore mirrors, MirrorReaders readers, MirrorsShown shown, TimeProvider time)
     : ISeesAnswers
 {
-    /// <summary>How long a read of a resource does not refresh its mirror again.</summary>
+    /// <summary>The least time between two refreshes of a mirror that reads cause.</summary>
     private const int MirrorRefreshMs = 5_000;
 
     /// <summary>Most mirrors that are refreshed after the deletion of a container or a collection.</summary>

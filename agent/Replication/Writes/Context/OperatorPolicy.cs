@@ -42,7 +42,7 @@ internal class OperatorPolicy(ReplicationOperator replicationOperator, IReplicat
 
     /// <summary>
     /// The operator's own checks and changes of an operation, as soon as its group is open; null for none. They are apart from the lists,
-    /// because they also hold for verbatim resources, which only open their group and pass these in <see cref="Phase.Admit"/>.
+    /// because they also hold for verbatim resources, which skip all other steps of <see cref="Phase.Admit"/> but <c>OpenGroup</c>.
     /// </summary>
     public virtual IWriteStep? Rules => null;
 
