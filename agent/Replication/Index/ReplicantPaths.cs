@@ -39,4 +39,8 @@ internal static class ReplicantPaths
     /// <summary>The command <c>cheops replicants VERB PATH ARGUMENTS</c> as a message advises it, quoted for the shell.</summary>
     public static string Advice(this ReplicantKey key, string verb, params ReadOnlySpan<string> arguments) =>
         Shell.Advice($"cheops replicants {verb}", [key.DisplayPath(), .. arguments]);
+
+    /// <summary>The warning for a client whose request a holder takes, and which leaves a site without its replica.</summary>
+    public static string StaysMissing(this ReplicantKey key, string site, string holder) =>
+        $"{site} has no replica of {key.MetaId}, and this request does not give it one: run {key.Advice("repair")} at {holder}";
 }

@@ -39,8 +39,9 @@ internal sealed class RefusalGate(string site, ResourceIndex index, ReplicaProbe
         using var read = new OwnedCall(await siteClient.AskAsync(request with { IsStrong = false }, site, question));
         var status = read.Status;
 
-        // A 404 below a replicant may hide that one. A service whose users are asserted refuses them openly.
-        if (status == 404 && !hasReplica && record is null && request.User is null
+        // A service whose users are asserted refuses them openly. Any other may hide a replicant, or one above the path, behind a 404.
+        var mayHide = request.User is null;
+        if (status == 404 && mayHide && !hasReplica && record is null
             && index.FindAbove(request.Service, exchange.ResourcePath)?.Record is { } parent)
         {
             read.Dispose();
@@ -49,7 +50,7 @@ internal sealed class RefusalGate(string site, ResourceIndex index, ReplicaProbe
         }
 
         var isRefused = status is 404 or 410
-            ? hasReplica && !probe.IsOpenToAll(request.Service)
+            ? mayHide && hasReplica && !probe.IsOpenToAll(request.Service)
             : status is 302 or 303 or 307 or (>= 400 and < 500 and not (405 or 406));
 
         // A user who may change a resource without reading it must still be told to try again.

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Headers;
 using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
@@ -47,6 +48,10 @@ internal sealed class ApplyReads(
         if (index.FindMissingHere(request.Service, exchange.Path, sites) is { } record)
         {
             var holder = context.Mesh.Sites.FirstThere(record.LocalIds.Keys) ?? record.LocalIds.Keys.First();
+
+            // A holder of '&~' compares no sites, so a client that finds no difference there sends nothing.
+            if (record.Operator == Operation.Mergeable)
+                exchange.ForAdmitted.Add("Warning"u8, WarningHeader.Unattributed(record.Key.StaysMissing(self, holder)));
             await oneSite.RunAsync(request with { Replicate = true }, new SitePlan(holder, IsLocal: false));
             return;
         }

@@ -28,6 +28,9 @@ internal sealed class ReplicaFacts
     /// <summary>Whether the client only shows what it reads, and never creates what it does not find.</summary>
     public bool OnlyShows { get; init; }
 
+    /// <summary>Whether the client applies a manifest, and so creates what it does not find.</summary>
+    public bool Applies { get; init; }
+
     /// <summary>Whether resources of the kind belong to their sites, so that nobody means to create one at all sites.</summary>
     public bool IsOfItsSite => Kind is { IsFoundAnywhere: true } or { Visibility: Visibility.Local };
 
@@ -71,7 +74,8 @@ internal static class ReplicaChoice
     /// <summary>Decides after the response of the first site.</summary>
     public static ItemDecision AfterFirst(ReplicaFacts facts, SiteObservation first, bool hasAggregate)
     {
-        if (first.Status == 404) return new(ItemAction.AskOthers);
+        // A client that is shown another site's replica would not bring back the one that is gone here.
+        if (first.Status == 404) return facts.Applies && first.Site == facts.Here ? AsPlanned(facts, first) : new(ItemAction.AskOthers);
         if (!first.Has) return AsPlanned(facts, first);
         if (hasAggregate) return new(ItemAction.Aggregate, first);
         if (!facts.IsOfItsSite) return AsPlanned(facts, first);

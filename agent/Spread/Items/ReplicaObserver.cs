@@ -49,6 +49,7 @@ internal sealed class ReplicaObserver
             ReadsItem = plan is SitePlan && !head.IsUpgrade && (match.Action.IsEmpty || exchange.About is not null),
             IsDeletion = head.Method == HttpMethod.Delete,
             OnlyShows = request.Profile.Apply?.OnlyShows(head) == true,
+            Applies = request.Profile.Apply?.IsBy(head) == true,
         };
         _hasRules = Facts.ReadsItem && exchange.About is null && RestStatus.RulesOf(request.Profile, Facts.Kind) is not null
             && AcceptedTypes.MayBeJson(head);

@@ -6,13 +6,21 @@ namespace Cheops.Tests.Unit.Replication;
 public sealed class MissingReplicaRoutingTests : TwoClusters
 {
     private const string Apply = "Kubectl-Command: kubectl apply\r\n";
+    private const string Dev = "Authorization: Bearer dev\r\n";
+    private const string Merged = "Scope: Site1 &~ Site2\r\n" + Dev;
+
+    private async Task IsLostUnnoticedAsync(string scope, params string[] sites)
+    {
+        Assert.Equal("201", await StatusAsync("Site1", "POST", Maps, scope + Json, ConfigMaps.Object("web", "both")));
+        await Sites.UntilAsync("both have it", () => Seen == ("both", "both"));
+        await QuietAsync();
+        foreach (var site in sites) Clusters[site].Remove(Web);
+    }
 
     // Whoever deletes past the agent tells nobody: the first request that names it does.
     private async Task IsLostAsync(params string[] sites)
     {
-        Assert.Equal("201", await StatusAsync("Site1", "POST", Maps, Both + Json, ConfigMaps.Object("web", "both")));
-        await QuietAsync();
-        foreach (var site in sites) Clusters[site].Remove(Web);
+        await IsLostUnnoticedAsync(Both, sites);
         foreach (var site in sites) Assert.Equal("404", await StatusAsync(site, "PATCH", Web, Merge, """{"data":{"of":"nothing"}}"""));
         await QuietAsync();
     }
@@ -57,6 +65,43 @@ public sealed class MissingReplicaRoutingTests : TwoClusters
         Assert.Equal("200", await StatusAsync("Site2", "PATCH", Web, Merge, """{"data":{"of":"later"}}"""));
         await QuietAsync();
         Assert.Equal(("later", "later"), Seen);
+    }
+
+    [Fact]
+    public async Task A_create_that_differs_from_the_other_replica_gets_the_reason_and_not_the_404_of_the_lost_one()
+    {
+        foreach (var cluster in Clusters.Values) cluster.DryRunMethods = ["POST"];
+        await IsLostUnnoticedAsync(Both + Dev, "Site1");
+        var refused = await AskAsync("Site1", "POST", Maps, Both + Json + Dev, ConfigMaps.Object("web", "another"));
+        Assert.Contains(" 409 ", refused.FirstLine, StringComparison.Ordinal);
+        Assert.Contains($"'cheops replicants add-site {Web} Site1' at Site2", refused.Content, StringComparison.Ordinal);
+        Assert.Equal((null, "both"), Seen);
+    }
+
+    [Fact]
+    public async Task An_apply_with_merging_does_not_find_the_lost_replica_and_creates_it_again()
+    {
+        await IsLostUnnoticedAsync(Merged, "Site1");
+        Assert.Equal("200", await StatusAsync("Site1", "GET", Web, Merged));
+        Assert.Equal("404", await StatusAsync("Site1", "GET", Web, Merged + Apply));
+        Assert.Equal("201", await StatusAsync("Site1", "POST", Maps, Merged + Apply + Json, ConfigMaps.Object("web", "now")));
+        await Sites.PassAsync(5_000);
+        Assert.Equal(("now", "now"), Seen);
+    }
+
+    [Theory]
+    [InlineData("GET", Apply, "")]
+    [InlineData("PATCH", Merge, """{"data":{"of":"now"}}""")]
+    public async Task A_request_with_merging_that_leaves_the_replica_missing_warns_of_it(string method, string headers, string body)
+    {
+        await IsLostUnnoticedAsync(Merged, "Site1");
+        Assert.Equal("503", await StatusAsync("Site1", "PATCH", Web, Merged + Merge, """{"data":{"of":"nothing"}}"""));
+        await Sites.PassAsync(5_000);
+        var response = await AskAsync("Site1", method, Web, Merged + headers, body);
+        Assert.Contains(" 200 ", response.FirstLine, StringComparison.Ordinal);
+        Assert.Contains($"run 'cheops replicants repair {Web}' at Site2", response.Field("Warning"), StringComparison.Ordinal);
+        await Sites.PassAsync(5_000);
+        Assert.Null(Seen.First);
     }
 
     [Theory]

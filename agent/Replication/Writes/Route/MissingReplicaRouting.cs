@@ -4,6 +4,7 @@ using Cheops.Agent.Replication.Instance.Credentials;
 using Cheops.Agent.Replication.Instance.Reading;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
+using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Agent.Replication.Writes.Route;
 
@@ -22,6 +23,12 @@ internal sealed class MissingReplicaRouting(
         var request = write.Request;
         if (index.FindMissingHere(request.Service, request.Exchange.ResourcePath, write.Sites) is not { } record) return null;
         var reader = operations.Read(Principal.ClientOf(request, [context.Site], credentials), record);
-        return await own.ExistsAsync(reader) == false ? new WriteOutcome.Forward(context.Mesh.Sites.Nearest(record.LocalIds.Keys)) : null;
+        if (await own.ExistsAsync(reader) != false) return null;
+        var holder = context.Mesh.Sites.Nearest(record.LocalIds.Keys);
+
+        // A holder that waits for the sites repairs the replica, or warns of it.
+        if (write.Policy.ReplicaWaitMs is null && request.Exchange.Request.Method != HttpMethod.Delete)
+            write.Warn(record.Key.StaysMissing(context.Site, holder));
+        return new WriteOutcome.Forward(holder);
     }
 }
