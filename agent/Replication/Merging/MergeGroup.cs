@@ -36,7 +36,7 @@ internal sealed class MergeGroup : ISiteGroup
         (_parts, _backlog, _mirror) = (parts, new(parts.Store), new(parts.Shared, parts.Store));
         (Conflicts, Deletions, _upkeep) = (new(parts.Context, Store), new(parts), new(parts));
         _recorder = new(parts, Deletions, _mirror.Release);
-        _local = new(parts, _recorder);
+        _local = new(parts, _recorder, _mirror.ExpectCreate);
         Salvaged = new(parts, _recorder);
         _runner = new(parts, _local, new RemoteChanges(parts, new RemoteValues(parts), Deletions), _upkeep);
         Partners = new(parts.Context.Mesh, Store);
@@ -76,6 +76,9 @@ internal sealed class MergeGroup : ISiteGroup
 
     /// <inheritdoc cref="RecordMirror.IsBehind"/>
     public bool IsIndexBehind => _mirror.IsBehind;
+
+    /// <inheritdoc cref="RecordMirror.IsCreating"/>
+    public bool IsCreating(OperationId create) => _mirror.IsCreating(create);
 
     public bool IsReady => true;
 

@@ -5,6 +5,7 @@ using Cheops.Agent.Calls.Agents;
 using Cheops.Agent.Replication.Documents;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Execution.Senders;
+using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Merging.Moves;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Steps;
@@ -128,7 +129,7 @@ internal sealed class MergeProtocol : IReplicationProtocol
 
     public Task CheckpointAsync() => _log.SyncAsync();
 
-    /// <remarks>After the bound, a create without a response holds nothing up: only a new request's credential may settle it.</remarks>
+    /// <remarks>After the bound, a create that nobody works on holds nothing up: only a new request's credential may settle it.</remarks>
     public async Task<string?> WaitForRecoveryAsync(string service, ReadOnlyMemory<byte> path, bool isRead)
     {
         var index = _parts.Index;
@@ -136,9 +137,14 @@ internal sealed class MergeProtocol : IReplicationProtocol
         {
             if (index.ExpectedAt(service, path.Span) is not { } expected || FindGroup(expected.Group) is not { } group) return null;
             if ((isRead && !expected.HasAnotherId) || index.Find(service, path.Span) is not null) return null;
-            if (waitedMs >= Bounds.RecoveryTimeMaxMs) return group.IsIndexBehind ? "the table of replicants cannot be written" : null;
+            if (waitedMs >= Bounds.RecoveryTimeMaxMs) return WhyStillUnknown(group, expected);
             await Task.Delay(TimeSpan.FromMilliseconds(Bounds.FollowPauseMinMs), _parts.Context.Time);
         }
+
+        static string? WhyStillUnknown(MergeGroup group, Expectation expected) =>
+            expected.Undecided is { } create && group.IsCreating(create)
+                ? $"operation {create} may have created it here, and has no response yet"
+                : group.IsIndexBehind ? "the table of replicants cannot be written" : null;
     }
 
     public async ValueTask DisposeAsync()

@@ -34,6 +34,14 @@ internal sealed class RecordMirror
     /// <summary>Whether the table has refused a replicant.</summary>
     public bool IsBehind => _store.Read(() => _stale.Count > 0);
 
+    /// <summary>Expects what a client's create may make: the service can show it to others long before its response arrives.</summary>
+    public void ExpectCreate(Operation create) =>
+        _store.Transact(() => _parts.Index.Expected.Expect(_store.Id, create.Replicant, _expected[create.Replicant] = "", create.Id));
+
+    /// <summary>Whether this site is executing an expected create, or finding out what it has done.</summary>
+    public bool IsCreating(OperationId create) =>
+        _store.Read(() => _expected.Keys.Any(key => _store.Find(key)?.Intent?.Request.Id == create && _store.Turns.IsTaken(key)));
+
     /// <summary>Lets go of a request's large body at the next tick. The caller holds the group's lock.</summary>
     public void Release(Operation request)
     {

@@ -27,8 +27,17 @@ public sealed class MergeStoryTests
     public void A_create_from_a_clock_that_is_ahead_is_found_again_without_its_response()
     {
         Step[] steps = [new ClockJump(0, "Site1", 7_200_000), Create, Ask(5, 1, Verb.Set)];
-        for (var seed = 0; seed < 4; seed++)
-            Assert.DoesNotContain("already exists", Passes([.. steps, LosesResponses], seed), StringComparison.Ordinal);
+        Assert.All(StoriesWithLostResponse([.. steps, LosesResponses]), story => Assert.DoesNotMatch("already exists|in doubt", story));
+    }
+
+    [Theory]
+    [InlineData(1, 1_100)]
+    [InlineData(1, 2_500)]
+    [InlineData(2, 2_500)]
+    public void A_change_without_a_scope_does_not_overtake_a_create_without_a_response(int site, int atMs)
+    {
+        Step[] steps = [LosesResponses with { Site = Sites[site - 1] }, Create, Ask(2, site, Verb.Set, "b") with { AtMs = atMs }];
+        Assert.Contains(StoriesWithLostResponse(steps), story => story.Contains("ann asks m2", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -206,6 +215,15 @@ public sealed class MergeStoryTests
     private static Step[] Alone(int at, int site) => [Cut(at, site, (site % 3) + 1), Cut(at, site, ((site + 1) % 3) + 1)];
 
     private static LoseData Lose(int at) => new(at * 1_000, "Site1", DataLoss.Everything, 500);
+
+    // A service that misbehaves does so only for some requests.
+    private string[] StoriesWithLostResponse(Step[] steps)
+    {
+        string[] stories = [.. Enumerable.Range(0, 6).Select(seed => Passes(steps, seed))
+            .Where(story => story.Contains("drops the connection at POST", StringComparison.Ordinal))];
+        Assert.NotEmpty(stories);
+        return stories;
+    }
 
     // Returns the story.
     private string Passes(Step[] steps, int seed = 2)

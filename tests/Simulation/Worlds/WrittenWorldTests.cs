@@ -49,13 +49,17 @@ public sealed class WrittenWorldTests
     [Fact]
     public void A_site_that_joins_again_has_no_replica_of_what_has_moved_while_its_own_log_still_had_changes_open()
     {
-        // With this seed the site comes back with its old data.
-        var scenario = Scenario.Of(123444397, Calm with { Changes = true, RealIds = true });
         var create = new Ask(4_194, 1, "Site4", Deed.Create, "mark10", SaysScope: false, AbortsAfterMs: 0);
         var change = create with { AtMs = 20_494, Number = 2, Site = "Site2", Deed = Deed.Put };
         Step[] away = [new LoseSite(11_272, "Site4", 29_913), change, new ChangeSites(23_755, "Site4", "mark10", "Site1", true)];
-        scenario = scenario with { Things = scenario.Things.SetItem("mark10", ["Site2", "Site3", "Site4"]) };
-        Passes(scenario, [new Trouble(1_312, "Site2", Mishap.Hangs, 11_879), create, .. away]);
+
+        // With these seeds the site comes back with its old data.
+        foreach (var seed in (int[])[3, 9, 23, 28, 32])
+        {
+            var scenario = Scenario.Of(seed, Calm with { Changes = true, RealIds = true });
+            scenario = scenario with { Things = scenario.Things.SetItem("mark10", ["Site2", "Site3", "Site4"]) };
+            Passes(scenario, [new Trouble(1_312, "Site2", Mishap.Hangs, 11_879), create, .. away]);
+        }
     }
 
     [Fact]

@@ -114,6 +114,25 @@ public sealed class RestoredSiteTests
     }
 
     [Fact]
+    public async Task An_action_that_was_in_doubt_and_confirmed_is_not_taken_for_applied_although_no_read_shows_it()
+    {
+        await using var shops = await StartAsync();
+        await shops.ChangeAsync("POST", "/v1/names", """{"name":"x"}""", All);
+        await RestoreAroundAsync(shops, async () =>
+        {
+            shops["Site3"].LosesNextResponse = true;
+            var action = (await shops.ChangeAsync("POST", $"{X}/ring", "{}", All)).Field("Cheops-Operation");
+            await shops.Sites.PassAsync(10_000);
+            Assert.Equal(200, (await shops.CommandAsync("Site1", $"operations/{action}/done", ("site", "Site3"))).Status);
+            await shops.Sites.PassAsync(3_000);
+            Assert.Equal(Complete, await shops.ReplicasAsync("Site1", X));
+        });
+
+        Assert.Contains(shops.Sites["Site3"].Warnings, line => line.Contains("backup", StringComparison.Ordinal));
+        Assert.Equal(Behind, await shops.ReplicasAsync("Site1", X));
+    }
+
+    [Fact]
     public async Task A_share_is_put_right()
     {
         await using var shops = await StartAsync();

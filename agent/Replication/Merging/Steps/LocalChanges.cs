@@ -15,7 +15,8 @@ namespace Cheops.Agent.Replication.Merging.Steps;
 /// Makes a client's change at this site: it reads the replica, logs the request with what was read, sends it, and records the difference.
 /// No other site is asked. After a crash, reading again finds the difference.
 /// </summary>
-internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder)
+/// <param name="expectCreate">Holds up other clients' changes of a resource that a request is about to create.</param>
+internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder, Action<Operation> expectCreate)
 {
     private readonly RecordStore _store = parts.Store;
     private readonly string _site = parts.Site;
@@ -72,6 +73,7 @@ internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder)
 
         using var contents = await parts.HoldContentsAsync(request);
         recorder.Begin(slot, new(request, before?.Json));
+        if (request.Kind == OperationKind.Create && request.Replicant == slot.Key) expectCreate(request);
         await SyncAsync(slot, isSent: false);
         try
         {
