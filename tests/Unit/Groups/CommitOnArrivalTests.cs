@@ -6,10 +6,10 @@ using Cheops.Raft.Protocol;
 namespace Cheops.Tests.Unit.Groups;
 
 /// <summary>A far follower may apply an entry that the leader does not know as committed, but only one that a majority holds.</summary>
-[InRealTime]
+[InSimulatedTime]
 public sealed class CommitOnArrivalTests : IAsyncLifetime
 {
-    private readonly RaftCluster _cluster = new(5)
+    private readonly SimulatedCluster _cluster = new(5)
     {
         Options = new GroupOptions { ElectionTimeMin = TimeSpan.FromSeconds(10), IdleTime = TimeSpan.FromMinutes(1) },
         SyncsByItself = false,
