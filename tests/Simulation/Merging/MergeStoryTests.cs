@@ -41,6 +41,13 @@ public sealed class MergeStoryTests
     }
 
     [Fact]
+    public void A_change_without_a_scope_does_not_overtake_a_create_without_a_response_after_a_restart()
+    {
+        Step[] steps = [LosesResponses with { Site = "Site1" }, Create, new Crash(1_500, "Site1", 1, 500), Ask(3, 1, Verb.Set, "b")];
+        Assert.Contains(StoriesWithLostResponse(steps), story => story.Contains("ann asks m3", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public void A_create_without_a_response_is_not_ruled_out_by_a_clock_that_was_set_back()
     {
         var lost = LosesResponses with { Site = "Site1" };
