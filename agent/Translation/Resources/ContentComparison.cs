@@ -52,8 +52,12 @@ internal sealed class ContentComparison
         return [.. found.Distinct().Take(ResourceDiff.ReportedMax)];
     }
 
-    /// <summary>The changes that give this site's representation the wanted values where the two differ.</summary>
-    public List<Difference> Edits() => [.. EditsIn(new(_ownFields, _wantedFields), _own.Item, _wanted.Item)];
+    /// <summary>This site's representation with the wanted values where they differ, and the merge patch that makes that change.</summary>
+    public (JsonObject Whole, JsonObject Patch) Edit()
+    {
+        List<Difference> edits = [.. EditsIn(new(_ownFields, _wantedFields), _own.Item, _wanted.Item)];
+        return (DocumentEditor.With(_own.Item, edits), MergePatch.Of(edits));
+    }
 
     // A resource that its service builds, such as a server, is mostly that service's own work. Only the profile can say what is not.
     private bool IsCompared => _resource.Copy.Refused.Length == 0 && (_isNamed || (_resource.Rest is null && _own.IsJson));

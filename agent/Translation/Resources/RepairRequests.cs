@@ -25,8 +25,7 @@ internal sealed class RepairRequests(ResourceProfile resource, string path, stri
     /// </summary>
     public List<MadeRequest> ForItem(ResourceContent own, ContentComparison comparison)
     {
-        var edits = comparison.Edits();
-        var (whole, patch) = (DocumentEditor.With(own.Item, edits), MergePatch.Of(edits));
+        var (whole, patch) = comparison.Edit();
         var merged = RequestBodies.WithoutSiteSpecific(resource, "application/json", JsonTree.BytesOf(patch));
 
         // A list is replaced as a whole, and its elements may have values of the other site.

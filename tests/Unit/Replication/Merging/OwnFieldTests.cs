@@ -62,8 +62,10 @@ public sealed class OwnFieldTests : MergingSites
         await DifferAsync(symbol);
         Stores["Site2"].Documents[Item]["stock"] = 99;
         Assert.Equal("Site2 differs stock", await CheckAsync());
+        Sites["Site2"].Log.Clear();
         var repaired = CommandAsync($"{Name}/repair", site: right);
         await SucceedsAsync(repaired);
+        Assert.DoesNotContain(Sites["Site2"].Log, one => one.Asked.Content.Contains("\"price\":1", StringComparison.Ordinal));
         Assert.Equal(right == "Site2", (await repaired).ToString().Contains("notCompared", StringComparison.Ordinal));
         Assert.Equal(("1 7 -", stocks), (Values("price"), Values("stock")));
     }
