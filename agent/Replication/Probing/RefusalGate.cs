@@ -39,9 +39,8 @@ internal sealed class RefusalGate(string site, ResourceIndex index, ReplicaProbe
         using var read = new OwnedCall(await siteClient.AskAsync(request with { IsStrong = false }, site, question));
         var status = read.Status;
 
-        // A service whose users are asserted refuses them openly. Any other may hide a replicant, or one above the path, behind a 404.
-        var mayHide = request.User is null;
-        if (status == 404 && mayHide && !hasReplica && record is null
+        // A 404 below a replicant may hide that one. A service whose users are asserted refuses them openly.
+        if (status == 404 && !hasReplica && record is null && request.User is null
             && index.FindAbove(request.Service, exchange.ResourcePath)?.Record is { } parent)
         {
             read.Dispose();
@@ -50,7 +49,7 @@ internal sealed class RefusalGate(string site, ResourceIndex index, ReplicaProbe
         }
 
         var isRefused = status is 404 or 410
-            ? mayHide && hasReplica && !probe.IsOpenToAll(request.Service)
+            ? hasReplica && !probe.IsOpenToAll(request.Service)
             : status is 302 or 303 or 307 or (>= 400 and < 500 and not (405 or 406));
 
         // A user who may change a resource without reading it must still be told to try again.
@@ -76,8 +75,8 @@ internal sealed class RefusalGate(string site, ResourceIndex index, ReplicaProbe
         hasReplica = (record ?? index.Find(request.Service, path)?.Record)?.AddressAt(site) is { IsUncertain: false };
         var match = request.Profile.Paths.Match(Encoding.ASCII.GetBytes(item));
 
-        // Where each user has names of their own, the 404 for a new resource's name only says that it is free.
-        hasReplica &= record is null || match.Resource is not { IsOfUser: true };
+        // The 404 for a new resource's name only says that it is free, where users are asserted or each has names of their own.
+        hasReplica &= record is null || (request.User is null && match.Resource is not { IsOfUser: true });
         item = ResourcePaths.ReadPathOf(match) ?? item;
         var target = QueryCredentials.Add(item, QueryCredentials.Redact(Encoding.ASCII.GetString(exchange.Target)).Taken);
         return new Question(Encoding.ASCII.GetBytes(target)) { TimeMaxMs = Bounds.OwnCallTimeMaxMs };

@@ -50,6 +50,23 @@ public sealed class InterleavingTests : MergingSites
     }
 
     [Fact]
+    public async Task A_change_without_a_scope_is_refused_while_a_create_has_no_response()
+    {
+        const string Scoped = "Scope: Site1 &~ Site2 &~ Site3\r\n";
+        Hold("Site1", "PUT");
+        var create = Sites["Site1"].AskAsync(Service, "PUT", Item, Scoped + Json, """{"stock":1}""");
+        await Sites.UntilAsync("the service has the create", () => _got.Count > 0);
+        Assert.Contains(" 503 ", (await ChangeAsync()).FirstLine, StringComparison.Ordinal);
+
+        _release.SetResult();
+        await Sites.WithTimeAsync(create);
+        Assert.Contains(" 200 ", (await ChangeAsync()).FirstLine, StringComparison.Ordinal);
+        await ExpectAsync("{'stock':2}");
+
+        Task<Asked> ChangeAsync() => Sites.WithTimeAsync(Sites["Site1"].AskAsync(Service, "PATCH", Item, Json, """{"stock":2}"""));
+    }
+
+    [Fact]
     public async Task A_read_of_one_copy_waits_for_an_action_that_no_profile_describes()
     {
         const string Strong = "Scope: Site1 && Site2 && Site3\r\nContent-Type: application/json\r\n";
