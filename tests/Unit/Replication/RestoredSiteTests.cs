@@ -133,6 +133,23 @@ public sealed class RestoredSiteTests
     }
 
     [Fact]
+    public async Task A_refused_create_that_is_retried_after_a_restart_does_not_take_the_resource_that_has_its_key()
+    {
+        await using var shops = await StartAsync();
+        var created = await shops.ChangeAsync("POST", "/v1/keyed", """{"key":"refused by 300"}""", All);
+        shops["Site3"].Held = shops["Site3"].Held.Add("/v1/keyed/300", """{"id":300,"key":"refused by 300","n":"own"}""");
+        await shops.StartAsync("Site3", await shops.StopAsync("Site3"));
+        await shops.Sites.PassAsync(1_000);
+
+        var retry = await shops.CommandAsync("Site1", $"operations/{created.Field("Cheops-Operation")}/retry", ("site", "Site3"));
+        Assert.Equal(200, retry.Status);
+        await shops.Sites.PassAsync(8_000);
+        await shops.ChangeAsync("DELETE", $"/v1/keyed/{IdIn(created)}");
+        await shops.Sites.PassAsync(3_000);
+        Assert.Equal("own", shops["Site3"].ValueOf("/v1/keyed/300", "n"));
+    }
+
+    [Fact]
     public async Task A_share_is_put_right()
     {
         await using var shops = await StartAsync();

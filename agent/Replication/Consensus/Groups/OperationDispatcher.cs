@@ -173,9 +173,12 @@ internal sealed class OperationDispatcher
         if (IsAwaited(id)) _member.NoteCaughtUp();
 
         // After a crash the commit index is not known, so the end of the log is applied as if it were new. It may have been executed.
-        var mayBeExecuted = !_begun.Add(id) || next.Operation.Index <= Math.Max(_seenUntil, _forgottenUntil);
+        var mayBeExecuted = !_begun.Add(id) || DueSince(next.Operation) <= Math.Max(_seenUntil, _forgottenUntil);
         _ = RunAsync(new Run(this, next.Operation, next.Decides, mayBeExecuted));
     }
+
+    // A retry begins an operation anew: what this site has done for it before that entry is settled.
+    private long DueSince(OperationState operation) => Math.Max(operation.Index, _retried.GetValueOrDefault(operation.Id));
 
     private bool IsPendingHere(OperationId id) => _group.Now.TryFind(id, out var found) && found.StepAt(_parts.Site) == SiteStep.Pending;
 
@@ -367,7 +370,7 @@ internal sealed class OperationDispatcher
         public bool IsDue => IsNext && WhyNotAllowed is null;
 
         public string? WhyNotAllowed => !dispatcher._parts.Shared.Context.Mesh.Policy.Narrows ? null : Group.Read(_ =>
-            dispatcher._replicas.WhyNotExecuted(state, Math.Max(state.Index, dispatcher._retried.GetValueOrDefault(state.Id))));
+            dispatcher._replicas.WhyNotExecuted(state, dispatcher.DueSince(state)));
 
         public bool IsNext => Group.Read(now =>
             !dispatcher._member.WasRemoved && now.NextHere(state) is { } next && next.Operation.Id == state.Id && next.Decides == decides);
@@ -406,8 +409,7 @@ internal sealed class OperationDispatcher
                     BodyHolders = state.Sites.RemoveAll(now.Removed.ContainsKey),
 
                     // After a person's retry the journal is complete again.
-                    IsForgotten = mayBeExecuted && mayHaveReplica
-                        && Math.Max(state.Index, dispatcher._retried.GetValueOrDefault(state.Id)) <= forgottenUntil,
+                    IsForgotten = mayBeExecuted && mayHaveReplica && dispatcher.DueSince(state) <= forgottenUntil,
                 };
             });
         }
