@@ -54,7 +54,7 @@ public sealed class WrittenWorldTests
         Step[] away = [new LoseSite(11_272, "Site4", 29_913), change, new ChangeSites(23_755, "Site4", "mark10", "Site1", true)];
 
         // With these seeds the site comes back with its old data.
-        foreach (var seed in (int[])[3, 9, 23, 28, 32])
+        foreach (var seed in (int[])[3, 9, 23, 28, 32, 123444397])
         {
             var scenario = Scenario.Of(seed, Calm with { Changes = true, RealIds = true });
             scenario = scenario with { Things = scenario.Things.SetItem("mark10", ["Site2", "Site3", "Site4"]) };
