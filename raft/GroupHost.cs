@@ -115,13 +115,14 @@ public sealed class GroupHost : IGroupHost
     {
         var founding = FoundingCheck.Of(_site.Name, sites, witness);
         if (_groups.Find(founding.Id) is { BelongsHere: true } known) return known;
-        await Task.WhenAll(founding.Voters.Where(voter => !_site.IsHere(voter) && !IsMet(voter)).Select(MeetAsync));
+        await Task.WhenAll(founding.Voters.Where(voter => !_site.IsHere(voter) && !HasMet(voter)).Select(MeetAsync));
         return await _founder.FoundAsync(founding, cancellation);
 
         async Task MeetAsync(string site) => await _meetings.MeetAsync(site);
-
-        bool IsMet(string site) => _site.Met.GetValueOrDefault(site) == _site.IncarnationOf(site) && !_site.Copy.Awaits(site);
     }
+
+    /// <summary>Whether a site has told of all groups that the two share, with the data that it has now.</summary>
+    internal bool HasMet(string site) => _site.Met.GetValueOrDefault(site) == _site.IncarnationOf(site) && !_site.Copy.Awaits(site);
 
     /// <inheritdoc/>
     public ValueTask<string?> ChooseWitnessAsync(

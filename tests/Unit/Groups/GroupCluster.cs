@@ -36,9 +36,19 @@ public abstract class GroupCluster : IAsyncDisposable
 
     public abstract ValueTask DisposeAsync();
 
-    public async Task<IReplicaGroup> FoundAsync(params string[] sites)
+    /// <summary>Starts sites, and waits until all that are linked have met.</summary>
+    /// <remarks>A member votes only after it has met all others. A test that cuts a site off earlier may never get a leader.</remarks>
+    public async Task StartAllAsync(params string[] sites)
     {
         foreach (var site in sites) await StartAsync(site);
+        await UntilAsync(HaveAllMet, "all linked sites have met");
+    }
+
+    protected abstract bool HaveAllMet();
+
+    public async Task<IReplicaGroup> FoundAsync(params string[] sites)
+    {
+        await StartAllAsync(sites);
         for (var begun = Time.GetTimestamp(); ;)
         {
             try

@@ -51,7 +51,7 @@ public abstract partial class GroupContract
     [InlineData(true)]
     public async Task What_one_site_has_committed_with_the_witness_is_not_lost_with_it(bool isWiped)
     {
-        foreach (var site in new[] { "A", "B", "W" }) await Cluster.StartAsync(site);
+        await Cluster.StartAllAsync("A", "B", "W");
         var group = await Cluster.RunAsync(Cluster.Host("A").FoundAsync(["A", "B"], "W").AsTask());
         var id = group.Founding.Id;
         await Cluster.ProposeAsync(group, "both");

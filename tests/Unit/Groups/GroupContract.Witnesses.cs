@@ -33,7 +33,7 @@ public abstract partial class GroupContract
     public async Task Of_two_witnesses_that_are_added_at_once_one_is()
     {
         var id = await PairAsync("one");
-        foreach (var site in new[] { "W", "X" }) await Cluster.StartAsync(site);
+        await Cluster.StartAllAsync("W", "X");
         await Task.WhenAll(Cluster.LookForWitnessAsync("A", id, "W"), Cluster.LookForWitnessAsync("B", id, "X"));
         await Cluster.GiveWitnessAsync(id, "W", "X");
         Assert.Equal(Cluster.Host("A").Find(id)!.Witness, Cluster.Host("B").Find(id)!.Witness);
@@ -44,7 +44,7 @@ public abstract partial class GroupContract
     public async Task A_witness_that_neither_reaches_or_that_was_removed_is_replaced()
     {
         var id = await PairAsync("one");
-        foreach (var site in new[] { "W", "X" }) await Cluster.StartAsync(site);
+        await Cluster.StartAllAsync("W", "X");
         await Cluster.GiveWitnessAsync(id, "W");
         foreach (var site in new[] { "A", "B" }) Assert.Null(await Cluster.LookForWitnessAsync(site, id, "X"));
 

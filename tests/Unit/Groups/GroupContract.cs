@@ -67,7 +67,7 @@ public abstract partial class GroupContract : IAsyncLifetime
     [Fact]
     public async Task Sites_that_found_a_set_at_once_are_one_group()
     {
-        foreach (var site in new[] { "A", "B", "C" }) await Cluster.StartAsync(site);
+        await Cluster.StartAllAsync("A", "B", "C");
         var groups = await Cluster.RunAsync(Task.WhenAll(
             new[] { "A", "B", "C" }.Select(s => Cluster.Host(s).FoundAsync(["A", "B", "C"], null).AsTask())));
         await Cluster.RunAsync(Task.WhenAll(groups.Select((g, i) => g.ProposeAsync(Encoding.ASCII.GetBytes($"e{i}")).AsTask())));
@@ -77,7 +77,7 @@ public abstract partial class GroupContract : IAsyncLifetime
     [Fact]
     public async Task Of_two_witnesses_the_first_sites_is_taken()
     {
-        foreach (var site in new[] { "A", "B", "W", "X" }) await Cluster.StartAsync(site);
+        await Cluster.StartAllAsync("A", "B", "W", "X");
         var groups = await Cluster.RunAsync(Task.WhenAll(
             Cluster.Host("A").FoundAsync(["A", "B"], "W").AsTask(), Cluster.Host("B").FoundAsync(["A", "B"], "X").AsTask()));
         Assert.Equal(groups[0].Founding.Witness, groups[1].Founding.Witness);
@@ -89,7 +89,7 @@ public abstract partial class GroupContract : IAsyncLifetime
     [Fact]
     public async Task With_a_witness_one_site_goes_on_alone_and_the_other_catches_up()
     {
-        foreach (var site in new[] { "A", "B", "W" }) await Cluster.StartAsync(site);
+        await Cluster.StartAllAsync("A", "B", "W");
         var group = await Cluster.RunAsync(Cluster.Host("A").FoundAsync(["A", "B"], "W").AsTask());
         await Cluster.ProposeAsync(group, "both");
         await AssertAlikeAsync(group, 1, "A", "B");
@@ -103,7 +103,7 @@ public abstract partial class GroupContract : IAsyncLifetime
     [Fact]
     public async Task A_witness_that_both_have_met_may_be_away_and_votes_when_it_is_back()
     {
-        foreach (var site in new[] { "A", "B", "W" }) await Cluster.StartAsync(site);
+        await Cluster.StartAllAsync("A", "B", "W");
         await Cluster.MeetAsync("W", "A", "B");
         await Cluster.CrashAsync("W");
         Assert.Equal("W", await Cluster.RunAsync(Cluster.Host("A").ChooseWitnessAsync(["A", "B"], ["X", "W"]).AsTask()));
@@ -122,7 +122,7 @@ public abstract partial class GroupContract : IAsyncLifetime
     [Fact]
     public async Task A_site_that_was_never_met_is_no_witness()
     {
-        foreach (var site in new[] { "A", "B" }) await Cluster.StartAsync(site);
+        await Cluster.StartAllAsync("A", "B");
         Assert.Null(await Cluster.RunAsync(Cluster.Host("A").ChooseWitnessAsync(["A", "B"], ["W"]).AsTask()));
         var e = await Assert.ThrowsAsync<GroupException>(() => Cluster.RunAsync(Cluster.Host("A").FoundAsync(["A", "B"], "W").AsTask()));
         Assert.Equal(GroupError.NotFounded, e.Error);
@@ -183,7 +183,7 @@ public abstract partial class GroupContract : IAsyncLifetime
         var id = group.Founding.Id;
         for (var i = 0; i < 20; i++) await Cluster.ProposeAsync(group, $"e{i}");
         foreach (var site in new[] { "A", "B", "C" }) await Cluster.CrashAsync(site);
-        foreach (var site in new[] { "A", "B", "C" }) await Cluster.StartAsync(site);
+        await Cluster.StartAllAsync("A", "B", "C");
         await Cluster.InsistAsync(() => Cluster.Host("B").Find(id)!, "again");
         await AssertAlikeAsync(group, 21, "A", "B", "C");
         Assert.Equal(Enumerable.Range(0, 20).Select(i => $"e{i}").Append("again"), Cluster.Machine("B", id).Entries);
@@ -281,7 +281,7 @@ public abstract partial class GroupContract : IAsyncLifetime
     public async Task The_lead_goes_to_the_site_that_clearly_sends_most_unless_it_was_asked_to_be_elsewhere()
     {
         await using var cluster = MakePatient();
-        foreach (var site in new[] { "A", "B", "C", "D" }) await cluster.StartAsync(site);
+        await cluster.StartAllAsync("A", "B", "C", "D");
         var (left, asked, shared) = (await cluster.FoundAsync("A", "B"), await cluster.FoundAsync("A", "B", "C"), await cluster.FoundAsync("A", "B", "D"));
         foreach (var group in new[] { left, asked, shared })
         {
@@ -319,7 +319,7 @@ public abstract partial class GroupContract : IAsyncLifetime
     [Fact]
     public async Task A_site_leaves_the_groups_of_other_sites_too_and_a_group_that_cannot_decide_keeps_no_other_from_it()
     {
-        foreach (var site in new[] { "A", "B", "C", "D" }) await Cluster.StartAsync(site);
+        await Cluster.StartAllAsync("A", "B", "C", "D");
         var (all, left) = (await Cluster.FoundAsync("A", "B", "C"), await Cluster.FoundAsync("A", "C", "D"));
         var there = await Cluster.FoundAsync("B", "C");
         foreach (var group in new[] { all, left, there }) await Cluster.ProposeAsync(group, "first");

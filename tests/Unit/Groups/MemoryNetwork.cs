@@ -103,7 +103,8 @@ public sealed class MemoryNetwork
     /// <summary>A site takes a message as if another had sent it.</summary>
     public void Inject(string from, string to, ReadOnlySpan<byte> message) => _transports[to].Handler?.Invoke(from, message);
 
-    private bool IsUp(string a, string b) =>
+    /// <summary>Whether the first site reaches the second.</summary>
+    public bool IsUp(string a, string b) =>
         _transports.ContainsKey(b) && !_cut.GetValueOrDefault(Link(a, b)) && !Bars(a, b) && !Bars(b, a);
 
     private static (string, string) Link(string a, string b) => string.CompareOrdinal(a, b) < 0 ? (a, b) : (b, a);

@@ -59,6 +59,9 @@ public class RaftCluster : GroupCluster
         return Task.CompletedTask;
     }
 
+    protected override bool HaveAllMet() =>
+        _hosts.All(at => _hosts.Keys.All(other => other == at.Key || !Network.IsUp(at.Key, other) || at.Value.HasMet(other)));
+
     protected override IEnumerable<IReplicaGroup> Groups(GroupId group) =>
         _hosts.Values.Select(host => host.Find(group)).OfType<IReplicaGroup>();
 

@@ -12,7 +12,7 @@ public sealed class RaftFoundingTests : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        foreach (var site in new[] { "A", "B", "W", "X" }) await _cluster.StartAsync(site);
+        await _cluster.StartAllAsync("A", "B", "W", "X");
     }
 
     public async Task DisposeAsync() => await _cluster.DisposeAsync();

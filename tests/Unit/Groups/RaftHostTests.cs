@@ -189,7 +189,7 @@ public sealed class RaftHostTests : IAsyncLifetime
     [Fact]
     public async Task A_witness_that_was_away_at_the_founding_and_has_lost_its_data_is_let_in()
     {
-        foreach (var site in new[] { "A", "B", "W" }) await _cluster.StartAsync(site);
+        await _cluster.StartAllAsync("A", "B", "W");
         await _cluster.MeetAsync("W", "A", "B");
         await _cluster.CrashAsync("W");
         var group = await _cluster.RunAsync(_cluster.Host("A").FoundAsync(["A", "B"], "W").AsTask());
@@ -207,7 +207,7 @@ public sealed class RaftHostTests : IAsyncLifetime
     public async Task A_witness_is_one_that_both_link_with_and_nobody_is_asked_where_heartbeats_tell_it()
     {
         _cluster.Network.Cut("B", "V", true);
-        foreach (var site in new[] { "A", "B", "V", "W" }) await _cluster.StartAsync(site);
+        await _cluster.StartAllAsync("A", "B", "V", "W");
         var asked = 0;
         _cluster.Network.Sent = (_, _, frame) => Interlocked.Add(ref asked, frame.Kind == GroupFrameKind.HasMet ? 1 : 0);
         _cluster.Network.Links = (_, other) => other == "W";
@@ -226,7 +226,7 @@ public sealed class RaftHostTests : IAsyncLifetime
     public async Task A_site_that_only_one_of_two_has_met_is_their_witness_only_while_it_is_there()
     {
         _cluster.Network.Cut("B", "W", true);
-        foreach (var site in new[] { "A", "B", "W" }) await _cluster.StartAsync(site);
+        await _cluster.StartAllAsync("A", "B", "W");
         await _cluster.MeetAsync("W", "A");
         Assert.Equal("W", await _cluster.Host("A").ChooseWitnessAsync(["A", "B"], ["W"]));
         await _cluster.CrashAsync("W");

@@ -137,7 +137,7 @@ public sealed class RaftWitnessTests
     // One site is down, and lacks what neither the other one's log holds any more nor the witness's.
     private static async Task<GroupId> LeaveBehindAsync(RaftCluster cluster, string behind, string whole)
     {
-        foreach (var site in new[] { "A", "B", "W" }) await cluster.StartAsync(site);
+        await cluster.StartAllAsync("A", "B", "W");
         var group = await cluster.RunAsync(cluster.Host(whole).FoundAsync(["A", "B"], "W").AsTask());
         var id = group.Founding.Id;
         await cluster.ProposeAsync(group, "first");
