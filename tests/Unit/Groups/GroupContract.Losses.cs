@@ -120,14 +120,12 @@ public abstract partial class GroupContract
         await Assert.ThrowsAsync<GroupException>(() => Cluster.RunAsync(Cluster.Host("A").ReadmitAsync(id, "C").AsTask()));
 
         if (isWiped) Cluster.Wipe("C");
-        await Cluster.StartAsync("C");
+        await Cluster.StartAllAsync("C");
         await Cluster.RunAsync(Cluster.Host(sites[^2]).ReadmitAsync(id, "C").AsTask());
         await Cluster.FindAsync("C", id);
         await Cluster.UntilAsync(() => Cluster.Machine("C", id).Entries.Contains("two"), "C has all");
         Assert.True(Cluster.Machine("C", id).ForgottenUntil > Cluster.Machine("C", id).Applied[^1].Index);
 
-        // A wiped site votes only when it has met all others again.
-        if (sites.Length == 3 && isWiped) await Cluster.MeetAsync("C", "B");
         if (sites.Length == 3) await Cluster.CrashAsync("B");
         await Cluster.InsistAsync(() => Cluster.Host("C").Find(id)!, "three");
         Assert.Empty(Cluster.Host("C").Find(id)!.Status.Removed);

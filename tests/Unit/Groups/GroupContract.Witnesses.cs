@@ -8,7 +8,7 @@ public abstract partial class GroupContract
     {
         var id = await PairAsync("one", "two");
         Assert.Null(await Cluster.LookForWitnessAsync("A", id, "W"));
-        await Cluster.StartAsync("W");
+        await Cluster.StartAllAsync("W");
         await Cluster.GiveWitnessAsync(id, "W");
         await Cluster.UntilAsync(() => Cluster.Host("W").Find(id) is not null && Cluster.Machine("W", id).Entries.Contains("two"), "W has all that was there");
 

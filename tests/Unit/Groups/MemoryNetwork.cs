@@ -56,13 +56,7 @@ public sealed class MemoryNetwork
     public long Delivered { get; private set; }
 
     /// <summary>A site comes up, with its data.</summary>
-    public IGroupTransport Join(string site, string incarnation)
-    {
-        var transport = new Transport(this, site, incarnation);
-        _transports[site] = transport;
-        foreach (var other in _transports.Values) other.Tell(site);
-        return transport;
-    }
+    public IGroupTransport Join(string site, string incarnation) => _transports[site] = new Transport(this, site, incarnation);
 
     /// <summary>A site goes down.</summary>
     public void Leave(string site)
@@ -159,7 +153,12 @@ public sealed class MemoryNetwork
 
         private Func<string, long>? DigestFor { get; set; }
 
-        public void Announce(Func<string, long> digestFor) => DigestFor = digestFor;
+        // The others learn of the site only now that its host listens. Their first message would be lost otherwise, by chance.
+        public void Announce(Func<string, long> digestFor)
+        {
+            DigestFor = digestFor;
+            foreach (var other in network._transports.Values) other.Tell(site);
+        }
 
         public long DigestAt(string peer) => network._transports.GetValueOrDefault(peer)?.DigestFor?.Invoke(site) ?? 0;
 

@@ -196,7 +196,7 @@ public sealed class RaftHostTests : IAsyncLifetime
         var id = group.Founding.Id;
         await _cluster.InsistAsync(() => group, "one");
         _cluster.Wipe("W");
-        await _cluster.StartAsync("W");
+        await _cluster.StartAllAsync("W");
         await _cluster.UntilAsync(() => _cluster.Host("W").Find(id)?.Status is { Generation: 2 } && _cluster.Machine("W", id).Entries is ["one"], "W is let in");
         await _cluster.CrashAsync("B");
         await _cluster.InsistAsync(() => group, "two");

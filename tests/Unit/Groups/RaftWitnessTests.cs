@@ -81,7 +81,7 @@ public sealed class RaftWitnessTests
         await cluster.InsistAsync(() => group, "one");
         await cluster.RunAsync(group.LeadAsync("A").AsTask());
         var there = await cluster.FindAsync("B", id);
-        await cluster.StartAsync("W");
+        await cluster.StartAllAsync("W");
         // B takes the entry that adds the witness, and is told nothing after that.
         var log = ((ReplicaGroup)there).Log;
         cluster.Network.Sent = (_, to, _) =>
