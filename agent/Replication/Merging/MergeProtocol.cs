@@ -129,7 +129,7 @@ internal sealed class MergeProtocol : IReplicationProtocol
 
     public Task CheckpointAsync() => _log.SyncAsync();
 
-    /// <remarks>After the bound, a create that nobody works on holds nothing up: only a new request's credential may settle it.</remarks>
+    /// <remarks>A request that names its sites does not wait here for a create, since only its credential may settle that.</remarks>
     public async Task<string?> WaitForRecoveryAsync(string service, ReadOnlyMemory<byte> path, bool isRead)
     {
         var index = _parts.Index;
@@ -143,7 +143,8 @@ internal sealed class MergeProtocol : IReplicationProtocol
 
         static string? WhyStillUnknown(MergeGroup group, Expectation expected) =>
             expected.Undecided is { } create && group.IsCreating(create)
-                ? $"operation {create} may have created it here, and has no response yet"
+                ? $"operation {create} may have created it here, and its outcome is not known yet; try again, "
+                    + $"or repeat the change with the scope '{string.Join(" &~ ", group.Sites)}'"
                 : group.IsIndexBehind ? "the table of replicants cannot be written" : null;
     }
 

@@ -38,9 +38,9 @@ internal sealed class RecordMirror
     public void ExpectCreate(Operation create) =>
         _store.Transact(() => _parts.Index.Expected.Expect(_store.Id, create.Replicant, _expected[create.Replicant] = "", create.Id));
 
-    /// <summary>Whether this site is executing an expected create, or finding out what it has done.</summary>
+    /// <summary>Whether the outcome of an expected create is still unknown.</summary>
     public bool IsCreating(OperationId create) =>
-        _store.Read(() => _expected.Keys.Any(key => _store.Find(key)?.Intent?.Request.Id == create && _store.Turns.IsTaken(key)));
+        _store.Read(() => _expected.Keys.Any(key => _store.Find(key)?.Intent?.Request.Id == create));
 
     /// <summary>Lets go of a request's large body at the next tick. The caller holds the group's lock.</summary>
     public void Release(Operation request)
@@ -58,12 +58,13 @@ internal sealed class RecordMirror
 
         // A request for a replicant that the index lacks would change this site's replica alone.
         var (slot, isExpected) = (_store.Find(key), _expected.TryGetValue(key, out var localId));
-        var isUnsettled = (slot is { Intent.Request.Kind: OperationKind.Create } && (isExpected || !_store.Turns.IsTaken(key)))
+        var create = slot?.Intent?.Request is { Kind: OperationKind.Create } request ? request : null;
+        var isUnsettled = (create is not null && (isExpected || !_store.Turns.IsTaken(key)))
             || (slot?.Begun is { } begun && slot.Record.Find(begun.Dot) is null);
         if (isUnsettled || _stale.Contains(key))
         {
             if (localId is null or "") localId = slot?.Record.ReplicaOf(_store.Site)?.Replicant.LocalIds.GetValueOrDefault(_store.Site);
-            _parts.Index.Expected.Expect(_store.Id, key, _expected[key] = localId ?? "");
+            _parts.Index.Expected.Expect(_store.Id, key, _expected[key] = localId ?? "", create?.Id);
         }
         else if (_expected.Remove(key))
         {

@@ -66,6 +66,43 @@ public sealed class InterleavingTests : MergingSites
         Task<Asked> ChangeAsync() => Sites.WithTimeAsync(Sites["Site1"].AskAsync(Service, "PATCH", Item, Json, """{"stock":2}"""));
     }
 
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(false, true)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public async Task A_change_without_a_scope_is_refused_while_no_credential_can_settle_a_create(bool restarts, bool namesScope)
+    {
+        const string Scoped = "Scope: Site1 &~ Site2 &~ Site3\r\n", Renewed = "Authorization: new\r\n";
+        var store = Stores["Site1"];
+        Sites["Site1"].Services[Service] = async asked =>
+        {
+            var response = await store.AnswerAsync(asked);
+            if (!IsA("PUT", asked)) return response;
+            store.Refuses = static later => later.Field("Authorization") == "new" ? 0 : 401;
+            return null;
+        };
+        await Sites.WithTimeAsync(Sites["Site1"].AskAsync(Service, "PUT", Item, Scoped + Json, """{"stock":1}"""));
+        if (restarts) await CrashAsync("Site1");
+        if (restarts) await StartAsync("Site1");
+        await Sites.PassAsync(60_000);
+
+        var refused = await ChangeAsync("");
+        Assert.Contains(" 503 ", refused.FirstLine, StringComparison.Ordinal);
+        Assert.Contains("with the scope", refused.Content, StringComparison.Ordinal);
+        Assert.Equal(1, (int)store.Documents[Item]["stock"]!);
+
+        if (!namesScope) store.Refuses = static _ => 0;
+        await Sites.PassAsync(60_000);
+        Assert.Contains(" 200 ", (await ChangeAsync(namesScope ? Scoped : "")).FirstLine, StringComparison.Ordinal);
+
+        // The create's own credential still shows nothing, so a change with the scope leaves it in doubt, as a conflict.
+        await ExpectAsync("{'stock':2}", namesScope ? [@"='PUT /v1/things/a {\'stock\':1}'"] : []);
+
+        Task<Asked> ChangeAsync(string scope) =>
+            Sites.WithTimeAsync(Sites["Site1"].AskAsync(Service, "PATCH", Item, scope + Renewed + Json, """{"stock":2}"""));
+    }
+
     [Fact]
     public async Task A_read_of_one_copy_waits_for_an_action_that_no_profile_describes()
     {
