@@ -121,8 +121,8 @@ public sealed class GroupHost : IGroupHost
         async Task MeetAsync(string site) => await _meetings.MeetAsync(site);
     }
 
-    /// <summary>Whether a site has told of all groups that the two share, with the data that it has now.</summary>
-    internal bool HasMet(string site) => _site.Met.GetValueOrDefault(site) == _site.IncarnationOf(site) && !_site.Copy.Awaits(site);
+    /// <inheritdoc cref="SiteMeetings.HasMet"/>
+    internal bool HasMet(string site) => _meetings.HasMet(site);
 
     /// <inheritdoc/>
     public ValueTask<string?> ChooseWitnessAsync(
@@ -261,7 +261,7 @@ public sealed class GroupHost : IGroupHost
             else if (_groups.Find(question.Frame.Group) is { } group) await group.AnswerAsync(from, question);
             else await _site.Post.RefuseAsync(from, question.Frame, GroupRefusal.UnknownGroup);
         }
-#pragma warning disable CA1031 // Nothing that a peer sends may end the process.
+#pragma warning disable CA1031 // The peer must get a response, and the leader's later messages wait behind this one.
         catch (Exception)
 #pragma warning restore CA1031
         {

@@ -60,11 +60,14 @@ internal sealed class SiteMeetings(GroupSite site, SiteGroups groups, GroupFound
         else if (IsMeetingDue(site)) _ = MeetAsync(site);
     }
 
+    /// <summary>Whether a site has told of all groups that the two share, with the data that it has now.</summary>
+    public bool HasMet(string site) => IsMet(site) && _site.Met[site] == _site.IncarnationOf(site);
+
     private bool IsMeetingDue(string site)
     {
         var there = _site.Transport.DigestAt(site);
         if (there == 0 || !_differences.TryGetValue(site, out var before)) return true;
-        if (!IsMet(site) || _site.Met[site] != _site.IncarnationOf(site)) return true;
+        if (!HasMet(site)) return true;
         var here = DigestFor(site);
         var count = before.Here == here && before.There == there ? before.Heartbeats + 1 : 1;
         _differences.TryUpdate(site, new Difference(here, there, count), before);
