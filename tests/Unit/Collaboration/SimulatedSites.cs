@@ -33,36 +33,6 @@ using Microsoft.Extensions.Time.Testing;
 
 namespace Cheops.Tests.Unit.Collaboration;
 
-/// <summary>What a scripted service gets.</summary>
-internal sealed record Asked(string Head, string Body)
-{
-    public string FirstLine => Head.Split("\r\n")[0];
-
-    /// <summary>The body without the framing of its chunks.</summary>
-    public string Content
-    {
-        get
-        {
-            if (Field("Transfer-Encoding") is null) return Body;
-            var content = new StringBuilder();
-            for (var at = 0; ;)
-            {
-                var end = Body.IndexOf("\r\n", at, StringComparison.Ordinal);
-                var size = int.Parse(Body[at..end], NumberStyles.HexNumber, CultureInfo.InvariantCulture);
-                if (size == 0) return content.ToString();
-                content.Append(Body, end + 2, size);
-                at = end + 4 + size;
-            }
-        }
-    }
-
-    /// <summary>Whether the one warning is that of a create with <c>+</c>, which is made at the first site alone.</summary>
-    public bool WarnsOfOneSiteOnly => Head.Split("\r\nWarning:") is [_, var only] && only.Contains(" alone, ", StringComparison.Ordinal);
-
-    public string? Field(string name) =>
-        Head.Split("\r\n").Skip(1).FirstOrDefault(line => line.StartsWith(name + ":", StringComparison.OrdinalIgnoreCase))?[(name.Length + 1)..].Trim();
-}
-
 /// <summary>Whole sites in this process, without sockets or real time: handlers, pools, connections and links over memory.</summary>
 internal sealed class SimulatedSites : IAsyncDisposable
 {
@@ -519,41 +489,6 @@ internal sealed class SimulatedSites : IAsyncDisposable
             if (Replication is not null) await Replication.DisposeAsync();
             foreach (var pool in _pools.Values) await pool.DisposeAsync();
             _deadlines.Dispose();
-        }
-    }
-}
-
-/// <summary>Reads messages off a channel in the plainest way, for both sides of a test.</summary>
-internal static class RawHttp
-{
-    /// <summary>The next message, or its head with what has come by then; null at the end.</summary>
-    public static async Task<Asked?> ReadAsync(Channel channel, bool headOnly = false)
-    {
-        var text = new StringBuilder();
-        try
-        {
-            while (true)
-            {
-                var whole = text.ToString();
-                var end = whole.IndexOf("\r\n\r\n", StringComparison.Ordinal);
-                if (end >= 0)
-                {
-                    var asked = new Asked(whole[..end], whole[(end + 4)..]);
-                    if (headOnly) return asked;
-                    var length = asked.Field("Content-Length") is { } number ? int.Parse(number, CultureInfo.InvariantCulture) : 0;
-                    var chunked = asked.Field("Transfer-Encoding") is not null;
-                    if (chunked ? asked.Body.EndsWith("0\r\n\r\n", StringComparison.Ordinal) : asked.Body.Length >= length) return asked;
-                }
-
-                var read = await channel.Input.ReadAsync();
-                foreach (var piece in read.Buffer) text.Append(Encoding.Latin1.GetString(piece.Span));
-                channel.Input.AdvanceTo(read.Buffer.End);
-                if (read.IsCompleted && read.Buffer.IsEmpty) return null;
-            }
-        }
-        catch (IOException)
-        {
-            return null;
         }
     }
 }
