@@ -55,6 +55,7 @@ internal static class Confidential
 
     private static ReplicantInfo Redacted(ReplicantInfo replicant)
     {
+        replicant.Finding?.Values = null;
         foreach (var replica in replicant.Replicas.Values)
         {
             replica.Detail = Hide(replica.Detail);

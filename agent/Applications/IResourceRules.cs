@@ -27,6 +27,9 @@ public interface IResourceRules
     /// <summary>A replica without the fields that its site's controllers have written. They stay that site's own.</summary>
     ReadOnlyMemory<byte> WithoutSiteWritten(ReadOnlyMemory<byte> replica);
 
+    /// <summary>Tells by a field's pointer whether anybody may have written it; null where a resource does not record that.</summary>
+    Predicate<string>? FindWritten(JsonObject replica) => null;
+
     /// <summary>The body of a copy with the original's record of who has written each field; null where there is no such record.</summary>
     byte[]? WithWriters(ReadOnlyMemory<byte> copy, ReadOnlyMemory<byte> original);
 

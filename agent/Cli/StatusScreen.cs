@@ -25,6 +25,7 @@ internal sealed class StatusScreen(Screen screen, bool isWhole)
         var style = alerts.Count == 0 ? Style.Good : alerts.Exists(IsCritical) ? Style.Error : Style.Warning;
         _text.Line(Text(status.Summary), style).Line();
         AppendSites([.. sites.Sites], alerts);
+        if (status.Checks is { } checks) AppendChecks(checks);
         AppendWaiting([.. status.Waiting]);
         AppendAlerts(alerts);
     }
@@ -63,6 +64,13 @@ internal sealed class StatusScreen(Screen screen, bool isWhole)
         var down = (site.NotAnswering ?? []).Keys;
         var names = site.Services.Keys.Except(down).Concat(down.Select(static name => $"{name} (down)"));
         return new(string.Join(", ", names) is { Length: > 0 } all ? all : "-", down.Count > 0 ? Style.Error : Style.Plain);
+    }
+
+    private void AppendChecks(ChecksInfo checks)
+    {
+        var round = checks.RoundEndedAt == default ? "so far" : $"in the round that ended {screen.AgeOf(checks.RoundEndedAt)} ago";
+        _text.Line().Line($"{Screen.Count((int)checks.Checked, "replica")} checked {round}");
+        if (checks.Unchecked > 0) _text.Line($"{Number(checks.Unchecked)} unchecked: {Text(checks.Advice)}", Style.Warning);
     }
 
     private void AppendWaiting(List<WaitingInfo> waiting)

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Cheops.Agent.Translation.Text;
 
 namespace Cheops.Agent.Health;
@@ -28,10 +29,16 @@ internal static class AlertRules
     /// <summary>All rules, the most urgent first.</summary>
     public static readonly AlertRule[] All =
     [
-        new("CheopsDiskFull", "disk", Gauges.DiskFree, Breach.Below, DiskFullSize) { IsCritical = true, Describe = Disk },
+        new("CheopsDiskFull", "disk", Gauges.DiskFree, Breach.Below, DiskFullSize)
+        {
+            IsCritical = true,
+            Shared = "the disk of its data directory is full",
+            Describe = Disk,
+        },
         new("CheopsCertificateExpired", "certificate", Gauges.CertificateExpiry, Breach.Below, 0)
         {
             IsCritical = true,
+            Shared = "a certificate of its agent has expired",
             Describe = Certificate,
         },
         new("CheopsSiteDuplicated", "sites", Gauges.Duplicated, Breach.Above, 0)
@@ -45,6 +52,7 @@ internal static class AlertRules
         new("CheopsIncident", "incidents", Gauges.Incidents, Breach.Above, 0)
         {
             IsCritical = true,
+            Shared = "an incident may have cost changes",
             Describe = static one => new(
                 $"{Count(one, "incident", "incidents")} may have cost changes{Because(one)}",
                 "Check the replicas, and repair those that differ. The alert stays until each incident is dismissed.",
@@ -57,7 +65,7 @@ internal static class AlertRules
             IsCritical = true,
             State = "in_doubt",
             Describe = static one => new(
-                $"{Count(one, "operation is", "operations are")} in doubt at {one.Site}",
+                $"{Count(one, "operation is", "operations are")} in doubt at {one.Site}{Example(one)}",
                 "Look at the service there: say done if it has executed the operation, and retry if not. Later changes wait for that.",
                 "cheops operations",
                 Resolve("done", one),
@@ -68,10 +76,20 @@ internal static class AlertRules
             IsCritical = true,
             State = "failed",
             Describe = static one => new(
-                $"{Count(one, "operation has", "operations have")} failed at {one.Site}",
+                $"{Count(one, "operation has", "operations have")} failed at {one.Site}{Example(one)}",
                 "The list has the service's response. Fix the cause and retry, or skip the operation there.",
                 "cheops operations",
                 Resolve("retry", one)),
+        },
+        new("CheopsOperationUnauthorized", "operations", Gauges.Unauthorized, Breach.Above, 0)
+        {
+            IsCritical = true,
+            Shared = "operations wait because its service refuses their users' credentials",
+            Describe = static one => new(
+                $"{Count(one, "operation waits", "operations wait")} at {one.Site}{Example(one)}: its service refuses the user's credential",
+                "A token that has expired does not come back. With CHEOPS_SERVICE_CREDENTIAL, retry lets the site use its own credential.",
+                "cheops operations",
+                $"cheops operations retry --all --site {one.Site}"),
         },
         new("CheopsGroupUnavailable", "groups", Gauges.UnavailableGroups, Breach.Above, 0)
         {
@@ -106,6 +124,19 @@ internal static class AlertRules
                 "Check its agent and the network: ping names the step that fails.",
                 $"cheops ping {one.Site}"),
         },
+        new("CheopsSiteReportedDown", "sites", Gauges.ReportedDown, Breach.Above, 0)
+        {
+            ForMinutes = 1,
+            Describe = static one => new(
+                $"{one.Site} is unreachable from {one.Detail}, and has no link with this site",
+                "Check its agent and the network: ping names the step that fails.",
+                $"cheops ping {one.Site}"),
+        },
+        new("CheopsMemberAlerting", "sites", Gauges.MemberAlerts, Breach.Above, 0)
+        {
+            Describe = static one => new(
+                $"{one.Site} reports: {one.Detail}", "The status at that site has the advice and the commands.", "cheops sites"),
+        },
         new("CheopsServiceFailing", "services", Gauges.ServiceErrors, Breach.Above, ErrorStreakMax)
         {
             ForMinutes = 1,
@@ -114,15 +145,7 @@ internal static class AlertRules
                 "Read the service's own log. The alert ends with its next response below 500, or five minutes after the last error.",
                 "cheops sites"),
         },
-        new("CheopsReplicaDiffers", "replicas", Gauges.Differing, Breach.Above, 0)
-        {
-            ForMinutes = 2,
-            Describe = static one => new(
-                $"{Count(one, "replica", "replicas")} at {one.Site} {(one.Value > 1 ? "are" : "is")} missing or unlike another site's",
-                "Either side may be the wrong one. Find the site that is right, and run repair there: it overwrites the others.",
-                "cheops replicants check",
-                Shell.Command("cheops replicants", one.Detail)),
-        },
+        new("CheopsReplicaDiffers", "replicas", Gauges.Differing, Breach.Above, 0) { ForMinutes = 2, Describe = Differing },
         new("CheopsMemberLagging", "operations", Gauges.LagSeconds, Breach.Above, LagAlertSeconds)
         {
             Describe = static one => new(
@@ -172,6 +195,11 @@ internal static class AlertRules
             .DistinctBy(static alert => alert.Series),
     ];
 
+    /// <summary>What a site tells others of the alerts that hold: those that only it can see, and the sites that it cannot reach.</summary>
+    public static (ImmutableArray<SharedAlert> Alerts, ImmutableArray<string> Unreachable) Shared(List<Alert> holding) => (
+        [.. holding.Where(static alert => alert.Rule.Shared.Length > 0).Select(static alert => new SharedAlert(alert.Rule.Name, alert.Rule.Shared)).Distinct()],
+        [.. holding.Where(static alert => alert.Rule.Gauge == Gauges.LinkUp).Select(static alert => alert.Reading.Site)]);
+
     /// <summary>A number with the words that fit it, such as <c>2 sites are</c>.</summary>
     public static string Count(long count, string one, string many) => $"{count} {(count == 1 ? one : many)}";
 
@@ -189,6 +217,27 @@ internal static class AlertRules
     private static string Because(Reading reading) => reading.Detail.Length > 0 ? $" ({reading.Detail})" : "";
 
     private static string Resolve(string verb, Reading oldest) => $"cheops operations {verb} {oldest.Detail} --site {oldest.Site}";
+
+    private static string Example(Reading reading) => reading.Path.Length == 0 ? ""
+        : $", {(reading.Value > 1 ? "the oldest " : "")}on {reading.Path}{(reading.Finding is { Fields.Length: > 0 } found ? $" ({found.Fields})" : "")}";
+
+    private static AlertText Differing(Reading count)
+    {
+        var (finding, all) = (count.Finding, $"cheops replicants repair --site {count.Site}");
+        var summary = finding is null ? $"{Count(count, "replica", "replicas")} at {count.Site} {(count.Value > 1 ? "are" : "is")} missing or different"
+            : count.Value > 1 ? $"{Count(count, "replica", "replicas")} at {count.Site} are missing or different; {finding.Path} {finding.Text}"
+            : $"{finding.Path} {finding.Text}";
+        if (finding is null) return new(summary, "A check lists them.", "cheops replicants check --wait", all);
+        var describe = Shell.Command("cheops replicants", finding.Path, "-s", finding.Service);
+        if (finding.IsUndone)
+            return new($"{summary}, and something undoes each repair", $"Find what changes it at {count.Site} past the agent, and stop that.", describe, all);
+        return finding.IsWrong
+            ? new(summary, $"The repair gives {count.Site} the acknowledged state, from sites that have it. Run it at any site.", all, describe)
+            : new(
+                summary,
+                "Compare the values, and repair from the site that is right: that overwrites the others. To delete it everywhere, delete its path.",
+                [describe, .. finding.Commands]);
+    }
 
     private static AlertText Disk(Reading free) => new(
         $"the disk of the data directory has {(long)free.Value >> 20} MiB free",

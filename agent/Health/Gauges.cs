@@ -1,5 +1,6 @@
 using Cheops.Agent.Api;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Replication.Index;
 
 namespace Cheops.Agent.Health;
 
@@ -8,6 +9,12 @@ internal sealed record Reading(double Value, params MetricLabel[] Labels)
 {
     /// <summary>What an alert says beyond the labels: a reason, an id or a path.</summary>
     public string Detail { get; init; } = "";
+
+    /// <summary>The path of a replicant that stands for those that are counted; empty for none.</summary>
+    public string Path { get; init; } = "";
+
+    /// <summary>The finding on that replicant; null for none.</summary>
+    public FindingVitals? Finding { get; init; }
 
     /// <summary>The site that it is about; empty for none.</summary>
     public string Site => this[Gauges.Member] is { Length: > 0 } member ? member : this[Gauges.Peer];
@@ -32,6 +39,7 @@ internal static class Gauges
     public const string State = "state";
     public const string Setting = "setting";
     public const string Subject = "subject";
+    public const string Alert = "alert";
 
     private static readonly string[] OperationStates = ["pending", "failed", "in_doubt"];
 
@@ -71,11 +79,13 @@ internal static class Gauges
     public static readonly Gauge Operations = new(
         "cheops_operations",
         "Replicated operations that a site has not applied, by their state at that site.",
-        static now => now.Replication.Members.SelectMany(static member => OperationStates.Select(state =>
-            new Reading(TallyOf(member, state).Count, new MetricLabel(Member, member.Site), new MetricLabel(State, state))
-            {
-                Detail = TallyOf(member, state).Oldest.ToString(),
-            })));
+        static now => now.Replication.Members.SelectMany(member => OperationStates.Select(state =>
+            Of(now, member, TallyOf(member, state), new MetricLabel(State, state)))));
+
+    public static readonly Gauge Unauthorized = new(
+        "cheops_operations_unauthorized",
+        "Operations that wait at this site because its service refuses their users' credentials.",
+        static now => now.Replication.Members.Where(member => member.Site == now.Site).Select(member => Of(now, member, member.Unauthorized)));
 
     public static readonly Gauge OldestOperation = new(
         "cheops_operations_oldest_seconds",
@@ -115,8 +125,34 @@ internal static class Gauges
 
     public static readonly Gauge Differing = new(
         "cheops_replicas_differing",
-        "Replicas at a site that this agent's last comparison has found missing or different.",
-        static now => now.Replication.Members.Select(static member => Of(member.Site, member.Differing, member.DifferingPath)));
+        "Replicas at a site that are missing, or differ in what users have written.",
+        static now => now.Replication.Members.Select(member => Of(member.Site, member.Differing) with
+        {
+            Finding = now.Replication.Findings.Where(one => one.Site == member.Site).MaxBy(static one => (one.IsUndone, one.IsWrong)),
+        }));
+
+    public static readonly Gauge Findings = new(
+        "cheops_replica_finding",
+        "1 for each of up to 100 replicas that are missing or differ. The label 'wrong' says whether that site is known to be the wrong one.",
+        static now => now.Replication.Findings.Select(static one => new Reading(
+            1, new(Member, one.Site), new(Service, one.Service), new("path", one.Path), new("fields", one.Fields),
+            new("wrong", one.IsWrong ? "true" : "false"))));
+
+    public static readonly Gauge Unchecked = new(
+        "cheops_replicas_unchecked",
+        "Replicas that their site's agent could not read at its last look.",
+        static now => now.Replication.Members.Select(static member => Of(member.Site, member.Unchecked)));
+
+    public static readonly Gauge MemberAlerts = new(
+        "cheops_member_alert",
+        "1 for each alert that another site of this site's groups reports, and that only it can see.",
+        static now => now.Replication.Members.SelectMany(static member => member.Alerts.DistinctBy(static alert => alert.Name).Select(alert =>
+            new Reading(1, new(Member, member.Site), new(Alert, alert.Name)) { Detail = alert.Summary })));
+
+    public static readonly Gauge ReportedDown = new(
+        "cheops_site_reported_down",
+        "1 for a site without a link to this one, which a neighbour cannot reach; none otherwise.",
+        static now => now.Replication.Unreachable.Select(static one => new Reading(1, new MetricLabel(Peer, one.Site)) { Detail = one.Neighbour }));
 
     public static readonly Gauge Conflicts = new(
         "cheops_conflicts",
@@ -157,7 +193,8 @@ internal static class Gauges
     private static readonly Gauge[] All =
     [
         Ready, LinkUp, ServiceUp, ServiceErrors, Duplicated, ClockOffset, Operations, OldestOperation, LagSeconds, LagEntries, Leaders,
-        Groups, UnavailableGroups, Differing, Conflicts, Contested, AtRisk, Incidents, DiskFree, DiskSize, CertificateExpiry,
+        Groups, UnavailableGroups, Differing, Conflicts, Contested, AtRisk, Incidents, DiskFree, DiskSize, CertificateExpiry, Unauthorized,
+        Findings, Unchecked, MemberAlerts, ReportedDown,
     ];
 
     public static void Write(MetricsWriter metrics, Vitals now)
@@ -171,6 +208,17 @@ internal static class Gauges
 
     private static Reading Of(string member, double value, string detail = "") =>
         new(value, new MetricLabel(Member, member)) { Detail = detail };
+
+    private static Reading Of(Vitals now, MemberVitals member, OperationTally tally, params MetricLabel[] labels)
+    {
+        var path = tally.OldestKey is { MetaId.Length: > 0 } key ? key.DisplayPath() : tally.OldestKey?.Collection ?? "";
+        return new(tally.Count, [new(Member, member.Site), .. labels])
+        {
+            Detail = tally.Oldest.ToString(),
+            Path = path,
+            Finding = now.Replication.Findings.FirstOrDefault(one => one.Site == member.Site && one.Path == path),
+        };
+    }
 
     // A site names a service among its offers only after its first look at it.
     private static IEnumerable<Reading> ServicesOf(SiteStatus site) =>

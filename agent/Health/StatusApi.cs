@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Api;
 using Cheops.Agent.Api.Contracts;
+using Cheops.Agent.Settings;
 using Cheops.Proto.Http;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
@@ -42,8 +43,19 @@ internal sealed class StatusApi(string site, string version, Func<Vitals> vitals
                 Command = "cheops operations",
             }),
             Alerts = alerts.Select(InfoOf),
+            Checks = now.Replication.Sweep is { Swept: > 0 } or { Unchecked: > 0 } ? InfoOf(now.Replication.Sweep) : null,
         };
     }
+
+    private static ChecksInfo InfoOf(SweepVitals sweep) => new()
+    {
+        Checked = Math.Max(0, sweep.Swept - sweep.Unchecked),
+        RoundEndedAt = sweep.RoundEndedAt ?? default,
+        Unchecked = sweep.Unchecked,
+        Advice = sweep.Unchecked == 0 ? null
+            : sweep.NeedingCredential > 0 ? $"set {Variables.ServiceCredential}"
+            : "their service does not show them, or a site of theirs has an earlier release",
+    };
 
     private static AlertInfo InfoOf(Alert alert) => new()
     {

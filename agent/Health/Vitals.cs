@@ -68,7 +68,52 @@ internal sealed record ReplicationVitals
 
     /// <summary>The paths of the replicants in which two writers keep overwriting each other.</summary>
     public IReadOnlyList<string> Contested { get; init; } = [];
+
+    /// <summary>Some of the findings that this site has made, or was told of.</summary>
+    public IReadOnlyList<FindingVitals> Findings { get; init; } = [];
+
+    public SweepVitals Sweep { get; init; } = new();
+
+    /// <summary>What neighbours report of the sites with which this one has no link: the site, and who cannot reach it.</summary>
+    public IReadOnlyList<(string Site, string Neighbour)> Unreachable { get; init; } = [];
 }
+
+/// <summary>One site's part in a finding.</summary>
+/// <param name="Site">The site.</param>
+/// <param name="Service">The replicant's service.</param>
+/// <param name="Path">Its path.</param>
+/// <param name="Fields">The names of the first fields that differ; empty for a missing replica.</param>
+/// <param name="IsWrong">Whether the site is known to be the wrong one.</param>
+internal sealed record FindingVitals(string Site, string Service, string Path, string Fields, bool IsWrong)
+{
+    /// <summary>The finding, as the rest of a sentence that begins with the path.</summary>
+    public string Text { get; init; } = "";
+
+    /// <summary>The repairs of this one replicant.</summary>
+    public string[] Commands { get; init; } = [];
+
+    /// <summary>Whether the site has repaired it as often as it may in a day.</summary>
+    public bool IsUndone { get; init; }
+}
+
+/// <summary>What the sweep of this site has looked at.</summary>
+internal sealed record SweepVitals
+{
+    /// <summary>The replicants of the last whole round, or of the first one as far as it has come.</summary>
+    public int Swept { get; init; }
+
+    /// <summary>When the last whole round has ended, of the service where that is longest ago; null during a first round.</summary>
+    public DateTimeOffset? RoundEndedAt { get; init; }
+
+    /// <summary>The replicas that could not be read.</summary>
+    public int Unchecked { get; init; }
+
+    /// <summary>Those of them that a credential would let the agent read.</summary>
+    public int NeedingCredential { get; init; }
+}
+
+/// <summary>An alert of another site that only it can see.</summary>
+internal sealed record SharedAlert(string Name, string Summary);
 
 /// <summary>What one site lacks, in one group or in all groups of this site.</summary>
 internal sealed class MemberVitals(string site)
@@ -84,11 +129,16 @@ internal sealed class MemberVitals(string site)
     /// <summary>The log entries that it lacks. Only a group's leader knows them; null where this site leads none.</summary>
     public long? LagEntries { get; set; }
 
-    /// <summary>Its replicas that a comparison has found missing or different.</summary>
+    /// <summary>Its operations that wait because its service refuses their users' credentials. Only this site's are known.</summary>
+    public OperationTally Unauthorized { get; } = new();
+
+    /// <summary>Its replicas that a verdict has found missing or different.</summary>
     public int Differing { get; set; }
 
-    /// <summary>The path of one of those.</summary>
-    public string DifferingPath { get; set; } = "";
+    /// <summary>Its replicas that its agent could not read.</summary>
+    public int Unchecked { get; set; }
+
+    public IReadOnlyList<SharedAlert> Alerts { get; set; } = [];
 }
 
 /// <summary>The operations that are in one state at one site.</summary>
@@ -101,12 +151,15 @@ internal sealed class OperationTally
     /// <summary>The oldest one; meaningless without any.</summary>
     public OperationId Oldest { get; private set; }
 
+    /// <summary>The replicant of the oldest one; null where that is not told.</summary>
+    public ReplicantKey? OldestKey { get; private set; }
+
     /// <summary>The age of the oldest one, and 0 without any. Another site's clock may have dated it, so it is never negative.</summary>
     public double AgeSeconds(DateTimeOffset now) => Count == 0 ? 0 : Math.Max(0, now.ToUnixTimeMilliseconds() - _oldestUnixMs) / 1000.0;
 
-    public void Add(OperationId id, long atUnixMs)
+    public void Add(OperationId id, long atUnixMs, ReplicantKey? key = null)
     {
-        if (Count++ == 0 || atUnixMs < _oldestUnixMs) (Oldest, _oldestUnixMs) = (id, atUnixMs);
+        if (Count++ == 0 || atUnixMs < _oldestUnixMs) (Oldest, _oldestUnixMs, OldestKey) = (id, atUnixMs, key);
     }
 }
 

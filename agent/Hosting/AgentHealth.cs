@@ -61,7 +61,13 @@ internal sealed partial class AgentHealth(
         try
         {
             replication.Incidents.KeepUnkept();
-            lock (tracker) tracker.Observe(AlertRules.Holding(Read()), context.Time.GetElapsedTime(0));
+            lock (tracker)
+            {
+                var holding = AlertRules.Holding(Read());
+                tracker.Observe(holding, context.Time.GetElapsedTime(0));
+                var (shared, unreachable) = AlertRules.Shared(holding);
+                replication.Opened?.Checking.Reports.Tell(shared, unreachable);
+            }
         }
         catch (IOException e)
         {

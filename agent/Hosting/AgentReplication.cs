@@ -15,6 +15,7 @@ using Cheops.Agent.Replication.Consensus;
 using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Settings;
 using Cheops.Agent.Support;
 using Cheops.Agent.Tracing;
 using Cheops.Agent.Transport;
@@ -121,6 +122,7 @@ internal sealed class AgentReplication(
                 () => Members.Gone),
             NoteReported = unreported is { IsSet: true } ? unreported.Clear : null,
             TakeOverAfter = context.Settings.TakeOverAfter,
+            DriftOf = name => context.Settings.Services.FirstOrDefault(service => service.Name == name)?.Drift ?? DriftMode.Report,
             GoneSites = () => Members.Gone,
             RemoveFromMesh = Members.RemoveAsync,
             Workflows = Workflows,

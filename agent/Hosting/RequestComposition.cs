@@ -76,6 +76,7 @@ internal static class RequestComposition
         {
             Strong = parts.Replication?.StrongCalls(users),
             Documents = parts.Replication?.Documents,
+            Passing = parts.Replication?.Checking.Passing,
             Sees = parts.Mirroring?.Refresher,
             Users = parts.Replication?.ForeignUsers ?? new ForeignUsers(parts.Site, parts.Mesh, signer: null),
         };

@@ -61,6 +61,9 @@ public enum PeerFeature
 
     /// <summary>Executes an operation within its scope's other bindings, and keeps what other sites have borrowed.</summary>
     Loans,
+
+    /// <summary>Keeps baselines, takes part in verdicts, and makes reports.</summary>
+    Checks,
 }
 
 /// <summary>Agents announce one number, the newest version of log entries that they read. This table says what it implies.</summary>
@@ -84,6 +87,7 @@ public static class PeerFeatures
         PeerFeature.ScopeWords => 8,
         PeerFeature.OwnFields => 8,
         PeerFeature.Loans => 8,
+        PeerFeature.Checks => Proto.Operations.GroupEntry.Effects,
         _ => throw new ArgumentOutOfRangeException(nameof(feature)),
     };
 

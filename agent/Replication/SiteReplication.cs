@@ -4,6 +4,7 @@ using Cheops.Agent.Calls.Agents;
 using Cheops.Agent.Calls.Rewrites;
 using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Replication.Admin;
+using Cheops.Agent.Replication.Checking;
 using Cheops.Agent.Replication.Differences;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Execution.Jobs;
@@ -22,6 +23,7 @@ using Cheops.Agent.Replication.Runs;
 using Cheops.Agent.Replication.Shares;
 using Cheops.Agent.Replication.Status;
 using Cheops.Agent.Replication.Strong;
+using Cheops.Agent.Replication.Watching;
 using Cheops.Agent.Replication.Writes;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Replication.Writes.Guard;
@@ -81,7 +83,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         var keeper = new OwnFieldKeeper(differences);
         var variants = new ReplicaVariants(new ShareVariant(context, groups, Index.Skipped), keeper, new CopiedWriters(differences));
         var differenceCalls = new DifferenceCalls(differences, keeper);
-        instance.Contents.OwnFields = keeper;
+        (instance.Contents.OwnFields, instance.Copier.Notes) = (keeper, Index.Notes);
         var probe = new ReplicaProbe(context, new ReplicaComparer(context, groups, Index, instance, variants));
         var dryRuns = new DryRuns(context, instance, sender);
         var names = new NameConflictCheck(context, Index, instance.Reader, instance.Ids);
@@ -91,6 +93,8 @@ internal sealed class SiteReplication : IAsyncDisposable
         var (silent, versions) = (new SilentSites(parts.Mesh, parts.Time), new PeerVersions(parts.Mesh, parts.SiteVersions));
         var waits = new RunWaits(context, groups, Index, new RunWatch(context, groups, Index.Store.Runs, instance));
         var containers = new UnconfirmedContainer(context, Index, groups);
+        var (viewer, activity) = (new ReplicaViewer(context, instance, variants, parts.Seal), new ReplicaActivity());
+        var effects = new EffectCheck(context, groups, Index.Notes, instance, requests, viewer, activity);
         var shared = new ProtocolParts
         {
             Context = context,
@@ -98,7 +102,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             Index = Index,
             Blobs = parts.Blobs,
             Instance = instance,
-            Executor = new OperationExecutor(context, instance, requests, parts.Journal, variants, probe.IsNoStrangerAsync, containers),
+            Executor = new(context, instance, requests, parts.Journal, variants, probe.IsNoStrangerAsync, containers, effects),
             Runs = new(waits, context.Time),
             Journal = parts.Journal,
             FindObjection = (operation, sites) => preflight.FindObjectionAsync(context.Decode(operation), sites),
@@ -123,7 +127,9 @@ internal sealed class SiteReplication : IAsyncDisposable
         var changes = new RecentChanges(context);
         var conflicts = new WriteConflictDetector(context, changes);
         var retrier = new FailedReplicaRetrier(context, groups, Index, changes, reconciler, instance.Origins);
-        var findings = new DriftFindings(context, groups, Index, checks);
+        var outcomes = new RepairOutcomes(context, Index, reconciler);
+        var looks = new ReplicaLooks(context, groups, Index, viewer, activity, probe);
+        Checking = new SiteChecking(context, groups, Index, instance, looks, checks, changes, outcomes, parts.DriftOf);
 
         // Operators and reads.
         var divider = new ShareDivider(context, groups, instance.Operations);
@@ -142,7 +148,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         Services =
         [
             parts.Blobs, _locator, preflight, probe, waits, loans, driver.Calls, differenceCalls, .. Protocol.Services, .. Merging.Services,
-            new SiteReporter(context, groups, versions),
+            new SiteReporter(context, groups, versions), .. Checking.Services,
         ];
 
         // Status and commands.
@@ -153,29 +159,30 @@ internal sealed class SiteReplication : IAsyncDisposable
         var confirmation = new ReplicaConfirmation(context, groups, Index, instance);
         Status = new ReplicationStatus(parts.Site, parts.Mesh, groups, administration, Index, checks, conflicts, _locator);
         Vitals = new VitalsReader(
-            context, groups, administration, Index, findings, conflicts, () => Merging.ConflictCount, () => AtRisk.Count);
-        var (outcomes, gone) = (new RepairOutcomes(context, Index, reconciler), new GoneReplicants(groups, Index, checks));
+            context, groups, administration, Index, new(context, groups, Index, Checking), conflicts, () => Merging.ConflictCount, () => AtRisk.Count);
+        var gone = new GoneReplicants(groups, Index, checks);
         var siteCommands = new SiteCommands(context, groups, administration, finder, Index, checks, reconciler, outcomes);
         var needs = new NeedFinder(context, groups, Index, instance, probe, preflight, checks);
         var withdrawal = new NeedWithdrawal(context, groups, administration, Index, instance, needs);
         var carrier = new NeedCarrier(context, groups, instance, needs, siteCommands, withdrawal);
-        Api = new ReplicationApi(
+        var api = new ReplicationApi(
             parts.Site,
             () => Task.WhenAll(Protocol.Groups.Select(group => context.AwaitReportsAsync(group))),
             parts.LongCommands ?? new LongCommands(parts.Site, parts.Time),
             context.Transfers,
-            new ReplicantCommands(context, groups, finder, Status, checks, reconciler, outcomes, confirmation, divider, Index.Differences),
-            new DescribeCommand(
-                parts.Site, finder, Status, checks, new ReplicantRelations(context, Index, search, needs, parts.Loans, parts.Lent)),
-            new CheckCommand(context, finder, Index, checks, gone),
+            new(context, groups, finder, Status, checks, reconciler, outcomes, confirmation, divider, Index.Differences, Checking),
+            new SiteRepairCommand(context, groups, finder, Checking),
+            new DescribeCommand(parts.Site, finder, Status, checks, new(context, Index, search, needs, parts.Loans, parts.Lent), Checking),
+            new CheckCommand(context, finder, Index, checks, gone, Checking),
             siteCommands,
             new DeepAddition(context, groups, outcomes, finder, Index, needs, carrier, siteCommands, service => OfOneSite(service)),
             new ResetCommand(context, groups, finder, checks, differenceCalls),
             AtRisk,
             new ModeCommand(context, groups, finder, Index, instance, probe, handovers),
-            new OperationCommands(context, groups, administration, Status, waits),
+            new OperationCommands(context, groups, administration, Status, waits, instance.Client.HasSiteCredential),
             new ConflictCommands(context, groups, Index, Merging),
             new GroupCommands(context, groups, administration, Status, Vitals, parts.RemoveFromMesh));
+        (Api, Checking.Mends.Repair) = (api, (key, recreates) => api.RepairForOtherAsync(key, recreates, new(parts.Time)));
 
         // Writes come last, because 'deep' brings needs along by the commands' means.
         _writes = new WriteParts
@@ -222,8 +229,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             driver.Tick,
             differenceCalls.Tick,
             new ReplicaVerifier(context, groups, Index, instance, probe, divider.RestoreAsync).Tick,
-            new DriftScanner(context, groups, Index, changes, checks).Tick,
-            findings.Tick,
+            Checking.Tick,
             new ShareRebalancer(context, groups, Index, silent, divider, parts.TakeOverAfter).Tick,
             reporter.Tick);
     }
@@ -249,6 +255,8 @@ internal sealed class SiteReplication : IAsyncDisposable
     public DocumentBudget Documents => _context.Documents;
 
     public AtRisk AtRisk { get; }
+
+    public SiteChecking Checking { get; }
 
     public ReplicationStatus Status { get; }
 

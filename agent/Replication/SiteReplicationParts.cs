@@ -10,6 +10,7 @@ using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Settings;
 using Cheops.Agent.Tracing;
 using Cheops.Agent.Transport;
 using Cheops.Agent.Workflows;
@@ -79,6 +80,9 @@ internal sealed class SiteReplicationParts
 
     /// <summary>After how long a silence the other sites take over a site's shares; null for never.</summary>
     public TimeSpan? TakeOverAfter { get; init; }
+
+    /// <summary>What this site does about drift in a service.</summary>
+    public Func<string, DriftMode> DriftOf { get; init; } = static _ => DriftMode.Report;
 
     /// <summary>Removes an invited site from the mesh, as <see cref="GroupCommands"/> needs it.</summary>
     public Func<string, string, Task<bool>> RemoveFromMesh { get; init; } = static (_, _) => Task.FromResult(false);

@@ -57,6 +57,9 @@ internal interface IReplicants
 
     /// <summary>What a response about a replicant is to warn of.</summary>
     IEnumerable<string> WarningsOf(Replicant replicant) => [];
+
+    /// <summary>The warning that replicas are known to be missing or different; null for none.</summary>
+    string? FindingOn(Replicant replicant) => null;
 }
 
 /// <summary>What both kinds of requests do with replicants.</summary>

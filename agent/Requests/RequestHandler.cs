@@ -125,6 +125,7 @@ internal sealed class RequestHandler(RequestSteps steps) : IExchangeHandler
         found = found with { Scope = planned.Scope ?? found.Scope };
         var isHere = plan is SitePlan { IsLocal: true };
         if (replicant is not null && isHere) steps.Replicants.Tell(exchange, replicant);
+        if (mayNameReplicant && found.Scope is not null) WarnOfFinding(exchange, found, replicant);
         var request = new PlannedRequest
         {
             Exchange = exchange,
@@ -148,6 +149,18 @@ internal sealed class RequestHandler(RequestSteps steps) : IExchangeHandler
         return found.Scope is not null || isLent ? CarryOutInWorkflowAsync(request, found, plan)
             : isHere ? steps.Collaborations.RunAsync(request, plan)
             : CarryOutForUserAsync(request, plan);
+    }
+
+    // A read shows one site's replica. Where its scope names several sites, the client takes that for all of them.
+    private void WarnOfFinding(Exchange exchange, in FoundScope found, Replicant? replicant)
+    {
+        var service = exchange.Origin.Service;
+        if (RequestPlanner.IsRead(exchange.Request) && found.Scope!.LocationOf(service) is not (null or SiteLocation)
+            && (replicant ?? steps.Replicants.Index.Find(service, exchange.ResourcePath)) is { } named
+            && steps.Replicants.FindingOn(named) is { } warning)
+        {
+            exchange.ForAdmitted.Add("Warning"u8, WarningHeader.Unattributed(warning));
+        }
     }
 
     // The scope 'here' asks for this site's replica as it is.

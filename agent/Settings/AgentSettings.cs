@@ -95,6 +95,9 @@ public sealed record ServiceSettings
     /// <summary>Whether a path that begins with <c>/@</c> gives a scope (<c>CHEOPS_PATH_SCOPES</c>); else it is the service's own.</summary>
     public bool TakesPathScopes { get; init; } = true;
 
+    /// <summary>What this site does about its replicas that drift (<c>CHEOPS_DRIFT</c>).</summary>
+    public DriftMode Drift { get; init; }
+
     /// <summary>The scopes of creates that come without one (<c>CHEOPS_DEFAULT_SCOPES</c>).</summary>
     public ImmutableArray<DefaultScope> DefaultScopes { get; init; } = [];
 

@@ -33,6 +33,7 @@ public static class SettingsChange
         yield return ("OTEL_*", settings.Tracing?.Fingerprint ?? "");
         yield return (Variables.TakeOverAfter, $"{settings.TakeOverAfter}");
         yield return (Variables.PathScopes, string.Join(',', settings.Services.Select(service => service.TakesPathScopes)));
+        yield return (Variables.Drift, string.Join(',', settings.Services.Select(service => service.Drift)));
         yield return (Variables.TlsCert, string.Join(',', settings.Services.Select(service => service.Tls is not null)));
     }
 }

@@ -307,9 +307,27 @@ public sealed class SettingsReader
             Tls = cert.Value is not null && key.Value is not null ? new ListenerTlsSettings(cert.Value, key.Value, clientCa.Value) : null,
             TakesPathScopes = ReadPathScopes(service.Name),
             DefaultScopes = ReadDefaultScopes(service.Name),
+            Drift = ReadDrift(service.Name),
             CredentialFile = ForService(Variables.ServiceCredential, service.Name).Value,
             UpstreamTls = new UpstreamTlsSettings { CaFile = ca.Value, CertificateFile = upstreamCert.Value, KeyFile = upstreamKey.Value },
         };
+    }
+
+    private DriftMode ReadDrift(string service)
+    {
+        var (name, value) = ForService(Variables.Drift, service);
+        switch (value?.ToLowerInvariant())
+        {
+            case null or "report":
+                return DriftMode.Report;
+            case "repair":
+                return DriftMode.Repair;
+            case "off":
+                return DriftMode.Off;
+            default:
+                MistakeOnce(name, $"'{Shown.Of(value)}' is none of report, repair and off");
+                return DriftMode.Report;
+        }
     }
 
     private bool ReadPathScopes(string service)

@@ -52,6 +52,7 @@ public static class Variables
     internal const string PathScopes = "CHEOPS_PATH_SCOPES";
     internal const string DefaultScopes = "CHEOPS_DEFAULT_SCOPES";
     internal const string ScopedListeners = "CHEOPS_SCOPED_LISTENERS";
+    internal const string Drift = "CHEOPS_DRIFT";
     internal const string TakeOverAfter = "CHEOPS_TAKE_OVER_AFTER";
     internal const string TrustedProxies = "CHEOPS_TRUSTED_PROXIES";
     internal const string Log = "CHEOPS_LOG";
@@ -60,7 +61,7 @@ public static class Variables
     public static ImmutableArray<string> PerService { get; } =
     [
         TlsCert, TlsKey, TlsClientCa, UpstreamCa, UpstreamCert, UpstreamKey, ServiceCredential, PathScopes, DefaultScopes, ScopedListeners,
-        Allow, ForeignUsers, Admins,
+        Allow, ForeignUsers, Admins, Drift,
     ];
 
     /// <summary>All of them, in the order in which people are told of them.</summary>

@@ -9,6 +9,9 @@ namespace Cheops.Agent.Support;
 /// </summary>
 public static class Timeouts
 {
+    /// <summary>How long a client waits for the looks at the replicas that its unrecognized write names.</summary>
+    private const int UnrecognizedLookMaxMs = 1_000;
+
     /// <summary>How long a deletion waits for the read that shows whether its user may learn of a resource that relies on it.</summary>
     private const int ReliantReadTimeMaxMs = 3_000;
 
@@ -50,6 +53,8 @@ public static class Timeouts
 
     private static readonly int SlackMs =
         ushort.TryParse(Environment.GetEnvironmentVariable(SlackVariable), CultureInfo.InvariantCulture, out var ms) ? ms : 0;
+
+    internal static int UnrecognizedLookMs => UnrecognizedLookMaxMs + SlackMs;
 
     internal static int ApiMs => Bounds.ApiTimeMaxMs + SlackMs;
 

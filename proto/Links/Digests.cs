@@ -3,9 +3,12 @@ namespace Cheops.Proto.Links;
 /// <summary>Digests of what two sites would otherwise compare again and again. Each is 0 where the sender gives none.</summary>
 /// <param name="Groups">Of the positions of the groups that both sites are in.</param>
 /// <param name="Catalog">Of all that the sender has heard of invited sites.</param>
-/// <param name="Samples">Of the sender's replicas that changed last.</param>
+/// <param name="Samples">Of the sender's report of findings. An agent of 0.2.0 gives that of its replicas that changed last.</param>
 public sealed record Digests(long Groups, long Catalog, long Samples)
 {
+    /// <summary>As <see cref="Samples"/>: the sender has nothing to report.</summary>
+    public const long Quiet = 1;
+
     /// <summary>Of an agent that gives none.</summary>
     public static Digests None { get; } = new(0, 0, 0);
 

@@ -30,13 +30,16 @@ public enum SiteResult : byte
 public abstract record GroupEntry
 {
     /// <summary>The newest version that this agent reads; older ones it reads too. Each site tells its own in its heartbeats.</summary>
-    public const byte Newest = 8;
+    public const byte Newest = 9;
 
     /// <summary>The first version whose readers assert every user as it is (<see cref="UserNames"/>).</summary>
     public const byte WideUsers = 5;
 
     /// <summary>The first version whose readers know the operators <c>&amp;&amp;</c> and <c>&amp;~</c>.</summary>
     public const byte Operators = 6;
+
+    /// <summary>The first version whose outcomes have an effect (<see cref="ServiceResult.Effect"/>).</summary>
+    public const byte Effects = 9;
 
     private protected GroupEntry()
     {
@@ -124,6 +127,9 @@ public sealed record ServiceResult(int Status, string LocalId, string Excerpt)
 
     /// <summary>What tells the replica that a create has made from another thing of its name; empty when nothing was told.</summary>
     public string Identity { get; init; } = "";
+
+    /// <summary>What the operation has done to the deciding site's replica, in hashes; null when that is not known.</summary>
+    public ReadOnlyMemory<byte>? Effect { get; init; }
 }
 
 /// <summary>An operation is proposed: from here it has its place among those on its replicant.</summary>
@@ -154,15 +160,19 @@ public sealed record ProposedEntry(Operation Operation) : GroupEntry
 /// </param>
 public sealed record OutcomeEntry(OperationId Id, string Site, Decision Decision, string MetaId, ServiceResult Answer, long Claim = 0) : GroupEntry
 {
+    /// <summary>Most bytes of an effect.</summary>
+    public const int EffectSizeMax = 4_096;
+
     private protected override byte Tag => 2;
 
     /// <inheritdoc/>
-    public override byte Needs => NeededFor(Answer);
+    public override byte Needs => Answer.Effect is null ? NeededFor(Answer) : Effects;
 
     private protected override void Write(EntryWriter writer)
     {
         WriteResult(writer, Id, Site, (byte)Decision, Answer);
         writer.Text(MetaId).Number(Claim);
+        if (writer.Version >= Effects) writer.Bytes(Answer.Effect.GetValueOrDefault().Span);
     }
 
     internal static OutcomeEntry Read(ref EntryReader reader)
@@ -171,7 +181,11 @@ public sealed record OutcomeEntry(OperationId Id, string Site, Decision Decision
         var site = reader.Text(Bounds.SiteNameLengthMax);
         var decision = (Decision)reader.Byte();
         var answer = ReadAnswer(ref reader);
-        return new OutcomeEntry(id, site, decision, reader.Text(Bounds.LocalIdSizeMax), answer, reader.Number());
+        var (metaId, claim) = (reader.Text(Bounds.LocalIdSizeMax), reader.Number());
+
+        // An open operation must not keep the whole entry in memory.
+        if (reader.Version >= Effects) answer = answer with { Effect = reader.Bytes(EffectSizeMax).ToArray() };
+        return new OutcomeEntry(id, site, decision, metaId, answer, claim);
     }
 
     private protected override bool IsValid => Site.Length > 0 && Decision is (Decision.Accepted or Decision.Refused or Decision.NotExecuted) && Claim >= 0;

@@ -39,6 +39,7 @@ namespace Cheops.Agent.Api.Contracts;
 [JsonSerializable(typeof(ReadyResponse))]
 [JsonSerializable(typeof(RenewResponse))]
 [JsonSerializable(typeof(RepairResponse))]
+[JsonSerializable(typeof(SiteRepairResponse))]
 [JsonSerializable(typeof(ReplicantResponse))]
 [JsonSerializable(typeof(ReplicantsResponse))]
 [JsonSerializable(typeof(ResetResponse))]

@@ -35,6 +35,23 @@ internal sealed class StatusResponse : ApiBody
 
     [JsonRequired]
     public IEnumerable<AlertInfo> Alerts { get; set; } = [];
+
+    /// <summary>Left out until the sweep has had a replicant.</summary>
+    public ChecksInfo? Checks { get; set; }
+}
+
+/// <summary>What this site's sweep has looked at, and what it could not.</summary>
+internal sealed class ChecksInfo
+{
+    public long Checked { get; set; }
+
+    /// <summary>The default during the first round.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public DateTimeOffset RoundEndedAt { get; set; }
+
+    public long Unchecked { get; set; }
+
+    public string? Advice { get; set; }
 }
 
 /// <summary>The unfinished operations of one site.</summary>

@@ -31,6 +31,8 @@ internal sealed class CheckedReplicantInfo
     [JsonRequired]
     public Dictionary<string, CheckedReplicaInfo> Sites { get; set; } = [];
 
+    public FindingInfo? Finding { get; set; }
+
     /// <summary>This site's own fields: its replica cannot show what the others should have there.</summary>
     public string[]? NotCompared { get; set; }
 }
@@ -64,6 +66,43 @@ internal sealed class RepairResponse : ApiBody
 
     /// <summary>This site's own fields: its replica cannot show what the others should have there.</summary>
     public string[]? NotCompared { get; set; }
+}
+
+/// <summary><c>POST /replicants/mend?site=SITE</c>.</summary>
+internal sealed class SiteRepairResponse : ApiBody
+{
+    public string Site { get; set; } = "";
+
+    /// <summary>The replicants of the site that were looked at.</summary>
+    [JsonRequired]
+    public long Checked { get; set; }
+
+    [JsonRequired]
+    public long Repaired { get; set; }
+
+    /// <summary>The replicants that are not as they should be. <see cref="Replicants"/> lists them first.</summary>
+    [JsonRequired]
+    public long Left { get; set; }
+
+    /// <summary>Those that were wrong, or could not be compared, as far as a response holds them.</summary>
+    [JsonRequired]
+    public IEnumerable<MendedInfo> Replicants { get; set; } = [];
+
+    /// <summary>Why there may be further replicants, of which nothing is known.</summary>
+    public string[] Problems { get; set; } = [];
+}
+
+/// <summary>What has become of one replica in the repair of a site.</summary>
+internal sealed class MendedInfo
+{
+    public string Service { get; set; } = "";
+
+    public string Path { get; set; } = "";
+
+    /// <summary><c>repaired</c>, <c>incomplete</c>, <c>postponed</c> or <c>unrepaired</c>.</summary>
+    public string Result { get; set; } = "";
+
+    public string Detail { get; set; } = "";
 }
 
 /// <summary>What one replica was before a repair.</summary>

@@ -43,6 +43,28 @@ internal class ReplicantInfo : ApiBody
     public string[]? MovingTo { get; set; }
 
     public string[]? Rivals { get; set; }
+
+    public FindingInfo? Finding { get; set; }
+}
+
+/// <summary>A verdict that replicas differ in their existence, or in what users have written.</summary>
+internal sealed class FindingInfo
+{
+    /// <summary>The rest of a sentence that begins with the replicant's path.</summary>
+    public string Summary { get; set; } = "";
+
+    /// <summary>The wrong sites; empty when they are not known.</summary>
+    public string[] Wrong { get; set; } = [];
+
+    public string? Fields { get; set; }
+
+    /// <summary>The site at which a client's write has made the difference.</summary>
+    public string? ChangedAt { get; set; }
+
+    public DateTimeOffset Since { get; set; }
+
+    /// <summary>For one replicant by itself: each field that differs, with each site's value as JSON text, or empty for none.</summary>
+    public Dictionary<string, Dictionary<string, string>>? Values { get; set; }
 }
 
 /// <summary><c>GET /replicants/PATH</c>. The orders put the inherited members after the site, and before the others.</summary>

@@ -39,4 +39,7 @@ internal sealed class KubernetesResources(IResourceRules others) : IResourceRule
 
     /// <inheritdoc/>
     public ReadOnlyMemory<byte> WithoutSiteWritten(ReadOnlyMemory<byte> replica) => ManagedFields.WithoutSiteWritten(replica);
+
+    /// <inheritdoc/>
+    public Predicate<string>? FindWritten(JsonObject replica) => ManagedFields.FindWritten(replica);
 }

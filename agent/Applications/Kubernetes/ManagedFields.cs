@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Json;
 
 namespace Cheops.Agent.Applications.Kubernetes;
@@ -66,6 +67,27 @@ internal static class ManagedFields
         {
             // A body is not JSON, or has a duplicate member.
             return body;
+        }
+    }
+
+    /// <summary>Tells whether a manager has a field's last name, or all of an object above it. A server's default has neither.</summary>
+    /// <returns>Null for an object without managers.</returns>
+    public static Predicate<string>? FindWritten(JsonObject resource)
+    {
+        var (named, whole) = (new HashSet<string>(StringComparer.Ordinal), new HashSet<string>(StringComparer.Ordinal));
+        foreach (var entry in AllEntries(resource)) Add(entry["fieldsV1"] as JsonObject);
+        return named.Count == 0 ? null : path => FieldPointer.Segments(path).Where(static one => one is not ['~', 'k' or 'o' or 'e', ..])
+            .Select(static one => $"f:{FieldPointer.Unescape(one)}").ToList() is [.., var last] names
+            && (named.Contains(last) || names.Exists(whole.Contains));
+
+        void Add(JsonObject? fields)
+        {
+            foreach (var (name, below) in fields ?? [])
+            {
+                named.Add(name);
+                if (below is JsonObject { Count: 0 }) whole.Add(name);
+                Add(below as JsonObject);
+            }
         }
     }
 

@@ -51,6 +51,9 @@ internal sealed class SiteClient(
     /// <summary>Sees what the instances here answer clients; null for nobody.</summary>
     public ISeesAnswers? Sees { get; init; }
 
+    /// <summary>Watches for requests that show or change a replica past replication; null at an agent that does not replicate.</summary>
+    public IPassingRequests? Passing { get; init; }
+
     /// <summary>Stands before the instances here for replicants of <c>&amp;&amp;</c>; null at an agent that does not replicate.</summary>
     public IStrongCalls? Strong { get; init; }
 
@@ -103,7 +106,25 @@ internal sealed class SiteClient(
         : SendAsync(request, at);
 
     private ValueTask<Call> SendAsync(in PlannedRequest request, string at) =>
-        at == site ? TryHereAsync(request) : TryThereAsync(request, at);
+        at != site ? TryThereAsync(request, at) : Passing?.MayTouch(request) == true ? TryExaminedAsync(request) : TryHereAsync(request);
+
+    private async ValueTask<Call> TryExaminedAsync(PlannedRequest request)
+    {
+        Func<Task>? look;
+        try
+        {
+            look = await Passing!.ExamineAsync(request);
+        }
+        catch (IOException)
+        {
+            request.Exchange.NoteClientGone();
+            return new Call(request.Exchange, problem: null);
+        }
+
+        var call = await TryHereAsync(request);
+        if (look is not null && call is { HasAnswer: true, Outcome.Status: < 300 }) await look();
+        return call;
+    }
 
     // The span ends with the response's head. The time of the body is in the server's span.
     private async Task<Call> TryTracedAsync(PlannedRequest request, string at, TraceSpan server)
@@ -194,6 +215,7 @@ internal sealed class SiteClient(
                 sent.End(begun, exchange, AttemptKind.Answered, connection.Answer.Status);
                 NoteInWorkflow(request, connection.Answer);
                 call.Answered(AttemptOutcome.Answered(connection.Answer.Status));
+                if (call.Outcome.Status is 404 or 410) Passing?.SeeNotFound(request);
                 if (Sees is not null && request.Question is null && Sees.Concerns(request, call.Outcome.Status))
                     await Sees.SeeAsync(this, request, call.Outcome.Status);
                 return call;

@@ -27,7 +27,7 @@ internal static class CheckReplicantsCommand
         Summary = "compare the sites' replicas with those of this site, and change none",
         Details = """
             Lists what is not as it should be: differs (with the fields), missing, unconfirmed, behind, or unknown. What controllers
-            such as an autoscaler have set is no difference. 'cheops replicants repair' brings the others to what this site has.
+            such as an autoscaler have set is no difference. Where a site is known to be wrong, it is the one that is listed.
             A field that each site's service sets for itself belongs into the profile's "bookkeeping".
             A replicant whose replicas are gone at all sites is forgotten. Exit code 1 when there is anything to list.
             It ends after 60 s, with exit code 1 if it has not finished. --wait has no such limit.

@@ -15,6 +15,7 @@ internal static class ReplicantScreen
         var replicas = ReplicaCondition.AllOf(replicant, sites);
         screen.Add(Summary(screen, replicant, replicas), "");
         Section("Sites", Sites(replicant, replicas));
+        if (replicant.Finding?.Values is { } values) Section("Values", Values(values));
         Section("Operations", OperationsScreen.Table(screen, replicant.Operations, Indent), replicant.MoreOperations);
         Section("Needs", Relations(replicant.Needs, "borrowed from"));
         Section("Needed by", Relations(replicant.NeededBy, "at"), replicant.MoreNeededBy);
@@ -61,6 +62,7 @@ internal static class ReplicantScreen
         Add("Operator", replicant.Operator);
         Add("Age", screen.AgeOf(replicant.CreatedAt));
         Add("Ready", ReplicaCondition.Ready(replicas));
+        if (replicant.Finding is { } finding) Add("Finding", new($"it {Text(finding.Summary)}", Style.Error));
         if (replicant.MovingTo is { } to) Add("Moving to", new(string.Join($" {replicant.Operator} ", to), Style.Warning));
         if (replicant.TakenOver is { } away)
             Add("Taken over", new($"the share of {string.Join(" and ", away)}, by the others", Style.Warning));
@@ -93,6 +95,17 @@ internal static class ReplicantScreen
         return table;
     }
 
+    private static TerminalTable Values(Dictionary<string, Dictionary<string, string>> fields)
+    {
+        var table = new TerminalTable("FIELD", "SITE", "VALUE") { Indent = Indent, CutColumn = 2, KeepsOrder = true };
+        foreach (var (field, bySite) in fields)
+        {
+            foreach (var (site, value) in bySite) table.Add(field, site, value is { Length: > 0 } ? value : new Styled("none", Style.Quiet));
+        }
+
+        return table;
+    }
+
     private static TerminalTable Relations(IEnumerable<NeedInfo> relations, string preposition)
     {
         var table = new TerminalTable { Indent = Indent };
@@ -113,6 +126,11 @@ internal static class ReplicantScreen
         return replica.Word.Text switch
         {
             "ready" or "behind" or "not created yet" or "failed" or "in-doubt" => [],
+            "missing" or "differs" when replicant.Finding is { Wrong: [_, ..] wrong } => wrong.Contains(site)
+                ? [$"{site} is wrong. To give it the acknowledged state:", screen.Command("replicants repair", [.. name, "--site", site])]
+                : [],
+            "missing" or "differs" when replicant.Finding is not null =>
+                ["Name the site that is right, and the others get its replica:", screen.Command("replicants repair", [.. name, "--from", "SITE"])],
             "missing" or "differs" when isHere =>
                 ["To restore this site's replica, run at a site whose replica is right:", Shell.Command("cheops replicants repair", name)],
             "missing" or "differs" =>

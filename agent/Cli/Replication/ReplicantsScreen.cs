@@ -36,6 +36,7 @@ internal static class ReplicantsScreen
     public static void Findings(Screen screen, CheckResponse list)
     {
         var (table, repair) = (new TerminalTable("SERVICE", "PATH", "SITE", "STATE"), "");
+        var wrong = list.Replicants.SelectMany(static one => one.Finding?.Wrong ?? []).Distinct().ToList();
         foreach (var one in list.Replicants) screen.Expect(one.Path.Split('/')[^1]);
         foreach (var one in list.Replicants)
         {
@@ -46,15 +47,16 @@ internal static class ReplicantsScreen
                 var isWrong = state is "differs" or "missing";
                 var row = table.Add(one.Service, path, site, new(state, isWrong ? Style.Error : Style.Warning));
                 if (found.Detail is { } detail) row.Note(detail);
-                if (isWrong && repair.Length == 0 && site != list.Site)
+                if (isWrong && repair.Length == 0 && site != list.Site && one.Finding is not { Wrong: [_, ..] })
                     repair = screen.Command("replicants repair", path, "-s", one.Service);
             }
         }
 
         if (table.Count > 0) screen.Text.Append(table.Render(screen.Width)).Line();
-        if (repair.Length == 0) return;
-        screen.Advise("If this site's replica is right, give the others the same:", repair);
-        screen.Text.Line();
+        foreach (var site in wrong)
+            screen.Advise($"{Text(site)} is wrong. To give it the acknowledged state:", screen.Command("replicants repair", "--site", site));
+        if (repair.Length > 0) screen.Advise("If this site's replica is right, give the others the same:", repair);
+        if (repair.Length > 0 || wrong.Count > 0) screen.Text.Line();
     }
 
     public static void AtRisk(Screen screen, AtRiskResponse list)

@@ -80,7 +80,7 @@ internal static class ResolveCommands
             invocation,
             $"{ReplicationPaths.Operations}/retry{SiteQuery(invocation)}",
             invocation.WantsJson ? null : static reply => RetriedText(reply.Read<RetryAllResponse>()),
-            static reply => reply.Read<RetryAllResponse>().Problems.Length == 0),
+            static reply => reply.Read<RetryAllResponse>() is { Problems: [] } retry && (retry.Retried > 0 || !retry.LeftOut.Any())),
         _ => Task.FromResult(invocation.Fail(ExitCode.Mistake, "give either an operation's ID or --all")),
     };
 

@@ -208,11 +208,11 @@ internal sealed class Heartbeats(
         link.SendHeartbeat(frame, payload.Span);
     }
 
-    // Samples are compared by the hour there, whatever their digest is.
+    // That there is nothing to report goes without saying there.
     private HeartbeatStatus AsMetered(HeartbeatStatus status) => status with
     {
         RestMs = _isPartner ? AgreedMs : Math.Max(AgreedMs, status.RestMs),
-        Digests = status.Digests with { Samples = 0 },
+        Digests = status.Digests.Samples == Digests.Quiet ? status.Digests with { Samples = 0 } : status.Digests,
     };
 
     /// <summary>Tells the peer and the owner that the link has changed.</summary>

@@ -2,6 +2,8 @@ using System.Collections.Immutable;
 using Cheops.Agent.Api;
 using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Progress;
+using Cheops.Agent.Replication.Baselines;
+using Cheops.Agent.Replication.Checking;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Reconciliation;
@@ -17,7 +19,8 @@ namespace Cheops.Agent.Replication.Admin;
 /// command reads: beyond <c>CheckCommand.CheckListedMax</c> results it only counts, and leaves out those without a finding first.
 /// </remarks>
 internal sealed class CheckCommand(
-    ReplicationContext context, ReplicantFinder finder, ResourceIndex index, ReplicaChecks checks, GoneReplicants gone)
+    ReplicationContext context, ReplicantFinder finder, ResourceIndex index, ReplicaChecks checks, GoneReplicants gone,
+    SiteChecking checking)
 {
     /// <summary>Most replicants whose records a check holds at a time.</summary>
     internal const int CheckBatchSize = 1_000;
@@ -53,10 +56,11 @@ internal sealed class CheckCommand(
             foreach (var (record, sites) in results)
             {
                 if (await gone.TryForgetAsync(record, sites, deadline.Token)) report.Forgotten.Add(record);
-                else report.Add(new Result(record, sites));
+                else report.Add(await JudgeAsync(record, sites, deadline.Token));
             }
         }
 
+        await checking.Reports.RefreshAsync();
         progress.IsUnfinished = !isComplete;
         var response = new CheckResponse
         {
@@ -69,11 +73,22 @@ internal sealed class CheckCommand(
         return ApiAnswer.Json(200, response, request);
     }
 
+    // Only a verdict knows which site is wrong. Where all fields are equal, it can only end a finding.
+    private async Task<Result> JudgeAsync(ReplicantRecord record, ImmutableArray<ReplicaCheck> sites, CancellationToken cancellation)
+    {
+        var finding = index.Notes.FindingOn(record);
+        var isEqual = sites.All(static check => check.State == ReplicaState.Same) && context.ResourceOf(record) is not { Copy.Refused.Length: > 0 };
+        if (!cancellation.IsCancellationRequested && (finding is not null || !isEqual))
+            finding = (await checking.Judge.JudgeAsync(record.Key)).Finding;
+        return new(record, [.. sites.Select(check => ReplicaCheck.ByVerdict(check.Site, check, finding, context.Site)!)]) { Finding = finding };
+    }
+
     private CheckedReplicantInfo InfoOf(Result result) => new()
     {
         Service = result.Record.Key.Service,
         Path = result.Record.Key.DisplayPath(),
         Sites = ReplicantInfos.BySite(result.Sites),
+        Finding = ReplicantInfos.Of(result.Finding),
         NotCompared = Omitted.IfEmpty(index.Differences.NamesAt(result.Record, context.Site)),
     };
 
@@ -104,6 +119,8 @@ internal sealed class CheckCommand(
         public ReplicantRecord Record => record;
 
         public ImmutableArray<ReplicaCheck> Sites => sites;
+
+        public Finding? Finding { get; init; }
     }
 
     private sealed class Report(int listedMax)

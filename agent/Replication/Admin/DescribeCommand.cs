@@ -1,5 +1,6 @@
 using Cheops.Agent.Api;
 using Cheops.Agent.Api.Contracts;
+using Cheops.Agent.Replication.Checking;
 using Cheops.Agent.Replication.Needs;
 using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Agent.Replication.Status;
@@ -9,18 +10,21 @@ namespace Cheops.Agent.Replication.Admin;
 
 /// <summary><c>cheops replicants PATH</c>: one replicant with its sites, needs and unfinished operations.</summary>
 internal sealed class DescribeCommand(
-    string site, ReplicantFinder finder, ReplicationStatus status, ReplicaChecks checks, ReplicantRelations relations)
+    string site, ReplicantFinder finder, ReplicationStatus status, ReplicaChecks checks, ReplicantRelations relations,
+    SiteChecking checking)
 {
     /// <summary>Checks the replicas and reads this site's first, unless <c>look=0</c> asks for what is known already.</summary>
     public async Task<ApiAnswer> RunAsync(string name, ApiRequest request)
     {
         var record = finder.Find(name, request.Parameter("service"));
         List<Need> read = [];
+        Dictionary<string, Dictionary<string, string>>? values = null;
         if (request.Parameter("look") != "0")
         {
             var reading = relations.ReadAsync(record);
             await Task.WhenAll(checks.RefreshAsync([record]), reading);
             read = await reading;
+            if (request.MayChange && status.Describe(record).Finding is { Differing.IsEmpty: false }) values = await checking.ValuesAsync(record.Key);
         }
 
         var (view, needs) = (status.Describe(record), relations.NeedsOf(record, read));
@@ -36,7 +40,8 @@ internal sealed class DescribeCommand(
             Operations = OperationInfos.Of(activity.Items, site),
             MoreOperations = activity.HasMore,
         };
-        return ApiAnswer.Json(200, ReplicantInfos.Of(view, response), request);
+        ReplicantInfos.Of(view, response).Finding?.Values = values;
+        return ApiAnswer.Json(200, response, request);
     }
 
     private static NeedInfo InfoOf(Relation relation) => new()

@@ -86,7 +86,7 @@ internal sealed class ModeCommand(
 
         var query = new ContentQuery(reader, localId);
         var reply = (await instance.Contents.ReadAsync(query, cancellation)).Reply;
-        return reply.Response?.Status is 401 or 403 || (reply.Response?.Status == 404 && !probe.WouldShow(query, reply));
+        return reply.Response?.Status is 401 or 403 || (reply.Response?.Status == 404 && !probe.WouldShow(record, query.OnBehalfOf, reply));
     }
 
     private string? WhyNot(ReplicantRecord record, byte wanted) =>

@@ -15,7 +15,8 @@ namespace Cheops.Agent.Replication.Admin;
 
 /// <summary><c>cheops operations</c>, and its <c>retry</c>, <c>skip</c> and <c>done</c>. To a person a move is an operation too.</summary>
 internal sealed class OperationCommands(
-    ReplicationContext context, GroupRegistry groups, IGroupMoves administration, ReplicationStatus status, RunWaits waits)
+    ReplicationContext context, GroupRegistry groups, IGroupMoves administration, ReplicationStatus status, RunWaits waits,
+    Predicate<string> hasCredential)
 {
     // Without a profile, every POST is recorded as a create.
     private const string NoId = "none";
@@ -67,6 +68,9 @@ internal sealed class OperationCommands(
         if (how == Resolve.Skip && step == SiteStep.Pending && await waits.GiveUpAsync(group.Id, operation, site) is { } run)
             return Show(group, operation, request, gaveUp: run);
 
+        if (how == Resolve.Retry && RetryAllCommand.WhyNoCredential(context, hasCredential, operation, site) is { } useless)
+            return NothingToResolve(useless);
+
         if (step is not (SiteStep.Failed or SiteStep.InDoubt))
         {
             if (!await group.TryResolveWaitingAsync(resolution, deadline.Token))
@@ -93,7 +97,7 @@ internal sealed class OperationCommands(
     }
 
     /// <inheritdoc cref="RetryAllCommand.RunAsync"/>
-    public Task<ApiAnswer> RetryAllAsync(ApiRequest request) => new RetryAllCommand(context, groups).RunAsync(request);
+    public Task<ApiAnswer> RetryAllAsync(ApiRequest request) => new RetryAllCommand(context, groups, hasCredential).RunAsync(request);
 
     // Where each site's service chooses its own id, the meta-id would name nothing there, or another resource.
     private bool LacksLocalId(OperationView operation, string site) => operation.Key.MetaId.Length == 0

@@ -1,6 +1,7 @@
 using Cheops.Agent.Api;
 using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Progress;
+using Cheops.Agent.Replication.Checking;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Reconciliation;
@@ -23,7 +24,8 @@ internal sealed class ReplicantCommands(
     RepairOutcomes outcomes,
     ReplicaConfirmation confirmation,
     ShareDivider divider,
-    DifferenceTable differences)
+    DifferenceTable differences,
+    SiteChecking checking)
 {
     // A move and a division go on after this wait. The commands of released versions wait only a little longer for the response.
     public const int MoveWaitMs = Bounds.ApiTimeMaxMs - 1_000;
@@ -68,6 +70,7 @@ internal sealed class ReplicantCommands(
             lacking = await outcomes.AwaitAsync(group, await outcomes.RunAsync(command, deadline.Token), progress, deadline.Token);
         string[] sites = [.. lacking.Select(site => site.Site)];
         checks.Forget(key, but: sites);
+        await checking.SettleAsync(record);
         if (lacking.Count == 0)
         {
             var response = new RepairResponse

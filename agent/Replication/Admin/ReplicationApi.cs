@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Api;
 using Cheops.Agent.Progress;
+using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Needs;
 using Cheops.Proto.Operations;
@@ -15,6 +16,7 @@ internal sealed class ReplicationApi(
     LongCommands longCommands,
     Transfers transfers,
     ReplicantCommands replicants,
+    SiteRepairCommand siteRepair,
     DescribeCommand describe,
     CheckCommand check,
     SiteCommands sites,
@@ -36,7 +38,7 @@ internal sealed class ReplicationApi(
         var command = request.Method != HttpMethod.Post || !request.MayChange ? null : path switch
         {
             ["replicants", "check"] => "check",
-            ["replicants", _, "repair"] => "repair",
+            ["replicants", "mend"] or ["replicants", _, "repair" or "mend"] => "repair",
             ["replicants", _, "sites"] => request.Parameter("remove").Length > 0 ? "remove-site" : "add-site",
             _ => null,
         };
@@ -84,6 +86,8 @@ internal sealed class ReplicationApi(
                     await deep.RunAsync(Uri.UnescapeDataString(name), request, progress!),
                 (["replicants", var name, "sites"], _) => await sites.ChangeAsync(Uri.UnescapeDataString(name), request, progress!),
                 (["replicants", var name, "mode"], _) => await mode.ChangeAsync(Uri.UnescapeDataString(name), request),
+                (["replicants", "mend"], _) => await siteRepair.RunAsync(null, request, progress!),
+                (["replicants", var name, "mend"], _) => await MendAsync(Uri.UnescapeDataString(name), request, progress!),
                 (["replicants", var name, "repair"], _) => await replicants.RepairAsync(Uri.UnescapeDataString(name), request, progress!),
                 (["replicants", var name, "reset"], _) => await reset.RunAsync(Uri.UnescapeDataString(name), request),
                 (["replicants", var name, "divide"], _) => await replicants.DivideAsync(Uri.UnescapeDataString(name), request),
@@ -133,11 +137,28 @@ internal sealed class ReplicationApi(
         }
     }
 
+    /// <summary>Runs <c>repair</c> for the operator of another site, who has named this one as right.</summary>
+    public Task<ApiAnswer> RepairForOtherAsync(ReplicantKey key, bool recreates, CommandProgress progress)
+    {
+        var query = ImmutableDictionary<string, string>.Empty.Add("service", key.Service).Add("stuck", recreates ? "recreate" : "");
+        return RouteAsync(["replicants", Uri.EscapeDataString(key.DisplayPath()), "repair"], new(HttpMethod.Post, "", query, MayChange: true), progress);
+    }
+
+    private Task<ApiAnswer> MendAsync(string name, ApiRequest request, CommandProgress progress) =>
+        (request.Parameter("site"), request.Parameter("from")) switch
+        {
+            ("", var from) when from == site => replicants.RepairAsync(name, request, progress),
+            ("", not "") => siteRepair.FromAsync(name, request, progress),
+            (not "", "") => siteRepair.RunAsync(name, request, progress),
+            _ => throw new CommandException(400, "say either site=SITE, which is repaired, or from=SITE, which is right"),
+        };
+
     private static string TitleFor(string[] path) => path switch
     {
         ["conflicts", ..] => "The conflict is not ended",
         ["replicants", "check"] => "The replicant is not checked",
-        ["replicants", _, "repair"] => "The replicant is not repaired",
+        ["replicants", "mend"] => "The site is not repaired",
+        ["replicants", _, "repair" or "mend"] => "The replicant is not repaired",
         ["replicants", _, "reset"] => "The replica is not reset",
         ["replicants", _, "mode"] => "The operator is not changed",
         ["replicants", _, "divide"] => "The replicant is not divided anew",

@@ -2,6 +2,7 @@ using Cheops.Agent.Api;
 using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Settings;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
@@ -12,7 +13,7 @@ namespace Cheops.Agent.Replication.Admin;
 /// Nothing is sent a second time by it. An operation in doubt may have been executed, and a failed one would overwrite the later changes
 /// that have passed it, so a person decides each of those.
 /// </remarks>
-internal sealed class RetryAllCommand(ReplicationContext context, GroupRegistry groups)
+internal sealed class RetryAllCommand(ReplicationContext context, GroupRegistry groups, Predicate<string> hasCredential)
 {
     /// <summary>Most retries that one command records concurrently.</summary>
     private const int ConcurrentRetriesMax = 128;
@@ -91,10 +92,17 @@ internal sealed class RetryAllCommand(ReplicationContext context, GroupRegistry 
         SiteStep.InDoubt => "it is in doubt, and may have been executed",
         SiteStep.Failed => "the service has refused it, and it may undo later changes",
         _ when operation.Decision != Decision.Accepted => "no site has accepted it",
+        _ when WhyNoCredential(context, hasCredential, operation, site) is { } reason => reason,
         _ when context.ResourceOf(operation.Key, operation.Resource) is { IsOfUser: true } =>
             "it belongs to a user, and the site's credential is another user's",
         _ => null,
     };
+
+    /// <summary>Why a retry cannot help an operation that waits for a credential here; null when it may.</summary>
+    public static string? WhyNoCredential(ReplicationContext context, Predicate<string> hasCredential, OperationView operation, string site) =>
+        site == context.Site && operation.StepAt(site) == SiteStep.Pending && context.Unauthorized.Has(operation.Id) && !hasCredential(operation.Key.Service)
+            ? $"{site} has no credential of its own for {operation.Key.Service}: set {Variables.ServiceCredential} there, and restart its agent"
+            : null;
 
     private sealed record Omission(OperationView Operation, string Reason);
 

@@ -30,7 +30,7 @@ internal sealed class RaftProtocol : IOrderedProtocol
     private bool _isDiskReported;
     private Action? _acceptCopy;
     private int _durableChanges;
-    private int _durableMirrored;
+    private int _durableRewrites;
 
     /// <param name="parts">What every protocol is built on.</param>
     /// <param name="openHost">Opens this site's stored Raft groups, given the factory of their state machines.</param>
@@ -124,9 +124,9 @@ internal sealed class RaftProtocol : IOrderedProtocol
     /// <inheritdoc/>
     public async Task CheckpointAsync()
     {
-        var (changes, mirrored) = (_parts.Index.UnloggedChanges, _parts.Index.Mirrored);
-        await Runners.CheckpointAsync(evenIfUnchanged: changes != _durableChanges || mirrored != _durableMirrored);
-        (_durableChanges, _durableMirrored) = (changes, mirrored);
+        var (changes, rewrites) = (_parts.Index.UnloggedChanges, _parts.Index.Rewrites);
+        await Runners.CheckpointAsync(evenIfUnchanged: changes != _durableChanges || rewrites != _durableRewrites);
+        (_durableChanges, _durableRewrites) = (changes, rewrites);
     }
 
     /// <inheritdoc/>

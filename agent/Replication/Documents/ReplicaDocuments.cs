@@ -26,6 +26,9 @@ internal sealed record ReplicaRead(ServiceReply Reply, Document? Document = null
 {
     public ResourceContent? Content { get; init; }
 
+    /// <summary>The read that has given <see cref="Content"/>.</summary>
+    public ContentRead? Source { get; init; }
+
     /// <summary>Whether another resource has the replica's name.</summary>
     public bool IsAnother { get; init; }
 
@@ -99,12 +102,22 @@ internal sealed class ReplicaDocuments(ReplicationContext context, LocalInstance
             ? AsOperator(replicant)
             : request with { Resource = replicant.Resource };
         var query = new ContentQuery(reader with { Replicant = key }, localId, options | ReadOptions.Outline);
-        var read = await instance.Contents.ReadAsync(query, context.Closing);
-        if (read.Content is null || read.Reply.Response!.IsOutline) return new(read.Reply);
+        return Interpret(replicant, await instance.Contents.ReadAsync(query, context.Closing));
+    }
 
+    /// <summary>The replica in a read that was made for another purpose; null where that cannot stand for one of its own.</summary>
+    public ReplicaRead? Reuse(ReplicantRecord replicant, ContentRead? read) =>
+        read is { Content: not null } && read.Key == replicant.Key && ShapeOf(replicant.Key, replicant.Resource).Kind.Interchangeable.IsEmpty
+            ? Interpret(replicant, read)
+            : null;
+
+    private ReplicaRead Interpret(ReplicantRecord replicant, ContentRead read)
+    {
+        if (read.Content is null || read.Reply.Response!.IsOutline) return new(read.Reply);
+        var shape = ShapeOf(replicant.Key, replicant.Resource);
         return read.IsOtherThan(replicant.TiedAt(context.Site), context.Site)
             ? new(read.Reply) { IsAnother = true }
-            : new(read.Reply, shape.Read(isActual ? read.Content.AsItIs() : read.Content)) { Content = read.Content };
+            : new(read.Reply, shape.Read(isActual ? read.Content.AsItIs() : read.Content)) { Content = read.Content, Source = read };
     }
 
     /// <summary>The same, but the site itself reads where the user's credential has expired.</summary>

@@ -33,10 +33,11 @@ internal sealed class OperationExecutor
         Journal journal,
         IReplicaVariant variants,
         Func<DecodedOperation, ReplicantRecord, Task<bool>>? isNoStranger = null,
-        UnconfirmedContainer? containers = null)
+        UnconfirmedContainer? containers = null,
+        IEffectCheck? effects = null)
     {
         (_context, _limiters, _variants, _origins) = (context, instance.Limiters, variants, instance.Origins);
-        _instance = instance;
+        (_instance, Effects) = (instance, effects);
         var replicas = new JobReader(context, instance);
         var outcomes = new OutcomeBuilder(context, instance.Ids, replicas, journal);
         var creates = new CreateLookup(context, instance, requests, replicas, variants);
@@ -63,6 +64,9 @@ internal sealed class OperationExecutor
 
     /// <summary>Makes the single attempts.</summary>
     public AttemptRunner Attempts { get; }
+
+    /// <summary>Null where no baselines are kept.</summary>
+    public IEffectCheck? Effects { get; }
 
     /// <summary>Runs an operation to its outcome.</summary>
     /// <exception cref="IOException">The body or the service cannot be had now. The protocol calls again later.</exception>
@@ -135,7 +139,8 @@ internal sealed class OperationExecutor
         var job = await NextJobAsync(execution);
         await DocumentShare.CoverAsync(job.Operation.Body);
         using var traced = _instance.Client.Spans?.Begin(job.Operation, job.Decides);
-        var result = await Attempts.RunAsync(new Attempt(job, execution, retry, _context.Closing));
+        var attempt = new Attempt(job, execution, retry, _context.Closing);
+        var result = await (Effects?.RunAsync(attempt, Attempts.RunAsync) ?? Attempts.RunAsync(attempt));
         if (result.Outcome is { Kind: var kind }) traced?.Conclude(WordFor(kind), kind is not (OutcomeKind.Done or OutcomeKind.Absent));
         var operation = job.Operation;
 

@@ -212,7 +212,7 @@ internal sealed class ReplicaIdentityCheck(
     private async Task<IdentityCheckResult> ReadIdentityAsync(Attempt attempt, string known)
     {
         var job = attempt.Job;
-        var reply = await replicas.ReadItemAsync(job, attempt.Cancellation);
+        var reply = job.Before is { Content: not null } before ? before.Reply : await replicas.ReadItemAsync(job, attempt.Cancellation);
         if (reply.Response is not { } item || ServiceStatus.IsTransient(item.Status))
             return new(ReplicaPresence.Unknown, $"the replica cannot be looked at: {reply.Describe()}");
 

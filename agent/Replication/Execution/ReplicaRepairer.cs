@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Baselines;
 using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Execution.Senders;
 using Cheops.Agent.Replication.Index;
@@ -12,6 +13,7 @@ using Cheops.Agent.Replication.Instance.Reading;
 using Cheops.Agent.Replication.Instance.Revisions;
 using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Proto;
@@ -117,7 +119,17 @@ internal sealed class ReplicaRepairer(ReplicationContext context, LocalInstance 
     {
         var record = repair.Attempt.Job.Replicant!;
         ImmutableArray<FieldPath> ignored = [.. variants.VaryingFields(record), .. repair.Resource.Fixed];
-        return instance.Contents.Compare(repair.Resource, record.Key, record, ignored, repair.Own.Content!, repair.Wanted);
+        return instance.Contents.Compare(repair.Resource, record.Key, record, ignored, repair.Own.Content!, WantedOf(repair));
+    }
+
+    // A repair that names its fields wants the others as this site has them.
+    private static ResourceContent WantedOf(Repair repair)
+    {
+        var (own, wanted) = (repair.Own.Content!, repair.Wanted);
+        if (repair.Attempt.Operation.RepairedFields() is not { } named || !own.IsJson || !wanted.IsJson) return wanted;
+        var values = new FieldSet(wanted.Item, repair.Resource.Keys).Since(new(own.Item, repair.Resource.Keys)).Where(field =>
+            FieldNames.Covering(field.Kind == FieldKind.Element ? field.Path + FieldPointer.Empty : field.Path, named.Contains) is not null);
+        return wanted.With(DocumentEditor.With(own.Item, values));
     }
 
     private async Task<AttemptResult?> RepairItemAsync(Repair repair)

@@ -10,7 +10,10 @@ namespace Cheops.Agent.Replication.Index;
 /// <remarks>
 /// The value of an alias is the key of a record. A resource with several paths has each of its path aliases under the common path too.
 /// <list type="table">
-/// <item><term>R</term><description>A record, by its group and key.</description></item>
+/// <item><term>R</term><description>A record, by its group and key (<see cref="StoredRecords"/>).</description></item>
+/// <item><term>F</term><description>A flag: some record has had a note that the <see cref="NoteTally"/> counts.</description></item>
+/// <item><term>Z</term><description>The position of a service's sweep.</description></item>
+/// <item><term>z</term><description>A flag, and under it the last report of each other site.</description></item>
 /// <item><term>I</term><description>An alias by the item's path, where no local id differs from the meta-id.</description></item>
 /// <item><term>M, L</term><description>Otherwise, aliases by the path with the meta-id and with the local id.</description></item>
 /// <item><term>m, l</term><description>Aliases by the bare ids, where a kind does not determine its collection.</description></item>
@@ -41,6 +44,10 @@ internal static class IndexKeys
     public static ReadOnlySpan<byte> Records => "R"u8;
 
     public static ReadOnlySpan<byte> Handovers => "H"u8;
+
+    public static ReadOnlySpan<byte> Tallied => "F"u8;
+
+    public static ReadOnlySpan<byte> Reports => "z"u8;
 
     public static ReadOnlySpan<byte> Runs => "W"u8;
 
@@ -96,6 +103,10 @@ internal static class IndexKeys
         [(byte)'C', .. Encoding.ASCII.GetBytes(service), 0, .. path];
 
     public static byte[] Uncertain(string service, string collection) => Path('U', service, Encoding.UTF8.GetBytes(collection));
+
+    public static byte[] Sweep(string service) => [(byte)'Z', .. Encoding.ASCII.GetBytes(service)];
+
+    public static byte[] Report(string site) => [.. Reports, .. Encoding.UTF8.GetBytes(site)];
 
     public static byte[] Divided(string service) => [(byte)'D', .. Encoding.ASCII.GetBytes(service)];
 

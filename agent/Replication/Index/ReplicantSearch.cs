@@ -94,7 +94,7 @@ internal sealed class ReplicantSearch(string site, ProfileSet profiles, IReplica
         {
             if (text.Length < value.Length) text = new char[2 * value.Length];
             if (text.AsSpan(0, Encoding.UTF8.GetChars(value, text)).Contains(hint, StringComparison.OrdinalIgnoreCase)
-                && ReplicantRecord.Decode(value.ToArray()) is { } record && isWanted(record))
+                && StoredRecords.RecordIn(value.ToArray()) is { } record && isWanted(record))
             {
                 found.Add(record);
             }

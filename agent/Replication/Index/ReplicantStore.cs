@@ -26,6 +26,10 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
     // The flags under T, C and U that this process has written. They are never removed.
     private readonly ConcurrentDictionary<string, bool> _flagged = new();
 
+    private readonly StoredRecords _records = new(site, table);
+
+    public ReplicaNotes Notes => LazyInitializer.EnsureInitialized(ref field, () => new(site, this, _records, table));
+
     public DividedContainers Containers { get; } = new(profiles, table);
 
     public RunTable Runs { get; } = new(site, profiles, table);
@@ -38,7 +42,7 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
 
     public Reliances Reliances => field ??= new(profiles, table, this);
 
-    public PathHints Hints { get; } = new(profiles, isComplete: table.Count == 0);
+    public PathHints Hints { get; } = new(site, profiles, isComplete: table.Count == 0);
 
     /// <summary>Held while records change. Groups apply their entries concurrently, and a moving replicant is in two of them.</summary>
     public Lock Gate { get; } = new();
@@ -76,7 +80,7 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
 
     /// <summary>Visits all replicants until the visitor returns false.</summary>
     public void Visit(Func<ReplicantRecord, bool> visitor) =>
-        table.Visit(IndexKeys.Records, (_, value) => ReplicantRecord.Decode(value.ToArray()) is not { } record || visitor(record));
+        table.Visit(IndexKeys.Records, (_, value) => StoredRecords.RecordIn(value.ToArray()) is not { } record || visitor(record));
 
     /// <summary>Scans the whole table for the replicants that pass a filter.</summary>
     public List<ReplicantRecord> FindAll(Func<ReplicantRecord, bool> filter)
@@ -215,13 +219,7 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
         }
     }
 
-    private ReplicantRecord? Read(ReadOnlySpan<byte> recordKey)
-    {
-        var value = new ArrayBufferWriter<byte>(256);
-        return recordKey.Length <= Bounds.TableKeySizeMax && table.TryGet(recordKey, value)
-            ? ReplicantRecord.Decode(value.WrittenMemory)
-            : null;
-    }
+    private ReplicantRecord? Read(ReadOnlySpan<byte> recordKey) => _records.Read(recordKey);
 
     // ---- look-ups by id ----
 
@@ -354,7 +352,7 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
     public void Write(ReplicantRecord record, bool updatesAliases)
     {
         var recordKey = ReplicantRecord.TableKey(record.Group, record.Key);
-        table.Put(recordKey, record.Encode().Span);
+        Update(record);
         if (record.Shares.Length > 0) AddSitesWithShares(record);
         if (IsUncertain(record)) FlagUncertain(record.Key, recordKey);
         var kind = profiles.For(record.Key.Service).Resources.GetValueOrDefault(record.Resource);
@@ -387,7 +385,7 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
     }
 
     /// <summary>Stores a record alone, under the <see cref="Gate"/>. Its aliases may stay: each look-up checks for a replica.</summary>
-    public void Update(ReplicantRecord record) => table.Put(ReplicantRecord.TableKey(record.Group, record.Key), record.Encode().Span);
+    public void Update(ReplicantRecord record) => _records.Put(record, Find);
 
     /// <summary>Stores a record as terminating, under the <see cref="Gate"/>.</summary>
     public void MarkTerminating(ReplicantRecord record)
@@ -409,7 +407,7 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
 
         // The replica may have had another id for a while, or none.
         foreach (var space in MetaIdSpaces) ReleasePath((char)space, key, recordKey);
-        table.Remove(recordKey);
+        _records.Remove(group, key);
 
         // A replay of an earlier replicant of the name has taken the aliases of one that no log brings again.
         foreach (var other in MirroredGroups)
@@ -419,13 +417,13 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
 
         // A replicant that has only moved to another group stays listed.
         if (Find(key) is not null) return;
-        Hints.Remove(key);
+        Hints.Remove(record);
         if (Containers.IsContainer(record)) Containers.Set(key, isListed: false);
         Reliances.Remove(key);
     }
 
     /// <summary>Removes a record whose aliases lead to another group's record by now, under the <see cref="Gate"/>.</summary>
-    public void RemoveRecordOnly(GroupId group, ReplicantKey key) => table.Remove(ReplicantRecord.TableKey(group, key));
+    public void RemoveRecordOnly(GroupId group, ReplicantKey key) => _records.Remove(group, key);
 
     private void AddSitesWithShares(ReplicantRecord record)
     {

@@ -25,6 +25,7 @@ internal sealed class ResourceIndex : IReplicantIndex
     private readonly IGroupProgress _groups;
     private readonly RecordUpdater _updater;
     private int _takenAlong;
+    private int _mirrored;
 
     public ResourceIndex(string site, ProfileSet profiles, IReplicantTable table, IGroupProgress groups)
     {
@@ -35,6 +36,7 @@ internal sealed class ResourceIndex : IReplicantIndex
         Skipped = new SkippedChanges(table);
         Differences = new DifferenceTable(table);
         Store = new ReplicantStore(site, profiles, table, Unverified);
+        Sweep = new SweepOrder(table);
         Expected = new ExpectedReplicants(profiles);
         _updater = new RecordUpdater(site, Store, new GroupNotes(table), groups);
     }
@@ -53,17 +55,22 @@ internal sealed class ResourceIndex : IReplicantIndex
 
     public HandoverGate Handovers { get; }
 
+    public ReplicaNotes Notes => Store.Notes;
+
+    public SweepOrder Sweep { get; }
+
     /// <summary>Counts the changes of the table that no replay of a log would make again.</summary>
     public int UnloggedChanges =>
-        Differences.Changes + Unverified.Changes + Store.Runs.Changes + Handovers.Changes + Store.Reliances.Changes + _takenAlong;
+        Differences.Changes + Unverified.Changes + Store.Runs.Changes + Handovers.Changes + Store.Reliances.Changes + _takenAlong
+        + Notes.Tally.Changes;
 
     /// <summary>Whether the table may hold a replicant; false is certain.</summary>
     public bool Any => _table.Count > 0;
 
-    /// <inheritdoc cref="ReplicantStore.MayHaveTerminating"/>
-    /// <summary>Counts the calls of <see cref="Mirror"/>. A checkpoint gives back the disk that they take.</summary>
-    public int Mirrored { get; private set; }
+    /// <summary>Counts the changes of the table that no entry of a Raft log stands for. A checkpoint gives back their disk.</summary>
+    public int Rewrites => _mirrored + Notes.Changes + Sweep.Changes;
 
+    /// <inheritdoc cref="ReplicantStore.MayHaveTerminating"/>
     public bool MayHaveTerminating => Store.MayHaveTerminating;
 
     /// <inheritdoc cref="RecordUpdater.RebalanceCauses"/>
@@ -337,7 +344,7 @@ internal sealed class ResourceIndex : IReplicantIndex
             else if (former is null) Store.Write(record, updatesAliases: true);
             else Store.Replace(former, record);
             if (record is { IsTerminating: true }) Store.MarkTerminating(record);
-            Mirrored++;
+            _mirrored++;
         }
     }
 

@@ -35,6 +35,11 @@ internal interface IOperationBacklog
     /// <summary>The operations that have finished lately, followed by the open ones.</summary>
     ImmutableArray<OperationView> History();
 
+    /// <summary>When the newest operation on a replicant entered that this site has applied, as far as that is remembered; else 0.</summary>
+    long LastAppliedUnixMs(ReplicantKey key, string site) =>
+        History().Where(one => one.Key == key && one.StepAt(site) == SiteStep.Applied && !one.IsLapse && one.Makes == one.Id)
+            .Select(static one => one.AtUnixMs).DefaultIfEmpty().Max();
+
     /// <summary>Why this site has not executed an operation yet; null when nothing is wrong.</summary>
     string? WhyWaiting(OperationId id);
 }

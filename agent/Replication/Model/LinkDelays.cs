@@ -50,6 +50,10 @@ internal static class LinkDelays
         context.Mesh.Sites.Where(site => site is { IsSelf: false, IsIdle: false, State: not SiteState.Up } && sites.Contains(site.Name))
             .Select(static site => $"{site.Name} is unreachable"));
 
+    /// <summary>Whether no agent of some sites is known to be too old for verdicts.</summary>
+    public static bool AreAllChecking(this ReplicationContext context, ImmutableArray<string> sites) =>
+        !sites.Any(name => context.Mesh.Sites.Named(name) is { IsSelf: false, EntryVersion: > 0 } site && !site.Has(PeerFeature.Checks));
+
     /// <summary>Whether a site is this one, or has a link that is up.</summary>
     public static bool IsUp(this ReplicationContext context, string site) =>
         context.Mesh.Sites.Named(site) is { } known && Nearness.IsThere(known);

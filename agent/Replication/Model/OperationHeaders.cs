@@ -1,4 +1,6 @@
+using System.Buffers.Text;
 using System.Collections.Immutable;
+using System.Globalization;
 using Cheops.Agent.Interception;
 using Cheops.Proto.Operations;
 
@@ -36,6 +38,8 @@ internal static class OperationHeaders
     private const string Spared = "Cheops-Spared";
     private const string Awaits = "Cheops-After";
     private const string Scope = "Cheops-Scope";
+    private const string Effect = "Cheops-Effect";
+    private const string Fields = "Cheops-Fields";
 
     /// <summary>The status of an optimistic operation that was not executed, since a site has objected.</summary>
     public const int Objected = 424;
@@ -152,6 +156,27 @@ internal static class OperationHeaders
 
     public static bool RepairsAt(this Operation repair, string site) =>
         repair.Header(Repairs) is var sites && (sites.Length == 0 || sites.Split(',').Contains(site));
+
+    /// <summary>A repair of some fields only, by the names that baselines give them. An agent of 0.2.0 repairs all.</summary>
+    public static T Repairing<T>(this T repair, IEnumerable<uint> names) where T : Operation =>
+        repair.WithHeader(Fields, "," + string.Join(',', names.Select(static name => name.ToString("x", CultureInfo.InvariantCulture))));
+
+    /// <summary>The names of <see cref="Repairing"/>; null for a repair of all fields.</summary>
+    public static HashSet<uint>? RepairedFields(this Operation repair) => repair.Header(Fields) is not { Length: > 0 } listed ? null
+        : [.. listed.Split(',').Select(static name => uint.TryParse(name, NumberStyles.HexNumber, CultureInfo.InvariantCulture, out var number) ? number : 0)];
+
+    /// <summary>Records a request's effect with it, for a protocol that has no outcomes. It is left out where there is no room.</summary>
+    public static T WithEffect<T>(this T request, ReadOnlyMemory<byte>? effect) where T : Operation =>
+        effect is { } bytes && request.WithHeader(Effect, $"{request.Id} {Convert.ToBase64String(bytes.Span)}") is var recorded
+        && (recorded with { Body = default }).ExceededLimit() is null
+            ? recorded
+            : request;
+
+    /// <summary>What <see cref="WithEffect"/> has recorded; empty for none, and for a request that was derived from that one.</summary>
+    public static ReadOnlyMemory<byte> RecordedEffect(this Operation request) =>
+        request.Header(Effect).Split(' ') is [var id, var effect] && id == request.Id.ToString() && Base64.IsValid(effect)
+            ? Convert.FromBase64String(effect)
+            : default;
 
     /// <summary>Records the paths that a person has changed, and those of the origin's controllers that the body only repeats.</summary>
     public static T WithFields<T>(this T operation, List<string> changed, List<string> spared) where T : Operation =>

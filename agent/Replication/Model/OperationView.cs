@@ -140,7 +140,7 @@ public sealed record OperationView
         : this;
 
     /// <summary>The value of the header <c>Cheops-Replicas</c>: <c>Site1=applied; Site2=pending</c>.</summary>
-    public string Describe() => string.Join("; ", Sites.Select((site, at) => $"{site}={WordFor(Steps[at])}"));
+    public string Describe() => string.Join("; ", Sites.Select((site, at) => $"{site}={WordFor(Steps[at], Results[at])}"));
 
     /// <summary>The public word for a state.</summary>
     public static string NameOf(SiteStep step) => step switch
@@ -153,8 +153,9 @@ public sealed record OperationView
         _ => "pending",
     };
 
-    private string WordFor(SiteStep step) =>
+    private string WordFor(SiteStep step, ServiceResult? result) =>
         Decision is Proto.Operations.Decision.Moved ? "moved"
+        : step == SiteStep.Applied && EffectRemarks.IsDifference(result) ? "differs"
         : IsRefused && step is not (SiteStep.Pending or SiteStep.InDoubt or SiteStep.Applied) ? "refused"
         : NameOf(step);
 }

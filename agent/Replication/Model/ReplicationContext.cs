@@ -43,6 +43,8 @@ internal sealed class ReplicationContext
     /// <summary>The agent's budget for parsed documents.</summary>
     public DocumentBudget Documents => LazyInitializer.EnsureInitialized(ref _documents, () => new DocumentBudget(Time));
 
+    public UnauthorizedOperations Unauthorized => LazyInitializer.EnsureInitialized(ref field, () => new(Time));
+
     public Transfers Transfers { get; init; } = new();
 
     /// <summary>Cancelled when the agent shuts down.</summary>

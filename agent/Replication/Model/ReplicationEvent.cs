@@ -23,7 +23,7 @@ internal sealed record ReplicaTakenAlong(ReplicantRecord Replicant, ReplicantKey
 /// <summary>This site's terminating replica is gone, or has gone with its container.</summary>
 internal sealed record ReplicaGone(ReplicantRecord Replicant) : ReplicationEvent;
 
-/// <summary>A command has resolved an operation or seen a difference, so only a comparison can tell that replicas are equal.</summary>
+/// <summary>An operation or a command may have left replicas different, or has ended a difference. Only a verdict can tell.</summary>
 internal sealed record ReplicaSuspected(ReplicantKey Key) : ReplicationEvent;
 
 /// <summary>An event that a person should know of. Each kind has a line in the log, so none has a service's text.</summary>
@@ -96,8 +96,14 @@ internal sealed record WritersConflict(ReplicantKey Key, ImmutableArray<string> 
         + $"{Key.MetaId}, again and again: leave it to one of them";
 }
 
-/// <summary>A comparison of all replicants has found replicas that are missing or differ.</summary>
-internal sealed record DriftDetected(int Compared, ImmutableArray<(string Site, int Missing, int Different)> Sites) : Notice;
+/// <summary>A verdict has found replicas that are missing or differ. <paramref name="More"/> counts those since the last line.</summary>
+internal sealed record DriftDetected(ReplicantKey Key, string Finding, string Command, int More) : Notice;
+
+/// <summary>This site's service has made other values of a request than the deciding site's. It is told once for a kind.</summary>
+internal sealed record OwnValuesMade(ReplicantKey Key, string Fields) : Notice;
+
+/// <summary>This site has had its replica repaired, as <c>CHEOPS_DRIFT</c> says; or could not.</summary>
+internal sealed record DriftRepaired(ReplicantKey Key, string Result) : Notice;
 
 /// <summary>This site has started with a copy of its data directory.</summary>
 internal sealed record DataAreCopy : Notice;

@@ -11,6 +11,9 @@ namespace Cheops.Agent.Replication.Model;
 /// <summary>The errors of replicated requests. The code that responds with one adds the site and the service.</summary>
 internal static class ReplicationProblems
 {
+    /// <summary>Why no copy or repair is made of a resource whose service wraps what users write.</summary>
+    public const string OtherForm = "the service shows the resource in another form than it takes";
+
     public static Problem NotReplicable(string detail) => new()
     {
         Kind = "not-replicable",

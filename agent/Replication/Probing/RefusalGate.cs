@@ -49,7 +49,7 @@ internal sealed class RefusalGate(string site, ResourceIndex index, ReplicaProbe
         }
 
         var isRefused = status is 404 or 410
-            ? hasReplica && !probe.IsOpenToAll(request.Service)
+            ? hasReplica && !probe.IsOpenToAll(record ?? index.Find(request.Service, exchange.ResourcePath)?.Record)
             : status is 302 or 303 or 307 or (>= 400 and < 500 and not (405 or 406));
 
         // A user who may change a resource without reading it must still be told to try again.

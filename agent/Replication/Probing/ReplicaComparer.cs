@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Baselines;
 using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
@@ -26,7 +27,18 @@ internal sealed class ReplicaComparer(
     /// <summary>The item that this site's service has under the name or the id that is asked for.</summary>
     private sealed record FoundItem(ContentQuery Query, ReplicantRecord? Record, ServiceReply Reply);
 
-    public VisibleServices Visible { get; } = new(context, instance.Client);
+    /// <summary>Whether a reader would have been shown a replica if it existed.</summary>
+    /// <remarks>Many services answer a stranger with 404, and the agent is one unless it asserts a user or has a credential.</remarks>
+    public bool WouldShow(ReplicantRecord? record, DecodedOperation reader, ServiceReply reply)
+    {
+        if (reader.User.Length > 0 || reply.Response is { Status: 410 }) return true;
+        var kind = context.ResourceOf(reader);
+        if (reply.Detail.Length > 0 || (kind is { IsOfUser: true } && instance.Contents.UserQuery(kind, record).Length == 0)) return false;
+        return instance.Client.HasSiteCredential(reader.Replicant.Service) || IsOpenToAll(record);
+    }
+
+    /// <summary>Whether this site's replica was read without a credential, so that its service hides it from nobody.</summary>
+    public bool IsOpenToAll(ReplicantRecord? record) => record is not null && index.Notes.Of(record).Has(NoteMarks.Open);
 
     /// <param name="described">An operation whose body is the representation, with meta-ids.</param>
     /// <param name="comparison">What the representation says.</param>
@@ -99,7 +111,7 @@ internal sealed class ReplicaComparer(
         {
             return localId is null
                 ? await FindEqualAsync(described, resource, wanted)
-                : new(_site, ReplicaCondition.Missing, IsReplica: true) { IsGone = Visible.WouldShow(resource, query, reply) };
+                : new(_site, ReplicaCondition.Missing, IsReplica: true) { IsGone = WouldShow(record, described, reply) };
         }
 
         if (response.Status != 200) return OfError(key, reply, isOfContent: comparison is null);
@@ -120,7 +132,7 @@ internal sealed class ReplicaComparer(
         var identity = ResourceIdentity.Of(resource, response.Body.Span);
         var isReplica = isRecorded && ResourceIdentity.AreSame(record!.Identities.GetValueOrDefault(_site, ""), identity) != false;
         var differs = new ReplicaObservation(_site, ReplicaCondition.Differs, isReplica, item.Query.LocalId, identity);
-        if (isRecorded && !isReplica) differs = differs with { IsGone = Visible.WouldShow(resource, item.Query, item.Reply) };
+        if (isRecorded && !isReplica) differs = differs with { IsGone = WouldShow(record, described, item.Reply) };
         if (context.IsTerminating(described, response)) return differs with { Detail = ReplicaObservation.BeingDeleted };
         return comparison is { } fields ? CompareFields(item, differs, fields) : await CompareContentAsync(item, differs, wanted);
     }

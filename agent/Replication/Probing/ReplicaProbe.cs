@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Calls.Agents;
 using Cheops.Agent.Mesh;
-using Cheops.Agent.Replication.Instance.Copies;
 using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
@@ -83,19 +82,18 @@ internal sealed class ReplicaProbe(ReplicationContext context, ReplicaComparer c
         && (await ObserveAsync(described, Comparison.Whole, sites.Where(site => site != context.Site)))
             .All(observation => observation is { Condition: ReplicaCondition.Same, IsReplica: true });
 
-    /// <inheritdoc cref="VisibleServices.WouldShow"/>
-    public bool WouldShow(ContentQuery query, ServiceReply reply) =>
-        comparer.Visible.WouldShow(context.ResourceOf(query.OnBehalfOf), query, reply);
+    /// <inheritdoc cref="ReplicaComparer.WouldShow"/>
+    public bool WouldShow(ReplicantRecord record, DecodedOperation reader, ServiceReply reply) => comparer.WouldShow(record, reader, reply);
 
-    /// <inheritdoc cref="VisibleServices.IsOpenToAll"/>
-    public bool IsOpenToAll(string service) => comparer.Visible.IsOpenToAll(service);
+    /// <inheritdoc cref="ReplicaComparer.IsOpenToAll"/>
+    public bool IsOpenToAll(ReplicantRecord? record) => comparer.IsOpenToAll(record);
 
     /// <summary>
     /// Whether a 404 for an operation's user shows that the replica here is gone. A stranger may get one too, but sees no other replica.
     /// </summary>
     public async Task<bool> IsNoStrangerAsync(DecodedOperation operation, ReplicantRecord record)
     {
-        if (operation.User.Length > 0 || operation.IsSiteOperation || IsOpenToAll(record.Key.Service)) return true;
+        if (operation.User.Length > 0 || operation.IsSiteOperation || IsOpenToAll(record)) return true;
         var others = record.LocalIds.Keys.Where(site => site != context.Site);
         return (await ObserveAsync(operation.WithBody(NoFields) with { Replicant = record.Key }, Comparison.GivenFields, others))
             .Any(static seen => seen is { Condition: ReplicaCondition.Same or ReplicaCondition.Differs, IsReplica: true });

@@ -55,6 +55,10 @@ internal sealed class KnownReplicants(
         replicant.Record is { } record && groups.Find(record.Group) is { } group ? group.WarningsOf(record.Key) : [];
 
     /// <inheritdoc/>
+    public string? FindingOn(Replicant replicant) =>
+        replicant.Record is { } record && index.Notes.FindingOn(record) is { } finding ? finding.WarningFor(record.Key) : null;
+
+    /// <inheritdoc/>
     public void NoteShown(Replicant replicant, string user, ReadOnlyMemory<byte> own, bool isHeld, bool hasFailed)
     {
         if (replicant.Record is not { } record || index.Store.Runs.Find(record.Key) is not { } run) return;

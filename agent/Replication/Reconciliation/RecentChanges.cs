@@ -51,9 +51,12 @@ internal sealed class RecentChanges
         return BitConverter.ToUInt128(hash.GetHashAndReset());
     }
 
-    /// <summary>The replicants that changed last, newest first.</summary>
-    public ReplicantKey[] Newest(int count) =>
-        [.. _changes.ToArray().OrderByDescending(entry => entry.Value[^1].AtUnixMs).Take(count).Select(entry => entry.Key)];
+    /// <summary>The replicants of a service that changed last, newest first.</summary>
+    public ReplicantKey[] Newest(string service, int count) =>
+    [
+        .. _changes.ToArray().Where(entry => entry.Key.Service == service).OrderByDescending(entry => entry.Value[^1].AtUnixMs)
+            .Take(count).Select(entry => entry.Key),
+    ];
 
     /// <summary>The last changes of a replicant, oldest first.</summary>
     public RecentChange[] Of(ReplicantKey key) => _changes.Find(key) ?? [];

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Cheops.Agent.Replication.Baselines;
 using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
@@ -56,7 +57,7 @@ internal sealed class Reconciler
         if (facts is null) return unusable!;
 
         var plan = RepairPlanner.Plan(_site, request, facts.Record, facts.Observations, facts.WhyNeverCopied);
-        if (await _obstacles.WhyNotCarriedOutAsync(facts, plan) is { } refusal) return new(null, refusal, facts.Observations);
+        if ((WhyNoSource(request, known, plan) ?? await _obstacles.WhyNotCarriedOutAsync(facts, plan)) is { } refusal) return new(null, refusal, facts.Observations);
 
         return await ActAsync(facts, plan, cancellation);
     }
@@ -116,6 +117,17 @@ internal sealed class Reconciler
         }
 
         return null;
+    }
+
+    // Only a person can say that a replica is right against a verdict.
+    private Problem? WhyNoSource(RepairRequest request, ReplicantRecord? known, RepairPlan plan)
+    {
+        if (known is null || plan is { CopyTo.IsEmpty: true, Overwritten.IsEmpty: true }) return null;
+        if (!plan.Overwritten.IsEmpty && _index.Notes.Of(known).Has(NoteMarks.OtherForm))
+            return ReplicationProblems.NotAdopted($"{known.Key} cannot be repaired: {ReplicationProblems.OtherForm}. Have a client write it again");
+        return request.Trigger != RepairTrigger.RepairCommand && _index.Notes.WhyWrong(known, _site) is { } wrong
+            ? ReplicationProblems.NotAdopted($"{wrong}, so no site gets it: say {known.Key.Advice("repair", "--site", _site)} first", 409)
+            : null;
     }
 
     private async Task<RepairResult> ActAsync(RepairFacts facts, RepairPlan plan, CancellationToken cancellation)

@@ -46,7 +46,10 @@ internal sealed class RepairObserver(ReplicationContext context, LocalInstance i
             Failed = failed,
             WhyNeverCopied = WhyNeverCopied(reader),
         };
-        var seen = await AskAsync(facts, original, group.Sites.Remove(_site), request.IsCommand);
+        var others = group.Sites.Remove(_site);
+        var asked = request.Target.Length > 0 ? [request.Target] : others;
+        var seen = (await AskAsync(facts, original, asked, request.IsCommand))
+            .AddRange(others.RemoveRange(asked).Select(static site => new ReplicaObservation(site, ReplicaCondition.Unknown)));
         if (request.Trigger != RepairTrigger.RepairCommand) seen = LeavingContainers(reader, facts.Record, seen);
         return (facts with { Observations = request.Recreates ? WithoutDeleted(facts.Record, seen) : seen }, null);
     }

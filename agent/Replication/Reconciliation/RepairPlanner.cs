@@ -112,7 +112,7 @@ internal static class RepairPlanner
         var copyTo = SitesOf(observations.Except(holders));
         var differing = SitesOf(holders.Where(site => site.Condition == ReplicaCondition.Differs));
         var mayOverwrite = policy.Replicas == Overwriting.All
-            || (policy.Replicas == Overwriting.RefusingSites && differing.All(refusingSites.Contains));
+            || (policy.Replicas != Overwriting.None && differing.All(refusingSites.Contains));
         return new RepairPlan(WithReplicas(record, holders, copyTo))
         {
             RecordsAdoption = !copyTo.IsEmpty || holders.Any(site => !record.LocalIds.ContainsKey(site.Site)),
@@ -193,9 +193,9 @@ internal static class RepairPlanner
     private static bool IsReplaceable(ReplicaObservation site) => site is { IsInTheWay: true, IsOfOldAgent: false, DiffersInBytes: false };
 
     private static ImmutableArray<string> RefusingSites(RepairRequest request, ImmutableArray<ReplicaObservation> observations) =>
-        request.Trigger == RepairTrigger.ReturnCommand
-            ? request.Added
-            : SitesOf(observations.Where(seen => request.Refused.Any(operation => operation.StepAt(seen.Site) == SiteStep.Failed)));
+        request.Trigger == RepairTrigger.ReturnCommand ? request.Added
+        : request.Target.Length > 0 ? [request.Target]
+        : SitesOf(observations.Where(seen => request.Refused.Any(operation => operation.StepAt(seen.Site) == SiteStep.Failed)));
 
     // A site that cannot be asked keeps the replica that it is known to have. Otherwise the outcome of its copy decides.
     private static bool HasReplica(ReplicaObservation observation, ReplicantRecord record) => observation.Condition switch

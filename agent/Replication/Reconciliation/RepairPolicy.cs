@@ -23,6 +23,12 @@ internal enum RepairTrigger
 
     /// <summary><c>cheops replicants add-site</c> of a site that was removed, or has told that its replica is behind.</summary>
     ReturnCommand,
+
+    /// <summary><c>cheops replicants repair --site</c>, at a site that a verdict has shown to be right.</summary>
+    SiteCommand,
+
+    /// <summary>The same for a site that asks for it by <c>CHEOPS_DRIFT=repair</c>.</summary>
+    Drift,
 }
 
 /// <summary>On whose behalf a repair reads and compares.</summary>
@@ -46,6 +52,9 @@ internal enum Overwriting
     /// <summary>Those at the sites that have refused or missed the changes, and only if no other replica differs.</summary>
     RefusingSites,
 
+    /// <summary>The one at the site that a verdict has found wrong.</summary>
+    WrongSite,
+
     All,
 }
 
@@ -57,8 +66,8 @@ internal sealed record RepairPolicy(RepairActor Actor, Overwriting Replicas, boo
 {
     /// <summary>The table of who may repair what.</summary>
     /// <remarks>
-    /// The read of <c>kubectl apply</c>, the filter of no-op writes, <c>replicants check</c> and the periodic sample have no row. They only
-    /// observe, and are not given the <see cref="Reconciler"/>: which of two differing sites is right, only a person can say.
+    /// The read of <c>kubectl apply</c>, the filter of no-op writes, <c>replicants check</c>, the sweep and the verdict have no row. They
+    /// only observe, and are not given the <see cref="Reconciler"/>. Only a person's command makes a wrong replica a source.
     /// </remarks>
     public static RepairPolicy Of(RepairTrigger trigger) => trigger switch
     {
@@ -68,6 +77,7 @@ internal sealed record RepairPolicy(RepairActor Actor, Overwriting Replicas, boo
         RepairTrigger.AdoptCommand => new(RepairActor.Operator, Overwriting.None, MayReplaceOthers: true),
         RepairTrigger.RepairCommand => new(RepairActor.Operator, Overwriting.All, MayReplaceOthers: true),
         RepairTrigger.ReturnCommand => new(RepairActor.Operator, Overwriting.RefusingSites, MayReplaceOthers: true),
+        RepairTrigger.SiteCommand or RepairTrigger.Drift => new(RepairActor.Operator, Overwriting.WrongSite, MayReplaceOthers: false),
         _ => throw new ArgumentOutOfRangeException(nameof(trigger)),
     };
 }

@@ -43,6 +43,12 @@ internal sealed record RepairRequest(RepairTrigger Trigger, ISiteGroup Group, Re
     /// <summary>The sites that an operator adds. Nothing is done unless all of them can be asked.</summary>
     public ImmutableArray<string> Added { get; init; } = [];
 
+    /// <summary>The only site that is compared and repaired; empty for all.</summary>
+    public string Target { get; init; } = "";
+
+    /// <summary>The names of the only fields that are repaired, or compared after a copy; null for all.</summary>
+    public uint[]? Fields { get; init; }
+
     /// <summary>Whether the request has entered at another site, so that it confirms no container of this one.</summary>
     public bool IsForwarded { get; init; }
 
@@ -52,9 +58,8 @@ internal sealed record RepairRequest(RepairTrigger Trigger, ISiteGroup Group, Re
     /// <summary>How long a repair at the other sites is awaited.</summary>
     public int RepairWaitMs => Progress is { IsUnlimited: true } ? Bounds.UnlimitedCommandTimeMaxMs : Bounds.OperationWaitMaxMs;
 
-    /// <summary>Whether a person waits for the outcome.</summary>
-    public bool IsCommand =>
-        Trigger is RepairTrigger.AdoptCommand or RepairTrigger.RepairCommand or RepairTrigger.ReturnCommand or RepairTrigger.DeepWrite;
+    /// <summary>Whether a person waits for the outcome, or a site in their place.</summary>
+    public bool IsCommand => Trigger is not (RepairTrigger.ScopedWrite or RepairTrigger.RefusedCreate or RepairTrigger.RefusedChange);
 }
 
 /// <summary>The result of a <see cref="RepairRequest"/>.</summary>

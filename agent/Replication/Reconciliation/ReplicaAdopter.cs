@@ -64,6 +64,7 @@ internal sealed class ReplicaAdopter(
         {
             var made = await instance.Copier.CopyAsync(original, lease, cancellation);
             if (made.Refusal.Length > 0) return new(null, ReplicationProblems.NotAdopted(made.Refusal), result.Observations);
+            if (request.Fields is { } fields) made = made with { Completion = made.Completion?.Repairing(fields) };
             var isCompleted = request.IsCommand || ReplicaCopier.NeedsCompletion(context.ResourceOf(original.Record), original.Content);
             copies = [.. (isCompleted ? made.All : made.Copies).Select(copy => facts.Authorize(context.Decode(copy)))];
             copies = copies.SetItem(0, copies[0].With(plan.OnConflict));

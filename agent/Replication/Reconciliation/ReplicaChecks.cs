@@ -13,7 +13,6 @@ using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Proto;
 using Cheops.Proto.Http;
-using Cheops.Proto.Links;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Reconciliation;
@@ -132,15 +131,6 @@ internal sealed class ReplicaChecks(ReplicationContext context, GroupRegistry gr
         }
     }
 
-    /// <summary>A digest of what a check would compare of this site's replica. No other site is asked.</summary>
-    public async Task<long> DigestAsync(ReplicantRecord record)
-    {
-        using var documents = context.Documents.OpenUnlessWithin();
-        var (described, unread) = await DescribeAsync(record, withData: false, context.Closing);
-        var writer = new EntryWriter().Text(record.Key.MetaId).Number(unread is null ? 0 : 1).Bytes(described.Content?.Encode() ?? []);
-        return Digests.Of(writer.Written.Span);
-    }
-
     // Parallel.ForEachAsync would leave the caller's context, which the simulation cannot follow.
     private static Task ForEachAsync(IEnumerable<ReplicantRecord> records, Func<ReplicantRecord, Task> check)
     {
@@ -193,7 +183,8 @@ internal sealed class ReplicaChecks(ReplicationContext context, GroupRegistry gr
         return checks;
     }
 
-    private async Task<ImmutableArray<ReplicaCheck>> CompareAsync(
+    /// <summary>Compares all fields of a replicant, and remembers nothing.</summary>
+    public async Task<ImmutableArray<ReplicaCheck>> CompareAsync(
         ReplicantRecord record, bool withData, bool isUnlimited, CancellationToken cancellation)
     {
         var group = groups.Find(record.Group);

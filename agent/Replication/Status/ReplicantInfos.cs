@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Api.Contracts;
+using Cheops.Agent.Replication.Baselines;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Reconciliation;
@@ -27,8 +28,18 @@ internal static class ReplicantInfos
         foreach (var replica in replicant.Replicas) info.Replicas[replica.Site] = Of(replica);
         info.MovingTo = Omitted.IfEmpty([.. replicant.MovingTo]);
         info.Rivals = Omitted.IfEmpty([.. replicant.ConflictingWriters]);
+        info.Finding = Of(replicant.Finding);
         return info;
     }
+
+    public static FindingInfo? Of(Finding? finding) => finding is null ? null : new()
+    {
+        Summary = finding.Describe(),
+        Wrong = finding.HasCulprit ? [.. finding.Sites] : [],
+        Fields = Omitted.IfEmpty(finding.Fields),
+        ChangedAt = Omitted.IfEmpty(finding.ChangedAt),
+        Since = DateTimeOffset.FromUnixTimeMilliseconds(finding.SinceUnixMs),
+    };
 
     /// <summary>Such as <c>{ "spec.replicas": { "Site1": 4, "Site2": 2 } }</c>.</summary>
     public static Dictionary<string, Dictionary<string, long>> SharesOf(Division division)

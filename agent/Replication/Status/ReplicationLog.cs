@@ -45,10 +45,12 @@ internal static class ReplicationLog
             + "until it is heard, changes with '&', '&&' and '%' reach it without their users' credentials",
         WritersConflict e => $"{e.Summary} ({e.Key})",
         DriftDetected e =>
-            $"replicas are not what they were made to be, of {e.Compared} compared with those at {site}: "
-            + string.Join("; ", e.Sites.Select(drift => $"{drift.Site}: {drift.Missing} missing, {drift.Different} different"))
-            + ". Was an application put back to a backup? 'cheops replicants check' lists them, "
-            + "and 'cheops replicants repair', at a site that is right, brings the others to what that has",
+            $"{e.Key} {e.Finding}{(e.More > 0 ? $" ({e.More} more findings since the last such line)" : "")}; see 'cheops status'"
+            + (e.Command.Length > 0 ? $", and '{e.Command}'" : ""),
+        OwnValuesMade e =>
+            $"the service at {site} has made its own {e.Fields} for {e.Key}, and does so for others of that kind. In the profile, "
+            + "\"handedOn\" gives all sites the deciding site's value, and \"siteSpecific\" says that each has its own",
+        DriftRepaired e => $"{e.Key} was wrong at {site}: {e.Result}",
         DataAreCopy => $"the data directory of {site} is a copy, perhaps a backup: the site takes part in a group when the other members "
             + $"have told what it may lack. If it is the latest state, delete its file '{DataOrigin.FileName}' and restart the agent",
         ReplicantsUnknown => $"{site} has started without data, and has not learned its replicants from other sites yet: until then it "

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Replication.Baselines;
 using Cheops.Agent.Replication.Handovers;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
@@ -42,14 +43,15 @@ internal sealed class ReplicationStatus(
     {
         var group = groups.Find(record.Group);
         var backlog = group?.BacklogOf(record.Key);
-        var replicas = (group?.Sites ?? [.. record.LocalIds.Keys]).Select(member => DescribeReplica(record, group, backlog, member));
+        var verdict = index.Notes.FindingOn(record);
+        var replicas = (group?.Sites ?? [.. record.LocalIds.Keys]).Select(member => DescribeReplica(record, group, backlog, member, verdict));
         var movingTo = index.Handovers.Find(record.Key)?.Handover.To ?? backlog?.MovingTo ?? [];
-        return new(record, [.. replicas], movingTo, conflicts.WritersOf(record.Key) ?? []);
+        return new(record, [.. replicas], movingTo, conflicts.WritersOf(record.Key) ?? []) { Finding = verdict };
     }
 
-    private ReplicaView DescribeReplica(ReplicantRecord record, ISiteGroup? group, ReplicantBacklog? backlog, string member)
+    private ReplicaView DescribeReplica(ReplicantRecord record, ISiteGroup? group, ReplicantBacklog? backlog, string member, Finding? verdict)
     {
-        var (pending, last) = (backlog?.OpenAt(member) ?? 0, checks.LastAt(record.Key, member));
+        var (pending, last) = (backlog?.OpenAt(member) ?? 0, ReplicaCheck.ByVerdict(member, checks.LastAt(record.Key, member), verdict, site));
         var state = StateOf(record, backlog, member, last);
         var seemsIntact = pending == 0 && state is ReplicaState.Known or ReplicaState.KnownByNameOnly;
         var finding = seemsIntact && last is { IsWrong: true } ? last : null;

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Cheops.Agent.Replication.Baselines;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Proto.Operations;
@@ -38,7 +39,11 @@ internal sealed record ReplicantView(
     ReplicantRecord Record,
     ImmutableArray<ReplicaView> Replicas,
     ImmutableArray<string> MovingTo,
-    ImmutableArray<string> ConflictingWriters);
+    ImmutableArray<string> ConflictingWriters)
+{
+    /// <summary>The finding on it; null for none.</summary>
+    public Finding? Finding { get; init; }
+}
 
 /// <summary>An operation with what only this site knows of it.</summary>
 /// <param name="Group">Its group.</param>

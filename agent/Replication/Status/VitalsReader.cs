@@ -13,7 +13,7 @@ internal sealed class VitalsReader(
     GroupRegistry groups,
     SiteAdministration administration,
     ResourceIndex index,
-    DriftFindings findings,
+    FindingsReader findings,
     WriteConflictDetector writers,
     Func<int> countConflicts,
     Func<int> countAtRisk)
@@ -50,21 +50,15 @@ internal sealed class VitalsReader(
             }
 
             _failed = failed;
-            foreach (var finding in findings.Current())
-            {
-                var member = MemberOf(members, finding.Site);
-                if (member.Differing++ == 0) member.DifferingPath = finding.Key.DisplayPath();
-            }
-
             (_readAt, _keptMs) = (context.Time.GetTimestamp(), counted / VitalsOperationsPerMs);
-            return _last = new()
+            var vitals = new ReplicationVitals
             {
-                Members = Sorted(members),
                 Groups = all,
                 Conflicts = countConflicts(),
                 AtRisk = countAtRisk(),
                 Contested = [.. writers.Contested().Select(static key => key.DisplayPath())],
             };
+            return _last = findings.AddTo(vitals, members) with { Members = Sorted(members) };
         }
     }
 
@@ -129,7 +123,9 @@ internal sealed class VitalsReader(
                     SiteStep.InDoubt => MemberOf(members, site).InDoubt,
                     _ => null,
                 };
-                tally?.Add(operation.Id, operation.AtUnixMs);
+                tally?.Add(operation.Id, operation.AtUnixMs, operation.Key);
+                if (step == SiteStep.Pending && site == context.Site && context.Unauthorized.IsLasting(operation.Id))
+                    MemberOf(members, site).Unauthorized.Add(operation.Id, operation.AtUnixMs, operation.Key);
             }
         }
 

@@ -107,6 +107,7 @@ internal static class CommonPhases
             steps.NoteRuns,
             steps.WarnOfRuns,
             steps.WarnOfContainer,
+            steps.WarnOfFinding,
             steps.FailForLackingContent,
             steps.HastenRetries,
             steps.RepairMissing,

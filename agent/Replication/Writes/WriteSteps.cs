@@ -143,6 +143,8 @@ internal sealed class WriteSteps(WriteParts parts, VerbatimParts verbatim, Func<
 
     public WarnOfContainer WarnOfContainer => new(Index);
 
+    public WarnOfFinding WarnOfFinding => new(Index.Notes);
+
     public FailForLackingContent FailForLackingContent { get; } = new();
 
     public HastenRetries HastenRetries => new(parts.Retrier);

@@ -29,8 +29,13 @@ internal sealed class ContentComparison
         (_resource, _isNamed, _own, _wanted) = (resource, isNamed, own, wanted);
         var embedded = resource.Copy.Parts.Where(part => part.Read is null).Select(part => part.Elements!);
         _ignored = [.. ignored, .. embedded, .. isNamed ? [] : BodyFields.IdsOf(resource)];
-        (_ownFields, _wantedFields) = (ComparedFields(own), ComparedFields(wanted));
+        _ownFields = ComparedFields(own);
+        _wantedFields = ReferenceEquals(own, wanted) ? _ownFields : ComparedFields(wanted);
     }
+
+    /// <summary>The fields of one content that a comparison looks at, without its parts.</summary>
+    public static JsonObject FieldsOf(ResourceProfile resource, bool isNamed, ImmutableArray<FieldPath> ignored, ResourceContent content) =>
+        new ContentComparison(resource, isNamed, ignored, content, content)._ownFields;
 
     /// <summary>Whether a field differs that a request for the item itself could change.</summary>
     public bool ItemDiffers => DocumentDiff.Lenient.Between(_wantedFields, _ownFields).Any();
@@ -91,7 +96,7 @@ internal sealed class ContentComparison
         // A field that a controller owns at either site is no difference.
         var rules = _resource.Rules.Resources;
         var body = rules.WithoutControllerFields(JsonTree.BytesOf(content.Item), JsonTree.BytesOf(_own.Item));
-        body = rules.WithoutControllerFields(body, JsonTree.BytesOf(_wanted.Item));
+        if (!ReferenceEquals(_own, _wanted)) body = rules.WithoutControllerFields(body, JsonTree.BytesOf(_wanted.Item));
         var fields = Without(body.Span, [.. ResourceDiff.IgnoredFields(_resource), .. _ignored]);
 
         if (_resource.Traits.NamesAllSiteFields) return fields;

@@ -38,14 +38,14 @@ public sealed class ArchitectureTests
 
         // Replication.
         "Replication/Model", "Replication/Traces",
-        "Replication/Bodies", "Replication/Index",
+        "Replication/Bodies", "Replication/Baselines", "Replication/Index",
         "Replication/Instance/Credentials", "Replication/Instance/Sending", "Replication/Instance/Reading", "Replication/Instance/Rights",
         "Replication/Instance/Revisions", "Replication/Instance/Copies", "Replication/Instance", "Replication/Runs",
         "Replication/Execution/Jobs", "Replication/Execution/Ordering", "Replication/Execution/Senders", "Replication/Execution/Outcomes",
         "Replication/Execution",
-        "Replication/Documents", "Replication/Probing", "Replication/Handovers",
+        "Replication/Documents", "Replication/Watching", "Replication/Probing", "Replication/Handovers",
         "Replication/Consensus/State", "Replication/Consensus/Groups", "Replication/Consensus/Moves", "Replication/Consensus",
-        "Replication/Reconciliation", "Replication/Needs",
+        "Replication/Reconciliation", "Replication/Checking", "Replication/Needs",
         "Replication/Writes/Context", "Replication/Writes/Verbatim", "Replication/Writes/Sites", "Replication/Writes/Route",
         "Replication/Writes/Capture", "Replication/Writes/Place", "Replication/Writes/Content", "Replication/Writes/Enter",
         "Replication/Writes/Admit", "Replication/Writes/Commit", "Replication/Writes/Report", "Replication/Writes",

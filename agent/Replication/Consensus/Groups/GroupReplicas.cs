@@ -73,7 +73,7 @@ internal sealed class GroupReplicas(GroupFounding founding, GroupRunnerParts par
         if (site == parts.Site && parts.Index.Unverified.Find(key) is not null) return $"the replica at {site} is not verified yet";
         var isMissing = record is { LocalIds.IsEmpty: false } && !record.LocalIds.ContainsKey(site);
         if (isMissing && !(mayBeAwaited && group.Read(state => state.IsAwaited(key, site)))) return $"{site} has no replica of it";
-        return WhyDiverged(key, record, site);
+        return WhyDiverged(key, record, site) ?? (record is null ? null : parts.Index.Notes.WhyWrong(record, site));
     }
 
     /// <summary>Why the logs show that a site's replica lacks an operation, or may; null when they do not.</summary>

@@ -274,7 +274,7 @@ internal sealed class OperationDispatcher
         _waits.TryRemove(id, out _);
 
         // The outcome is kept until all sites are done, which may take days. The response is not.
-        _outcomes[id] = outcome = outcome with { Response = null };
+        _outcomes[id] = outcome = outcome with { Response = null, After = null };
         if (run.State.Kind == OperationKind.Create) Created?.Invoke(run.State);
         return outcome;
     }
@@ -403,6 +403,7 @@ internal sealed class OperationDispatcher
                 return new ExecutionJob(dispatcher._groupId, operation, state.View, replicant, decides, mayBeExecuted)
                 {
                     MayUseSiteCredential = dispatcher._withSiteCredential.Contains(state.Id),
+                    Effect = state.ResultAt(state.Decider)?.Effect ?? default,
                     LackingParent = parent,
                     IsParentAwaited = isParentAwaited,
                     IsConfirmed = dispatcher._retried.ContainsKey(state.Id),

@@ -36,7 +36,7 @@ internal sealed class OutcomeReporter(GroupFounding founding, GroupRunnerParts p
     public Task ReportDecidedAsync(OperationState state, ExecutionOutcome outcome, long claim)
     {
         GroupEntry entry = outcome.Decision is { } decision
-            ? new OutcomeEntry(state.Id, _site, decision, outcome.MetaId, outcome.Result, claim)
+            ? new OutcomeEntry(state.Id, _site, decision, outcome.MetaId, AsReadByAll(outcome.Result), claim)
             : new AppliedEntry(state.Id, _site, outcome.SiteResult, outcome.Result);
         NoteIfUnapplied(state, outcome);
         return member.RecordAsync(entry, () => state.Decision is not null || state.Decider != _site);
@@ -65,6 +65,10 @@ internal sealed class OutcomeReporter(GroupFounding founding, GroupRunnerParts p
         NoteDoubt(state.Id, new OperationInDoubt(state.View, executed.Excerpt));
         return RecordStepAsync(state, SiteResult.InDoubt, executed);
     }
+
+    // With an effect, the entry would be written in the newest version that the members read, and no longer in the lowest.
+    private ServiceResult AsReadByAll(ServiceResult result) =>
+        result.Effect is null || GroupReplicas.EntryVersionOf(founding, parts) >= GroupEntry.Effects ? result : result with { Effect = null };
 
     private Task RecordStepAsync(OperationState state, SiteResult step, ServiceResult result) =>
         member.RecordAsync(new AppliedEntry(state.Id, _site, step, result), () => state.StepAt(_site) != SiteStep.Pending);

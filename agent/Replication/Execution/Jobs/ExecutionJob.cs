@@ -1,4 +1,5 @@
 using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance.Copies;
 using Cheops.Agent.Replication.Instance.Revisions;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Operations;
@@ -60,6 +61,12 @@ internal sealed record ExecutionJob(
 
     /// <summary>The replica's entity tag, for a service that has demanded it; null for none.</summary>
     public OwnRevision? Tag { get; init; }
+
+    /// <summary>What the operation has done at its deciding site, if this site's replica is to come out alike; else empty.</summary>
+    public ReadOnlyMemory<byte> Effect { get; init; }
+
+    /// <summary>The replica as it was read for this attempt, before any request; null when it was not.</summary>
+    public ContentRead? Before { get; init; }
 
     /// <summary>The path of the replica at a site, or of whatever has the replicant's name there.</summary>
     public string ItemPathAt(string site) => View.Key.ItemPath(Replicant?.LocalIds.GetValueOrDefault(site) ?? View.Key.MetaId);

@@ -1,4 +1,5 @@
 using Cheops.Agent.Interception;
+using Cheops.Agent.Replication.Instance.Copies;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Operations;
 
@@ -32,6 +33,12 @@ internal sealed record ExecutionOutcome(OutcomeKind Kind, ServiceResult Result, 
 {
     /// <summary>For a deletion: whether the resource still exists while the service finishes with it.</summary>
     public bool IsTerminating { get; init; }
+
+    /// <summary>For a create: whether the site had the resource before.</summary>
+    public bool IsAdopted { get; init; }
+
+    /// <summary>The replica as it was read after the operation; null when it was not.</summary>
+    public ContentRead? After { get; init; }
 
     /// <summary>The outcome as a deciding site's decision; null when it is in doubt.</summary>
     public Decision? Decision => Kind switch

@@ -5,6 +5,7 @@ using Cheops.Agent.Calls.Bodies;
 using Cheops.Agent.Calls.Rewrites;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Baselines;
 using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance.Reading;
@@ -63,6 +64,9 @@ internal sealed class ReplicaCopier(
 
     public Reliances? Reliances { get; init; }
 
+    /// <summary>Null where no baselines are kept.</summary>
+    public ReplicaNotes? Notes { get; set; }
+
     /// <summary>Reads a replica and makes its copies.</summary>
     /// <exception cref="IOException">The service cannot be asked now.</exception>
     public async Task<CopyResult> CopyAsync(
@@ -107,6 +111,8 @@ internal sealed class ReplicaCopier(
         var (key, content, resource) = (original.Record.Key, original.Content, context.ResourceOf(original.Record));
         if (!content.IsJson && FileOf(original) is null && resource is not ({ Copy.Refused.Length: > 0 } or { IsVerbatim: true }))
             return $"{key} is not represented in JSON at {context.Site}: create it anew, with a scope that names the sites";
+        if (!original.IsNew && Notes?.Of(key).Has(NoteMarks.OtherForm) == true)
+            return $"{key} cannot be copied: {ReplicationProblems.OtherForm}. Create it anew, with a scope that names the sites";
         if (resource is null) return "";
 
         var (copy, body) = (resource.Copy, original.Read!.Reply.Response!.Body);

@@ -77,9 +77,10 @@ internal sealed class InstanceClient(
         if (reply.Response is { Status: 409 } stop && operation.Rules.Writes.OverruleOwnWrites(stop.Body.Span) is { } word)
             return await SendAsAsync(operation, user, WithParameter(build, word), receive, cancellation);
 
-        return mayFallBack && reply.Response is { Status: 401 or 403 or 404 }
-            ? await FallBackAsync(operation, user, reply, build, receive, cancellation)
-            : reply;
+        if (!mayFallBack) return reply;
+        if (reply.Response is { Status: 401 or 403 or 404 }) reply = await FallBackAsync(operation, user, reply, build, receive, cancellation);
+        if (reply.Response is { } last && !operation.IsSiteOperation) context.Unauthorized.Note(operation.Id, last.Status);
+        return reply;
     }
 
     /// <summary>Whether the service gets two operations from one user, with the same rights.</summary>

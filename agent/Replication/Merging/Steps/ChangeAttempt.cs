@@ -85,6 +85,7 @@ internal sealed class ChangeAttempt
         var job = new ExecutionJob(store.Id, request, store.ViewOf(Slot, Change), Replicant, Decides: false, Retry.MayBeExecuted)
         {
             IsForgotten = IsForgotten,
+            Effect = IsInStep || Change.Kind is ChangeKind.Create or ChangeKind.Deletion ? request.RecordedEffect() : default,
             BegunAtUnixMs = Slot.Begun?.Author.AtUnixMs,
             IsConfirmed = Unapplied is { Kind: UnappliedState.Retried },
             MayUseSiteCredential = _mayUseSiteCredential,

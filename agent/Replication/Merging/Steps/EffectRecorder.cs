@@ -105,7 +105,8 @@ internal sealed class EffectRecorder(StepParts parts, Deletions deletions, Actio
         var kind = request.Kind == OperationKind.Delete ? ChangeKind.Deletion
             : effect is { IsAction: true } ? ChangeKind.Action
             : ChangeKind.Values;
-        var change = effect is null && kind != ChangeKind.Deletion ? null : parts.ChangeOf(kind, form.Request) with
+        var recorded = form.Request.WithEffect(request.Kind == form.Request.Kind ? outcome.Result.Effect : null);
+        var change = effect is null && kind != ChangeKind.Deletion ? null : parts.ChangeOf(kind, recorded) with
         {
             Values = [.. effect?.Values ?? []],
             Touched = [.. effect?.Touched.Take(Bounds.MergeTouchedMax) ?? []],
@@ -176,11 +177,11 @@ internal sealed class EffectRecorder(StepParts parts, Deletions deletions, Actio
         var created = parts.Documents.DocumentIn(outcome.Response, form, null);
         if (created is null && outcome.Result.LocalId.Length > 0 && (form.Sent is not null || request.BodyHash.IsEmpty))
         {
-            var read = await parts.Documents.ReadAsync(replicant, request);
+            var read = parts.Documents.Reuse(replicant, outcome.After) ?? await parts.Documents.ReadAsync(replicant, request);
             created = read.Document ?? (read.IsTransient || read.IsGone ? form.Sent : null);
         }
 
-        var create = parts.ChangeOf(ChangeKind.Create, request) with
+        var create = parts.ChangeOf(ChangeKind.Create, request.WithEffect(outcome.Result.Effect)) with
         {
             Values = [.. RequestEffect.OfCreate(form, created)],
             Manager = form.Manager,

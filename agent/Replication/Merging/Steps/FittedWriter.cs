@@ -41,9 +41,14 @@ internal sealed class FittedWriter(
         if (forbidden is not null)
             return new WriteResult(null, $"{FieldPointer.Display(forbidden.Path)}, since {parts.Site} has forbidden an action on it");
 
-        return shares.TrueForAll(share => ReferenceEquals(share.Request, request))
+        var effects = parts.Shared.Executor.Effects;
+        using var changing = effects?.Changing(slot.Key);
+        var result = shares.TrueForAll(share => ReferenceEquals(share.Request, request))
             ? await parts.Writer.WriteAsync(form, replicant, read, write)
             : await WriteSharesAsync(write, shares);
+        if (effects is not null && result is { IsDone: true })
+            await effects.NoteWrittenAsync(replicant, form.Request, write.Values, request.AtUnixMs);
+        return result;
     });
 
     private (List<Share> Shares, Field? Forbidden) Divide(RequestForm form, Operation request, List<Field> values)

@@ -1,6 +1,7 @@
 using System.Text;
 using Cheops.Agent.Replication.Documents;
 using Cheops.Agent.Replication.Execution.Jobs;
+using Cheops.Agent.Replication.Instance.Copies;
 using Cheops.Agent.Replication.Instance.Reading;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Storage;
@@ -39,7 +40,8 @@ internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder, Act
     public async Task<ExecutionOutcome> MakeAsync(RecordSlot slot, DecodedOperation request)
     {
         using var documents = parts.Context.Documents.Open();
-        Document? before = null;
+        using var changing = parts.Shared.Executor.Effects?.Changing(slot.Key);
+        (Document? before, ContentRead? source) = (null, null);
         try
         {
             if (slot.Intent is not null) await SettleAsync(slot, request);
@@ -64,6 +66,7 @@ internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder, Act
 
                 // The service refuses a bad credential in its own words.
                 before = read.Reply.Response?.Status == 401 ? null : read.Final().IsGone ? Document.Nothing : read.Document;
+                source = read.Source;
             }
         }
         catch (IOException e)
@@ -77,7 +80,7 @@ internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder, Act
         await SyncAsync(slot, isSent: false);
         try
         {
-            return await SendAsync(slot, request, before);
+            return await SendAsync(slot, request, before, source);
         }
         catch (IOException e) when (e is not GroupException)
         {
@@ -141,10 +144,10 @@ internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder, Act
 
     private static bool IsVerifiedByRead(RequestForm form, Document? before) => form.EditsItem && before is not null;
 
-    private async Task<ExecutionOutcome> SendAsync(RecordSlot slot, DecodedOperation request, Document? before)
+    private async Task<ExecutionOutcome> SendAsync(RecordSlot slot, DecodedOperation request, Document? before, ContentRead? source)
     {
         var isVerifiedByRead = EditsItem(request) && before is not null;
-        var outcome = await parts.Shared.Executor.RunAsync(ExecutionOf(slot, request, mayBeExecuted: false, isVerifiedByRead));
+        var outcome = await parts.Shared.Executor.RunAsync(ExecutionOf(slot, request, mayBeExecuted: false, isVerifiedByRead, source));
         if (outcome.Kind == OutcomeKind.InDoubt) return outcome;
 
         if (outcome.Kind != OutcomeKind.Done)
@@ -163,7 +166,7 @@ internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder, Act
         var after = before is null ? null : parts.Documents.DocumentIn(outcome.Response, form, before);
         if (before is not null && after is null && _store.ReplicantOf(slot) is { } replicant && replicant.LocalIds.ContainsKey(_site))
         {
-            var read = await parts.Documents.ReadAnyhowAsync(replicant, request);
+            var read = parts.Documents.Reuse(replicant, outcome.After) ?? await parts.Documents.ReadAnyhowAsync(replicant, request);
             if (read.IsTransient && form.EditsItem)
             {
                 _store.SaveUnderWay(slot, slot.Intent! with { Status = outcome.Result.Status }, slot.Begun);
@@ -189,12 +192,14 @@ internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder, Act
         && slot.Record.Edits.Any(change => change.Kind <= ChangeKind.Copy && (!progress.Passed.Covers(change.Dot)
             || progress.UnappliedOf(change.Dot) is { Kind: UnappliedState.InDoubt or UnappliedState.Retried })));
 
-    private MergeExecution ExecutionOf(RecordSlot slot, DecodedOperation request, bool mayBeExecuted, bool isVerifiedByRead = false)
+    private MergeExecution ExecutionOf(
+        RecordSlot slot, DecodedOperation request, bool mayBeExecuted, bool isVerifiedByRead = false, ContentRead? before = null)
     {
         var replicant = request.Kind == OperationKind.Create ? null : _store.ReplicantOf(slot);
         return new(parts, slot, new ExecutionJob(_store.Id, request, new(request, 0, _site, _store.Sites), replicant, true, mayBeExecuted)
         {
             IsVerifiedByRead = isVerifiedByRead,
+            Before = before,
             MayUseSiteCredential = request.IsSiteOperation,
             IsForgotten = mayBeExecuted && !_store.Read(() => _store.HasHeardAll),
             BodyHolders = _store.Remaining,

@@ -177,7 +177,8 @@ internal sealed class RemoteValues(StepParts parts)
         if (read.IsGone && isOpen) return Lost();
 
         // A site that has refused a change for its own reasons must not take it back everywhere after an edit of its own.
-        var mayReassert = isInvalid && attempt.Unapplied is not { Kind: UnappliedState.Retried };
+        var mayReassert = isInvalid && attempt.Unapplied is not { Kind: UnappliedState.Retried }
+            && parts.Shared.Index.Notes.WhyWrong(attempt.Replicant!, _site) is null;
         var present = mayReassert ? ValuesToReassert(attempt, written, read) : [];
         if (present.Count == 0)
         {

@@ -73,7 +73,7 @@ internal static class ReplicaWarnings
         {
             SiteStep.Applied when operation.IsRefused => "carried out there, and refused elsewhere",
             SiteStep.Applied when operation.Kind == OperationKind.Create && result is { Excerpt.Length: > 0 } => result.Excerpt,
-            SiteStep.Applied when result is { Status: 404, Excerpt.Length: > 0 } => result.Excerpt,
+            SiteStep.Applied when result is { Status: 404, Excerpt.Length: > 0 } || EffectRemarks.IsAny(result) => result!.Excerpt,
             SiteStep.Applied or SiteStep.Removed => null,
             SiteStep.Skipped when operation is { Decision: Decision.Refused, Kind: OperationKind.Update } && result is { Status: 500 } =>
                 "its service has failed, and may have made a part of the change there alone; 'cheops replicants check' shows that",

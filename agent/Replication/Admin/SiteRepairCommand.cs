@@ -1,0 +1,159 @@
+using System.Collections.Concurrent;
+using Cheops.Agent.Api;
+using Cheops.Agent.Api.Contracts;
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Progress;
+using Cheops.Agent.Replication.Checking;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Reconciliation;
+using Cheops.Agent.Support;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+using Cheops.Proto.Problems;
+
+namespace Cheops.Agent.Replication.Admin;
+
+/// <summary><c>cheops replicants repair --site</c>: brings one site's replicas to the acknowledged state, from any site.</summary>
+/// <remarks>
+/// All replicants of the site are looked at first, several at a time. The wrong ones are then mended one after the other, as they were
+/// made: a resource needs older ones, and a service that counts its ids gives them in that order again.
+/// </remarks>
+internal sealed class SiteRepairCommand(ReplicationContext context, GroupRegistry groups, ReplicantFinder finder, SiteChecking checking)
+{
+    /// <summary>Most replicants that a response lists; it counts the others.</summary>
+    private const int ListedMax = 10_000;
+
+    /// <summary>Most passes over the replicants that are left. One may need another that was made later.</summary>
+    private const int PassesMax = 4;
+
+    private sealed class Work(MendItem item)
+    {
+        public MendItem Item => item;
+
+        public MendResult Result { get; set; } = new(MendState.Postponed, "the time limit has ended the repair: --wait has none");
+
+        public bool IsMended => Result.State is MendState.Mended or MendState.Incomplete;
+    }
+
+    /// <summary>Takes <c>site=SITE</c> and <c>service=…</c>; with a name, only that replicant.</summary>
+    public async Task<ApiAnswer> RunAsync(string? name, ApiRequest request, CommandProgress progress)
+    {
+        var (site, service, problems) = (request.Parameter("site"), request.Parameter("service"), new List<string>());
+        await RequireUpAsync(site);
+        using var deadline = context.DeadlineOf(progress, Bounds.OperationWaitMaxMs);
+        var all = name is null ? await ListAsync(site, service, problems) : [new(ItemOf(finder.Find(name, service), site))];
+        progress.Expect(all.Count);
+        progress.Enter(Phase.Checking);
+        var unseen = new ConcurrentQueue<Work>(all);
+        await Task.WhenAll(Enumerable.Range(0, ReplicaChecks.ConcurrentChecksMax).Select(async _ =>
+        {
+            while (!IsOver() && unseen.TryDequeue(out var work)) await RunAsync(work, MendMode.Look);
+        }));
+
+        progress.Enter(Phase.Sending, [site]);
+        var left = all.Where(static work => work.Result.State != MendState.Right).OrderBy(static work => work.Item.Rank).ToList();
+        for (var pass = 0; pass < PassesMax && left.Count > 0; pass++)
+        {
+            foreach (var work in left.TakeWhile(_ => !IsOver())) await RunAsync(work, MendMode.Command);
+            if (left.RemoveAll(static work => work.IsMended || work.Result.State == MendState.Right) == 0) break;
+        }
+
+        await checking.Reports.RefreshAsync();
+        return ApiAnswer.Json(200, Describe(site, all, problems), request);
+
+        bool IsOver() => deadline.Token.IsCancellationRequested || progress.IsAbandoned;
+
+        async Task RunAsync(Work work, MendMode mode)
+        {
+            await Scheduling.Yield();
+            work.Result = await checking.Mends.MendAsync(work.Item.Holder, work.Item.Key, site, mode, deadline.Token);
+            if (work.IsMended || work.Result.State == MendState.Right) progress.Advance();
+        }
+    }
+
+    /// <summary>Has the site that a person names as right run the repair, which gives all others its state.</summary>
+    public async Task<ApiAnswer> FromAsync(string name, ApiRequest request, CommandProgress progress)
+    {
+        var (source, record) = (request.Parameter("from"), finder.Find(name, request.Parameter("service")));
+        if (!groups.Require(record).Sites.Contains(source)) return ApiRequests.NoMember(context.Site, source, groups.SitesOf(record.Group));
+        progress.Enter(Phase.Waiting, [source]);
+        var (status, body) = await checking.Mends.RepairFromAsync(source, record.Key, request.Parameter("stuck") == "recreate");
+        await checking.Reports.RefreshAsync();
+        progress.IsUnfinished = status is 503 or 504;
+        return new(status, status == 200 ? "application/json" : Problem.MediaType, body);
+    }
+
+    private MendItem ItemOf(ReplicantRecord record, string site)
+    {
+        if (!groups.Require(record).Sites.Contains(site))
+            throw new CommandException(422, $"{site} is no site of {record.Key}: {record.Key.Advice("add-site", site)} gives it a replica");
+        return new(record.Key, context.Site, 0);
+    }
+
+    private async Task RequireUpAsync(string site)
+    {
+        string[] known = [.. context.Mesh.Sites.Select(static one => one.Name)];
+        if (!known.Contains(site))
+            throw new CommandException(422, $"'{site}' is no site of this mesh; 'cheops sites' lists them{NearestName.Hint(site, known)}");
+        await context.Mesh.ReachAllAsync([site]);
+        if (!context.IsUp(site)) throw new CommandException(503, $"{site} is not reached now, so nothing is repaired") { IsTransient = true };
+    }
+
+    // Any site may share replicants with the one that is mended, and a new machine knows of none.
+    private async Task<List<Work>> ListAsync(string site, string service, List<string> problems)
+    {
+        var (all, sites) = (new Dictionary<ReplicantKey, Work>(), context.Mesh.Sites.Where(one => context.IsUp(one.Name)).ToList());
+        var members = groups.All.Where(group => group.Sites.Contains(site)).SelectMany(static group => group.RemainingSites).ToHashSet();
+        problems.AddRange(sites.Where(one => !one.IsSelf && !one.Has(PeerFeature.Checks) && members.Contains(one.Name))
+            .Select(static old => $"the agent of {old.Name} repairs for no other site: upgrade it, or run 'cheops replicants repair PATH' there"));
+        string[] asked =
+        [
+            .. sites.Where(static one => one.IsSelf || one.Has(PeerFeature.Checks)).Select(static one => one.Name)
+                .OrderByDescending(one => one == site || members.Contains(one)).Take(MendCalls.AskedMax),
+        ];
+        foreach (var holder in asked)
+        {
+            try
+            {
+                foreach (var item in await checking.Mends.ListAsync(holder, site, service, asked)) all.TryAdd(item.Key, new(item));
+            }
+            catch (IOException e)
+            {
+                problems.Add($"{holder} has not told its replicants: {e.Message}");
+            }
+        }
+
+        // A site without records cannot know what the sites that are away have for it.
+        var away = context.Mesh.Sites.Where(one => !one.IsIdle && !context.IsUp(one.Name)).Select(static one => one.Name).ToList();
+        if (away.Count > 0 && (all.Count == 0 || groups.All.Any(group => group.Sites.Contains(site) && !group.RemainingSites.Contains(site)) || !groups.All.Any()))
+            problems.Add($"{string.Join(", ", away.Take(3))} cannot be asked for replicants of {site} now");
+        return [.. all.Values];
+    }
+
+    private static SiteRepairResponse Describe(string site, List<Work> all, List<string> problems) => new()
+    {
+        Site = site,
+        Checked = all.Count,
+        Repaired = all.Count(static work => work.IsMended),
+        Left = all.Count(static work => work.Result.State is not (MendState.Right or MendState.Mended)),
+        Replicants = all.Where(static work => work.Result.State != MendState.Right)
+            .OrderBy(static work => work.Result.State == MendState.Mended).ThenBy(static work => work.Item.Rank).Take(ListedMax)
+            .Select(static work => new MendedInfo
+            {
+                Service = work.Item.Key.Service,
+                Path = work.Item.Key.DisplayPath(),
+                Result = WordFor(work.Result.State),
+                Detail = work.Result.State == MendState.Wrong ? $"it {work.Result.Detail}, and the time is over: --wait has no limit" : work.Result.Detail,
+            }),
+        Problems = [.. problems],
+    };
+
+    private static string WordFor(MendState state) => state switch
+    {
+        MendState.Mended => "repaired",
+        MendState.Incomplete => "incomplete",
+        MendState.Unmended => "unrepaired",
+        _ => "postponed",
+    };
+}

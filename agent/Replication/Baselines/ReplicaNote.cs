@@ -1,0 +1,105 @@
+using System.Collections.Immutable;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Baselines;
+
+/// <summary>What a site knows of its replica beyond the watched fields. The numbers are stored.</summary>
+[Flags]
+internal enum NoteMarks
+{
+    None = 0,
+
+    /// <summary>The watched fields are those that users' requests have named since the create.</summary>
+    Written = 1,
+
+    /// <summary>The watched fields come from a copy or a comparison.</summary>
+    Guessed = 2,
+
+    /// <summary>The replica was read without a credential, so a 404 does not hide it.</summary>
+    Open = 4,
+
+    /// <summary>The effect of an operation is not known, so only a comparison can renew the baseline.</summary>
+    Unsure = 8,
+
+    /// <summary>This site has decided that operation, and its service finishes it later.</summary>
+    Leads = 16,
+
+    /// <summary>The service takes another form than it shows, so no body may be built from a read.</summary>
+    OtherForm = 32,
+
+    /// <summary>A user has written a credential that no read shows.</summary>
+    WriteOnly = 64,
+
+    /// <summary>The replica is data, or is too large for a document. Only its existence is watched.</summary>
+    Bulky = 128,
+
+    /// <summary>A client's write that was no operation has changed the replica.</summary>
+    Touched = 256,
+
+    /// <summary>The last look could not read the replica.</summary>
+    Unchecked = 512,
+
+    /// <summary>A credential would let it.</summary>
+    NeedsCredential = 1024,
+
+    /// <summary>The replicas have ended at all sites without an operation.</summary>
+    Ended = 2048,
+}
+
+/// <summary>A site's baseline of its replica, and its finding on the replicant. It lies in the record, and no other site gets it.</summary>
+internal sealed record ReplicaNote
+{
+    private const byte Format = 1;
+
+    public static ReplicaNote Empty { get; } = new();
+
+    public NoteMarks Marks { get; init; }
+
+    public Finding? Finding { get; init; }
+
+    public ImmutableArray<WatchedField> Fields { get; init; } = [];
+
+    /// <summary>When the newest operation entered that the baseline knows of.</summary>
+    public long ChangedUnixMs { get; init; }
+
+    /// <summary>The fields that lack an effect, or that a client has touched, for a person. The agent may be unable to read them.</summary>
+    public string Suspected { get; init; } = "";
+
+    public bool HasBaseline => Has(NoteMarks.Written | NoteMarks.Guessed);
+
+    /// <summary>Whether an operation has not had its effect here.</summary>
+    public bool LacksEffect => !Has(NoteMarks.Unsure) && Fields.Any(static watched => watched.Has(WatchMarks.Lacking));
+
+    public bool Has(NoteMarks any) => (Marks & any) != 0;
+
+    public ReplicaNote With(NoteMarks marks, bool areSet = true) => this with { Marks = areSet ? Marks | marks : Marks & ~marks };
+
+    public ReplicaNote Without(NoteMarks marks) => With(marks, areSet: false);
+
+    public ReadOnlyMemory<byte> Encode()
+    {
+        var writer = new EntryWriter(32 + (9 * Fields.Length)).Byte(Format).Small((int)Marks).Byte(Finding is null ? (byte)0 : (byte)1);
+        Finding?.Write(writer);
+        writer.Number(ChangedUnixMs).Text(Suspected).Byte((byte)Fields.Length);
+        foreach (var field in Fields) writer.Small((int)field.Name).Small((int)field.Value).Byte((byte)field.Marks);
+        return writer.Written;
+    }
+
+    /// <summary>Null when it is malformed, or of a later format.</summary>
+    public static ReplicaNote? Decode(ReadOnlyMemory<byte> bytes)
+    {
+        var reader = new EntryReader(bytes);
+        if (reader.Byte() != Format) return null;
+        var note = new ReplicaNote
+        {
+            Marks = (NoteMarks)reader.Small(),
+            Finding = reader.Byte() != 0 ? Finding.Read(ref reader) : null,
+            ChangedUnixMs = reader.Number(),
+            Suspected = reader.Text(Bounds.ResponseExcerptSizeMax),
+        };
+        var fields = new WatchedField[reader.Byte()];
+        for (var at = 0; at < fields.Length; at++) fields[at] = new((uint)reader.Small(), (uint)reader.Small(), (WatchMarks)reader.Byte());
+        return reader.IsWhole && fields.Length <= Baseline.FieldsMax ? note with { Fields = [.. fields] } : null;
+    }
+}

@@ -1,0 +1,154 @@
+using System.Collections.Immutable;
+using Cheops.Agent.Calls.Agents;
+using Cheops.Agent.Health;
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Replication.Baselines;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Support;
+using Cheops.Proto;
+using Cheops.Proto.Links;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Checking;
+
+/// <summary>
+/// Shares findings and alerts between sites. Heartbeats carry the digest of this site's report, and a site fetches another's report when
+/// that digest changes. So a link at rest carries nothing for it.
+/// </summary>
+/// <remarks>A site without a common group gets only the names of the unreachable sites, which the mesh tells of anyway.</remarks>
+internal sealed class HealthReports : AgentService
+{
+    public const string LinkService = "cheops.findings";
+
+    private readonly Lock _gate = new();
+    private readonly ReplicationContext _context;
+    private readonly GroupRegistry _groups;
+    private readonly ReplicaNotes _notes;
+    private readonly AgentClient _client;
+    private readonly WorkQueue<string> _queue;
+    private volatile ImmutableSortedDictionary<string, HealthReport> _reports = ImmutableSortedDictionary.Create<string, HealthReport>(StringComparer.Ordinal);
+    private volatile HealthReport _own = HealthReport.Empty;
+    private (int Changes, int Unchecked, HealthReport Own)? _digested;
+    private long _digest;
+
+    public HealthReports(ReplicationContext context, GroupRegistry groups, ReplicaNotes notes)
+        : base(LinkService, requestSizeMax: 0)
+    {
+        (_context, _groups, _notes) = (context, groups, notes);
+        _client = context.ClientOf(LinkService, new(HealthReport.SizeMax, Bounds.SlowProbeTimeMaxMs));
+        _queue = context.NewQueue<string>(FetchAsync, new(Bounds.HeartbeatMs, Bounds.SamplePauseMs), isConcurrent: true);
+        foreach (var (site, stored) in notes.StoredReports())
+        {
+            if (HealthReport.Decode(stored) is { } report) _reports = _reports.SetItem(site, report);
+        }
+
+        Publish();
+    }
+
+    /// <summary>The last report of each other site that had anything to tell.</summary>
+    public IReadOnlyDictionary<string, HealthReport> OfOthers => _reports;
+
+    /// <summary>Takes what this site's own alerts say: those that no other site can see, and the sites that it cannot reach.</summary>
+    public void Tell(ImmutableArray<SharedAlert> alerts, ImmutableArray<string> unreachable)
+    {
+        var own = _own;
+        if (!own.Alerts.SequenceEqual(alerts) || !own.Unreachable.SequenceEqual(unreachable))
+            _own = new() { Alerts = [.. alerts.Take(HealthReport.ListedMax)], Unreachable = [.. unreachable.Take(HealthReport.ListedMax)] };
+    }
+
+    public void Tick()
+    {
+        Announce();
+        var sites = _context.Mesh.Sites;
+        foreach (var gone in _reports.Keys.Where(name => sites.Named(name) is null && !_groups.All.Any(group => group.RemainingSites.Contains(name))))
+            Store(gone, HealthReport.Empty);
+        foreach (var site in sites.Where(static site => site is { IsSelf: false, State: SiteState.Up }))
+        {
+            // A metered link carries no digest while there is nothing to tell.
+            var digest = site.Has(PeerFeature.Checks) && site.Digests.Samples != 0 ? site.Digests.Samples : Digests.Quiet;
+            if (digest == _reports.GetValueOrDefault(site.Name, HealthReport.Empty).Digest) continue;
+            if (site.Has(PeerFeature.Checks)) _queue.Add(site.Name, site.IsMetered && _reports.ContainsKey(site.Name) ? Bounds.SamplePauseMs : 0);
+            else Store(site.Name, HealthReport.Empty);
+        }
+
+        _queue.Tick();
+    }
+
+    /// <summary>Fetches the reports that have findings anew, so that the status shows at once what a command has changed.</summary>
+    public Task RefreshAsync() =>
+        Task.WhenAll(_reports.Where(static one => !one.Value.Counts.IsEmpty).Select(async one => await FetchAsync(one.Key).IgnoringErrors()));
+
+    /// <inheritdoc/>
+    protected override Task<AgentResponse> HandleAsync(AgentRequest request)
+    {
+        var digest = Announce();
+        var shared = _groups.All.Where(group => group.Sites.Contains(request.Site)).Select(static group => group.Id).ToHashSet();
+        var report = shared.Count > 0 ? Describe(shared.Contains, request.Site) : new() { Unreachable = _own.Unreachable };
+        return Task.FromResult(AgentResponse.Binary((report with { Digest = digest }).Encode()));
+    }
+
+    private HealthReport Describe(Func<GroupId, bool> isShared, string? reader) => _own with
+    {
+        Unchecked = _notes.Tally.Unchecked,
+        Counts =
+        [
+            .. _notes.Tally.Counts().Where(one => isShared(one.Group)).GroupBy(static one => one.Site)
+                .OrderBy(static site => site.Key, StringComparer.Ordinal).Take(HealthReport.ListedMax)
+                .Select(static site => (site.Key, site.Sum(static one => one.Count))),
+        ],
+        Findings =
+        [
+            .. _notes.Tally.Examples().Where(one => isShared(one.Group)
+                && (reader is null || _context.Mesh.WhyNotAmong(one.Key.Service, reader, [_context.Site]) is null)).Take(HealthReport.ListedMax),
+        ],
+    };
+
+    // An agent of 0.2.0 compares its samples every minute with a site that announces 0.
+    private long Announce()
+    {
+        lock (_gate)
+        {
+            var now = (_notes.Tally.Changes, _notes.Tally.Unchecked, _own);
+            if (_digested is { } before && (before.Changes, before.Unchecked) == (now.Changes, now.Unchecked) && ReferenceEquals(before.Own, now._own))
+                return _digest;
+            var report = Describe(static _ => true, null);
+            var digest = report.IsEmpty ? Digests.Quiet : Digests.Of(new EntryWriter().Small(now.Changes).Append(report.Encode().Span).Written.Span) | 2;
+            (_digested, _digest) = (now, digest);
+            _context.Mesh.Announce(digests => digests with { Samples = digest });
+            return digest;
+        }
+    }
+
+    private async Task<WorkResult> FetchAsync(string site)
+    {
+        await Scheduling.Yield();
+        if (!_context.IsUp(site)) return WorkResult.Done;
+        var response = await _client.PostInTimeAsync(site, "/", default, _context.Time, _context.Closing);
+        if (response.Status != 200 || HealthReport.Decode(response.Body) is not { } report) return WorkResult.Retry;
+        Store(site, report);
+        return WorkResult.Done;
+    }
+
+    // A link that is down says nothing after a restart, so the unreachable sites are not stored.
+    private void Store(string site, HealthReport report)
+    {
+        lock (_gate)
+        {
+            var (former, durable) = (_reports.GetValueOrDefault(site, HealthReport.Empty), Durable(report));
+            _reports = report is { IsEmpty: true, Digest: Digests.Quiet } ? _reports.Remove(site) : _reports.SetItem(site, report);
+            Publish();
+            if (durable.Encode().Span.SequenceEqual(Durable(former).Encode().Span)) return;
+            _notes.StoreReport(site, durable.IsEmpty ? default : durable.Encode().Span);
+        }
+
+        static HealthReport Durable(HealthReport report) => report with { Digest = 0, Unreachable = [] };
+    }
+
+    private void Publish()
+    {
+        var findings = new Dictionary<ReplicantKey, Finding>();
+        foreach (var one in _reports.Values.SelectMany(static report => report.Findings)) findings.TryAdd(one.Key, one.Finding);
+        _notes.SetReported(findings);
+    }
+}

@@ -1,0 +1,149 @@
+using System.Text;
+using System.Text.Json;
+using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Headers;
+using Cheops.Agent.Calls.Sites;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Baselines;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Credentials;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Requests;
+using Cheops.Agent.Support;
+using Cheops.Proto;
+using Cheops.Proto.Http;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Checking;
+
+/// <summary>
+/// Has a replica looked at when a request gets a 404 for it, or when a write that is no operation holds its id. Such a write may have
+/// changed the replica by a second path, at this site alone.
+/// </summary>
+internal sealed class PassingRequests(
+    ReplicationContext context, ResourceIndex index, LocalInstance instance, ReplicaLooks looks, Suspicions suspicions) : IPassingRequests
+{
+    /// <summary>Most bytes of a body that are searched for ids.</summary>
+    private const int SearchedSizeMax = 64 * 1024;
+
+    /// <summary>Most replicas that are looked at for one write.</summary>
+    private const int NamedMax = 8;
+
+    private readonly Lock _gate = new();
+    private long _secondAt;
+    private int _looks;
+
+    /// <inheritdoc/>
+    public bool MayTouch(in PlannedRequest request) => index.Any && request.Question is null && index.Store.Hints.MayHaveIds
+        && !RequestPlanner.IsRead(request.Exchange.Request) && request.Match.Kind is PathKind.None or PathKind.Convention
+        && !AboutFinder.OnlyReads(request.Exchange, request.Profile);
+
+    /// <inheritdoc/>
+    public async ValueTask<Func<Task>?> ExamineAsync(PlannedRequest request)
+    {
+        var (exchange, head) = (request.Exchange, request.Exchange.Request);
+        var inPath = Encoding.ASCII.GetString(exchange.Path).Split('/').Reverse().Select(Uri.UnescapeDataString).ToList();
+
+        // An upload is not held up, and nor is a body that its client sends only when the service asks for it.
+        var isSearched = head.Framing != BodyFraming.Chunked && head.ContentLength > 0 && !head.TryGet(KnownField.Expect, out _)
+            && !exchange.Body.IsTouched && head.TryGet(KnownField.ContentType, out var type) && head.Value(type).IndexOf("json"u8) >= 0;
+        var body = isSearched ? await exchange.PeekBodyAsync(SearchedSizeMax) : default;
+        var ids = inPath.Concat(ValuesIn(body.Span[..Math.Min(body.Length, SearchedSizeMax)])).Distinct()
+            .Where(id => id.Length > 0 && index.Store.Hints.MayHaveId(request.Service, id)).Take(NamedMax).ToList();
+        return ids.Count == 0 ? null : () => LookAsync(request, ids, inPath);
+    }
+
+    /// <inheritdoc/>
+    public void SeeNotFound(in PlannedRequest request)
+    {
+        if (request.Question is null && index.MayName(request.Service, request.Exchange.ResourcePath) && TryCount())
+            _ = LookAfterNotFoundAsync(request.Service, request.Exchange.ResourcePath.ToArray()).IgnoringErrors();
+    }
+
+    private static List<string> ValuesIn(ReadOnlySpan<byte> json)
+    {
+        var reader = new Utf8JsonReader(json, isFinalBlock: false, default);
+        var values = new List<string>();
+        try
+        {
+            while (reader.Read())
+            {
+                if (reader.TokenType is JsonTokenType.String or JsonTokenType.Number && reader.ValueSpan.Length <= Bounds.LocalIdSizeMax)
+                    values.Add(reader.ValueIsEscaped ? reader.GetString()! : Encoding.UTF8.GetString(reader.ValueSpan));
+            }
+        }
+        catch (Exception e) when (e is JsonException or InvalidOperationException)
+        {
+            // The service judges the body.
+        }
+
+        return values;
+    }
+
+    // These looks share the rate of a fast round, so that clients cannot multiply the load on a service.
+    private bool TryCount()
+    {
+        lock (_gate)
+        {
+            if (context.Time.GetElapsedTime(_secondAt).TotalSeconds >= 1) (_secondAt, _looks) = (context.Time.GetTimestamp(), 0);
+            return ++_looks <= ReplicaSweep.FastBatchSize;
+        }
+    }
+
+    private async Task LookAfterNotFoundAsync(string service, byte[] path)
+    {
+        await Scheduling.Yield();
+        if (index.Find(service, path)?.Record is { } record && index.Notes.Of(record).Finding is null
+            && await looks.LookAsync(record.Key, isForVerdict: false) is { IsSuspect: true })
+        {
+            suspicions.Raise(record.Key);
+        }
+    }
+
+    private async Task LookAsync(PlannedRequest request, List<string> ids, List<string> inPath)
+    {
+        await Scheduling.Yield();
+        using var deadline = context.DeadlineIn(Timeouts.UnrecognizedLookMs, context.Closing);
+        var named = from id in ids
+                    from collection in index.Store.Hints.CollectionsWith(request.Service, id)
+                    let record = index.Store.AtItem(request.Service, IndexKeys.ItemPath(new(request.Service, collection, id), id))
+                    where record is { IsTerminating: false, LocalIds.Count: > 1 } && record.LocalIds.ContainsKey(context.Site)
+                    select (Record: record, IsDeleted: request.Exchange.Request.Method == Proto.Http.HttpMethod.Delete && inPath.Contains(id));
+        try
+        {
+            foreach (var (record, isDeleted) in named.DistinctBy(static one => one.Record.Key).Take(NamedMax))
+            {
+                if (!deadline.Token.IsCancellationRequested && TryCount()) await LookAsUserAsync(request, record, isDeleted, deadline.Token);
+            }
+        }
+        catch (Exception e) when (e is IOException or OperationCanceledException)
+        {
+            // The write is done, and the sweep will look.
+        }
+    }
+
+    private async Task LookAsUserAsync(PlannedRequest request, ReplicantRecord record, bool isDeleted, CancellationToken cancellation)
+    {
+        using var documents = context.Documents.OpenUnlessWithin();
+        using var visit = looks.Activity.Look(record.Key);
+        var (note, site) = (index.Notes.Of(record), context.Site);
+        if (note.Has(NoteMarks.Unsure | NoteMarks.Ended) || note.Finding is { ChangedAt: "" } || note.LacksEffect) return;
+        var reader = instance.Operations.Read(Principal.ClientOf(request, [site], instance.Credentials), record);
+        var sight = await looks.Viewer.ReadAsync(record, reader, note.Has(NoteMarks.Bulky), cancellation);
+
+        // Another user may see less of a replica, or nothing.
+        var seesAll = note.Has(NoteMarks.Open) || request.User is not null;
+        var moved = sight.Fields is { } fields ? looks.Viewer.BaselineOf(record.Key, note).MovedIn(fields).Select(fields.PathOf).ToList() : [];
+        if (!seesAll) moved.RemoveAll(static path => path is null);
+        var isGone = sight.State == LookState.Gone && (seesAll || isDeleted);
+        if (visit.IsCrossed || (moved.Count == 0 && !isGone) || (!isGone && !looks.IsTrusted(new(sight.State, record, note)))) return;
+
+        var what = isGone ? "" : ReplicaFields.Display(moved.Select(static path => path ?? "").Order(StringComparer.Ordinal));
+        index.Notes.Edit(record.Key, stored => stored.With(NoteMarks.Touched) with { Suspected = what });
+        suspicions.Raise(record.Key);
+        var text = $"this request has reached {site} alone, and {record.Key.DisplayPath()}, which is replicated, "
+            + $"{(isGone ? "is gone" : $"has changed in {what}")} here. Only a request to that path reaches all its sites";
+        request.Exchange.ForAdmitted.Add("Warning"u8, WarningHeader.Of(site, text));
+    }
+}

@@ -1,0 +1,231 @@
+using System.Collections.Immutable;
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Replication.Baselines;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance.Credentials;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Reconciliation;
+using Cheops.Agent.Support;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Checking;
+
+/// <summary>What a verdict on one replicant has come to.</summary>
+/// <param name="Finding">The finding that holds now; null for none.</param>
+internal sealed record Judgement(Finding? Finding)
+{
+    /// <summary>Whether an operation or a service keeps the replicas from being compared now. The finding is then the earlier one.</summary>
+    public bool IsPostponed { get; init; }
+
+    /// <summary>The comparison; null when no two sites were compared by their baselines.</summary>
+    public Verdict? Verdict { get; init; }
+
+    /// <summary>The sites whose replicas were seen, or seen to be gone.</summary>
+    public ImmutableArray<string> Compared { get; init; } = [];
+
+    /// <summary>The sites whose replicas are right; empty when that is not known.</summary>
+    public ImmutableArray<string> Right { get; init; } = [];
+}
+
+/// <summary>Has the sites of a replicant look at their replicas, and records what that shows: a finding, or a renewed baseline.</summary>
+internal sealed class ReplicaJudge
+{
+    /// <summary>Most idle sites to which a link is made for a verdict.</summary>
+    private const int ReachedMax = 3;
+
+    private readonly ReplicationContext _context;
+    private readonly GroupRegistry _groups;
+    private readonly ReplicaNotes _notes;
+    private readonly ReplicaLooks _looks;
+    private readonly LookCalls _calls;
+    private readonly ReplicaChecks _checks;
+    private readonly LaggingSites _lagging;
+    private readonly Func<byte[]> _newKey;
+    private readonly string _site;
+
+    public ReplicaJudge(
+        ReplicationContext context, GroupRegistry groups, ReplicaNotes notes, ReplicaLooks looks, LookCalls calls, ReplicaChecks checks,
+        Func<byte[]> newKey)
+    {
+        (_context, _groups, _notes, _looks, _calls, _checks, _newKey, _site) = (context, groups, notes, looks, calls, checks, newKey, context.Site);
+        _lagging = new(context, groups);
+        calls.Judge = key => JudgeAsync(key, tellsOthers: false);
+    }
+
+    /// <summary>Told of each finding that is new, or has changed.</summary>
+    public Action<ReplicantKey, Finding>? Found { get; set; }
+
+    /// <param name="key">The replicant.</param>
+    /// <param name="tellsOthers">Whether the sites that the result concerns are to come to their own verdicts before this returns.</param>
+    public async Task<Judgement> JudgeAsync(ReplicantKey key, bool tellsOthers = true)
+    {
+        using var documents = _context.Documents.OpenUnlessWithin();
+        using var visit = _looks.Activity.Look(key);
+        if (await _looks.LookAsync(key, isForVerdict: true) is not { } own || _groups.Find(own.Record.Group) is not { } group
+            || !group.RemainingSites.Contains(_site))
+        {
+            _notes.Edit(key, static note => note with { Finding = null });
+            return new(null);
+        }
+
+        var (earlier, later) = (own.Note.Finding, new Judgement(own.Note.Finding) { IsPostponed = true });
+        if (own.State is LookState.Busy or LookState.Unknown) return later;
+        var (looks, judgement) = _context.AreAllChecking(group.RemainingSites)
+            ? await CompareAsync(group, own)
+            : ([], await CompareAsReleasedAsync(own));
+        if (judgement.IsPostponed || visit.IsCrossed || group.BacklogOf(key).OpenAt(_site) > 0) return later;
+
+        var finding = WithUncompared(judgement, own, group);
+        if (finding is not null && finding != earlier && MayBeExplained(key, finding, judgement, group)) return later;
+        if (finding is not null) finding = finding with { SinceUnixMs = earlier?.SinceUnixMs ?? _context.Time.GetUtcNow().ToUnixTimeMilliseconds() };
+        var isEqual = finding is null && IsConclusive(own, judgement, looks, group);
+        var renewed = isEqual ? Renewed(own, judgement.Verdict) : null;
+        _notes.Edit(key, note => (renewed is not null && !visit.IsCrossed ? renewed : note) with { Finding = finding });
+        if (finding is not null && finding != earlier) Found?.Invoke(key, finding);
+
+        var concerned = looks.Where(look => tellsOthers && look.Site != _site
+            && (look.Has(LookMarks.HasFinding) ? finding is null || finding != earlier : finding?.IsWrong(look.Site) == true));
+        await Task.WhenAll(concerned.Select(look => _calls.TellAsync(look.Site, key)));
+        return judgement with { Finding = finding };
+    }
+
+    /// <summary>A verdict just after an operation. Its other sites learn a moment later than this one that it is finished.</summary>
+    public async Task<Judgement> JudgeSettledAsync(ReplicantKey key)
+    {
+        var judgement = await JudgeAsync(key);
+        for (var pauseMs = 10; judgement.IsPostponed && pauseMs < Bounds.HeartbeatMs; pauseMs *= 3)
+        {
+            await Task.Delay(TimeSpan.FromMilliseconds(pauseMs), _context.Time, _context.Closing);
+            judgement = await JudgeAsync(key);
+        }
+
+        return judgement;
+    }
+
+    private async Task<(SiteLook[] Looks, Judgement Judgement)> CompareAsync(ISiteGroup group, Look own)
+    {
+        var (key, verdictKey, mesh) = (own.Record.Key, _newKey(), _context.Mesh);
+        if (own.IsSuspect && own.Note.Finding is null && !group.RemainingSites.Any(site => site != _site && _context.IsUp(site)))
+        {
+            var idle = group.RemainingSites.Where(site => mesh.Sites.Named(site)?.IsIdle == true).Take(ReachedMax);
+            await mesh.ReachAllAsync([.. idle]).AsTask().IgnoringErrors();
+        }
+
+        var looks = await Task.WhenAll(group.Sites.Select(async site =>
+            site == _site ? _looks.Describe(own, verdictKey) : AsSeenHere(await _calls.AskAsync(site, key, verdictKey), group, key)));
+        var comparable = Array.FindAll(looks, static look => look.IsComparable);
+        var verdict = comparable.Length > 1 ? new Verdict(comparable) : null;
+        return (looks, new(verdict?.Finding)
+        {
+            IsPostponed = Array.Exists(looks, look => look.State == LookState.Busy && (verdict is null || group.BacklogOf(key).OpenAt(look.Site) == 0)),
+            Verdict = verdict,
+            Compared = [.. comparable.Select(static look => look.Site)],
+            Right = verdict?.Right ?? [],
+        });
+    }
+
+    // A site that was removed, and is in the mesh again, has missed changes whatever its baseline says. A new machine has no records.
+    private static SiteLook AsSeenHere(SiteLook look, ISiteGroup group, ReplicantKey key)
+    {
+        if (group.RemainingSites.Contains(look.Site))
+            return look.IsComparable && group.BacklogOf(key).OpenAt(look.Site) > 0 ? look with { State = LookState.Busy } : look;
+        var state = look.State switch
+        {
+            LookState.Unrecorded => LookState.Gone,
+            LookState.Busy => LookState.Unknown,
+            var other => other,
+        };
+        return look with { State = state, Marks = (look.Marks & LookMarks.Bulky) | LookMarks.Incomplete };
+    }
+
+    // An agent of 0.2.0 has no baselines. All fields are compared, and only this site's own baseline can name a culprit.
+    private async Task<Judgement> CompareAsReleasedAsync(Look own)
+    {
+        var checks = (await _checks.CompareAsync(own.Record, withData: false, isUnlimited: false, _context.Closing))
+            .RemoveAll(check => !(check.IsWrong || check.State == ReplicaState.Same) || !_context.IsUp(check.Site));
+        var (others, fields) = (checks.RemoveAll(check => check.Site == _site), checks.FirstOrDefault(static one => one.State == ReplicaState.Differs)?.Detail);
+        var judgement = new Judgement(null) { Compared = others.IsEmpty ? [] : [.. checks.Select(static check => check.Site)] };
+        if (others.IsEmpty || checks.All(static check => check.IsGone) || checks.All(static check => !check.IsWrong)) return judgement;
+        if (own.State == LookState.Gone || fields is not null && own.Moved.Count > 0 && _looks.IsTrusted(own))
+        {
+            var other = others.FirstOrDefault(static check => check.State != ReplicaState.Missing)?.Site ?? "";
+            return judgement with { Finding = OwnFinding(own, other), Right = others.Length == 1 && !own.Note.Has(NoteMarks.Touched) ? [other] : [] };
+        }
+
+        var hasCulprit = fields is null && own.Moved.Count == 0 && others.All(static check => !check.IsWrong || check.IsGone);
+        var finding = new Finding(SitesIn(ReplicaState.Missing), SitesIn(ReplicaState.Differs), fields ?? "", hasCulprit) { Other = _site };
+        return judgement with { Finding = finding, Right = hasCulprit ? [_site] : [] };
+
+        ImmutableArray<string> SitesIn(ReplicaState state) => [.. checks.Where(check => check.State == state).Select(static check => check.Site)];
+    }
+
+    // What is known of a site stands until that site is compared again.
+    private Finding? WithUncompared(Judgement judgement, Look own, ISiteGroup group)
+    {
+        var (compared, found) = (judgement.Compared.Length > 1 ? judgement.Compared : [], judgement.Finding);
+        var earlier = own.Note.Finding?.Among(site => group.RemainingSites.Contains(site) || _context.IsUp(site));
+        if (!compared.Contains(_site) && IsWrongAlone(own))
+        {
+            var other = group.RemainingSites.FirstOrDefault(site => site != _site && own.Record.LocalIds.ContainsKey(site)) ?? "";
+            return earlier?.Sites.Contains(_site) == true ? earlier : OwnFinding(own, other);
+        }
+
+        if (earlier is null) return found;
+        if (own.IsSuspect && earlier.Other != _site && !compared.Contains(earlier.Other) && found is null && compared.Length < group.RemainingSites.Length)
+            return earlier;
+        if (earlier.Among(site => !compared.Contains(site) && site != _site) is not { } open) return found;
+        return found is null ? open
+            : found.HasCulprit && open.HasCulprit
+                ? found with { Missing = found.Missing.AddRange(open.Missing), Differing = found.Differing.AddRange(open.Differing) }
+            : found;
+    }
+
+    // The agent's own read may lack fields that a user's has shown, so an absent one counts only where the two have been alike.
+    private bool IsWrongAlone(Look own)
+    {
+        if (!own.IsSuspect || _looks.IsIncomplete(own.Record)) return false;
+        if (own.Note.Has(NoteMarks.Touched)) return own.State != LookState.Present || own.Moved.Count > 0;
+        if (own.Note.Has(NoteMarks.Unsure)) return false;
+        if (own.Fields is not { } fields || own.Note.LacksEffect) return true;
+        var seesAll = own.Note.Has(NoteMarks.Open) || Principal.HasOperators(_context.ProfileOf(own.Record.Key));
+        return _looks.IsTrusted(own) && own.Moved.Any(name => seesAll || fields.PathOf(name) is not null);
+    }
+
+    private Finding OwnFinding(Look own, string other)
+    {
+        var isTouched = own.Note.Has(NoteMarks.Touched);
+        var isGone = own.State == LookState.Gone || (own.State == LookState.Unreadable && isTouched && own.Note.Suspected.Length == 0);
+        var paths = own.Moved.Select(name => own.Fields!.PathOf(name)).OfType<string>().Order(StringComparer.Ordinal).ToList();
+        var fields = isGone ? "" : paths.Count > 0 ? ReplicaFields.Display(paths) : own.Fields is null || own.Note.LacksEffect ? own.Note.Suspected : "a field that it has lost";
+        return new(isGone ? [_site] : [], isGone ? [] : [_site], fields, HasCulprit: !isTouched) { ChangedAt = isTouched ? _site : "", Other = other };
+    }
+
+    private bool MayBeExplained(ReplicantKey key, Finding finding, Judgement judgement, ISiteGroup group) =>
+        finding.ChangedAt.Length == 0 && (judgement.Compared.Length > 1
+            ? _lagging.MayExplain(key, judgement.Compared, !finding.Missing.IsEmpty)
+            : _lagging.MayExplainAlone(key, group.RemainingSites, !finding.Missing.IsEmpty));
+
+    // Two sites that have drifted alike must not agree on that while a third is away. A site that cannot read will never say more.
+    private bool IsConclusive(Look own, Judgement judgement, SiteLook[] looks, ISiteGroup group) =>
+        own.State is LookState.Present or LookState.Gone
+        && (group.RemainingSites.All(site => site == _site || judgement.Compared.Contains(site)
+                || Array.Exists(looks, look => look.Site == site && look.State == LookState.Unreadable))
+            || (judgement.Compared.Length > 1 && own.State == LookState.Present && !_looks.IsTrusted(own)));
+
+    private ReplicaNote Renewed(Look own, Verdict? verdict)
+    {
+        var note = own.Note.Without(NoteMarks.Unsure | NoteMarks.Leads | NoteMarks.Touched) with { Suspected = "" };
+        if (own.State == LookState.Gone) return note.With(NoteMarks.Ended);
+        if (own.Fields is { } fields)
+        {
+            verdict ??= new([_looks.Describe(own, [])]);
+            note = note with { Fields = verdict.Renew(_looks.Viewer.BaselineOf(own.Record.Key, own.Note), fields).Fields };
+        }
+
+        return note.With(verdict is { IsWritten: true } || note.Has(NoteMarks.Written) ? NoteMarks.Written : NoteMarks.Guessed).Without(NoteMarks.Unchecked) with
+        {
+            ChangedUnixMs = Math.Max(note.ChangedUnixMs, _looks.LastAppliedUnixMs(own.Record)),
+        };
+    }
+}

@@ -1,0 +1,128 @@
+using Cheops.Agent.Replication.Baselines;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Reconciliation;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Checking;
+
+/// <summary>What has become of one replica that was to be mended. Agents send each other the numbers.</summary>
+internal enum MendState : byte
+{
+    /// <summary>Nothing was wrong with it.</summary>
+    Right,
+
+    /// <summary>It is wrong, and was only looked at.</summary>
+    Wrong,
+
+    Mended,
+
+    /// <summary>It was copied, without something that no read shows.</summary>
+    Incomplete,
+
+    /// <summary>It cannot be told or mended now. A repetition may succeed.</summary>
+    Postponed,
+
+    Unmended,
+}
+
+/// <summary>The result for one replica, with what was wrong, or why that stays so.</summary>
+internal sealed record MendResult(MendState State, string Detail = "")
+{
+    /// <summary>A site whose replica is right, where this site's is not; else empty.</summary>
+    public string Source { get; init; } = "";
+}
+
+/// <summary>How far a request to mend a replica goes. Agents send each other the numbers.</summary>
+internal enum MendMode : byte
+{
+    /// <summary>It only comes to a verdict.</summary>
+    Look,
+
+    Command,
+
+    /// <summary>It is a site's own, by <c>CHEOPS_DRIFT</c>, and overrules no refusal, no skip and no removal.</summary>
+    Automatic,
+}
+
+/// <summary>Brings one site's replica to the acknowledged state, from this site's, if a verdict shows that this one is right.</summary>
+internal sealed class ReplicaMender(
+    ReplicationContext context, GroupRegistry groups, ResourceIndex index, ReplicaJudge judge, RepairOutcomes outcomes, ReplicaChecks checks)
+{
+    /// <summary>Most fields that a repair names. One of more has all fields repaired.</summary>
+    private const int NamedFieldsMax = 128;
+
+    public async Task<MendResult> MendAsync(ReplicantKey key, string site, MendMode mode, CancellationToken cancellation)
+    {
+        var judgement = await judge.JudgeAsync(key);
+        if (index.Find(key) is not { } record || groups.Find(record.Group) is not { } group) return new(MendState.Right);
+        if (WhyNot(judgement, record, site) is { } result) return result;
+        var finding = judgement.Finding!.Among(one => one == site)!;
+        if (mode == MendMode.Look) return new(MendState.Wrong, finding.Describe());
+        if (mode == MendMode.Automatic && WhyNotAutomatic(group, record, site) is { } reason) return new(MendState.Unmended, reason);
+        if (!judgement.Right.Contains(context.Site))
+            return new(MendState.Postponed, $"the replica at {context.Site} is not right") { Source = judgement.Right.FirstOrDefault("") };
+
+        try
+        {
+            var request = new RepairRequest(mode == MendMode.Automatic ? RepairTrigger.Drift : RepairTrigger.SiteCommand, group, record)
+            {
+                Target = site,
+                Fields = FieldsFor(judgement.Verdict, record, isMissing: !finding.Missing.IsEmpty),
+            };
+            var lacking = await outcomes.AwaitAsync(group, await outcomes.RunAsync(request, cancellation), null, cancellation);
+            if (lacking.Find(one => one.Site == site || one.Site == context.Site) is { } shortfall)
+                return new(shortfall.IsFinal ? MendState.Unmended : MendState.Postponed, shortfall.Reason);
+        }
+        catch (CommandException e)
+        {
+            return new(e.IsTransient || e.Status == 503 ? MendState.Postponed : MendState.Unmended, e.Message);
+        }
+
+        checks.Forget(key, but: []);
+        return await ConcludeAsync(record, site, finding);
+    }
+
+    // Null when the site is known to be wrong.
+    private MendResult? WhyNot(Judgement judgement, ReplicantRecord record, string site)
+    {
+        if (judgement.IsPostponed) return new(MendState.Postponed, "it is being changed, or its service does not respond");
+        if (judgement.Finding is { HasCulprit: false } open)
+            return new(MendState.Unmended, $"it {open.Describe()}: {record.Key.Advice("repair", "--from", "SITE")} says which is");
+        if (judgement.Finding?.IsWrong(site) == true)
+            return judgement.Right.IsEmpty ? new(MendState.Postponed, "no site with a right replica can be asked now") : null;
+        if (judgement.Compared.Contains(site) && judgement.Compared.Length > 1) return new(MendState.Right);
+        if (context.ResourceOf(record) is { ExpiresIf.IsEmpty: false } || record.IsUnconfirmedAt(site)) return new(MendState.Right);
+        return context.IsUp(site) && record.LocalIds.Keys.Any(other => other != site && context.IsUp(other))
+            ? new(MendState.Unmended, "the agents cannot read it: set CHEOPS_SERVICE_CREDENTIAL, or give its kind a profile")
+            : new(MendState.Postponed, "its other sites are not reached now");
+    }
+
+    private string? WhyNotAutomatic(ISiteGroup group, ReplicantRecord record, string site) =>
+        !group.RemainingSites.Contains(site) ? $"{site} was removed from its group"
+        : !group.BacklogOf(record.Key).Failed.IsEmpty || index.Skipped.Has(record, site) ? "an operation on it has failed, or was skipped"
+        : null;
+
+    // Null for all fields. What a service makes for itself differs in a copy too, and must not fail it.
+    private uint[]? FieldsFor(Verdict? verdict, ReplicantRecord record, bool isMissing)
+    {
+        if (verdict is null || (isMissing && context.ResourceOf(record) is { Traits.RecordsWriters: true } or { Copy.Fields.IsEmpty: false }))
+            return null;
+        uint[] names = [.. isMissing ? verdict.SharedNames : verdict.SharedPaths.Select(FieldNames.Of)];
+        return names.Length <= NamedFieldsMax ? names : null;
+    }
+
+    private async Task<MendResult> ConcludeAsync(ReplicantRecord record, string site, Finding found)
+    {
+        var after = await judge.JudgeSettledAsync(record.Key);
+        if (after is { IsPostponed: false, Finding: { } left } && left.Sites.Contains(site))
+            return new(MendState.Unmended, $"it still {left.Describe()}. No request of the agent changes that: have a client write it again");
+        var uncopied = found.Missing.IsEmpty ? ""
+            : context.ResourceOf(record) is { Copy.HoldsData: true } ? "the data that it holds"
+            : index.Notes.Of(record).Has(NoteMarks.WriteOnly) ? "its password or secret, which no read shows: set that again"
+            : "";
+        return uncopied.Length > 0
+            ? new(MendState.Incomplete, $"it is copied without {uncopied}")
+            : new(MendState.Mended, found.Missing.IsEmpty ? $"it was wrong in {found.Fields}" : "it was missing");
+    }
+}

@@ -1,0 +1,101 @@
+using System.Collections.Immutable;
+using Cheops.Agent.Calls.Agents;
+using Cheops.Agent.Replication.Baselines;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Reconciliation;
+using Cheops.Agent.Settings;
+using Cheops.Agent.Support;
+using Cheops.Agent.Translation.Documents;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Checking;
+
+/// <summary>The parts by which a site checks and mends its replicas, composed.</summary>
+internal sealed class SiteChecking
+{
+    private readonly ReplicationContext _context;
+    private readonly ReplicaNotes _notes;
+    private readonly Suspicions _suspicions;
+
+    public SiteChecking(
+        ReplicationContext context, GroupRegistry groups, ResourceIndex index, LocalInstance instance, ReplicaLooks looks, ReplicaChecks checks,
+        RecentChanges recent, RepairOutcomes outcomes, Func<string, DriftMode> modeOf)
+    {
+        (_context, _notes) = (context, index.Notes);
+        Looks = new(context, groups, index, looks);
+        Judge = new(context, groups, index.Notes, looks, Looks, checks, instance.Operations.Random);
+        _suspicions = new(context, index.Notes, Judge);
+        Sweep = new(context, groups, index, looks, Judge, _suspicions, recent, modeOf) { HadReplicants = index.Any };
+        Reports = new(context, groups, index.Notes);
+        Mends = new(context, groups, index, new(context, groups, index, Judge, outcomes, checks));
+        SelfRepair = new(context, index.Notes, Mends, modeOf);
+        Passing = new(context, index, instance, looks, _suspicions);
+
+        // Whoever compares all fields may see a difference first, or its end.
+        checks.Checked = (key, found) =>
+        {
+            if (Array.Exists(found, static check => check.IsWrong) != index.Notes.Tally.HasExample(key)) _suspicions.Raise(key);
+        };
+    }
+
+    public LookCalls Looks { get; }
+
+    public ReplicaJudge Judge { get; }
+
+    public ReplicaSweep Sweep { get; }
+
+    public HealthReports Reports { get; }
+
+    public MendCalls Mends { get; }
+
+    public SelfRepair SelfRepair { get; }
+
+    public PassingRequests Passing { get; }
+
+    public ImmutableArray<IAgentService> Services => [Looks, Reports, Mends];
+
+    /// <summary>Has the status show at once what a command has made of a replicant that had a finding.</summary>
+    public async Task SettleAsync(ReplicantRecord record)
+    {
+        if (_notes.FindingOn(record) is null) return;
+        await Judge.JudgeSettledAsync(record.Key);
+        await Reports.RefreshAsync();
+    }
+
+    /// <summary>Each site's values in the fields that differ; null when the sites cannot be compared in time.</summary>
+    public async Task<Dictionary<string, Dictionary<string, string>>?> ValuesAsync(ReplicantKey key)
+    {
+        using var deadline = _context.DeadlineIn(Timeouts.ApiMs / 3);
+        var reading = ReadAsync();
+        await reading.OrCancelled(deadline.Token).IgnoringErrors();
+        return reading.IsCompletedSuccessfully ? await reading : null;
+
+        async Task<Dictionary<string, Dictionary<string, string>>?> ReadAsync()
+        {
+            var judgement = await Judge.JudgeAsync(key);
+            if (judgement.Verdict?.Paths.Where(static path => !FieldPointer.IsOpaque(path)).Take(LookCalls.ValuesMax).ToArray() is not [_, ..] paths) return null;
+            var (fields, all) = (new Dictionary<string, Dictionary<string, string>>(), await Task.WhenAll(judgement.Compared.Select(site => Looks.ValuesAsync(site, key, paths))));
+            foreach (var (site, values) in judgement.Compared.Zip(all))
+            {
+                foreach (var (path, value) in paths.Zip(values ?? []))
+                {
+                    var name = ReplicaFields.Display([path]);
+                    (fields.GetValueOrDefault(name) ?? (fields[name] = []))[site] = value;
+                }
+            }
+
+            return fields;
+        }
+    }
+
+    public void Tick()
+    {
+        Sweep.Tick();
+        _suspicions.Tick();
+        SelfRepair.Tick();
+        Reports.Tick();
+    }
+}

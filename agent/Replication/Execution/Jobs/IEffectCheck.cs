@@ -1,0 +1,22 @@
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Documents;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Execution.Jobs;
+
+/// <summary>Looks at what operations do to this site's replicas, and keeps their baselines.</summary>
+internal interface IEffectCheck
+{
+    /// <summary>Runs an attempt, and reads the replica before and after it as far as that is needed.</summary>
+    Task<AttemptResult> RunAsync(Attempt attempt, Func<Attempt, Task<AttemptResult>> run);
+
+    /// <summary>Says that a replica is being changed, until the result is disposed of. No look counts meanwhile.</summary>
+    IDisposable Changing(ReplicantKey key);
+
+    /// <summary>Renews a baseline after values were written by requests of the agent's own making.</summary>
+    /// <param name="record">The replicant.</param>
+    /// <param name="writer">Supplies the user.</param>
+    /// <param name="values">The values that the replica has now.</param>
+    /// <param name="atUnixMs">When the newest operation entered that the replica has.</param>
+    Task NoteWrittenAsync(ReplicantRecord record, DecodedOperation writer, IReadOnlyCollection<Field> values, long atUnixMs);
+}

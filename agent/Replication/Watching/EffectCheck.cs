@@ -1,0 +1,314 @@
+using Cheops.Agent.Replication.Baselines;
+using Cheops.Agent.Replication.Documents;
+using Cheops.Agent.Replication.Execution.Jobs;
+using Cheops.Agent.Replication.Execution.Senders;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Merging.Records;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Support;
+using Cheops.Agent.Translation.Documents;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Watching;
+
+/// <summary>
+/// Looks at what each operation has done to this site's replica, under every operator. The deciding site takes the effect, and a following
+/// site compares its own result with that. Both renew their baselines.
+/// </summary>
+/// <remarks>A read that fails never fails the operation: the baseline is then unsure, and a verdict follows.</remarks>
+internal sealed class EffectCheck(
+    ReplicationContext context, GroupRegistry groups, ReplicaNotes notes, LocalInstance instance, RequestBuilder requests, ReplicaViewer viewer,
+    ReplicaActivity activity) : IEffectCheck
+{
+    /// <summary>Most kinds of resources whose own values the log has told of.</summary>
+    private const int ToldKindsMax = 256;
+
+    // A service may show a change a moment after it has accepted it.
+    private static readonly int[] PausesMs = [30, 120];
+
+    private readonly string _site = context.Site;
+    private readonly ResultReader _results = new(context, instance, viewer);
+    private readonly DeletionCheck _deletions = new(context, instance, viewer);
+    private readonly ExpiringMap<string, bool> _told = new(ToldKindsMax, TimeSpan.MaxValue, context.Time);
+
+    /// <summary>One executed create or change, with what is known of its replica.</summary>
+    private sealed class Result(ExecutionJob job, ExecutionOutcome outcome, ReplicantRecord record, ReplicaNote note)
+    {
+        public ExecutionJob Job => job;
+
+        public ReplicantRecord Record => record;
+
+        public DecodedOperation Operation => job.Operation;
+
+        public bool IsCreate => job.Operation.Kind == OperationKind.Create;
+
+        public bool IsCopy => job.View.Makes != job.View.Id;
+
+        public ExecutionOutcome Outcome { get; set; } = outcome;
+
+        public ReplicaNote Note { get; set; } = note;
+
+        public ReadOnlyMemory<byte> Body { get; set; }
+
+        public List<Field>? Sent { get; set; }
+
+        public ReplicaFields? Response { get; set; }
+
+        public Sight After { get; set; } = new(LookState.Unknown);
+
+        public WrittenFields Written { get; set; } = null!;
+
+        public bool IsSuspect { get; set; }
+
+        public void See(Sight after) => (After, Written) = (after, new(Sent, Body, after.Fields ?? ReplicaFields.None));
+    }
+
+    /// <inheritdoc/>
+    public IDisposable Changing(ReplicantKey key) => activity.Change(key);
+
+    /// <inheritdoc/>
+    public async Task<AttemptResult> RunAsync(Attempt attempt, Func<Attempt, Task<AttemptResult>> run)
+    {
+        var (job, operation) = (attempt.Job, attempt.Operation);
+        if (operation.ResourceProfile is not { HasNoItems: false, Upload: null } || job.View.Sites.Length < 2) return await run(attempt);
+        using var change = activity.Change(job.View.Key);
+        var before = await ReadBeforeAsync(attempt);
+        var result = await run(attempt with { Job = job with { Before = before?.Read } });
+        if (result.Outcome is not { Kind: OutcomeKind.Done } done)
+        {
+            if (result.Outcome is { Kind: OutcomeKind.Absent, Result.Status: ServiceResult.NoReplica }) Suspect(job.View.Key);
+            return result;
+        }
+
+        if (ReplicaOf(job, done) is not { } record) return result;
+        if (operation.Kind == OperationKind.Delete) return await _deletions.CheckAsync(attempt, record, done);
+        if (!operation.IsRepair()) return new(await CheckAsync(job, done, record, before));
+        await RenewRepairedAsync(job, record);
+        return result;
+    }
+
+    /// <inheritdoc/>
+    public async Task NoteWrittenAsync(ReplicantRecord record, DecodedOperation writer, IReadOnlyCollection<Field> values, long atUnixMs)
+    {
+        var note = notes.Of(record.Key);
+        var sight = await viewer.ReadAsync(record, _results.ReaderFor(record, writer), note.Has(NoteMarks.Bulky), context.Closing);
+        var (baseline, after) = (viewer.BaselineOf(record.Key, note), sight.Fields ?? ReplicaFields.None);
+        var renewals = from value in values
+                       where value is { IsWriteOnly: false, IsOpaque: false } && (value.Content is null || after[FieldSelection.PathOf(value)] is not null)
+                       let renewal = baseline.Covering(FieldSelection.PathOf(value), WatchMarks.Latest)
+                       let isUsers = value is { IsDerived: false, IsQuiet: false } && after[renewal.Path!] is not { LooksOwn: true }
+                       where isUsers || after.AreAllUsers || baseline.Find(renewal.Name) is not null
+                       select renewal with { Marks = renewal.Marks | ((baseline.Find(renewal.Name)?.Marks ?? 0) & WatchMarks.Unshared) };
+        if (sight.Fields is not null) baseline = baseline.WithoutLatest().With(after, renewals);
+        var isUnsure = sight.Fields is null ? !sight.IsBulky : baseline.MovedIn(after).Count > 0;
+        Store(record.Key, (note with { Fields = baseline.Fields }).With(isUnsure ? NoteMarks.Unsure : 0), atUnixMs);
+        if (isUnsure || note.Finding is not null) Suspect(record.Key);
+    }
+
+    // Without this read, drift would pass for the work of the change. After a first attempt the replica may have the change already.
+    private async Task<Sight?> ReadBeforeAsync(Attempt attempt)
+    {
+        var (job, operation) = (attempt.Job, attempt.Operation);
+        if (job is not { Decides: true, Operation.Kind: OperationKind.Update, Replicant: { IsTerminating: false } record }
+            || !record.LocalIds.ContainsKey(_site) || attempt.Retry.MayBeExecuted || operation.IsRepair() || operation.IsDoneAt(_site)
+            || IsBulky(operation, notes.Of(record)))
+        {
+            return null;
+        }
+
+        return job.Before is { } read && read.Key == record.Key
+            ? viewer.SightOf(record, read)
+            : await viewer.ReadAsync(record, _results.ReaderFor(record, operation), isBulky: false, attempt.Cancellation);
+    }
+
+    // Data that are put at the item's own path make it bulky, and anything else that is put there ends that.
+    private static bool IsBulky(DecodedOperation operation, ReplicaNote note) => operation.ResourceProfile!.IsVerbatim
+        || (operation.Method == "PUT" && RequestForm.BelowOf(operation.Profile, operation).Length == 0
+            ? !operation.BodyHash.IsEmpty && (!operation.IsJson() || operation.BodySize > Bounds.OperationResponseSizeMax)
+            : note.Has(NoteMarks.Bulky));
+
+    // The replicant with the replica that the operation has left here; null for none.
+    private ReplicantRecord? ReplicaOf(ExecutionJob job, ExecutionOutcome done)
+    {
+        var (operation, localId) = (job.Operation, done.Result.LocalId);
+        if (operation.Kind != OperationKind.Create)
+        {
+            if (job.Replicant is not { IsTerminating: false } record || !record.LocalIds.ContainsKey(_site)) return null;
+            return record.IsUnconfirmedAt(_site) ? null
+                : localId.Length > 0 && localId != record.LocalIds[_site] ? record.WithReplicaOf(_site, localId, ServiceResult.Given)
+                : record;
+        }
+
+        var view = done.MetaId.Length > 0 ? job.View with { Key = job.View.Key with { MetaId = done.MetaId } } : job.View;
+        return localId.Length == 0 || view.MayBeAction || Containers.IsMarked(done.Result.Identity)
+            ? null
+            : AdoptedRecord.Of(operation, job.Group, null, _site, localId) with
+            {
+                Key = view.Key,
+                Shares = job.Replicant?.Shares is { Length: > 0 } shares ? shares : view.Shares,
+            };
+    }
+
+    private async Task<ExecutionOutcome> CheckAsync(ExecutionJob job, ExecutionOutcome done, ReplicantRecord record, Sight? before)
+    {
+        var operation = job.Operation;
+        var result = new Result(job, done, record, operation.Kind == OperationKind.Create ? ReplicaNote.Empty : notes.Of(record.Key));
+        var (baseline, isBulky) = (viewer.BaselineOf(record.Key, result.Note), IsBulky(operation, result.Note));
+        await ParseAsync(result);
+        var effect = job.Decides ? null : OperationEffect.Decode(job.Effect);
+        if (_results.Echoes(record, operation) && result.Response is { } shown && IsComplete(shown, baseline))
+            result.See(new(LookState.Present) { Fields = shown });
+        else
+            result.See(await _results.ReadAsync(record, operation, result.Response, isBulky));
+
+        if (result is { IsCopy: true, IsCreate: true, Written.HasOtherForm: true, Outcome.IsAdopted: false })
+            return await _deletions.TakeBackAsync(job, record);
+
+        if (done.Result.Status == 202 || result.After is not { State: LookState.Present, Fields: not null }) Await(result, baseline);
+        else if (job.Decides && (result.IsCreate || before?.Fields is not null)) Take(result, baseline, before?.Fields ?? ReplicaFields.None);
+        else if (effect is not null) await FollowAsync(result, baseline, effect);
+        else Presume(result, baseline);
+        Conclude(result);
+        return result.Outcome with { After = result.After.Read };
+    }
+
+    private async Task ParseAsync(Result result)
+    {
+        var (job, operation) = (result.Job, result.Operation);
+        result.Body = operation.Body;
+        if (operation is { BodyHash.IsEmpty: false, BodySize: <= Bounds.OperationResponseSizeMax } && operation.IsJson())
+        {
+            var loading = requests.LoadBodyAsync(job, context.Closing);
+            await loading.IgnoringErrors();
+            if (loading.IsCompletedSuccessfully) await DocumentShare.CoverAsync(result.Body = await loading);
+        }
+
+        result.Sent = FieldSelection.SentIn(operation.ResourceProfile!, operation, result.Body);
+        result.Response = viewer.FieldsIn(result.Record, operation, result.Outcome.Response);
+    }
+
+    // A response that lacks watched fields may only say that the change was declined.
+    private static bool IsComplete(ReplicaFields response, Baseline baseline) => response.AreAllUsers
+        || (response.All.Count > 0 && baseline.Fields.All(field => field.Value == 0 || response.PathOf(field.Name) is not null));
+
+    private void Take(Result result, Baseline baseline, ReplicaFields before)
+    {
+        var after = result.After.Fields!;
+        var drifted = result.IsCreate || result.Note.Has(NoteMarks.Unsure) ? [] : baseline.MovedIn(before);
+        var (renewed, effect) = RulesFor(result, baseline).Take(before, drifted, IssuedIn(result));
+        (result.Note, result.IsSuspect) = (result.Note with { Fields = renewed.Fields }, drifted.Count > 0);
+        if (!result.IsSuspect && !result.IsCreate) result.IsSuspect = renewed.MovedIn(after).Count > 0;
+        result.Outcome = result.Outcome with { Result = result.Outcome.Result with { Effect = effect.Encode() } };
+    }
+
+    private async Task FollowAsync(Result result, Baseline baseline, OperationEffect effect)
+    {
+        var followed = RulesFor(result, baseline).Follow(effect, result.IsCreate);
+        foreach (var pauseMs in result.After.Read is null ? [0, .. PausesMs] : PausesMs)
+        {
+            if (followed.Differing.Count == 0) break;
+            await Task.Delay(TimeSpan.FromMilliseconds(pauseMs), context.Time, context.Closing);
+            if (await _results.ReadAsync(result.Record, result.Operation, result.Response, isBulky: false) is not
+                { State: LookState.Present, Fields: not null } again) break;
+            result.See(again);
+            followed = RulesFor(result, baseline).Follow(effect, result.IsCreate);
+        }
+
+        result.Note = result.Note with { Fields = followed.Baseline.Fields };
+        result.IsSuspect = followed.Differing.Count > 0 || effect.Fields.Any(static field => field.Role == EffectRole.Uncompared)
+            || (!result.IsCreate && followed.Baseline.MovedIn(result.After.Fields!).Count > 0);
+        if (followed.Differing.Count > 0)
+        {
+            result.Note = result.Note with { Suspected = ReplicaFields.Display(followed.Differing) };
+            Remark(result, EffectRemarks.Differs(result.Note.Suspected, result.Job.View.Decider));
+        }
+        else if (followed.Own.Union(RulesFor(result, baseline).IssuedOtherwise(effect, IssuedIn(result))).ToList() is [_, ..] own)
+        {
+            var fields = ReplicaFields.Display(own);
+            Remark(result, EffectRemarks.Own(fields, result.Job.View.Decider));
+            if (_told.Find($"{ResultReader.KindOf(result.Operation)} {fields}")) return;
+            _told.Set($"{ResultReader.KindOf(result.Operation)} {fields}", true);
+            context.Events.Publish(new OwnValuesMade(result.Record.Key, fields));
+        }
+    }
+
+    // No effect has come: from a copy, a snapshot, an agent of 0.2.0, or a deciding site that could not read.
+    private void Presume(Result result, Baseline baseline)
+    {
+        var presumed = RulesFor(result, baseline).Presume(result.IsCreate, result.IsCopy ? WatchMarks.Guessed : WatchMarks.None);
+        var hasMoved = !result.IsCreate && presumed.MovedIn(result.After.Fields!).Count > 0;
+        result.Note = (result.Note with { Fields = presumed.Fields }).With(hasMoved ? NoteMarks.Unsure : 0);
+        result.IsSuspect = hasMoved || groups.Find(result.Job.Group) is not { } group || context.AreAllChecking(group.RemainingSites);
+    }
+
+    private void Await(Result result, Baseline baseline)
+    {
+        result.Note = result.Note.With(NoteMarks.Bulky, result.After.IsBulky);
+        if (result.After.IsBulky)
+        {
+            result.Note = result.Note with { Fields = [] };
+            return;
+        }
+
+        var awaited = RulesFor(result, baseline).Await(result.IsCopy ? WatchMarks.Guessed : WatchMarks.None);
+        var isDeferred = result.Outcome.Result.Status == 202 || result.After.State == LookState.Busy;
+        result.Note = (result.Note with { Fields = awaited.Fields }).With(NoteMarks.Unsure).With(NoteMarks.Leads, isDeferred && result.Job.Decides);
+        result.IsSuspect = true;
+    }
+
+    private void Conclude(Result result)
+    {
+        var (note, key, operation) = (result.Note, result.Record.Key, result.Operation);
+        var isOfItem = RequestForm.BelowOf(operation.Profile, operation).Length == 0;
+        if (result.IsCreate) note = note.With(result.IsCopy ? NoteMarks.Guessed : NoteMarks.Written);
+        if (result.After.Fields is not null) note = note.Without(NoteMarks.Bulky);
+        if (result.After.Fields is not null && isOfItem && result.Written.HasOtherForm) note = note.With(NoteMarks.OtherForm);
+        if (result.After.Fields is not null && result.Written.HasWriteOnly) note = note.With(NoteMarks.WriteOnly);
+        note = note.With(NoteMarks.Open, result.After.State == LookState.Present && viewer.IsAnonymous(operation));
+        if (result.IsCreate) notes.Begin(key, note with { ChangedUnixMs = operation.AtUnixMs });
+        else Store(key, note, operation.AtUnixMs);
+        if (result.IsSuspect || note.Finding is not null) Suspect(key);
+    }
+
+    // A repair gives its sites the state of its source. One that names its fields leaves the others as they are.
+    private async Task RenewRepairedAsync(ExecutionJob job, ReplicantRecord record)
+    {
+        var (operation, note) = (job.Operation, notes.Of(record.Key));
+        if ((job.Decides || operation.RepairsAt(_site)) && !note.Has(NoteMarks.Bulky)
+            && (await viewer.ReadAsync(record, viewer.AsOperator(record), isBulky: false, context.Closing)).Fields is { } now)
+        {
+            var (baseline, named) = (viewer.BaselineOf(record.Key, note), operation.RepairedFields());
+            var renewals = from name in baseline.MovedIn(now)
+                           let path = now.PathOf(name)
+                           where named is null || named.Contains(name) || now.All.Any(leaf => named.Contains(leaf.Name) && leaf.IsAmong(one => one == name))
+                           select new Renewal(name, path, (baseline.Find(name)?.Marks ?? 0) & ~WatchMarks.Lacking);
+            note = (note with { Fields = baseline.With(now, renewals).Fields }).Without(named is null ? NoteMarks.Unsure | NoteMarks.Leads : 0);
+        }
+
+        Store(record.Key, note, operation.AtUnixMs);
+        Suspect(record.Key);
+    }
+
+    private static EffectRules RulesFor(Result result, Baseline baseline) =>
+        new(baseline, result.After.Fields ?? ReplicaFields.None, result.Written, result.Operation.Id);
+
+    // What a read shows otherwise belongs to the response, and not to the resource.
+    private static IEnumerable<Leaf> IssuedIn(Result result) => result is { IsCreate: true, IsCopy: false, Response: { } response }
+        ? FieldSelection.IssuedIn(result.Operation.ResourceProfile!, response, new(result.Sent, default, response))
+            .Where(leaf => result.After.Fields![leaf.Path] is not { } read || read.Content == leaf.Content)
+        : [];
+
+    private static void Remark(Result result, string remark)
+    {
+        var recorded = result.Outcome.Result;
+        result.Outcome = result.Outcome with { Result = recorded with { Excerpt = Excerpts.Of($"{remark}. {recorded.Excerpt}".TrimEnd(' ', '.')) } };
+    }
+
+    // A verdict may have changed the finding since the note was read.
+    private void Store(ReplicantKey key, ReplicaNote note, long atUnixMs) => notes.Edit(key, stored =>
+        note.Without(NoteMarks.Touched | NoteMarks.Ended) with { Finding = stored.Finding, ChangedUnixMs = Math.Max(stored.ChangedUnixMs, atUnixMs) });
+
+    private void Suspect(ReplicantKey key) => context.Events.Publish(new ReplicaSuspected(key));
+}

@@ -1,0 +1,164 @@
+using System.Collections.Immutable;
+using System.Text.Json.Nodes;
+using Cheops.Agent.Identity;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Baselines;
+using Cheops.Agent.Replication.Documents;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Documents;
+using Cheops.Agent.Translation.Json;
+using Cheops.Agent.Translation.Resources;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Watching;
+
+/// <summary>Turns what was read of a replica into the fields that may be watched: those that a comparison of sites looks at.</summary>
+internal static class FieldSelection
+{
+    /// <summary>The characters in the paths of all fields of a watched document. Each path repeats the names above it.</summary>
+    private const long PathsLengthMax = 16 * 1024 * 1024;
+
+    private const FieldOwner NeverWatched = FieldOwner.Timestamp | FieldOwner.RevisionNumber | FieldOwner.RevisionTag | FieldOwner.EventTime;
+
+    private const FieldOwner LooksOwn = FieldOwner.Stated | FieldOwner.IdName | FieldOwner.UniqueId | FieldOwner.TimeShape
+        | FieldOwner.EpochTime | FieldOwner.LinkName | FieldOwner.LinkUrl | FieldOwner.Counter | FieldOwner.RevisionName
+        | FieldOwner.RunningNumber;
+
+    /// <param name="kind">The kind of resource.</param>
+    /// <param name="key">The replicant.</param>
+    /// <param name="ignored">Fields that differ on purpose.</param>
+    /// <param name="content">The content, with meta-ids and the common values.</param>
+    /// <param name="body">The representation as it was read.</param>
+    /// <returns>Null when the document cannot be taken apart.</returns>
+    public static ReplicaFields? Of(
+        ResourceProfile kind, ReplicantKey key, ImmutableArray<FieldPath> ignored, ResourceContent content, ReadOnlyMemory<byte> body)
+    {
+        try
+        {
+            // A store of values may show one entry in a list.
+            if (!content.IsJson && JsonTree.TryParse(body.Span) is JsonArray and [JsonObject only]) content = ResourceContent.Of(JsonTree.BytesOf(only));
+            if (!content.IsJson) return new([new(FieldPointer.Opaque(""), WrittenFields.ContentOf(body.Span), LooksOwn: true)]);
+
+            var compared = ContentComparison.FieldsOf(kind, AdoptedRecord.IsNamedByClients(kind, key.MetaId), ignored, content);
+            foreach (var field in kind.Copy.Compares)
+            {
+                if (JsonTree.At(content.Item, field.Segments) is { } value) DocumentEditor.Put(compared, FieldPointer.Of(field), value.DeepClone());
+            }
+
+            compared.Remove(FieldPointer.PartsMember);
+            if (PartFields.Of(DocumentShape.Of(kind), content) is { Count: > 0 } parts) compared[FieldPointer.PartsMember] = parts;
+            var isWritten = kind.Rules.Resources.FindWritten(content.Item);
+            var leaves = ValuesIn(kind, compared).Select(field => LeafOf(kind, field, content.Item, isWritten)).OfType<Leaf>();
+            return new(leaves, () => ExemptIn(kind, content, compared))
+            {
+                AreAllUsers = kind.Traits.RecordsWriters || !kind.Copy.Fields.IsEmpty || !kind.Copy.Compares.IsEmpty,
+            };
+        }
+        catch (InvalidOperationException)
+        {
+            // A string has half of a surrogate pair, or the paths are too long.
+            return null;
+        }
+    }
+
+    /// <summary>The values that a request's body has, as <see cref="WrittenFields"/> takes them; null for a body of another format.</summary>
+    public static List<Field>? SentIn(ResourceProfile kind, DecodedOperation request, ReadOnlyMemory<byte> body)
+    {
+        try
+        {
+            return (body.IsEmpty ? null : JsonTree.TryParse(body.Span)) switch
+            {
+                JsonObject members => SentIn(kind, members),
+                JsonArray steps when request.IsJsonPatch() => [.. steps.OfType<JsonObject>().SelectMany(step => SentInStep(kind, step))],
+                _ => FormBody.Of(request) is { } form ? SentIn(kind, form.Values) : null,
+            };
+        }
+        catch (InvalidOperationException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>The strings in the response to a create that its service may have made up: no ids, times or links.</summary>
+    public static IEnumerable<Leaf> IssuedIn(ResourceProfile kind, ReplicaFields response, WrittenFields written)
+    {
+        if (response.AreAllUsers || kind.Traits.NamesAllSiteFields) return [];
+
+        // An object whose id the comparison ignores is another resource.
+        var embedded = response.Exempt;
+        return from leaf in response.All
+               let name = FieldPointer.LastName(leaf.Path)
+               let isSecret = CredentialNames.Has(name)
+               where leaf.Content is ['"', not '"', ..] && !FieldPointer.IsInElement(leaf.Path) && !FieldPointer.IsOpaque(leaf.Path)
+               where !written.Names(leaf.Path) && (!leaf.LooksOwn || isSecret) && (isSecret || !name.EndsWith("id", StringComparison.OrdinalIgnoreCase))
+               where FieldPointer.Parent(leaf.Path) is var above && (above.Length == 0 || isSecret || !embedded.Contains(FieldNames.Of($"{above}/id")))
+               select leaf;
+    }
+
+    /// <summary>A field of <c>&amp;~</c> as a baseline names it. An element's presence must not stand for its members too.</summary>
+    public static string PathOf(Field field) => field.Kind == FieldKind.Element ? field.Path + FieldPointer.Empty : field.Path;
+
+    private static List<Field> SentIn(ResourceProfile kind, JsonObject members) =>
+    [
+        .. new FieldSet(members, kind.Keys, PathsLengthMax).All.Where(static field => field.Kind != FieldKind.Order).Select(field =>
+            field.Kind == FieldKind.Empty ? new Field(FieldPointer.Parent(field.Path), null)
+            : field.Content == "null" ? field with { Content = null }
+            : new Field(PathOf(field), ContentOf(kind, field))),
+    ];
+
+    // A step names a list's elements by their indexes, and so names all of the list.
+    private static List<Field> SentInStep(ResourceProfile kind, JsonObject step)
+    {
+        var path = JsonTree.TextOf(step["path"]);
+        if (JsonTree.TextOf(step["op"]) == "test" || !path.StartsWith('/')) return [];
+        var named = string.Concat(FieldPointer.Segments(path).TakeWhile(static one => one is not ("-" or [>= '0' and <= '9', ..]))
+            .Select(static one => "/" + one));
+        if (named != path || step["value"] is not JsonValue value) return [new(named, null)];
+        return [new(path, ContentOf(kind, new(path, value.ToJsonString())))];
+    }
+
+    private static IEnumerable<Field> ValuesIn(ResourceProfile kind, JsonObject document) =>
+        new FieldSet(document, kind.Keys, PathsLengthMax).All.Where(field => field.Kind switch
+        {
+            FieldKind.Element => true,
+            FieldKind.Order => kind.Traits.EchoesWrites,
+            _ => !Field.IsUnset(field.Content),
+        });
+
+    // Null for a value that is never watched.
+    private static Leaf? LeafOf(ResourceProfile kind, Field field, JsonObject item, Predicate<string>? isWritten)
+    {
+        var isUnwritten = isWritten?.Invoke(field.Path) == false;
+        if (field.Kind != FieldKind.Leaf || FieldPointer.IsPart(field.Path)) return new(PathOf(field), field.Content!, isUnwritten);
+        var owner = FieldOwnership.Of(kind, field.Path, FieldContent.Of(field));
+        if (owner.IsAny(NeverWatched)) return null;
+
+        var isStated = kind.Traits.NamesAllSiteFields || !kind.Copy.Fields.IsEmpty || !kind.Copy.Compares.IsEmpty;
+        var looksOwn = isStated ? owner.IsAny(FieldOwner.Stated) : owner.IsAny(LooksOwn) || field.Content is ['[', '{', ..];
+        var leaf = new Leaf(field.Path, ContentOf(kind, field), looksOwn || isUnwritten);
+        return owner.IsAny(FieldOwner.LinkText) && DocumentEditor.At(item, field.Path) is { } link ? leaf with { Shown = link.ToJsonString() } : leaf;
+    }
+
+    // A service may keep a list as a set, and show it in any order.
+    private static string ContentOf(ResourceProfile kind, Field field) =>
+        !kind.Traits.EchoesWrites && field.Content is ['[', not '{', ..] && Field.Parse(field.Content) is JsonArray list
+            ? $"[{string.Join(',', list.Select(static one => one?.ToJsonString() ?? "null").Order(StringComparer.Ordinal))}]"
+            : field.Content!;
+
+    // A service of another version may not show a derived field at all.
+    private static HashSet<uint> ExemptIn(ResourceProfile kind, ResourceContent content, JsonObject compared)
+    {
+        try
+        {
+            var paths = ValuesIn(kind, content.Item).Select(PathOf).Except(ValuesIn(kind, compared).Select(PathOf))
+                .Where(path => !FieldPointer.IsPart(path) && !FieldPointer.IsAmong(path, kind.Copy.Fields));
+            var unshown = kind.Copy.Compares.Where(field => JsonTree.At(content.Item, field.Segments) is null).Select(FieldPointer.Of);
+            return [.. paths.Concat(unshown).Select(FieldNames.Of)];
+        }
+        catch (InvalidOperationException)
+        {
+            return [];
+        }
+    }
+}

@@ -1,0 +1,118 @@
+using System.Text;
+using Cheops.Agent.Identity;
+using Cheops.Agent.Interception;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Baselines;
+using Cheops.Agent.Replication.Execution.Jobs;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Copies;
+using Cheops.Agent.Replication.Instance.Credentials;
+using Cheops.Agent.Replication.Instance.Reading;
+using Cheops.Agent.Replication.Instance.Sending;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Resources;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Watching;
+
+/// <summary>What one read has shown of a replica. <see cref="LookState.Gone"/> is any 404 here, which may only hide it.</summary>
+internal sealed record Sight(LookState State)
+{
+    /// <summary>Null unless the replica is present, and its fields can be watched.</summary>
+    public ReplicaFields? Fields { get; init; }
+
+    /// <summary>Null for a response to a change, and for a HEAD.</summary>
+    public ContentRead? Read { get; init; }
+
+    /// <summary>The service's reply; the default where none was asked for.</summary>
+    public ServiceReply Reply { get; init; }
+
+    /// <summary>Whether the replica is data, or too large for a document.</summary>
+    public bool IsBulky { get; init; }
+}
+
+/// <summary>Reads this site's replicas as the fields that a baseline watches.</summary>
+internal sealed class ReplicaViewer(ReplicationContext context, LocalInstance instance, IReplicaVariant variants, CredentialSeal seal)
+{
+    /// <summary>How long a read may take that only checks a replica.</summary>
+    private const int ReadTimeMaxMs = 10_000;
+
+    private readonly byte[] _secret = seal.DeriveKey("baselines");
+
+    public Baseline BaselineOf(ReplicantKey key, ReplicaNote note) =>
+        new(note.Fields, [.. _secret, .. Encoding.UTF8.GetBytes($"{key.Service}\0{key.Collection}\0{key.MetaId}\0")], note.HasBaseline);
+
+    /// <summary>The site's own read of a replicant, as operators' commands make it.</summary>
+    public DecodedOperation AsOperator(ReplicantRecord record) =>
+        instance.Operations.Read(Principal.OperatorOf(record, context.ProfileOf(record.Key)), record);
+
+    /// <summary>Whether the service gets neither a user nor a credential with an operation's reads.</summary>
+    public bool IsAnonymous(DecodedOperation reader) => reader is { User: "", Credentials.IsEmpty: true }
+        && !(reader.IsSiteOperation && instance.Client.HasSiteCredential(reader.Replicant.Service));
+
+    /// <summary>Reads a replica as an operation's user. A failure is reported in the result, not thrown.</summary>
+    /// <param name="record">The replicant, with this site's id.</param>
+    /// <param name="reader">Supplies the user.</param>
+    /// <param name="isBulky">Whether a HEAD is to show only that it exists.</param>
+    /// <param name="cancellation">Aborts the read.</param>
+    public async Task<Sight> ReadAsync(ReplicantRecord record, DecodedOperation reader, bool isBulky, CancellationToken cancellation)
+    {
+        var localId = record.LocalIds[context.Site];
+        if (context.ResourceOf(record) is not { HasNoItems: false } kind || ReplicaContents.WhyNoPath(localId) is not null)
+            return new(LookState.Unreadable);
+
+        using var deadline = context.DeadlineIn(ReadTimeMaxMs, cancellation);
+        reader = reader with { Replicant = record.Key, Resource = record.Resource };
+        if (isBulky || kind.IsVerbatim)
+        {
+            var options = ReadOptions.WithFallback | ReadOptions.HeadOnly;
+            var head = await instance.Reader.GetAsync(reader, record.Key.ItemPath(localId), options, deadline.Token);
+            return new(StateOf(head)) { Reply = head, IsBulky = true };
+        }
+
+        var query = new ContentQuery(reader, localId, ReadOptions.WithFallback | ReadOptions.Outline)
+        {
+            OfUser = reader.IsSiteOperation ? instance.Contents.UserQuery(kind, record) : "",
+        };
+        return SightOf(record, await instance.Contents.ReadAsync(query, deadline.Token));
+    }
+
+    /// <summary>What a read shows that was made for another purpose too.</summary>
+    public Sight SightOf(ReplicantRecord record, ContentRead read)
+    {
+        var sight = new Sight(StateOf(read.Reply)) { Read = read, Reply = read.Reply };
+        if (read is not { Content: { } content, Reply.Response: { } item } || context.ResourceOf(record) is not { } kind) return sight;
+        if (read.IsOtherThan(record.TiedAt(context.Site), context.Site)) return sight with { State = LookState.Gone };
+        if (Termination.IsTerminating(kind.Rules.Resources, item.Body) && kind.Traits.EchoesWrites) return sight with { State = LookState.Gone };
+        if (kind.Rest is { } rest && ResourceReadiness.Of(rest, item.Body).Kind == ReadinessKind.Busy) sight = sight with { State = LookState.Busy };
+
+        // Another version of an API has other fields.
+        if (read.Key != record.Key) return sight;
+        return item.IsOutline || (!content.IsJson && item.Body.Length > Bounds.BodyMemorySizeMax)
+            ? sight with { IsBulky = true }
+            : sight with { Fields = FieldsOf(record, kind, content, item.Body) };
+    }
+
+    /// <summary>The fields in the response to a change; null unless that is a JSON object.</summary>
+    public ReplicaFields? FieldsIn(ReplicantRecord record, DecodedOperation operation, BufferedResponse? response)
+    {
+        if (response is not { Status: 200 or 201, IsOutline: false } || response.Body.Span.TrimStart(" \t\r\n"u8) is not [(byte)'{', ..])
+            return null;
+        var body = instance.Ids.ToMeta(record.Key, record.Key.ItemPath(record.LocalIds[context.Site]), response.Body);
+        return ResourceContent.Of(body.Span) is { IsJson: true } content ? FieldsOf(record, operation.ResourceProfile!, content, body) : null;
+    }
+
+    private ReplicaFields? FieldsOf(ReplicantRecord record, ResourceProfile kind, ResourceContent content, ReadOnlyMemory<byte> body) =>
+        FieldSelection.Of(kind, record.Key, [.. variants.VaryingFields(record), .. kind.Fixed], content, body);
+
+    private static LookState StateOf(ServiceReply reply) => reply.Response?.Status switch
+    {
+        200 => LookState.Present,
+        404 or 410 => LookState.Gone,
+        null => LookState.Unknown,
+        var status when ServiceStatus.IsBusy(status.Value) && status != 501 => LookState.Unknown,
+        _ => LookState.Unreadable,
+    };
+}
