@@ -54,6 +54,13 @@ groups:
           summary: "Operations that have failed at {{ $labels.cheops_member }}: {{ $value }}"
           description: "Run 'cheops operations', fix the cause, and resolve each with 'retry' or 'skip'."
 
+      - alert: CheopsOperationUnauthorized
+        expr: cheops_operations_unauthorized > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Operations whose credentials {{ $labels.cheops_member }} refuses: {{ $value }}"
+          description: "Run 'cheops operations' there. With CHEOPS_SERVICE_CREDENTIAL, 'retry' uses the site's own credential."
+
       - alert: CheopsGroupUnavailable
         expr: cheops_groups_unavailable > 0
         for: 1m
@@ -86,6 +93,21 @@ groups:
           summary: "{{ $labels.cheops_peer }} is unreachable from {{ $labels.instance }}"
           description: "Run 'cheops ping {{ $labels.cheops_peer }}': it names the step that fails."
 
+      - alert: CheopsSiteReportedDown
+        expr: cheops_site_reported_down > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "A neighbour cannot reach {{ $labels.cheops_peer }}"
+          description: "Run 'cheops ping SITE', which names the step that fails."
+
+      - alert: CheopsMemberAlerting
+        expr: cheops_member_alert > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.cheops_member }} reports {{ $labels.alert }}"
+          description: "Run 'cheops status' at that site."
+
       - alert: CheopsServiceFailing
         expr: cheops_service_consecutive_errors > 2
         for: 1m
@@ -100,7 +122,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Replicas that are missing or different at {{ $labels.cheops_member }}: {{ $value }}"
-          description: "Run 'cheops replicants check', then 'cheops replicants repair PATH' at a site whose replica is right."
+          description: "Run 'cheops status', which names the resource, the wrong site and the repair."
 
       - alert: CheopsMemberLagging
         expr: cheops_member_lag_seconds > 300

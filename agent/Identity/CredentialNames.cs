@@ -4,7 +4,8 @@ namespace Cheops.Agent.Identity;
 internal static class CredentialNames
 {
     // Parts of names that applications give to fields, parameters and resources with credentials, such as X-Service-Token or api_key.
-    private static readonly string[] Words = ["token", "secret", "passw", "credential", "api-key", "apikey", "auth-key", "cookie", "authorization"];
+    private static readonly string[] Words =
+        ["token", "secret", "passw", "credential", "api-key", "apikey", "auth-key", "cookie", "authorization"];
 
     /// <summary>Whether a name says that what has it is, or holds, a credential.</summary>
     public static bool Has(string name) => Words.Any(word => name.Contains(word, StringComparison.OrdinalIgnoreCase));

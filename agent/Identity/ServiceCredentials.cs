@@ -103,7 +103,7 @@ internal sealed class ServiceCredentials(ImmutableArray<ICredentialFormat> forma
     {
         var credential = CredentialOf(service);
         if (credential.Account is not { } account)
-            return (Encoding.ASCII.GetBytes($"Authorization: {credential.Authorization}\r\n"), DateTimeOffset.MaxValue);
+            return (Encoding.ASCII.GetBytes(credential.Headers), DateTimeOffset.MaxValue);
         var issued = await account.ObtainAsync(IssuerOf(account), service, "", cancellation);
         return (issued.Headers, issued.ExpiresAt - TimeSpan.FromMilliseconds(Bounds.TokenRenewBeforeMs));
     }

@@ -15,8 +15,11 @@ namespace Cheops.Agent.Profiles;
 public sealed record ApplyProfile(string Field, string Value, ImmutableArray<FieldPath> Keeps)
 {
     /// <summary>Whether a request is by such a client: its reads and its changes have the field.</summary>
-    internal bool IsBy(RequestHead head) =>
-        head.TryGet(Encoding.ASCII.GetBytes(Field.ToLowerInvariant()), out var line) && Ascii.Equals(head.Value(line), Value);
+    internal bool IsBy(RequestHead head) => head.TryGet(Encoding.ASCII.GetBytes(Field.ToLowerInvariant()), out var line)
+        && (Ascii.Equals(head.Value(line), Value) || Previews.Contains(Encoding.ASCII.GetString(head.Value(line))));
+
+    /// <summary>The values of the field by which a client says that it shows what applying would change.</summary>
+    public ImmutableArray<string> Previews { get; init; } = [];
 
     /// <summary>The values of the field by which a client says that it only shows what it reads, and creates nothing.</summary>
     public ImmutableArray<string> Shows { get; init; } = [];
@@ -37,8 +40,8 @@ public sealed record ApplyProfile(string Field, string Value, ImmutableArray<Fie
         var isField = colon > 0 && colon + 2 < text.Length && text[..colon].All(static c => char.IsAsciiLetterOrDigit(c) || c == '-') && text.All(static c => c is >= ' ' and <= '~');
         if (text.Length > 0 && !isField) apply.Mistake(apply.PathOf("read"), $"'{text}' is not a field with a value, such as Kubectl-Command: kubectl apply");
         var keeps = apply.Has("keeps") ? apply.Each("keeps", FieldPath.Parse, ResourceReader.AField) : [];
-        var shows = apply.Texts("shows");
+        var (shows, previews) = (apply.Texts("shows"), apply.Texts("previews"));
         apply.Done();
-        return isField ? new ApplyProfile(text[..colon], text[(colon + 2)..], keeps) { Shows = shows } : null;
+        return isField ? new ApplyProfile(text[..colon], text[(colon + 2)..], keeps) { Shows = shows, Previews = previews } : null;
     }
 }

@@ -16,7 +16,11 @@ public sealed record CopyProfile
     public ImmutableArray<FieldValue> RefusedWith { get; init; } = [];
 
     /// <summary>Whether one stands for data that no copy has, so that a repair must not delete it to create it anew.</summary>
-    public bool HoldsData { get; init; }
+    /// <remarks>Null where the profile does not say.</remarks>
+    public bool? HoldsData { get; init; }
+
+    /// <summary>Whether deleting one may destroy more than a read shows.</summary>
+    public bool MayHoldData => HoldsData != false || Refused.Length > 0;
 
     /// <summary>The fields that a create takes, and that are compared; empty for all that do not belong to a site.</summary>
     public ImmutableArray<FieldPath> Fields { get; init; } = [];

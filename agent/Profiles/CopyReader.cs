@@ -22,14 +22,14 @@ internal static class CopyReader
     private const string ATarget = "a path that begins with / or with {item}, such as {item}/members";
 
     /// <returns>Null when the resource has no such member.</returns>
-    public static CopyProfile? Read(ProfileObject resource, List<ProfileMistake> mistakes)
+    public static CopyProfile? Read(ProfileObject resource, CopyProfile defaults, List<ProfileMistake> mistakes)
     {
         if (resource.Object("copy") is not { } document) return null;
         var copy = new CopyProfile
         {
             Refused = document.Text("refused") ?? "",
             RefusedWith = document.Each("refusedWith", FieldValue.Parse, AValue),
-            HoldsData = document.Flag("holdsData"),
+            HoldsData = document.Has("holdsData") ? document.Flag("holdsData") : defaults.HoldsData is false ? false : null,
             Fields = document.Each("fields", NamedField, ANamedField),
             Compares = document.Each("compares", NamedField, ANamedField),
             Headers = ReadHeaders(document.Object("headers")),

@@ -113,7 +113,7 @@ internal sealed class ResourceReader
             Bookkeeping = ReadFields(document, "bookkeeping", otherwise.Bookkeeping),
             Keys = document.Has("keys") ? [.. document.Texts("keys")] : otherwise.Keys,
             EqualBy = ReadFields(document, "equalBy", otherwise.EqualBy),
-            Copy = CopyReader.Read(document, _mistakes) ?? otherwise.Copy,
+            Copy = CopyReader.Read(document, otherwise.Copy, _mistakes) ?? otherwise.Copy,
             HoldsOthers = document.Choice("spreads", otherwise.HoldsOthers, ("whole", false), ("contents", true)),
             Divisible = document.Has("divisible") ? document.Each("divisible", ReadNumber, "a field by names alone, such as spec.replicas") : otherwise.Divisible,
             Indivisible = document.Has("indivisible") ? document.Each("indivisible", static text => ReadBodyMark(text) is { Value: not null } mark ? mark : null, "a field with a value, such as spec.completionMode=Indexed") : otherwise.Indivisible,

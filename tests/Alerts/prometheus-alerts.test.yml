@@ -97,6 +97,21 @@ tests:
               description: "Run 'cheops operations', fix the cause, and resolve each with 'retry' or 'skip'."
       - {alertname: CheopsOperationFailed, eval_time: 10m}
 
+  - name: CheopsOperationUnauthorized
+    interval: 1m
+    input_series:
+      - {series: 'cheops_operations_unauthorized{cheops_member="Site2",instance="a:7070"}', values: "0+0x1 1+0x7 0+0x2"}
+    alert_rule_test:
+      - {alertname: CheopsOperationUnauthorized, eval_time: 1m}
+      - alertname: CheopsOperationUnauthorized
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: critical, cheops_member: Site2, instance: "a:7070"}
+            exp_annotations:
+              summary: "Operations whose credentials Site2 refuses: 1"
+              description: "Run 'cheops operations' there. With CHEOPS_SERVICE_CREDENTIAL, 'retry' uses the site's own credential."
+      - {alertname: CheopsOperationUnauthorized, eval_time: 10m}
+
   - name: CheopsGroupUnavailable
     interval: 1m
     input_series:
@@ -126,6 +141,36 @@ tests:
               summary: "The service kube does not respond at Site1"
               description: "Start the service there, or correct its address in CHEOPS_SERVICES."
       - {alertname: CheopsServiceDown, eval_time: 10m}
+
+  - name: CheopsSiteReportedDown
+    interval: 1m
+    input_series:
+      - {series: 'cheops_site_reported_down{cheops_peer="Site4",instance="a:7070"}', values: "0+0x1 1+0x7 0+0x2"}
+    alert_rule_test:
+      - {alertname: CheopsSiteReportedDown, eval_time: 2m}
+      - alertname: CheopsSiteReportedDown
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: warning, cheops_peer: Site4, instance: "a:7070"}
+            exp_annotations:
+              summary: "A neighbour cannot reach Site4"
+              description: "Run 'cheops ping SITE', which names the step that fails."
+      - {alertname: CheopsSiteReportedDown, eval_time: 10m}
+
+  - name: CheopsMemberAlerting
+    interval: 1m
+    input_series:
+      - {series: 'cheops_member_alert{cheops_member="Site2",alert="CheopsDiskFull",instance="a:7070"}', values: "0+0x1 1+0x7 0+0x2"}
+    alert_rule_test:
+      - {alertname: CheopsMemberAlerting, eval_time: 1m}
+      - alertname: CheopsMemberAlerting
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: warning, cheops_member: Site2, alert: CheopsDiskFull, instance: "a:7070"}
+            exp_annotations:
+              summary: "Site2 reports CheopsDiskFull"
+              description: "Run 'cheops status' at that site."
+      - {alertname: CheopsMemberAlerting, eval_time: 10m}
 
   - name: CheopsServiceFailing
     interval: 1m
@@ -185,7 +230,7 @@ tests:
           - exp_labels: {severity: warning, cheops_member: Site2, instance: "a:7070"}
             exp_annotations:
               summary: "Replicas that are missing or different at Site2: 4"
-              description: "Run 'cheops replicants check', then 'cheops replicants repair PATH' at a site whose replica is right."
+              description: "Run 'cheops status', which names the resource, the wrong site and the repair."
       - {alertname: CheopsReplicaDiffers, eval_time: 10m}
 
   - name: CheopsMemberLagging

@@ -56,7 +56,7 @@ internal sealed class AttemptRunner(
         if (isProvisional && !job.Operation.TiesAt(context.Site) && !job.Operation.IsDoneAt(context.Site))
             return new(ExecutionOutcome.NoReplica($"no change has tied the equal resource of {context.Site}, so it stays its own"));
         if (containers?.Handles(job) == true) return await containers.RunAsync(attempt with { Job = job }, RunAsync);
-        if (isProvisional) job = job with { Replicant = job.Replicant!.TiedAt(context.Site) };
+        job = job with { Replicant = (isProvisional ? job.Replicant!.TiedAt(context.Site) : job.Replicant)?.WithoutAdoptionAt(context.Site) };
         job = job with { Operation = job.Operation.WithFallback(new(job.MayUseSiteCredential, attempt.Context.ReadSuccessorsAsync)) };
         attempt = attempt with { Job = job with { IsTagDemanded = attempt.Retry.IsTagDemanded } };
         try
@@ -66,6 +66,7 @@ internal sealed class AttemptRunner(
             var result = job.Operation.IsDoneAt(context.Site) ? new(await DoneBeforeAsync(attempt))
                 : VerbatimRunner.Handles(job.Operation) ? await verbatim.RunAsync(attempt)
                 : await variants.RunAsync(attempt, job.Decides ? DecideAsync : one => readiness.FollowUntilReadyAsync(one, FollowAsync));
+            if (attempt.Retry.HasFoundOwn && result.Outcome is { Kind: OutcomeKind.Done } over) result = new(conflicts.Adopted(job, over));
             if (IsLikelyRefused(job) && !attempt.Retry.HasSucceeded && result.Outcome is { Kind: OutcomeKind.Done } inferred)
                 result = new(inferred with { Response = null });
 

@@ -58,20 +58,33 @@ internal sealed class NameConflictResolver(
         var reply = await sender.ReplaceAsync(job, existing.Body, "PUT", cancellation);
         return reply.Response switch
         {
-            { Status: < 300 } response => await outcomes.DoneAsync(job, response, job.View.Key.MetaId),
+            { Status: < 300 } response => Adopted(job, await outcomes.DoneAsync(job, response, job.View.Key.MetaId)),
             { } response => ExecutionOutcome.Refused(response),
             null => throw new IOException(reply.Describe()),
         };
     }
 
+    /// <summary>The outcome of a create whose resource this site had before. A client's create warns of that.</summary>
+    public ExecutionOutcome Adopted(ExecutionJob job, ExecutionOutcome done)
+    {
+        if (job.View.Makes != job.View.Id) return done with { IsAdopted = true };
+        var mayHoldData = job.Operation.ResourceProfile?.Copy.MayHoldData != false;
+        var identity = mayHoldData ? Adoptions.Marked(done.Result.Identity) : done.Result.Identity;
+        return Remarked(job, done, identity, Adoptions.Describe(job.View.Key, context.Site, mayHoldData));
+    }
+
     private async Task<ExecutionOutcome> TakeAsync(ExecutionJob job, BufferedResponse existing, bool isEqual)
     {
         var done = await outcomes.DoneAsync(job, existing, job.View.Key.MetaId);
-        if (!job.Operation.ResourceProfile.IsContainer()) return done;
+        if (!job.Operation.ResourceProfile.IsContainer()) return Adopted(job, done);
         var remark = (isEqual ? "" : "it differs there. ") + Containers.Describe(job.View.Key, context.Site);
+        return Remarked(job, done, Containers.Marked(done.Result.Identity), remark);
+    }
+
+    private ExecutionOutcome Remarked(ExecutionJob job, ExecutionOutcome done, string identity, string remark)
+    {
         context.Events.Publish(new ReplicaRemark(job.View.Key, remark));
-        var result = done.Result with { Identity = Containers.Marked(done.Result.Identity), Excerpt = Excerpts.Of(remark) };
-        return done with { Result = result };
+        return done with { IsAdopted = true, Result = done.Result with { Identity = identity, Excerpt = Excerpts.Of(remark) } };
     }
 
     private async Task<string?> WhyNotTiedAsync(ExecutionJob job, BufferedResponse existing, CancellationToken cancellation)

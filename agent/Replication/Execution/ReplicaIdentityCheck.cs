@@ -279,11 +279,14 @@ internal sealed class ReplicaIdentityCheck(
         // A PUT would erase those fields, so the journal must show that it has found the name free.
         var mayBeSent = attempt.Retry.MayBeExecuted
             && (operation.Method != "PUT" || job.IsForgotten || journal.Find(operation.Id) is not null);
-        if (creates.MayHaveMade(job, item) == true
-            && (mayBeSent || ReplicaIds.IsUnique(resource, job.View.Key.MetaId)
-                || (!resource.IsContainer() && operation.DifferencesFrom(item.Body, requests.Desired(operation)) is [])))
+        if (creates.MayHaveMade(job, item) == true)
         {
-            return IdentityCheckResult.Here;
+            if (mayBeSent || ReplicaIds.IsUnique(resource, job.View.Key.MetaId)) return IdentityCheckResult.Here;
+            if (!resource.IsContainer() && operation.DifferencesFrom(item.Body, requests.Desired(operation)) is [])
+            {
+                attempt.Retry.HasFoundOwn = true;
+                return IdentityCheckResult.Here;
+            }
         }
 
         var doubt = mayBeSent ? ". An attempt without a response may have made it: look at it" : "";

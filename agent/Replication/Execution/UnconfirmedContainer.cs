@@ -7,23 +7,26 @@ namespace Cheops.Agent.Replication.Execution;
 
 /// <summary>
 /// Executes the operations on a container that this site had before (<see cref="Containers"/>). They leave the container alone. A deletion
-/// deletes the replicas in it one by one, as its user, since the other sites' containers have taken theirs along.
+/// deletes the replicas in it one by one, as its user, since the other sites' containers have taken theirs along. A deletion leaves
+/// an adopted resource (<see cref="Adoptions"/>) in the same way.
 /// </summary>
 internal sealed class UnconfirmedContainer(ReplicationContext context, ResourceIndex index, GroupRegistry groups)
 {
     private readonly string _site = context.Site;
 
     /// <summary>Writes are routed past such a site, so it decides only the change that adopts, or in the place of another site.</summary>
-    public bool Handles(ExecutionJob job) => job.Replicant?.IsUnconfirmedAt(_site) == true
-        && job.Operation is not { Kind: OperationKind.Create, Method: "POST" }
-        && job is not { Decides: true, View: { IsTakenOver: false, Kind: OperationKind.Update } };
+    public bool Handles(ExecutionJob job) => job.Operation.Kind == OperationKind.Delete
+        ? job.Replicant?.OutlivesDeletionAt(_site) == true
+        : job.Replicant?.IsUnconfirmedAt(_site) == true && job.Operation is not { Kind: OperationKind.Create, Method: "POST" }
+            && job is not { Decides: true, View: { IsTakenOver: false, Kind: OperationKind.Update } };
 
     /// <param name="attempt">The attempt.</param>
     /// <param name="run">Makes an attempt at an ordinary operation.</param>
     public async Task<AttemptResult> RunAsync(Attempt attempt, Func<Attempt, Task<AttemptResult>> run)
     {
         var (job, operation) = (attempt.Job, attempt.Operation);
-        var reason = Containers.Describe(operation.Replicant, _site);
+        var isAdopted = job.Replicant!.IsAdoptedAt(_site);
+        var reason = isAdopted ? Adoptions.Describe(operation.Replicant, _site, true) : Containers.Describe(operation.Replicant, _site);
         if (job is { Decides: true, View.IsTakenOver: true }) return new(ExecutionOutcome.InDoubt(reason));
         if (job.Decides) return new(ExecutionOutcome.Without(OutcomeKind.Refused, 409, reason));
         if (operation.Kind != OperationKind.Delete) return new(ExecutionOutcome.Without(OutcomeKind.Absent, 0, reason));
@@ -54,7 +57,7 @@ internal sealed class UnconfirmedContainer(ReplicationContext context, ResourceI
 
         return new(ExecutionOutcome.NoReplica(
             $"{_site} had {operation.Replicant.MetaId} before and has not confirmed it as a replica, so it stays there "
-            + $"with what is {_site}'s own. The replicants in it are deleted"));
+            + $"with what is {_site}'s own{(isAdopted ? "" : ". The replicants in it are deleted")}"));
 
         bool IsEarlierHere(OperationView other) => other.IsOpenAt(_site) && other.AtUnixMs <= operation.AtUnixMs;
     }

@@ -32,7 +32,8 @@ internal static class Containers
         : identity.Length > 0 && Encoding.UTF8.GetByteCount(identity) + Mark.Length <= Bounds.IdentitySizeMax ? identity + Mark
         : ResourceIdentity.ByName + Mark;
 
-    public static string Unmarked(string identity) => IsMarked(identity) ? identity[..^Mark.Length] : identity;
+    public static string Unmarked(string identity) =>
+        IsMarked(identity) ? identity[..^Mark.Length] : ResourceIdentity.WithoutAdoption(identity);
 
     public static bool IsUnconfirmedAt(this ReplicantRecord record, string site) =>
         record.Identities.TryGetValue(site, out var identity) && IsMarked(identity) && record.LocalIds.ContainsKey(site);

@@ -129,12 +129,13 @@ internal sealed class RecordUpdater(string site, ReplicantStore store, GroupNote
     // ---- changes ----
 
     /// <summary>Records the identity by which this site's replica differs from other resources of its name.</summary>
-    public void RememberIdentity(GroupId group, ReplicantKey key, OperationId createdBy, string identity)
+    public void RememberIdentity(GroupId group, ReplicantKey key, OperationId createdBy, string identity, bool isConfirmed)
     {
         lock (store.Gate)
         {
-            if (store.Find(group, key) is { } record && record.CreatedBy == createdBy && record.LocalIds.ContainsKey(site))
-                store.Update(record with { Identities = record.Identities.SetItem(site, identity) });
+            if (store.Find(group, key) is not { } record || record.CreatedBy != createdBy || !record.LocalIds.ContainsKey(site)) return;
+            if (record.IsAdoptedAt(site) && !isConfirmed) identity = Adoptions.Marked(identity);
+            store.Update(record with { Identities = record.Identities.SetItem(site, identity) });
         }
     }
 
@@ -143,7 +144,7 @@ internal sealed class RecordUpdater(string site, ReplicantStore store, GroupNote
     {
         lock (store.Gate)
         {
-            if (confirmed.Site != site && Newest(group, confirmed.Key) is { } record && record.IsUnconfirmedAt(confirmed.Site))
+            if (confirmed.Site != site && Newest(group, confirmed.Key) is { } record && record.OutlivesDeletionAt(confirmed.Site))
                 store.Update(record with { Identities = record.Identities.SetItem(confirmed.Site, confirmed.Identity) });
         }
     }
@@ -334,7 +335,8 @@ internal sealed class RecordUpdater(string site, ReplicantStore store, GroupNote
     };
 
     // An entry that is applied again, or another site's record, must not undo a person's confirmation here.
-    private bool IsConfirmed(ReplicantRecord own, string atSite, string identity) => atSite == site && Containers.IsMarked(identity)
+    private bool IsConfirmed(ReplicantRecord own, string atSite, string identity) =>
+        atSite == site && (Containers.IsMarked(identity) || Adoptions.IsMarked(identity))
         && own.LocalIds.ContainsKey(site) && own.Identities.GetValueOrDefault(site) == Containers.Unmarked(identity);
 
     // A site that is added again gets a new replica. The terminating one from its former membership is not that replica.
@@ -355,7 +357,7 @@ internal sealed class RecordUpdater(string site, ReplicantStore store, GroupNote
             IsTerminating = existing.IsTerminating,
             Identities = existing.Identities.TryGetValue(site, out var identity)
                 && (!received.Identities.TryGetValue(site, out var told) || IsConfirmed(existing, site, told)
-                    || (existing.IsUnconfirmedAt(site) && Containers.Unmarked(identity) == told))
+                    || (existing.OutlivesDeletionAt(site) && Containers.Unmarked(identity) == told))
                 ? received.Identities.SetItem(site, identity)
                 : received.Identities,
         };

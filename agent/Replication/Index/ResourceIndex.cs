@@ -351,8 +351,8 @@ internal sealed class ResourceIndex : IReplicantIndex
     public void Import(ReplicantRecord record) => _updater.Import(record);
 
     /// <inheritdoc cref="RecordUpdater.RememberIdentity"/>
-    public void RememberIdentity(GroupId group, ReplicantKey key, OperationId createdBy, string identity) =>
-        _updater.RememberIdentity(group, key, createdBy, identity);
+    public void RememberIdentity(GroupId group, ReplicantKey key, OperationId createdBy, string identity, bool isConfirmed = false) =>
+        _updater.RememberIdentity(group, key, createdBy, identity, isConfirmed);
 
     /// <inheritdoc cref="RecordUpdater.Confirm"/>
     public void Confirm(GroupId group, ConfirmedEntry confirmed) => _updater.Confirm(group, confirmed);

@@ -187,7 +187,7 @@ internal sealed class NeedCarrier(
         var kind = found.Need.Kind;
         if (found.Shown is not { } shown || found.Lacking.Count + AwayOf(plan, found).Count == 0) return "";
         if (plan.Wanted.Contains(found.Key)) return null;
-        if (kind.WhyNeverCopied.Length > 0 || kind.Copy.HoldsData || found.IsNameTaken || found.Namesakes.Count > 0) return "";
+        if (kind.WhyNeverCopied.Length > 0 || kind.Copy.HoldsData is true || found.IsNameTaken || found.Namesakes.Count > 0) return "";
         if (IsOnce(plan, found.Need)) return "it is made once";
         var isOfSite = RequestMarks.AnyIn(kind, kind.StaysHere, shown.Body) || kind.Rules.Resources.IsOfControllers(shown.Body);
         if (found.Record is null && isOfSite) return "a controller has written it";

@@ -84,7 +84,7 @@ internal sealed class NeedFinding(Need need, ReplicantRecord? record)
     {
         string[] sites = [.. Lacking.Count > 0 ? Lacking : Away];
         if (need.Kind.WhyNeverCopied is { Length: > 0 } reason) return $"it cannot be copied: {reason}";
-        if (need.Kind.Copy.HoldsData) return $"a volume's data are not copied, so create one for {Names(sites)}";
+        if (need.Kind.Copy.HoldsData is true) return $"a volume's data are not copied, so create one for {Names(sites)}";
         if (IsNameTaken) return $"another user's replicant has its name, so create it with the scope {string.Join(", and with ", sites)}";
         if (record is not null && Array.TrueForAll(sites, record.LocalIds.ContainsKey)
             && record.LocalIds.Keys.FirstOrDefault(site => !Lacking.Contains(site) && (site == self || Shown is null)) is { } intact)

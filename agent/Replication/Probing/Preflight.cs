@@ -42,6 +42,7 @@ internal sealed class Preflight(
     public const string LinkService = "cheops.trials";
 
     private const string ReferencesPath = "/references";
+    private const string DryRunPath = "/dry-run";
 
     // The last byte of a response. Agents of the earlier releases read any value but 0 as "exists".
     private const byte Exists = 1;
@@ -78,6 +79,14 @@ internal sealed class Preflight(
         var request = new ProposedEntry(change.WithBody(default) with { Kind = OperationKind.Update }).Encode();
         var refusals = await Task.WhenAll(Askable(change, sites).Select(site => AskAsync(site.Name, ReferencesPath, request)));
         return refusals.FirstOrDefault(refusal => refusal is not null);
+    }
+
+    /// <summary>Has those of the sites that are up dry-run a change, and returns their refusals.</summary>
+    public async Task<IEnumerable<PreflightRefusal>> TryAsync(DecodedOperation change, ImmutableArray<string> sites)
+    {
+        if (!change.BodyHash.IsEmpty) return [];
+        var request = new ProposedEntry(change with { Kind = OperationKind.Update }).Encode();
+        return (await Task.WhenAll(Askable(change, sites).Select(site => AskAsync(site.Name, DryRunPath, request)))).OfType<PreflightRefusal>();
     }
 
     /// <summary>Asks both questions of an optimistic operation at once; null when no site objects.</summary>
@@ -140,11 +149,12 @@ internal sealed class Preflight(
     protected override async Task<AgentResponse> HandleAsync(AgentRequest request)
     {
         if (request.Body is not { } body || GroupEntry.Decode(body) is not ProposedEntry { Operation: var sent }) return new(400);
-        if (request.Target != ReferencesPath && sent.Kind != OperationKind.Create) return new(400);
+        if (request.Target is not (ReferencesPath or DryRunPath) && sent.Kind != OperationKind.Create) return new(400);
 
         var operation = context.Decode(sent.SentBy(request.Site));
         var refusal = client.WhyNotAllowed(operation) is { } reason ? new PreflightRefusal(context.Site, 403, reason, AlreadyExists: false)
             : request.Target == ReferencesPath ? await CompareReferencesAsync(operation)
+            : request.Target == DryRunPath ? await TryHereAsync(operation)
             : HasPrerequisiteLeft(context.Site, operation) || IsForTheLog(operation) ? null
             : await CheckAsync(variants.ForThisSite(operation, null, isDecided: false));
         if (refusal is { AlreadyExists: true } && IsForTheLog(operation)) refusal = null;
@@ -177,6 +187,12 @@ internal sealed class Preflight(
             !IsAttempt(change, open) && open.Key.Service == change.Replicant.Service
             && open.AsReported().Steps.Contains(SiteStep.Pending);
     }
+
+    // A conflict only says that the request names a version of the client's site, which a following site is not sent.
+    private async Task<PreflightRefusal?> TryHereAsync(DecodedOperation change) =>
+        await dryRuns.FindRefusalAsync(change, asSent: false) is { Status: not (409 or 412) } response
+            ? new(context.Site, response.Status, ResponseText.MessageIn(Encoding.UTF8.GetString(response.Body.Span)), AlreadyExists: false)
+            : null;
 
     private async Task<PreflightRefusal?> CheckAsync(DecodedOperation create)
     {

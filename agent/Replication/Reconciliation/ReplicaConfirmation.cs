@@ -29,9 +29,9 @@ internal sealed class ReplicaConfirmation(ReplicationContext context, GroupRegis
 
         var identity = ResourceIdentity.Of(context.ResourceOf(record), item.Body.Span);
         if (identity.Length == 0) identity = ResourceIdentity.ByName;
-        if (groups.Find(record.Group) is { } group)
-            await group.ConfirmAsync(record.Key, identity, context.ResourceOf(record).IsContainer(), cancellation);
-        index.RememberIdentity(record.Group, record.Key, record.CreatedBy, identity);
+        var isShared = context.ResourceOf(record).IsContainer() || record.IsAdoptedAt(context.Site);
+        if (groups.Find(record.Group) is { } group) await group.ConfirmAsync(record.Key, identity, isShared, cancellation);
+        index.RememberIdentity(record.Group, record.Key, record.CreatedBy, identity, isConfirmed: true);
         return null;
     }
 }

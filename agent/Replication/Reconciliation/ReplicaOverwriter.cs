@@ -29,7 +29,7 @@ internal sealed class ReplicaOverwriter(ReplicationContext context, BlobStore bl
     public string WhyNotRecreated(Original original) =>
         instance.Copier.WhyNotCopyable(original) is { Length: > 0 } reason ? reason
         : context.ResourceOf(original.Record) is { } kind
-            && (kind.Copy.HoldsData || kind.IsContainer() || kind.Copy.Parts.Any(part => part.Resource.Length > 0))
+            && (kind.Copy.HoldsData is true || kind.IsContainer() || kind.Copy.Parts.Any(part => part.Resource.Length > 0))
             ? "deleting it would delete what it holds"
             : "";
 

@@ -70,7 +70,8 @@ internal sealed record ReplicaCheck(string Site, ReplicaState State, string Deta
         if (!record.LocalIds.TryGetValue(site, out var localId))
             return backlog?.IsAwaitedAt(site) == false ? ReplicaState.Missing : ReplicaState.Awaited;
         if (record.IsUnconfirmedAt(site)) return ReplicaState.Unconfirmed;
-        return ReplicaIds.IsUnique(null, localId) ? ReplicaState.Known : record.Identities.GetValueOrDefault(site, "") switch
+        var identity = ResourceIdentity.WithoutAdoption(record.Identities.GetValueOrDefault(site, ""));
+        return ReplicaIds.IsUnique(null, localId) ? ReplicaState.Known : identity switch
         {
             "" => ReplicaState.Unconfirmed,
             ResourceIdentity.ByName => ReplicaState.KnownByNameOnly,

@@ -32,6 +32,11 @@ internal static class CommonPhases
             Phase.RouteOnly,
             steps.RouteOnly)
 
+        // The same for a dry run that is tried at each site.
+        .With(
+            Phase.RouteDryRun,
+            steps.RouteDryRun)
+
         // Reads the body, and makes an operation that means the same at every site.
         .With(
             Phase.Capture,
@@ -41,6 +46,11 @@ internal static class CommonPhases
             steps.SiteLocalResource,
             steps.ResolveItemPath,
             steps.RefuseRenaming)
+
+        // What would each site say to the write? A dry run ends here.
+        .With(
+            Phase.DryRun,
+            steps.TryAtEachSite)
 
         // Which sites does the operation concern? Perhaps this one alone.
         .With(

@@ -6,6 +6,7 @@ using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Capture;
 using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Agent.Replication.Writes.Route;
 using Cheops.Agent.Replication.Writes.Verbatim;
 using Cheops.Agent.Support;
 using Cheops.Proto.Operations;
@@ -24,6 +25,7 @@ internal sealed class WritePipeline
     private static readonly Phase[] OfUnplannedCreate = [Phase.Capture, Phase.Place, Phase.Sites, Phase.Content];
     private static readonly Phase[] OfCollection = [Phase.Capture, Phase.Place, Phase.Sites];
     private static readonly Phase[] OfOnly = [Phase.RouteOnly, Phase.Capture, Phase.Place];
+    private static readonly Phase[] OfDryRun = [Phase.Sites, Phase.RouteDryRun, Phase.Capture, Phase.DryRun];
 
     // From an operation to its decision. These run again after an objection, and for each replicant of a deleted collection.
     private static readonly Phase[] OfOperation = [Phase.Enter, Phase.Admit, Phase.Commit, Phase.Report];
@@ -70,7 +72,7 @@ internal sealed class WritePipeline
 
     private static Phase[] FirstPhasesOf(WriteContext write) => write.Source switch
     {
-        SiteSource.Plan => OfPlan,
+        SiteSource.Plan => RouteDryRun.IsForAllSites(write) ? OfDryRun : OfPlan,
         SiteSource.Only => OfOnly,
         SiteSource.Collection => OfCollection,
         _ => OfUnplannedCreate,

@@ -45,6 +45,10 @@ internal sealed class WriteSteps(WriteParts parts, VerbatimParts verbatim, Func<
 
     public IWriteStep RouteOnly => parts.RouteOnly;
 
+    public RouteDryRun RouteDryRun => new(Site, ForwardToMember);
+
+    public TryAtEachSite TryAtEachSite => new(parts, PreflightCreate);
+
     public RefuseUnidentified RefuseUnidentified { get; } = new();
 
     public RefuseDeclaredSize RefuseDeclaredSize { get; } = new();

@@ -19,6 +19,9 @@ public static class ResourceIdentity
     /// <summary>The identity of a resource that has only its name.</summary>
     public const string ByName = "-";
 
+    /// <summary>Ends the identity of a resource that its site had before a create adopted it.</summary>
+    public const string Adopted = "\n!adopted";
+
     private static readonly ConditionalWeakTable<ResourceProfile, Slots> Cache = [];
 
     /// <summary>
@@ -49,12 +52,17 @@ public static class ResourceIdentity
     /// <summary>Whether two identities are of the same resource; null when they have no values to compare.</summary>
     public static bool? AreSame(string one, string other)
     {
+        (one, other) = (WithoutAdoption(one), WithoutAdoption(other));
         if (one is "" or ByName || other is "" or ByName) return null;
         var pairs = one.Split('\n').Zip(other.Split('\n')).Where(pair => pair.First.Length > 0 && pair.Second.Length > 0).ToArray();
         return pairs.Length == 0
             ? null
             : pairs.All(pair => pair.First == pair.Second || AreSameTime(pair.First, pair.Second));
     }
+
+    /// <summary>An identity without the mark <see cref="Adopted"/>.</summary>
+    public static string WithoutAdoption(string identity) =>
+        identity.EndsWith(Adopted, StringComparison.Ordinal) ? identity[..^Adopted.Length] : identity;
 
     // Services round a time when they store it, and may respond to the create before that. So two times are the same if they are
     // at most one unit of the coarser one apart.

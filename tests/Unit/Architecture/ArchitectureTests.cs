@@ -205,7 +205,7 @@ public sealed class ArchitectureTests
         Assert.Equal(callers.Split(' '), CallersOf(method).Where(caller => caller != "Calls/UpstreamPool"));
 
     [Theory]
-    [InlineData("DriftScanner")]
+    [InlineData("ReplicaSweep")]
     [InlineData("RepairObserver")]
     [InlineData("RepairObstacles")]
     [InlineData("ReplicaChecks")]

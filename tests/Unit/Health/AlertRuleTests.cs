@@ -58,9 +58,24 @@ public sealed class AlertRuleTests
         ["CheopsOperationInDoubt"] = (With(Member(one => one.InDoubt.Add(new(7), Ago(1)))), "1 operation is in doubt at Site2"),
         ["CheopsOperationFailed"] = (With(Member(one => one.Failed.Add(new(7), Ago(1)))), "1 operation has failed at Site2"),
         ["CheopsMemberLagging"] = (With(Member(one => one.Pending.Add(new(7), Ago(301)))), "Site2 is 5 minutes behind"),
+        ["CheopsOperationUnauthorized"] = (
+            With(Member(one => one.Unauthorized.Add(new(7), Ago(1)), "Site1")),
+            "1 operation waits at Site1: its service refuses the user's credential"),
+        ["CheopsSiteReportedDown"] = (
+            Well with { Replication = new() { Unreachable = [("Site4", "Site2")] } },
+            "Site4 is unreachable from Site2, and has no link with this site"),
+        ["CheopsMemberAlerting"] = (
+            With(Member(one => one.Alerts = [new("CheopsDiskFull", "its disk is full")])), "Site2 reports: its disk is full"),
         ["CheopsReplicaDiffers"] = (
-            With(Member(one => (one.Differing, one.DifferingPath) = (2, "/v1/a;b"))),
-            "2 replicas at Site2 are missing or unlike another site's"),
+            Well with
+            {
+                Replication = new()
+                {
+                    Members = [Member(one => one.Differing = 2)],
+                    Findings = [new("Site2", "shop", "/v1/a;b", "price", IsWrong: true) { Text = "differs at Site2 in price" }],
+                },
+            },
+            "2 replicas at Site2 are missing or different; /v1/a;b differs at Site2 in price"),
         ["CheopsGroupUnavailable"] = (
             Well with { Replication = new() { Groups = [new("Site1 & Site2", null, "no majority")] } },
             "1 group accepts no changes here (Site1 & Site2: no majority)"),
@@ -135,7 +150,7 @@ public sealed class AlertRuleTests
             one.Failed.Add(new(7), Ago(9));
         });
         Assert.Equal($"cheops operations retry {new OperationId(7)} --site Site2", await LastCommandOf(With(failed)));
-        Assert.Equal("cheops replicants '/v1/a;b'", await LastCommandOf(Troubles["CheopsReplicaDiffers"].Vitals));
+        Assert.Equal("cheops replicants '/v1/a;b' -s shop", await LastCommandOf(Troubles["CheopsReplicaDiffers"].Vitals));
 
         static async Task<string> LastCommandOf(Vitals vitals) =>
             (string)(await StatusOf(vitals))["alerts"]![0]!["commands"]!.AsArray()[^1]!;
@@ -235,9 +250,9 @@ public sealed class AlertRuleTests
 
     private static long Ago(int seconds) => Now.AddSeconds(-seconds).ToUnixTimeMilliseconds();
 
-    private static MemberVitals Member(Action<MemberVitals> fill)
+    private static MemberVitals Member(Action<MemberVitals> fill, string site = "Site2")
     {
-        var member = new MemberVitals("Site2");
+        var member = new MemberVitals(site);
         fill(member);
         return member;
     }

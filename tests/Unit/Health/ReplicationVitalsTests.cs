@@ -38,7 +38,7 @@ public sealed class ReplicationVitalsTests : RecordedSites
 
         Assert.Equal(200, (await ApiAsync("Site1", $"POST operations/{id}/skip?site=Site2")).Status);
         await Sites.PassAsync(10_000);
-        Assert.Equal((0, 1, Web), (Of("Site2").Failed.Count, Of("Site2").Differing, Of("Site2").DifferingPath));
+        Assert.Equal((0, 1, Web), (Of("Site2").Failed.Count, Of("Site2").Differing, VitalsAt("Site1").Findings.Single().Path));
 
         At("Site2").Recover();
         Assert.Equal(200, (await ApiAsync("Site1", Command(Web, "repair"))).Status);
@@ -57,9 +57,9 @@ public sealed class ReplicationVitalsTests : RecordedSites
         await Sites.PassAsync(20_000);
         Assert.Equal(0, Of("Site2").Differing);
 
-        // Later changes take its place among the samples.
+        // Later changes take its place among the latest.
         At("Site2").Recover();
-        for (var i = 0; i < DriftScanner.SamplesMax; i++) await CreateAsync(Maps, Map($"later{i}"));
+        for (var i = 0; i < ReplicaSweep.LatestMax; i++) await CreateAsync(Maps, Map($"later{i}"));
         await Sites.PassAsync(Bounds.SamplePauseMs + 5_000);
         Assert.Equal(1, Of("Site2").Differing);
     }
@@ -124,28 +124,26 @@ public sealed class ReplicationVitalsTests : RecordedSites
     }
 
     [Fact]
-    public async Task A_loss_soon_after_another_difference_is_found_whole_although_the_samples_are_repaired()
+    public async Task A_loss_soon_after_another_difference_is_found_whole_although_the_latest_are_repaired()
     {
         var names = Enumerable.Range(0, 12).Select(number => $"m{number}").ToArray();
         foreach (var name in names) await CreateAsync(Maps, Map(name));
-        foreach (var lost in (string[][])[names[^DriftScanner.SamplesMax..], names])
+        foreach (var lost in (string[][])[names[^ReplicaSweep.LatestMax..], names])
         {
             foreach (var name in lost) At("Site2").Objects[$"{Maps}/{name}"]["data"]!["of"] = "other";
             await Sites.PassAsync(2 * Bounds.SamplePauseMs);
-            foreach (var name in names[^DriftScanner.SamplesMax..])
+            foreach (var name in names[^ReplicaSweep.LatestMax..])
                 Assert.Equal(200, (await ApiAsync("Site1", Command($"{Maps}/{name}", "repair"))).Status);
             await Sites.PassAsync(2 * Bounds.SamplePauseMs);
         }
 
-        await Sites.PassAsync(DriftScanner.CompareAgainPauseMs);
-        Assert.Equal(names.Length - DriftScanner.SamplesMax, Of("Site2").Differing + Of("Site1", at: "Site2").Differing);
+        Assert.Equal((names.Length - ReplicaSweep.LatestMax, 0), (Of("Site2").Differing, Of("Site1", at: "Site2").Differing));
 
-        // That scan came within the hour, so a whole one follows although no sample differs.
-        foreach (var name in names[..^DriftScanner.SamplesMax]) At("Site2").Objects[$"{Maps}/{name}"]["data"]!["of"] = "one";
+        foreach (var name in names[..^ReplicaSweep.LatestMax]) At("Site2").Objects[$"{Maps}/{name}"]["data"]!["of"] = "one";
         await Sites.PassAsync(2 * Bounds.SamplePauseMs);
         Assert.Equal(0, Of("Site2").Differing);
         At("Site2").Objects[$"{Maps}/{names[0]}"]["data"]!["of"] = "other";
-        await Sites.PassAsync(DriftScanner.ComparePauseMs);
+        await Sites.PassAsync(2 * Bounds.SamplePauseMs);
         Assert.Equal(1, Of("Site2").Differing);
     }
 

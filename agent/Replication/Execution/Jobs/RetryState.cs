@@ -32,6 +32,9 @@ internal sealed class RetryState(long startedAt, bool mayBeExecuted)
     /// <summary>Whether the deciding service itself has responded with a success, which no read had to show.</summary>
     public bool HasSucceeded { get; set; }
 
+    /// <summary>Whether a create has found an equal resource that this site had before.</summary>
+    public bool HasFoundOwn { get; set; }
+
     /// <summary>Whether the service has refused the request without the client's <c>If-Match</c> or <c>If-None-Match</c>.</summary>
     public bool IsTagDemanded { get; set; }
 

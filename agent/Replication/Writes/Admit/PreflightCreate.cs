@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Replication.Reconciliation;
@@ -19,9 +20,11 @@ internal sealed class PreflightCreate(Preflight preflight, DryRuns dryRuns, Reco
 
     public bool AppliesTo(WriteContext write) => IsScopedCreate(write) && !write.Operation.IsOptimistic();
 
-    public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
+    public ValueTask<WriteOutcome?> RunAsync(WriteContext write) => FindRefusalAsync(write, write.Group.Sites);
+
+    /// <summary>What the client of a create is told if one of the sites would refuse it; null when none would.</summary>
+    public async ValueTask<WriteOutcome?> FindRefusalAsync(WriteContext write, ImmutableArray<string> sites)
     {
-        var sites = write.Group.Sites;
         var adoptsEqual = OperationHeaders.NameConflictPolicyOf(write.Operation) == NameConflictPolicy.AdoptIfEqual;
         if (await preflight.AskAsync(write.Operation, sites) is not { } refusal) return null;
         var problem = adoptsEqual && refusal is { Status: 409, HasAnotherId: false }

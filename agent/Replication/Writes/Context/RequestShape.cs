@@ -26,7 +26,8 @@ internal sealed record RequestShape(ResourceProfile Resource, string Collection,
 
     /// <summary>Classifies a request, or says why it cannot be replicated.</summary>
     /// <param name="known">The replicant that its path names; null for none.</param>
-    public static (RequestShape? Shape, Problem? Problem) Of(in PlannedRequest request, Replicant? known)
+    /// <param name="asExecuted">Whether a dry run is classified as the request that it tries.</param>
+    public static (RequestShape? Shape, Problem? Problem) Of(in PlannedRequest request, Replicant? known, bool asExecuted = false)
     {
         var head = request.Exchange.Request;
         var path = request.Exchange.ResourcePath;
@@ -39,8 +40,7 @@ internal sealed record RequestShape(ResourceProfile Resource, string Collection,
             return NotReplicable(head, Encoding.ASCII.GetString(request.Exchange.Path), instead);
         }
 
-        var query = TargetParts.QueryOf(request.Exchange.Target);
-        var isDryRun = !query.IsEmpty && match.Resource is { } kind && RequestMarks.AnyIn(kind, Encoding.ASCII.GetString(query));
+        var isDryRun = !asExecuted && IsDryRun(request, match);
         if (refusal is not null && !isDryRun) return NotReplicable(head, Encoding.ASCII.GetString(path), refusal);
         if (rule is null || isDryRun || AboutFinder.OnlyReads(request.Exchange, request.Profile))
             return (new RequestShape(match.Resource!, "", "", null, false), null);
@@ -53,6 +53,11 @@ internal sealed record RequestShape(ResourceProfile Resource, string Collection,
 
         return OfItem(request, match, text, known, rule.Idempotent);
     }
+
+    /// <summary>Whether a request's query says that it changes nothing.</summary>
+    public static bool IsDryRun(in PlannedRequest request, in PathMatch match) =>
+        TargetParts.QueryOf(request.Exchange.Target) is { IsEmpty: false } query
+        && match.Resource is { } kind && RequestMarks.AnyIn(kind, Encoding.ASCII.GetString(query));
 
     // The path names an item, or something below one.
     private static (RequestShape?, Problem?) OfItem(

@@ -2,32 +2,36 @@ using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Writes.Route;
 
 /// <summary>
 /// Routes the write of one of the <see cref="Containers"/> that is unconfirmed here. Without a scope the container is still this site's
-/// own. With one, a site decides whose container is a replica.
+/// own. With one, a site decides whose container is a replica. So it does for the deletion of an adopted resource.
 /// </summary>
 internal sealed class ContainerRouting(ReplicationContext context) : IWriteStep
 {
-    public bool AppliesTo(WriteContext write) => write.NamesItem && write.Shape.Resource.IsContainer();
+    public bool AppliesTo(WriteContext write) =>
+        write.NamesItem && (write.Shape.Resource.IsContainer() || write.Shape.Kind == OperationKind.Delete);
 
     public ValueTask<WriteOutcome?> RunAsync(WriteContext write) => new(Route(write));
 
     private WriteOutcome? Route(WriteContext write)
     {
         var site = context.Site;
-        if (write.Replicant is not { } record || !record.IsUnconfirmedAt(site)) return null;
-        if (!write.NamesSites && write.Request.Exchange.Origin.Link is null)
+        if (write.Replicant is not { } record || !record.OutlivesDeletionAt(site)) return null;
+        var isAdopted = record.IsAdoptedAt(site);
+        var reason = isAdopted ? Adoptions.Describe(record.Key, site, true) : Containers.Describe(record.Key, site);
+        if (!isAdopted && !write.NamesSites && write.Request.Exchange.Origin.Link is null)
         {
             write.Warn($"executed at {site} alone, which had it before; {record.Key.Advice("confirm")} makes it a replica");
             return new WriteOutcome.Forward(site);
         }
 
         return context.Mesh.Sites.NearestFirst().FirstOrDefault(other =>
-            other.State == SiteState.Up && record.LocalIds.ContainsKey(other.Name) && !record.IsUnconfirmedAt(other.Name)) is { } decider
+            other.State == SiteState.Up && record.LocalIds.ContainsKey(other.Name) && !record.OutlivesDeletionAt(other.Name)) is { } decider
             ? new WriteOutcome.Forward(decider.Name)
-            : ReplicationProblems.NoReplicaHere($"no site with a replica of it is up. {Containers.Describe(record.Key, site)}");
+            : ReplicationProblems.NoReplicaHere($"no site with a replica of it is up. {reason}");
     }
 }

@@ -1,0 +1,77 @@
+using Cheops.Agent.Interception;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Probing;
+using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Agent.Translation.Json;
+using Cheops.Proto.Operations;
+using Cheops.Proto.Scopes;
+
+namespace Cheops.Agent.Replication.Writes.Admit;
+
+/// <summary>
+/// Responds to a dry run for all its sites. A refusal is told as that of the real write would be. A difference is put into the response
+/// too, since a client that finds the response equal to its read applies nothing.
+/// </summary>
+/// <remarks>The operation keeps the client's mark of a dry run, and is never proposed.</remarks>
+internal sealed class TryAtEachSite(WriteParts parts, PreflightCreate creates) : IWriteStep
+{
+    private readonly string _site = parts.Context.Site;
+
+    public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
+    {
+        var (operation, others) = (write.Operation, write.Sites.Remove(_site));
+        var reply = await parts.Sender.SendAsync(operation, write.Replicant, write.Spools);
+        var own = write.NamesItem ? await ReadAsync(write) : null;
+        write.ReleaseReplica();
+        if (reply.Response is not { Status: < 300 } response) return WriteOutcome.Of(reply, _site, write.Request.Service);
+
+        if (own is null && operation.Kind == OperationKind.Create)
+        {
+            WarnOfUntried(write, others.Where(site => !parts.Context.IsUp(site)));
+
+            // With 'deep' the real create first brings what a site lacks.
+            var refusal = await creates.FindRefusalAsync(write, write.Sites);
+            if (refusal is not WriteOutcome.Reject { Problem: var problem } || write.Request.Mode != ScopeMode.Deep)
+                return refusal ?? new WriteOutcome.Relay(response);
+            write.Warn($"{problem.Detail}. A dry run brings no needs along");
+            return new WriteOutcome.Relay(response);
+        }
+
+        var seen = own is null ? [] : await parts.Probe.ObserveAsync(operation.WithBody(own.Body), Comparison.Whole, others);
+        var unlike = seen.Where(one => one.Condition is ReplicaCondition.Missing or ReplicaCondition.Differs).ToList();
+        foreach (var one in unlike)
+        {
+            var how = one.Condition == ReplicaCondition.Missing ? "is missing there" : $"differs from that of {_site} ({one.Detail})";
+            write.Warn(one.Site, $"{operation.Replicant.DisplayPath()} {how}");
+        }
+
+        var holders = others.RemoveAll(site => unlike.Exists(one => one.Site == site && one.Condition == ReplicaCondition.Missing));
+        foreach (var refusal in await parts.Preflight.TryAsync(operation, holders))
+            write.Warn(refusal.Site, $"the change would fail there ({refusal.Status}): {refusal.Message}");
+        WarnOfUntried(write, others.Where(site =>
+            !parts.Context.IsUp(site) || seen.Any(one => one.Site == site && one.Condition == ReplicaCondition.Unknown)));
+        return new WriteOutcome.Relay(unlike.Count == 0 ? response : Marked(write, response, unlike.Select(one => one.Site)));
+    }
+
+    private static void WarnOfUntried(WriteContext write, IEnumerable<string> sites)
+    {
+        foreach (var site in sites) write.Warn(site, "the dry run says nothing of this site, which does not respond or cannot compare");
+    }
+
+    // This site's resource with meta-ids and common values; null for none.
+    private async Task<BufferedResponse?> ReadAsync(WriteContext write)
+    {
+        var (instance, key) = (parts.Instance, write.Operation.Replicant);
+        var target = key.ItemPath(write.Replicant?.LocalIds.GetValueOrDefault(_site) ?? key.MetaId);
+        if ((await parts.ReadAsClientAsync(write.Request, key, write.Operation.Resource, target)).Response is not { Status: 200 } read)
+            return null;
+        read = instance.Translation.ToMeta(read, write.Operation, write.Request.Profile);
+        return read with { Body = instance.Contents.OwnFields?.ToCommon(key, read.Body) ?? read.Body };
+    }
+
+    private static BufferedResponse Marked(WriteContext write, BufferedResponse response, IEnumerable<string> sites) =>
+        write.Request.Profile.SiteField is { } field && response is { IsOutline: false, Body.Span: [(byte)'{', ..] }
+            ? response with { Body = JsonFields.With(field, response.Body.Span, $"differs at {string.Join(", ", sites)}") }
+            : response;
+}
