@@ -1,6 +1,5 @@
 using Cheops.Agent.Api;
 using Cheops.Agent.Mesh;
-using Cheops.Agent.Replication.Index;
 
 namespace Cheops.Agent.Health;
 

@@ -14,6 +14,9 @@ public sealed record ReplicantKey(string Service, string Collection, string Meta
     /// <inheritdoc/>
     public override string ToString() => $"{Service} {Collection}/{MetaId}";
 
+    /// <summary>The path as people see and type it, without percent-encoding.</summary>
+    public string DisplayPath() => $"{Collection}/{MetaId}";
+
     /// <summary>What of it is too long for an entry or for the table, for a person; null when it fits.</summary>
     public string? ExceededLimit() =>
         Encoding.UTF8.GetByteCount(MetaId) > Bounds.LocalIdSizeMax ? $"the id in its path has more than {Bounds.LocalIdSizeMax} bytes"

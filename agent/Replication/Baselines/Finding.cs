@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Text;
 using Cheops.Proto;

@@ -34,7 +34,7 @@ internal sealed class WrittenFields
             else _cleared.Add(FieldNames.Of(path));
         }
 
-        var isWrapped = outer.Length > 0 && shown > 0 && !values.Exists(field => after[field.Path] is not null);
+        var isWrapped = outer.Length > 0 && values.Take(ProbesMax).Count(field => after[field.Path] is not null) < shown;
         HasOtherForm = (shown == 0 && NameHolders(body)) || isWrapped;
         HasWriteOnly = _written.Any(one => CredentialNames.Has(FieldPointer.LastName(one.Key)) && one.Value is ['"', not '"', ..]
             && !IsAsWritten(one.Key));

@@ -33,9 +33,6 @@ internal static class ReplicantPaths
     public static bool IsGoverning(this ServiceProfile profile, ReplicantKey key) =>
         profile.Governs.Any(path => path.Has(Encoding.ASCII.GetBytes(key.Collection)));
 
-    /// <summary>The path as people see and type it, without percent-encoding.</summary>
-    public static string DisplayPath(this ReplicantKey key) => $"{key.Collection}/{key.MetaId}";
-
     /// <summary>The command <c>cheops replicants VERB PATH ARGUMENTS</c> as a message advises it, quoted for the shell.</summary>
     public static string Advice(this ReplicantKey key, string verb, params ReadOnlySpan<string> arguments) =>
         Shell.Advice($"cheops replicants {verb}", [key.DisplayPath(), .. arguments]);

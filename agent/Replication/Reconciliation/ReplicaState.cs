@@ -57,7 +57,8 @@ internal sealed record ReplicaCheck(string Site, ReplicaState State, string Deta
         var at = DateTimeOffset.FromUnixTimeMilliseconds(finding.SinceUnixMs);
         if (!finding.HasCulprit && compared is not null) return compared;
         if (finding.Missing.Contains(site)) return new(site, ReplicaState.Missing, "it is gone") { At = at };
-        if (finding.Differing.Contains(site)) return new(site, ReplicaState.Differs, finding.Fields) { At = at };
+        if (finding.Differing.Contains(site))
+            return compared is { State: ReplicaState.Differs } ? compared : new(site, ReplicaState.Differs, finding.Fields) { At = at };
         return finding.IsWrong(self) && compared is { State: ReplicaState.Differs } ? new(site, ReplicaState.Same) { At = compared.At } : compared;
     }
 

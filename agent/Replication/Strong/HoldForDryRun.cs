@@ -1,6 +1,6 @@
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
-using Cheops.Agent.Replication.Writes.Route;
+using Cheops.Agent.Replication.Writes.DryRun;
 
 namespace Cheops.Agent.Replication.Strong;
 

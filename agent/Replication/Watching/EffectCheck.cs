@@ -4,7 +4,6 @@ using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Execution.Senders;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
-using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Documents;
@@ -93,7 +92,7 @@ internal sealed class EffectCheck(
     public async Task NoteWrittenAsync(ReplicantRecord record, DecodedOperation writer, IReadOnlyCollection<Field> values, long atUnixMs)
     {
         var note = notes.Of(record.Key);
-        var sight = await viewer.ReadAsync(record, _results.ReaderFor(record, writer), note.Has(NoteMarks.Bulky), context.Closing);
+        var sight = await _results.LookAsync(record, writer, note.Has(NoteMarks.Bulky), context.Closing);
         var (baseline, after) = (viewer.BaselineOf(record.Key, note), sight.Fields ?? ReplicaFields.None);
         var renewals = from value in values
                        where value is { IsWriteOnly: false, IsOpaque: false } && (value.Content is null || after[FieldSelection.PathOf(value)] is not null)
@@ -120,7 +119,7 @@ internal sealed class EffectCheck(
 
         return job.Before is { } read && read.Key == record.Key
             ? viewer.SightOf(record, read)
-            : await viewer.ReadAsync(record, _results.ReaderFor(record, operation), isBulky: false, attempt.Cancellation);
+            : await _results.LookAsync(record, operation, isBulky: false, attempt.Cancellation);
     }
 
     // Data that are put at the item's own path make it bulky, and anything else that is put there ends that.
@@ -137,8 +136,8 @@ internal sealed class EffectCheck(
         {
             if (job.Replicant is not { IsTerminating: false } record || !record.LocalIds.ContainsKey(_site)) return null;
             return record.IsUnconfirmedAt(_site) ? null
-                : localId.Length > 0 && localId != record.LocalIds[_site] ? record.WithReplicaOf(_site, localId, ServiceResult.Given)
-                : record;
+                : localId.Length == 0 || localId == record.LocalIds[_site] ? record
+                : record with { LocalIds = record.LocalIds.SetItem(_site, localId), Identities = record.Identities.Remove(_site) };
         }
 
         var view = done.MetaId.Length > 0 ? job.View with { Key = job.View.Key with { MetaId = done.MetaId } } : job.View;
@@ -160,6 +159,8 @@ internal sealed class EffectCheck(
         var effect = job.Decides ? null : OperationEffect.Decode(job.Effect);
         if (_results.Echoes(record, operation) && result.Response is { } shown && IsComplete(shown, baseline))
             result.See(new(LookState.Present) { Fields = shown });
+        else if (done.Result.Status == 202 && result is { IsCreate: true, Sent: null or [] })
+            result.See(new(LookState.Unknown));
         else
             result.See(await _results.ReadAsync(record, operation, result.Response, isBulky));
 

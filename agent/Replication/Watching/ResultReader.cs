@@ -22,9 +22,14 @@ internal sealed class ResultReader(ReplicationContext context, LocalInstance ins
 
     private readonly ExpiringMap<string, bool> _echoes = new(KindsMax, TimeSpan.MaxValue, context.Time);
 
-    /// <summary>The agent itself where the service lets it assert itself, and else the operation's user.</summary>
-    public DecodedOperation ReaderFor(ReplicantRecord record, DecodedOperation operation) =>
-        Principal.HasOperators(operation.Profile) ? viewer.AsOperator(record) : operation;
+    /// <summary>Reads a replica as an operation's user. Where that user may only write, an agent that can assert itself reads.</summary>
+    public async Task<Sight> LookAsync(ReplicantRecord record, DecodedOperation operation, bool isBulky, CancellationToken cancellation)
+    {
+        var sight = await viewer.ReadAsync(record, operation, isBulky, cancellation);
+        return sight.Reply.Response is { Status: 401 or 403 } && Principal.HasOperators(operation.Profile)
+            ? await viewer.ReadAsync(record, viewer.AsOperator(record), isBulky, cancellation)
+            : sight;
+    }
 
     /// <summary>Whether the response to an operation may stand for a read.</summary>
     public bool Echoes(ReplicantRecord record, DecodedOperation operation)
@@ -41,7 +46,7 @@ internal sealed class ResultReader(ReplicationContext context, LocalInstance ins
     /// <summary>Reads the replica, and learns whether the response would have done.</summary>
     public async Task<Sight> ReadAsync(ReplicantRecord record, DecodedOperation operation, ReplicaFields? response, bool isBulky)
     {
-        var sight = await viewer.ReadAsync(record, ReaderFor(record, operation), isBulky, context.Closing);
+        var sight = await LookAsync(record, operation, isBulky, context.Closing);
         if (sight is { State: LookState.Present, Fields: { } read })
         {
             var isSame = response is { All.Count: > 0 }

@@ -6,7 +6,7 @@ using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Capture;
 using Cheops.Agent.Replication.Writes.Context;
-using Cheops.Agent.Replication.Writes.Route;
+using Cheops.Agent.Replication.Writes.DryRun;
 using Cheops.Agent.Replication.Writes.Verbatim;
 using Cheops.Agent.Support;
 using Cheops.Proto.Operations;

@@ -6,6 +6,7 @@ using Cheops.Agent.Replication.Writes.Capture;
 using Cheops.Agent.Replication.Writes.Commit;
 using Cheops.Agent.Replication.Writes.Content;
 using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Agent.Replication.Writes.DryRun;
 using Cheops.Agent.Replication.Writes.Enter;
 using Cheops.Agent.Replication.Writes.Place;
 using Cheops.Agent.Replication.Writes.Report;
@@ -47,7 +48,7 @@ internal sealed class WriteSteps(WriteParts parts, VerbatimParts verbatim, Func<
 
     public RouteDryRun RouteDryRun => new(Site, ForwardToMember);
 
-    public TryAtEachSite TryAtEachSite => new(parts, PreflightCreate);
+    public TryAtEachSite TryAtEachSite => new(Context, Instance, parts.Sender, parts.Preflight, parts.Probe, PreflightCreate);
 
     public RefuseUnidentified RefuseUnidentified { get; } = new();
 

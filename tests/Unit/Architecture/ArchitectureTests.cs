@@ -48,7 +48,8 @@ public sealed class ArchitectureTests
         "Replication/Reconciliation", "Replication/Checking", "Replication/Needs",
         "Replication/Writes/Context", "Replication/Writes/Verbatim", "Replication/Writes/Sites", "Replication/Writes/Route",
         "Replication/Writes/Capture", "Replication/Writes/Place", "Replication/Writes/Content", "Replication/Writes/Enter",
-        "Replication/Writes/Admit", "Replication/Writes/Commit", "Replication/Writes/Report", "Replication/Writes",
+        "Replication/Writes/Admit", "Replication/Writes/DryRun", "Replication/Writes/Commit", "Replication/Writes/Report",
+        "Replication/Writes",
         "Replication/Writes/Guard",
         "Replication/Reads", "Replication/Shares", "Replication/Strong", "Replication/Differences",
         "Replication/Merging/Records", "Replication/Merging/Storage", "Replication/Merging/Sync",
@@ -188,6 +189,7 @@ public sealed class ArchitectureTests
             "Replication/Execution/Senders/OperationSender",
             "Replication/Instance/Reading/ReplicaReader",
             "Replication/Instance/Rights/ChangeRight",
+            "Replication/Watching/DeletionCheck",
         ],
         CallersOf("Replication.Instance.Sending.InstanceClient.SendAsync")
             .Where(caller => caller != "Replication/Instance/Sending/InstanceClient"));

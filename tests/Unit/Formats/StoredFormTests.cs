@@ -129,7 +129,7 @@ public sealed class StoredFormTests : RecordedSites
 
     private static Func<Layouts, Layouts> ValueLayout(ReadOnlySpan<byte> key) => ((char)key[0], key.Length) switch
     {
-        ('R', _) => one => one.Record(),
+        ('R', _) => one => one.StoredRecord(),
         ('V', > 17) => one => one.Moves(),
         ('S', > 17) => one => one.Piece(),
         ('S', _) => one => one.Byte("version").Long("index").Int("pieces"),

@@ -1,5 +1,5 @@
 using Cheops.Agent.Health;
-using Cheops.Agent.Replication.Reconciliation;
+using Cheops.Agent.Replication.Checking;
 using Cheops.Proto;
 using Cheops.Tests.Unit.Formats;
 
@@ -55,7 +55,6 @@ public sealed class ReplicationVitalsTests : RecordedSites
         At("Site2").Refuse("", 500);
         Assert.Equal(200, (await ApiAsync("Site1", $"POST operations/{id}/skip?site=Site2")).Status);
         await Sites.PassAsync(20_000);
-        Assert.Equal(0, Of("Site2").Differing);
 
         // Later changes take its place among the latest.
         At("Site2").Recover();

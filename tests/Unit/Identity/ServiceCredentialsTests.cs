@@ -126,10 +126,31 @@ public sealed class ServiceCredentialsTests : IDisposable
         Assert.Equal("X-Auth-Token: token-2\r\n", await GetAsync());
     }
 
+    [Theory]
+    [InlineData("X-API-Key: k1\r\n", "X-API-Key: k1\r\n")]
+    [InlineData("\uFEFFapikey:k1", "apikey: k1\r\n")]
+    [InlineData("authorization: Bearer a:b\n", "authorization: Bearer a:b\r\n")]
+    [InlineData("X-Auth-User: ann\nX-Auth-Key: k1\n", "X-Auth-User: ann\r\nX-Auth-Key: k1\r\n")]
+    public async Task A_credential_may_be_any_header(string file, string sent)
+    {
+        Write(file);
+        Assert.Equal(sent, await GetAsync());
+    }
+
+    [Theory]
+    [InlineData("Content-Length: 4\n")]
+    [InlineData("X-API-Key:\n")]
+    [InlineData("username: ann\npassword: sesame\n")]
+    public async Task Lines_that_are_no_credential_are_refused_without_being_quoted(string file)
+    {
+        Write(file);
+        Assert.DoesNotContain("sesame", (await Assert.ThrowsAsync<IOException>(() => GetAsync())).Message, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task A_line_is_sent_as_it_is_and_read_anew_when_it_was_refused()
     {
-        Write("# fixed\nauthorization:  Basic abc=\n");
+        Write("# fixed\nAuthorization:  Basic abc=\n");
         Assert.Equal("Authorization: Basic abc=\r\n", await GetAsync());
         Write("Authorization: Basic def=\n");
         Assert.Equal("Authorization: Basic abc=\r\n", await GetAsync());

@@ -181,8 +181,9 @@ public sealed class DriftTests : TwoClusters
         Clusters["Site2"].Change("web", "both");
         Clusters["Site2"].Remove($"{Maps}/new");
         Sites.Time.Advance(TimeSpan.FromMilliseconds(Bounds.SamplePauseMs));
-        await Sites.UntilAsync("it is told", () => Sites["Site1"].Warnings.Any(warning => warning.Contains("of 3 compared with those at Site1: Site2: 1 missing, 1 different.", StringComparison.Ordinal)));
-        Assert.DoesNotContain(Sites["Site2"].Warnings, warning => warning.Contains("compared", StringComparison.Ordinal));
+        await Sites.UntilAsync("it is told", () => Sites["Site1"].Replication!.Vitals.Read().Findings.Count == 2);
+        Assert.All(Sites["Site1"].Replication!.Vitals.Read().Findings, finding => Assert.Equal(("Site2", true), (finding.Site, finding.IsWrong)));
+        Assert.Contains(Sites["Site2"].Warnings, warning => warning.Contains("--site Site2", StringComparison.Ordinal));
     }
 
     [Theory]
@@ -201,7 +202,8 @@ public sealed class DriftTests : TwoClusters
 
         Clusters["Site2"].Change("web", "earlier");
         await PassAsync(withinMinutes);
-        Assert.Contains(Sites["Site1"].Warnings, warning => warning.Contains("1 different", StringComparison.Ordinal));
+        await Sites.PassAsync(10_000);
+        Assert.Equal("Site2", Assert.Single(Sites["Site1"].Replication!.Vitals.Read().Findings).Site);
 
         async Task PassAsync(int minutes)
         {

@@ -65,8 +65,10 @@ public sealed class ItemPathTests : IAsyncLifetime
         _two.Add(Issues, "own");
         var made = await CreateAsync(Issues, "shared");
         Assert.Null(made.Field("Warning"));
-        Assert.Equal([$"POST {Issues}", $"GET {Issues}/1"], RequestsAt("Site1"));
-        Assert.Equal([$"POST {Issues}", $"GET {Issues}/2"], RequestsAt("Site2"));
+
+        // The second read shows that the responses of this kind have the resource.
+        Assert.Equal([$"POST {Issues}", $"GET {Issues}/1", $"GET {Issues}/1"], RequestsAt("Site1"));
+        Assert.Equal([$"POST {Issues}", $"GET {Issues}/2", $"GET {Issues}/2"], RequestsAt("Site2"));
         await AskAsync("Site1", "DELETE", $"{Issues}/{Json(made)["id"]}");
         AssertTitles([], ["own"]);
     }
@@ -118,8 +120,11 @@ public sealed class ItemPathTests : IAsyncLifetime
     public async Task A_path_that_Location_gives_is_not_read()
     {
         Set(tracker => tracker.SendsLocation = true);
+        await CreateAsync(Issues, "first");
         await CreateAsync(Issues, "shared");
-        Assert.Equal([$"POST {Issues}"], RequestsAt("Site2"));
+
+        // The one read shows that the responses of this kind have the resource.
+        Assert.Equal([$"POST {Issues}", $"GET {Issues}/1", $"POST {Issues}"], RequestsAt("Site2"));
     }
 
     [Theory]

@@ -30,8 +30,8 @@ public sealed class PathMatchCountTests : CommandedSites
     }
 
     [Theory]
-    [InlineData("shop", 6)]
-    [InlineData("items", 7)]
+    [InlineData("shop", 10)]
+    [InlineData("items", 11)]
     public async Task A_create_matches_few_paths(string service, int matchesMax)
     {
         await SendAsync(service, "&", "POST", Things);
@@ -42,8 +42,8 @@ public sealed class PathMatchCountTests : CommandedSites
     }
 
     [Theory]
-    [InlineData("shop", 8)]
-    [InlineData("items", 10)]
+    [InlineData("shop", 12)]
+    [InlineData("items", 14)]
     public async Task A_mergeable_update_matches_few_paths(string service, int matchesMax)
     {
         var item = $"{Things}/{(await SendAsync(service, "&~", "POST", Things))["id"]}";

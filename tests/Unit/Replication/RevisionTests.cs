@@ -23,6 +23,9 @@ public sealed class RevisionTests
         return pair;
     }
 
+    private static Asked LastWrite(PairOfSites pair) =>
+        pair.Got("Site2").Last(one => !one.FirstLine.StartsWith("GET ", StringComparison.Ordinal));
+
     private static void AssertApplied(Asked response) =>
         Assert.Equal((200, "Site1=applied; Site2=applied"), (StatusOf(response), response.Field("Cheops-Replicas")));
 
@@ -52,7 +55,7 @@ public sealed class RevisionTests
         const string About = """, "id": "_id", "about": { "item": "/docs/{id}", "id": "_id", "onlyWith": "_rev" }""";
         await using var pair = await StartAsync(Revision + About);
         AssertApplied(await pair.AskAsync("POST", "/docs", Json, """{"_id":"d","_rev":"a1"}"""));
-        Assert.Equal("""{"_id":"d","_rev":"b1"}""", pair.Got("Site2")[^1].Content);
+        Assert.Equal("""{"_id":"d","_rev":"b1"}""", LastWrite(pair).Content);
         Assert.Null((await pair.AskAsync("POST", "/docs", Json, """{"_id":"d"}""")).Field("Cheops-Operation"));
     }
 
@@ -78,10 +81,10 @@ public sealed class RevisionTests
         const string Values = """ "old":{"_rev":"a1"},"t":"\u00e9\ud800\/","x":1.10e400,"big":123456789012345678901234567890123""";
         await using var pair = await StartAsync(Revision);
         AssertApplied(await pair.AskAsync("PUT", "/docs/d", Json, $$"""{"_rev":"a1",{{Values.Trim()}}}"""));
-        Assert.Equal($$"""{"_rev":"b1",{{Values.Trim()}}}""", pair.Got("Site2")[^1].Content);
+        Assert.Equal($$"""{"_rev":"b1",{{Values.Trim()}}}""", LastWrite(pair).Content);
 
         AssertApplied(await pair.AskAsync("PUT", "/docs/d/attachment?rev=a2", Json, """{"_rev":"a1"}"""));
-        Assert.Equal("""{"_rev":"a1"}""", pair.Got("Site2")[^1].Content);
+        Assert.Equal("""{"_rev":"a1"}""", LastWrite(pair).Content);
     }
 
     [Fact]
@@ -135,7 +138,7 @@ public sealed class RevisionTests
     {
         await using var pair = await StartAsync(members);
         AssertApplied(await pair.AskAsync("PUT", "/docs/d", Json + "If-Match: \"a1\"\r\n", "{}"));
-        Assert.Equal("\"b1\"", pair.Got("Site2")[^1].Field("If-Match"));
+        Assert.Equal("\"b1\"", LastWrite(pair).Field("If-Match"));
     }
 
     [Theory]

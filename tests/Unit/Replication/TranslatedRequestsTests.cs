@@ -72,9 +72,9 @@ public sealed class TranslatedRequestsTests : IAsyncLifetime
         "no operation is open",
         () => ((string[])["Site1", "Site2"]).All(site => _sites[site].Replication!.Groups.All(runner => runner.Read(state => state.OpenCount == 0))));
 
-    private Asked LastAsked(string site)
+    private Asked LastAsked(string site, bool withBody = false)
     {
-        lock (_sites[site].Log) return _sites[site].Log[^1].Asked;
+        lock (_sites[site].Log) return _sites[site].Log.Last(one => !withBody || one.Asked.Content.Length > 0).Asked;
     }
 
     // An item that both sites have: its meta-id, and its id at each.
@@ -184,7 +184,7 @@ public sealed class TranslatedRequestsTests : IAsyncLifetime
     private void AssertNoted(object inText, int size, (string MetaId, long First, long Second) first, (string MetaId, long First, long Second) second)
     {
         foreach (var (site, here, other) in ((string, long, long)[])[("Site1", first.First, second.First), ("Site2", first.Second, second.Second)])
-            Assert.Equal(Note(here, other, size).Replace($" {here}\"", $" {inText}\"", StringComparison.Ordinal), LastAsked(site).Content);
+            Assert.Equal(Note(here, other, size).Replace($" {here}\"", $" {inText}\"", StringComparison.Ordinal), LastAsked(site, withBody: true).Content);
     }
 
     [Fact]
@@ -194,8 +194,8 @@ public sealed class TranslatedRequestsTests : IAsyncLifetime
         var text = new string('t', Bounds.BodyMemorySizeMax);
         await AskAsync("Site1", "shop", "POST", "/v1/orders", Both + Json, $$"""{"item":{{one.MetaId}},"madeAt":"Site1","text":"{{text}}"}""");
         await QuietAsync();
-        Assert.Equal($$"""{"item":{{one.First}},"madeAt":"Site1","text":"{{text}}"}""", LastAsked("Site1").Content);
-        Assert.Equal($$"""{"item":{{one.Second}},"text":"{{text}}"}""", LastAsked("Site2").Content);
+        Assert.Equal($$"""{"item":{{one.First}},"madeAt":"Site1","text":"{{text}}"}""", LastAsked("Site1", withBody: true).Content);
+        Assert.Equal($$"""{"item":{{one.Second}},"text":"{{text}}"}""", LastAsked("Site2", withBody: true).Content);
     }
 
     [Fact]

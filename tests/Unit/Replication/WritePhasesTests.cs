@@ -44,7 +44,7 @@ public sealed class WritePhasesTests : RecordedSites
         var prefix = $"{typeof(WritePipeline).Namespace}.";
         var declared = typeof(WritePipeline).Assembly.GetTypes().Where(type =>
             type.IsClass && type.IsAssignableTo(typeof(IWriteStep)) && type.FullName!.StartsWith(prefix, StringComparison.Ordinal));
-        var listed = StepsOf(Common).Select(one => $"{prefix}{one.Phase}.{NameOf(one)}");
+        var listed = StepsOf(Common).Select(one => $"{prefix}{(one.Phase == Phase.RouteDryRun ? Phase.DryRun : one.Phase)}.{NameOf(one)}");
 
         Assert.NotEmpty(declared);
         Assert.Empty(declared.Select(type => type.FullName).Except(listed));

@@ -1,7 +1,8 @@
 using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Agent.Replication.Writes.Route;
 using Cheops.Proto.Operations;
 
-namespace Cheops.Agent.Replication.Writes.Route;
+namespace Cheops.Agent.Replication.Writes.DryRun;
 
 /// <summary>Takes a dry run whose scope names several sites to one of them, and classifies it as the write that it tries.</summary>
 internal sealed class RouteDryRun(string site, ForwardToMember forward) : IWriteStep

@@ -1,34 +1,40 @@
 using Cheops.Agent.Interception;
+using Cheops.Agent.Replication.Execution.Senders;
 using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Reading;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Probing;
+using Cheops.Agent.Replication.Writes.Admit;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Translation.Json;
 using Cheops.Proto.Operations;
 using Cheops.Proto.Scopes;
 
-namespace Cheops.Agent.Replication.Writes.Admit;
+namespace Cheops.Agent.Replication.Writes.DryRun;
 
 /// <summary>
 /// Responds to a dry run for all its sites. A refusal is told as that of the real write would be. A difference is put into the response
 /// too, since a client that finds the response equal to its read applies nothing.
 /// </summary>
 /// <remarks>The operation keeps the client's mark of a dry run, and is never proposed.</remarks>
-internal sealed class TryAtEachSite(WriteParts parts, PreflightCreate creates) : IWriteStep
+internal sealed class TryAtEachSite(
+    ReplicationContext context, LocalInstance instance, DirectSender sender, Preflight preflight, ReplicaProbe probe, PreflightCreate creates)
+    : IWriteStep
 {
-    private readonly string _site = parts.Context.Site;
+    private readonly string _site = context.Site;
 
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
         var (operation, others) = (write.Operation, write.Sites.Remove(_site));
-        var reply = await parts.Sender.SendAsync(operation, write.Replicant, write.Spools);
+        var reply = await sender.SendAsync(operation, write.Replicant, write.Spools);
         var own = write.NamesItem ? await ReadAsync(write) : null;
         write.ReleaseReplica();
         if (reply.Response is not { Status: < 300 } response) return WriteOutcome.Of(reply, _site, write.Request.Service);
 
         if (own is null && operation.Kind == OperationKind.Create)
         {
-            WarnOfUntried(write, others.Where(site => !parts.Context.IsUp(site)));
+            WarnOfUntried(write, others.Where(site => !context.IsUp(site)));
 
             // With 'deep' the real create first brings what a site lacks.
             var refusal = await creates.FindRefusalAsync(write, write.Sites);
@@ -38,7 +44,7 @@ internal sealed class TryAtEachSite(WriteParts parts, PreflightCreate creates) :
             return new WriteOutcome.Relay(response);
         }
 
-        var seen = own is null ? [] : await parts.Probe.ObserveAsync(operation.WithBody(own.Body), Comparison.Whole, others);
+        var seen = own is null ? [] : await probe.ObserveAsync(operation.WithBody(own.Body), Comparison.Whole, others);
         var unlike = seen.Where(one => one.Condition is ReplicaCondition.Missing or ReplicaCondition.Differs).ToList();
         foreach (var one in unlike)
         {
@@ -47,10 +53,10 @@ internal sealed class TryAtEachSite(WriteParts parts, PreflightCreate creates) :
         }
 
         var holders = others.RemoveAll(site => unlike.Exists(one => one.Site == site && one.Condition == ReplicaCondition.Missing));
-        foreach (var refusal in await parts.Preflight.TryAsync(operation, holders))
+        foreach (var refusal in await preflight.TryAsync(operation, holders))
             write.Warn(refusal.Site, $"the change would fail there ({refusal.Status}): {refusal.Message}");
         WarnOfUntried(write, others.Where(site =>
-            !parts.Context.IsUp(site) || seen.Any(one => one.Site == site && one.Condition == ReplicaCondition.Unknown)));
+            !context.IsUp(site) || seen.Any(one => one.Site == site && one.Condition == ReplicaCondition.Unknown)));
         return new WriteOutcome.Relay(unlike.Count == 0 ? response : Marked(write, response, unlike.Select(one => one.Site)));
     }
 
@@ -62,9 +68,9 @@ internal sealed class TryAtEachSite(WriteParts parts, PreflightCreate creates) :
     // This site's resource with meta-ids and common values; null for none.
     private async Task<BufferedResponse?> ReadAsync(WriteContext write)
     {
-        var (instance, key) = (parts.Instance, write.Operation.Replicant);
+        var key = write.Operation.Replicant;
         var target = key.ItemPath(write.Replicant?.LocalIds.GetValueOrDefault(_site) ?? key.MetaId);
-        if ((await parts.ReadAsClientAsync(write.Request, key, write.Operation.Resource, target)).Response is not { Status: 200 } read)
+        if ((await instance.Reader.GetAsync(write.Operation, target, ReadOptions.None, context.Closing)).Response is not { Status: 200 } read)
             return null;
         read = instance.Translation.ToMeta(read, write.Operation, write.Request.Profile);
         return read with { Body = instance.Contents.OwnFields?.ToCommon(key, read.Body) ?? read.Body };
