@@ -76,7 +76,7 @@ internal sealed class ReplicaJudge
             : ([], await CompareAsReleasedAsync(own));
         if (judgement.IsPostponed || visit.IsCrossed || group.BacklogOf(key).OpenAt(_site) > 0) return later;
 
-        var finding = WithUncompared(judgement, own, group);
+        var finding = WithUncompared(judgement, own, looks, group);
         if (finding is not null && finding != earlier && MayBeExplained(key, finding, judgement, group)) return later;
         if (finding is not null) finding = finding with { SinceUnixMs = earlier?.SinceUnixMs ?? _context.Time.GetUtcNow().ToUnixTimeMilliseconds() };
         var isEqual = finding is null && IsConclusive(own, judgement, looks, group);
@@ -160,8 +160,8 @@ internal sealed class ReplicaJudge
         ImmutableArray<string> SitesIn(ReplicaState state) => [.. checks.Where(check => check.State == state).Select(static check => check.Site)];
     }
 
-    // What is known of a site stands until that site is compared again.
-    private Finding? WithUncompared(Judgement judgement, Look own, ISiteGroup group)
+    // What is known of a site stands until that site is compared again. One that cannot read ends it by the effect of a change.
+    private Finding? WithUncompared(Judgement judgement, Look own, SiteLook[] looks, ISiteGroup group)
     {
         var (compared, found) = (judgement.Compared.Length > 1 ? judgement.Compared : [], judgement.Finding);
         var earlier = own.Note.Finding?.Among(site => group.RemainingSites.Contains(site) || _context.IsUp(site));
@@ -174,11 +174,15 @@ internal sealed class ReplicaJudge
         if (earlier is null) return found;
         if (own.IsSuspect && earlier.Other != _site && !compared.Contains(earlier.Other) && found is null && compared.Length < group.RemainingSites.Length)
             return earlier;
-        if (earlier.Among(site => !compared.Contains(site) && site != _site) is not { } open) return found;
+        if (earlier.Among(site => !compared.Contains(site) && !IsCleared(site)) is not { } open) return found;
         return found is null ? open
             : found.HasCulprit && open.HasCulprit
                 ? found with { Missing = found.Missing.AddRange(open.Missing), Differing = found.Differing.AddRange(open.Differing) }
             : found;
+
+        bool IsCleared(string site) => site == _site
+            ? own.State != LookState.Unreadable || !own.Note.Has(NoteMarks.NeedsCredential)
+            : Array.Exists(looks, look => look.Site == site && look.State == LookState.Unreadable && !look.Has(LookMarks.HasFinding));
     }
 
     // The agent's own read may lack fields that a user's has shown, so an absent one counts only where the two have been alike.

@@ -119,7 +119,7 @@ internal sealed class ReplicaLooks(
         ReplicaNote Mark(ReplicaNote note)
         {
             note = note.With(NoteMarks.Unchecked, !isRead || isUncompared).With(NoteMarks.NeedsCredential, isHidden || status is 401 or 403);
-            if (look.State != LookState.Present) return note;
+            if (look.State != LookState.Present) return status is 401 or 403 ? note.Without(NoteMarks.Open) : note;
             var isOpen = look.Moved.Count == 0 && viewer.IsAnonymous(reader);
             return note.Without(NoteMarks.Ended).With((isOpen ? NoteMarks.Open : 0) | (sight.IsBulky ? NoteMarks.Bulky : 0));
         }

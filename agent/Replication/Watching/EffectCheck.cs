@@ -267,9 +267,20 @@ internal sealed class EffectCheck(
         if (result.After.Fields is not null) note = note.Without(NoteMarks.Bulky);
         if (result.After.Fields is not null && isOfItem && result.Written.HasOtherForm) note = note.With(NoteMarks.OtherForm);
         if (result.After.Fields is not null && result.Written.HasWriteOnly) note = note.With(NoteMarks.WriteOnly);
-        note = note.With(NoteMarks.Open, result.After.State == LookState.Present && viewer.IsAnonymous(operation));
+
+        // A service that takes a stranger's write hides nothing from one.
+        var isOpen = viewer.IsAnonymous(operation) && result.After.Reply.Response is not { Status: 401 or 403 };
+        note = note.With(NoteMarks.Open, isOpen && !note.Has(NoteMarks.NeedsCredential));
         if (result.IsCreate) notes.Begin(key, note with { ChangedUnixMs = operation.AtUnixMs });
         else Store(key, note, operation.AtUnixMs);
+
+        // Where the agent may not read, only a user's read can end a finding.
+        if (note is { Finding: not null, LacksEffect: false } && note.Has(NoteMarks.NeedsCredential) && !result.IsSuspect
+            && result.After.Fields is { } fields && viewer.BaselineOf(key, note).MovedIn(fields).Count == 0)
+        {
+            notes.Edit(key, stored => stored with { Finding = stored.Finding?.Among(site => site != _site) });
+        }
+
         if (result.IsSuspect || note.Finding is not null) Suspect(key);
     }
 

@@ -285,6 +285,7 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 GoneSites = () => _all.Gone(Name),
                 TakeOverAfter = _all.TakeOverAfter,
                 NoteReported = NoteReported,
+                DriftOf = _ => Drift,
                 Warn = (_, line) => Warnings.Enqueue(line),
             });
             ComposeHandler();
@@ -416,6 +417,8 @@ internal sealed class SimulatedSites : IAsyncDisposable
 
         /// <summary>The services that it reports as failing, with the reasons.</summary>
         public ImmutableDictionary<string, string> Troubles { get; set; } = ImmutableDictionary<string, string>.Empty;
+
+        public Cheops.Agent.Settings.DriftMode Drift { get; set; } = Cheops.Agent.Settings.DriftMode.Report;
 
         public Digests Digests { get; private set; } = Digests.None;
 

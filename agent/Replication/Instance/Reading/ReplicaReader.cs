@@ -75,16 +75,15 @@ internal sealed class ReplicaReader(ReplicationContext context, InstanceClient c
         if (profile.Paths.Has(PathFeatures.ReadAt))
             target = ResourcePaths.ReadPathOf(onBehalfOf.MatchedPath.MatchOf(Encoding.UTF8.GetBytes(target))) ?? target;
 
-        var own = options.HasFlag(ReadOptions.WithHeaders)
-            ? HeaderLines.Where(onBehalfOf.Headers.Span, name => IsOwn(name) && profile.Rules.FrontProxy?.IsUserHeader(name) != true)
-            : [];
         var takesOutline = options.HasFlag(ReadOptions.Outline);
         var accept = options.HasFlag(ReadOptions.InBodyEncoding) && onBehalfOf.BinaryFormat is { } format
             ? Encoding.ASCII.GetBytes($"Accept: {format.MediaType}, application/json\r\n")
             : onBehalfOf.ResourceProfile is { IsVerbatim: true } kind ? Encoding.ASCII.GetBytes($"Accept: {kind.Verbatim}\r\n")
             : AcceptJson;
         var method = options.HasFlag(ReadOptions.HeadOnly) ? "HEAD" : "GET";
-        var reading = ReadAs(onBehalfOf, [.. own, .. accept]);
+        var reading = options.HasFlag(ReadOptions.WithHeaders) ? ReadAs(onBehalfOf, [.. OwnHeaders(), .. accept])
+            : onBehalfOf is { User: "", Credentials.IsEmpty: true, IsSiteOperation: false } ? OrWithHeadersAsync()
+            : ReadAs(onBehalfOf, accept);
         return options.HasFlag(ReadOptions.ForAgent) && onBehalfOf.User.Length > 0 && Principal.HasOperators(profile)
             ? OrAsAgentAsync()
             : reading;
@@ -98,6 +97,18 @@ internal sealed class ReplicaReader(ReplicationContext context, InstanceClient c
             cancellation,
             receive);
 
+        byte[] OwnHeaders() =>
+            HeaderLines.Where(onBehalfOf.Headers.Span, name => IsOwn(name) && profile.Rules.FrontProxy?.IsUserHeader(name) != true);
+
+        // The user's credential may be a header whose name does not say so.
+        async Task<ServiceReply> OrWithHeadersAsync()
+        {
+            var reply = await ReadAs(onBehalfOf, accept);
+            return reply.Response is { Status: 401 or 403 } && OwnHeaders() is { Length: > 0 } own
+                ? await ReadAs(onBehalfOf, [.. own, .. accept])
+                : reply;
+        }
+
         async Task<ServiceReply> OrAsAgentAsync()
         {
             if (await reading is { Response: null or { Status: not 403 } } reply) return reply;
@@ -108,8 +119,9 @@ internal sealed class ReplicaReader(ReplicationContext context, InstanceClient c
         }
     }
 
-    // The address, the user and the acting headers come with every request.
+    // The address, the user and the acting headers come with every request. An override of the method would make a write of the read.
     private static bool IsOwn(string name) => !OperationHeaders.IsForAgents(name) && !ActingHeaders.Has(name)
+        && !name.Contains("Method", StringComparison.OrdinalIgnoreCase)
         && !OperationHeaders.Address.Contains(name, StringComparer.OrdinalIgnoreCase)
         && !Array.Exists(["Accept", "Content-", "If-", "Range"], start => name.StartsWith(start, StringComparison.OrdinalIgnoreCase));
 

@@ -1,3 +1,4 @@
+using Cheops.Agent.Replication.Baselines;
 using Cheops.Agent.Replication.Documents;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance.Reading;
@@ -40,6 +41,12 @@ internal sealed class FittedWriter(
         });
         if (forbidden is not null)
             return new WriteResult(null, $"{FieldPointer.Display(forbidden.Path)}, since {parts.Site} has forbidden an action on it");
+
+        if (parts.Shared.Index.Notes.Of(slot.Key).Has(NoteMarks.OtherForm)
+            && write.Values.Find(value => !value.IsQuiet && !read.Document!.Fields.Shows(value)) is { } unwritten)
+        {
+            return new WriteResult(null, $"{FieldPointer.Display(unwritten.Path)}, and {ReplicationProblems.OtherForm}");
+        }
 
         var effects = parts.Shared.Executor.Effects;
         using var changing = effects?.Changing(slot.Key);

@@ -1,3 +1,4 @@
+using Cheops.Agent.Replication.Baselines;
 using Cheops.Agent.Replication.Documents;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Execution.Jobs;
@@ -47,8 +48,9 @@ internal sealed class RemoteValues(StepParts parts)
 
         if (!_store.Read(() => _store.Durable.Covers(change.Dot))) await _store.SyncAsync();
 
-        // A request below the item cannot be fitted. Nor can data.
-        var isOpaque = change.Values.Any(static value => value.IsOpaque);
+        // A request below the item cannot be fitted. Nor can data, or a replica that is read in another form than it is written.
+        var hasOtherForm = change.Kind == ChangeKind.Values && parts.Shared.Index.Notes.Of(slot.Key).Has(NoteMarks.OtherForm);
+        var isOpaque = hasOtherForm || change.Values.Any(static value => value.IsOpaque);
         var isWhole = isOpaque || (change.Kind == ChangeKind.Values && !change.Values.Any(static value => FieldPointer.IsPart(value.Path))
             && RequestForm.BelowOf(parts.Context.ProfileOf(slot.Key), request).Length > 0);
         var mayRepeat = !retry.MayBeExecuted || isOpaque || (isWhole && request.RetrySafety == RetrySafety.Idempotent);
@@ -58,7 +60,8 @@ internal sealed class RemoteValues(StepParts parts)
         {
             var outcome = await attempt.SendAsync(request, job => job with { IsVerifiedByRead = !isOpaque });
             isSent = outcome is { Kind: OutcomeKind.Done };
-            if (isOpaque && isSent && !attempt.IsInStep) return attempt.End(outcome, edit => RepeatNewer(Merged(attempt, edit), change));
+            if (isOpaque && isSent && !attempt.IsInStep)
+                return attempt.End(outcome, edit => RepeatNewer(Merged(attempt, edit), change, hasOtherForm ? "" : change.Values[0].Path));
             if (outcome is null or { Kind: OutcomeKind.Absent } || isOpaque || (isSent && attempt.IsInStep)) return attempt.End(outcome);
 
             retry.MayBeExecuted = true;
@@ -128,11 +131,11 @@ internal sealed class RemoteValues(StepParts parts)
     }
 
     // A request has replaced all that is below its path, and so has undone the newer ones there.
-    private static void RepeatNewer(RecordEdit edit, Change sent)
+    private static void RepeatNewer(RecordEdit edit, Change sent, string path)
     {
         foreach (var newer in edit.Record.Edits.Where(newer => newer.IsAfter(sent) && newer.Request is not null))
         {
-            if (edit.Progress.Holds(newer) && newer.Values.Any(value => FieldPointer.IsBelow(value.Path, sent.Values[0].Path)))
+            if (edit.Progress.Holds(newer) && newer.Values.Any(value => FieldPointer.IsBelow(value.Path, path)))
                 edit.Pass(newer, new(newer.Dot, UnappliedState.Deferred, new(0, "", "")));
         }
     }

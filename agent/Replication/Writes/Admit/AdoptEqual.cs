@@ -10,10 +10,11 @@ namespace Cheops.Agent.Replication.Writes.Admit;
 /// </summary>
 internal sealed class AdoptEqual : IWriteStep
 {
-    // Where no read gives all of a resource, equal fields do not make two of them equal.
-    public bool AppliesTo(WriteContext write) =>
-        PreflightCreate.IsScopedCreate(write) && write.Operation.Replicant.MetaId.Length > 0 && write.NamesSites
-        && write.Shape.Resource.Copy.Refused.Length == 0 && write.Group.MembersLacking(PeerFeature.Adoption).Length == 0;
+    /// <summary>Whether a create may adopt. Where no read gives all of a resource, equal fields do not make two of them equal.</summary>
+    public static bool MayAdopt(WriteContext write) => PreflightCreate.IsScopedCreate(write)
+        && write is { Operation.Replicant.MetaId.Length: > 0, NamesSites: true, Shape.Resource.Copy.Refused: "" };
+
+    public bool AppliesTo(WriteContext write) => MayAdopt(write) && write.Group.MembersLacking(PeerFeature.Adoption).Length == 0;
 
     public ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {

@@ -34,6 +34,8 @@ internal sealed class AdoptExisting(
         }
         catch (IOException e) when (e is not GroupException)
         {
+            // Only the write's own read has a credential whose header has no telling name.
+            if (write.Plan.Replicant is null && await verdict.IsAbsentAsync()) return null;
             return await verdict.FindRefusalAsync() ?? CallProblems.NotConnected(site, request.Service, e);
         }
 

@@ -35,6 +35,7 @@ internal sealed class TryAtEachSite(
         if (own is null && operation.Kind == OperationKind.Create)
         {
             WarnOfUntried(write, others.Where(site => !context.IsUp(site)));
+            if (AdoptEqual.MayAdopt(write)) write.Operation = operation.With(NameConflictPolicy.AdoptIfEqual);
 
             // With 'deep' the real create first brings what a site lacks.
             var refusal = await creates.FindRefusalAsync(write, write.Sites);

@@ -1,0 +1,77 @@
+using Cheops.Agent.Replication.Checking;
+using Cheops.Agent.Settings;
+
+namespace Cheops.Tests.Unit.Replication.Checking;
+
+/// <summary>A repair goes towards the acknowledged state, wherever it is started.</summary>
+public sealed class SiteRepairTests : CheckedShops
+{
+    [Theory]
+    [InlineData("&", "Site1")]
+    [InlineData("&", "Site2")]
+    [InlineData("&~", "Site2")]
+    [InlineData("&&", "Site3")]
+    public async Task One_command_at_any_site_mends_a_whole_site(string by, string at)
+    {
+        await CreateAsync(by);
+        await CreateAsync(by, "/items/milk");
+        await CreateAsync(by, "/items/salt");
+        (At("Site2").Items["tea"]["price"], At("Site2").Items["tea"]["views"]) = (9, 12);
+        At("Site2").Items.Remove("milk");
+
+        await SucceedsAsync(CommandAsync("mend", "site=Site2", at));
+        Assert.Equal(("7 7 7", "7 7 7"), (Prices(), Prices("milk")));
+        Assert.Equal(12, (int)At("Site2").Items["tea"]["views"]!);
+        await Sites.PassAsync(RoundMs);
+        AssertFindings("");
+    }
+
+    [Fact]
+    public async Task A_site_that_is_right_is_not_written_to_from_a_wrong_one()
+    {
+        await CreateAsync();
+        At("Site1").Items["tea"]["price"] = 9;
+        await CommandAsync("mend", "site=Site2");
+        Assert.Equal("9 7 7", Prices());
+    }
+
+    [Fact]
+    public async Task A_person_may_make_the_changed_site_the_right_one()
+    {
+        await CreateAsync();
+        At("Site2").Items["tea"]["price"] = 9;
+        await Sites.PassAsync(RoundMs);
+        await SucceedsAsync(CommandAsync($"{Uri.EscapeDataString(Tea)}/mend", "from=Site2", "Site3"));
+        await Sites.PassAsync(RoundMs);
+        Assert.Equal("9 9 9", Prices());
+        AssertFindings("");
+    }
+
+    [Fact]
+    public async Task What_cannot_be_mended_is_listed_with_its_reason()
+    {
+        AtAll(shop => shop.Wraps = true);
+        await CreateAsync();
+        At("Site2").Items.Clear();
+        var (_, told) = await CommandAsync("mend", "site=Site2");
+        Assert.Contains("another form", told, StringComparison.Ordinal);
+        Assert.Contains(Tea, told, StringComparison.Ordinal);
+        Assert.Empty(At("Site2").Items);
+    }
+
+    [Fact]
+    public async Task A_site_mends_itself_until_something_keeps_undoing_that()
+    {
+        Sites["Site2"].Drift = DriftMode.Repair;
+        await CreateAsync();
+        for (var repairs = 0; repairs <= SelfRepair.RepairsMax; repairs++)
+        {
+            Assert.Equal("7 7 7", Prices());
+            At("Site2").Items["tea"]["price"] = 9;
+            await Sites.PassAsync(RoundMs + SelfRepair.PauseMs);
+        }
+
+        Assert.Equal("7 9 7", Prices());
+        Assert.True(Assert.Single(VitalsAt("Site2").Findings).IsUndone);
+    }
+}

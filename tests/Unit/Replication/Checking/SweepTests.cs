@@ -1,0 +1,147 @@
+using Cheops.Agent.Replication.Checking;
+using Cheops.Agent.Settings;
+
+namespace Cheops.Tests.Unit.Replication.Checking;
+
+/// <summary>What is changed past the agents is found, at the right site, and nothing else is.</summary>
+public sealed class SweepTests : CheckedShops
+{
+    [Theory]
+    [InlineData("&", "Site1")]
+    [InlineData("&", "Site2")]
+    [InlineData("&~", "Site2")]
+    [InlineData("&&", "Site3")]
+    public async Task All_sites_name_the_one_that_was_changed_past_its_agent(string by, string site)
+    {
+        await CreateAsync(by);
+        At(site).Items["tea"]["price"] = 9;
+        await Sites.PassAsync(RoundMs);
+        AssertFindings($"{site} wrong /items/tea price");
+
+        At(site).Items["tea"]["price"] = 7;
+        await Sites.PassAsync(RoundMs);
+        AssertFindings("");
+    }
+
+    [Theory]
+    [InlineData("&")]
+    [InlineData("&~")]
+    public async Task A_later_change_of_another_field_does_not_make_drift_the_truth(string by)
+    {
+        await CreateAsync(by);
+        At("Site1").Items["tea"]["price"] = 9;
+        await SendAsync("PATCH", Tea, "{'note':'black'}");
+        await Sites.PassAsync(RoundMs);
+        AssertFindings("Site1 wrong /items/tea price");
+        Assert.Equal("9 7 7", Prices());
+    }
+
+    [Fact]
+    public async Task Fields_that_nobody_wrote_and_changes_that_all_sites_make_are_no_drift()
+    {
+        await CreateAsync();
+        At("Site2").Items["tea"]["views"] = 12;
+        AtAll(shop => shop.Items["tea"]["note"] = "sold out");
+        await Sites.PassAsync(2 * RoundMs);
+        AssertFindings("");
+
+        AtAll(shop => shop.Items.Clear());
+        await Sites.PassAsync(2 * RoundMs);
+        AssertFindings("");
+    }
+
+    [Fact]
+    public async Task A_site_that_is_cut_off_finds_its_own_loss()
+    {
+        await CreateAsync();
+        Sites.Hears = static (one, other) => (one == "Site2") == (other == "Site2");
+        At("Site2").Items.Clear();
+        await Sites.PassAsync(RoundMs);
+        Assert.Equal("Site2 wrong /items/tea", FindingsAt("Site2"));
+    }
+
+    [Fact]
+    public async Task A_passing_404_is_followed_by_a_look()
+    {
+        await CreateAsync();
+        At("Site2").Items.Clear();
+        await SendAsync("GET", Tea, site: "Site2");
+        await Sites.PassAsync(9_000);
+        AssertFindings("Site2 wrong /items/tea");
+    }
+
+    [Fact]
+    public async Task A_write_at_a_second_path_warns_and_names_no_culprit()
+    {
+        await CreateAsync();
+        Sites["Site1"].Drift = DriftMode.Repair;
+        Assert.Contains("/items/tea", WarningsOf(await SendAsync("DELETE", "/trash/tea")), StringComparison.Ordinal);
+        await Sites.PassAsync(2 * RoundMs);
+        AssertFindings("Site1 differs /items/tea");
+        Assert.Equal("- 7 7", Prices());
+    }
+
+    [Fact]
+    public async Task Changes_and_reads_for_several_sites_warn_of_a_finding()
+    {
+        await CreateAsync();
+        At("Site2").Items["tea"]["price"] = 9;
+        await Sites.PassAsync(RoundMs);
+        var read = await SendAsync("GET", Tea, headers: "Scope: Site1 & Site2 & Site3\r\n");
+        Assert.Contains("Site2", WarningsOf(read), StringComparison.Ordinal);
+        Assert.Contains("\"price\":7", read.Content, StringComparison.Ordinal);
+        Assert.Equal("", WarningsOf(await SendAsync("GET", Tea)));
+        Assert.Contains("price", WarningsOf(await SendAsync("PATCH", Tea, "{'note':'black'}")), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_finding_outlives_a_crash_of_a_site_that_cannot_look_again()
+    {
+        await CreateAsync();
+        At("Site2").Items["tea"]["price"] = 9;
+        await Sites.PassAsync(3 * RoundMs);
+        await CrashAsync("Site2");
+        At("Site2").Demands = "X-API-Key";
+        await StartAsync("Site2");
+        await Sites.PassAsync(2_000);
+        Assert.Equal("Site2 wrong /items/tea price", FindingsAt("Site2"));
+    }
+
+    [Fact]
+    public async Task After_a_start_a_whole_round_is_fast()
+    {
+        const int Count = 2 * ReplicaSweep.BatchSize;
+        for (var number = 0; number < Count; number++) await CreateAsync(path: $"/items/tea{number}");
+        await CrashAsync("Site2");
+        At("Site2").Items.Clear();
+        await StartAsync("Site2");
+        await Sites.PassAsync((Count * 1_000 / ReplicaSweep.FastBatchSize) + 20_000);
+        Assert.Equal(Count, VitalsAt("Site1").Members.Single(member => member.Site == "Site2").Differing);
+    }
+
+    [Fact]
+    public async Task With_the_setting_off_no_replica_is_read()
+    {
+        foreach (var site in Names) await RestartWithAsync(site, DriftMode.Off);
+        await CreateAsync();
+        var reads = At("Site2").Reads;
+        await Sites.PassAsync(2 * RoundMs);
+        Assert.Equal(reads, At("Site2").Reads);
+    }
+
+    [Fact]
+    public async Task A_wrong_replica_is_not_read_under_the_exact_operator()
+    {
+        await CreateAsync("&&");
+        At("Site2").Items["tea"]["price"] = 9;
+        await Sites.PassAsync(RoundMs);
+        Assert.Contains("\"price\":7", (await SendAsync("GET", Tea, site: "Site2")).Content, StringComparison.Ordinal);
+    }
+
+    private async Task RestartWithAsync(string site, DriftMode mode)
+    {
+        await CrashAsync(site);
+        Sites[site].Drift = mode;
+        await StartAsync(site);
+    }
+}
