@@ -85,6 +85,13 @@ groups:
           summary: "The agent at {{ $labels.instance }} accepts no requests"
           description: "Look at 'journalctl -u cheops' on its machine."
 
+      - alert: CheopsJoinFailed
+        expr: cheops_join_failed > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The agent at {{ $labels.instance }} has not joined its mesh"
+          description: "Run 'cheops status' there for the reason, and join with a new invitation."
+
       - alert: CheopsSiteDown
         expr: cheops_link_up == 0
         for: 1m

@@ -32,6 +32,9 @@ internal static class Confidential
             case RepairResponse repair:
                 foreach (var replica in repair.Sites.Values) replica.Detail = Hide(replica.Detail);
                 break;
+            case SiteRepairResponse mended:
+                mended.Replicants = mended.Replicants.Select(Redacted);
+                break;
             case OperationsResponse list:
                 list.Operations = list.Operations.Select(Redacted);
                 break;
@@ -63,6 +66,12 @@ internal static class Confidential
         }
 
         return replicant;
+    }
+
+    private static MendedInfo Redacted(MendedInfo replica)
+    {
+        replica.Detail = Hidden;
+        return replica;
     }
 
     private static NeedInfo Redacted(NeedInfo need)

@@ -116,6 +116,14 @@ internal static class AlertRules
             Describe = static one => new(
                 $"the agent accepts no requests{Because(one)}", "Its log says what it is doing.", "journalctl -u cheops -n 50"),
         },
+        new("CheopsJoinFailed", "sites", Gauges.JoinFailed, Breach.Above, 0)
+        {
+            IsCritical = true,
+            Describe = static one => new(
+                $"this site has not joined with CHEOPS_JOIN: {one.Detail}",
+                "The agent retries unless the invitation was refused. Then make a new one with 'cheops invite' at a member, and join with it.",
+                "cheops join --help"),
+        },
         new("CheopsSiteDown", "sites", Gauges.LinkUp, Breach.Equal, 0)
         {
             ForMinutes = 1,

@@ -42,6 +42,11 @@ internal static class Gauges
 
     private static readonly string[] OperationStates = ["pending", "failed", "in_doubt"];
 
+    public static readonly Gauge JoinFailed = new(
+        "cheops_join_failed",
+        "1 while the invitation in CHEOPS_JOIN has not let this site in; none otherwise.",
+        static now => now.JoinFailure.Length > 0 ? [new(1) { Detail = now.JoinFailure }] : []);
+
     public static readonly Gauge Ready = new(
         "cheops_ready",
         "Whether the agent accepts requests, as /readyz says.",
@@ -193,7 +198,7 @@ internal static class Gauges
     [
         Ready, LinkUp, ServiceUp, ServiceErrors, Duplicated, ClockOffset, Operations, OldestOperation, LagSeconds, LagEntries, Leaders,
         Groups, UnavailableGroups, Differing, Conflicts, Contested, AtRisk, Incidents, DiskFree, DiskSize, CertificateExpiry, Unauthorized,
-        Findings, Unchecked, MemberAlerts, ReportedDown,
+        Findings, Unchecked, MemberAlerts, ReportedDown, JoinFailed,
     ];
 
     public static void Write(MetricsWriter metrics, Vitals now)

@@ -27,6 +27,9 @@ internal sealed record Vitals(string Site, DateTimeOffset At, TimeSpan SilentAft
 
     public IReadOnlyList<CertificateEnd> Certificates { get; init; } = [];
 
+    /// <summary>Why <c>CHEOPS_JOIN</c> has not let this site in; empty when nothing has failed.</summary>
+    public string JoinFailure { get; init; } = "";
+
     /// <summary>The open incidents, oldest first.</summary>
     public ImmutableArray<Incident> Incidents { get; init; } = [];
 

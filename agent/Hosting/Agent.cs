@@ -137,7 +137,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
             Tracer = _tracing?.Tracer,
         };
         _members.LeaveGroups = () => _replication.Opened?.Administration.LeaveAsync() ?? Task.FromResult("");
-        _health = new AgentHealth(context, this, _members, _replication, _services.Values);
+        _health = new AgentHealth(context, this, _membership, _replication, _services.Values);
         _health.Load(_settings);
     }
 

@@ -11,7 +11,7 @@ namespace Cheops.Agent.Hosting;
 
 /// <summary>Gathers the agent's <see cref="Vitals"/>, and logs the alerts that fire and end, whether or not anybody asks.</summary>
 internal sealed partial class AgentHealth(
-    AgentContext context, IAgentStatus agent, Members members, AgentReplication replication, IEnumerable<LocalService> services)
+    AgentContext context, IAgentStatus agent, AgentMembership membership, AgentReplication replication, IEnumerable<LocalService> services)
     : IAsyncDisposable
 {
     /// <summary>Pause between two evaluations of the alerts for the log.</summary>
@@ -32,7 +32,10 @@ internal sealed partial class AgentHealth(
         Sites = agent.Sites,
         Services = Array.ConvertAll(_services, VitalsOf),
         Disk = DiskOf(context.Data.Path),
-        Certificates = [.. _configured, .. members.CertificateEnds()],
+        Certificates = [.. _configured, .. membership.Members.CertificateEnds()],
+
+        // A person may have joined with another invitation since.
+        JoinFailure = agent.Sites.Length > 1 ? "" : membership.JoinFailure,
         Incidents = replication.Incidents.All,
         Replication = replication.Opened?.Vitals.Read() ?? new(),
     };

@@ -22,6 +22,7 @@ internal sealed partial class AgentMembership : IDisposable
     private readonly SemaphoreSlim _meshTurn = new(1, 1);
     private readonly CancellationTokenSource _ending = new();
     private Task _joining = Task.CompletedTask;
+    private JoinAtStart? _join;
 
     /// <summary>Reads the stored membership. <paramref name="openReplication"/> runs before the mesh gets invited peers.</summary>
     /// <exception cref="IOException">The stored membership is damaged, or another site's.</exception>
@@ -67,8 +68,14 @@ internal sealed partial class AgentMembership : IDisposable
     public Members Members { get; }
 
     /// <summary>Joins in the background, and retries until the invitation is accepted or finally refused.</summary>
-    public void StartJoining(JoinLine line) =>
-        _joining = Task.Run(() => new JoinAtStart(Members, _log, _context.Time).RunAsync(line, _ending.Token), CancellationToken.None);
+    public void StartJoining(JoinLine line)
+    {
+        var join = _join = new JoinAtStart(Members, _log, _context.Time);
+        _joining = Task.Run(() => join.RunAsync(line, _ending.Token), CancellationToken.None);
+    }
+
+    /// <summary>Why the invitation of the settings has not let this site in; empty when nothing has failed.</summary>
+    public string JoinFailure => _join?.Failure ?? "";
 
     /// <summary>Cancels <see cref="StartJoining"/> and waits for its end.</summary>
     public async Task StopJoiningAsync()

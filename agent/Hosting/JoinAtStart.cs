@@ -13,6 +13,9 @@ internal sealed partial class JoinAtStart(Members members, ILogger log, TimeProv
 {
     private static readonly Backoff Pauses = new(1_000, 32_000);
 
+    /// <summary>Why the last attempt has failed; empty before that, and once this site is in.</summary>
+    public string Failure { get; private set; } = "";
+
     /// <summary>Tries until it is in, or refused for good.</summary>
     public async Task RunAsync(JoinLine line, CancellationToken ending)
     {
@@ -21,16 +24,17 @@ internal sealed partial class JoinAtStart(Members members, ILogger log, TimeProv
             try
             {
                 await members.JoinAsync(line, [], ending);
+                Failure = "";
                 return;
             }
             catch (JoinException e) when (e.IsFinal)
             {
-                NotJoined(log, e.Message);
+                NotJoined(log, Failure = e.Message);
                 return;
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                NotJoinedYet(log, e.Message);
+                NotJoinedYet(log, Failure = e.Message);
             }
 
             try

@@ -203,6 +203,21 @@ tests:
               description: "Look at 'journalctl -u cheops' on its machine."
       - {alertname: CheopsNotReady, eval_time: 10m}
 
+  - name: CheopsJoinFailed
+    interval: 1m
+    input_series:
+      - {series: 'cheops_join_failed{instance="a:7070"}', values: "0+0x1 1+0x7 0+0x2"}
+    alert_rule_test:
+      - {alertname: CheopsJoinFailed, eval_time: 1m}
+      - alertname: CheopsJoinFailed
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: "a:7070"}
+            exp_annotations:
+              summary: "The agent at a:7070 has not joined its mesh"
+              description: "Run 'cheops status' there for the reason, and join with a new invitation."
+      - {alertname: CheopsJoinFailed, eval_time: 10m}
+
   - name: CheopsSiteDown
     interval: 1m
     input_series:
