@@ -41,7 +41,9 @@ internal sealed record AlertRule(string Name, string Topic, Gauge Gauge, Breach 
     /// <summary>Whether changes are refused or lost until a person acts. Other alerts are warnings.</summary>
     public bool IsCritical { get; init; }
 
-    /// <summary>What the sites of its groups are told, where only the site itself can see it; else empty. It has no changing numbers.</summary>
+    /// <summary>
+    /// What the sites of its groups are told, where only the site itself can see it; else empty. It has no changing numbers.
+    /// </summary>
     public string Shared { get; init; } = "";
 
     /// <summary>Only samples with this label <c>state</c> count; empty for all.</summary>

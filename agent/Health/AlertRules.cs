@@ -86,7 +86,8 @@ internal static class AlertRules
             IsCritical = true,
             Shared = "operations wait because its service refuses their users' credentials",
             Describe = static one => new(
-                $"{Count(one, "operation waits", "operations wait")} at {one.Site}{Example(one)}: its service refuses the user's credential",
+                $"{Count(one, "operation waits", "operations wait")} at {one.Site}{Example(one)}: "
+                + "its service refuses the user's credential",
                 "A token that has expired does not come back. With CHEOPS_SERVICE_CREDENTIAL, retry lets the site use its own credential.",
                 "cheops operations",
                 $"cheops operations retry --all --site {one.Site}"),
@@ -121,7 +122,7 @@ internal static class AlertRules
             IsCritical = true,
             Describe = static one => new(
                 $"this site has not joined with CHEOPS_JOIN: {one.Detail}",
-                "The agent retries unless the invitation was refused. Then make a new one with 'cheops invite' at a member, and join with it.",
+                "The agent retries unless the invitation was refused. In that case, get a new one from 'cheops invite' at a member.",
                 "cheops join --help"),
         },
         new("CheopsSiteDown", "sites", Gauges.LinkUp, Breach.Equal, 0)
@@ -205,7 +206,8 @@ internal static class AlertRules
 
     /// <summary>What a site tells others of the alerts that hold: those that only it can see, and the sites that it cannot reach.</summary>
     public static (ImmutableArray<SharedAlert> Alerts, ImmutableArray<string> Unreachable) Shared(List<Alert> holding) => (
-        [.. holding.Where(static alert => alert.Rule.Shared.Length > 0).Select(static alert => new SharedAlert(alert.Rule.Name, alert.Rule.Shared)).Distinct()],
+        [.. holding.Where(static alert => alert.Rule.Shared.Length > 0)
+            .Select(static alert => new SharedAlert(alert.Rule.Name, alert.Rule.Shared)).Distinct()],
         [.. holding.Where(static alert => alert.Rule.Gauge == Gauges.LinkUp).Select(static alert => alert.Reading.Site)]);
 
     /// <summary>A number with the words that fit it, such as <c>2 sites are</c>.</summary>
@@ -226,24 +228,32 @@ internal static class AlertRules
 
     private static string Resolve(string verb, Reading oldest) => $"cheops operations {verb} {oldest.Detail} --site {oldest.Site}";
 
-    private static string Example(Reading reading) => reading.Path.Length == 0 ? ""
-        : $", {(reading.Value > 1 ? "the oldest " : "")}on {reading.Path}{(reading.Finding is { Fields.Length: > 0 } found ? $" ({found.Fields})" : "")}";
+    private static string Example(Reading reading)
+    {
+        var fields = reading.Finding is { Fields.Length: > 0 } found ? $" ({found.Fields})" : "";
+        return reading.Path.Length == 0 ? "" : $", {(reading.Value > 1 ? "the oldest " : "")}on {reading.Path}{fields}";
+    }
 
     private static AlertText Differing(Reading count)
     {
         var (finding, all) = (count.Finding, $"cheops replicants repair --site {count.Site}");
-        var summary = finding is null ? $"{Count(count, "replica", "replicas")} at {count.Site} {(count.Value > 1 ? "are" : "is")} missing or different"
-            : count.Value > 1 ? $"{Count(count, "replica", "replicas")} at {count.Site} are missing or different; {finding.Path} {finding.Text}"
+        var counted = $"{Count(count, "replica", "replicas")} at {count.Site} {(count.Value > 1 ? "are" : "is")} missing or different";
+        var summary = finding is null ? counted
+            : count.Value > 1 ? $"{counted}; {finding.Path} {finding.Text}"
             : $"{finding.Path} {finding.Text}";
         if (finding is null) return new(summary, "A check lists them.", "cheops replicants check --wait", all);
         var describe = Shell.Command("cheops replicants", finding.Path, "-s", finding.Service);
         if (finding.IsUndone)
-            return new($"{summary}, and something undoes each repair", $"Find what changes it at {count.Site} past the agent, and stop that.", describe, all);
+        {
+            var advice = $"Find what changes it at {count.Site} past the agent, and stop that.";
+            return new($"{summary}, and something undoes each repair", advice, describe, all);
+        }
+
         return finding.IsWrong
-            ? new(summary, $"The repair gives {count.Site} the acknowledged state, from sites that have it. Run it at any site.", all, describe)
+            ? new(summary, $"The repair gives {count.Site} the acknowledged state. Run it at any site.", all, describe)
             : new(
                 summary,
-                "Compare the values, and repair from the site that is right: that overwrites the others. To delete it everywhere, delete its path.",
+                "Compare the values, and repair from the right site, which overwrites the others. Or delete it everywhere, at its path.",
                 [describe, .. finding.Commands]);
     }
 

@@ -89,7 +89,8 @@ internal static class Gauges
     public static readonly Gauge Unauthorized = new(
         "cheops_operations_unauthorized",
         "Operations that wait at this site because its service refuses their users' credentials.",
-        static now => now.Replication.Members.Where(member => member.Site == now.Site).Select(member => Of(now, member, member.Unauthorized)));
+        static now =>
+            now.Replication.Members.Where(member => member.Site == now.Site).Select(member => Of(now, member, member.Unauthorized)));
 
     public static readonly Gauge OldestOperation = new(
         "cheops_operations_oldest_seconds",
@@ -137,7 +138,7 @@ internal static class Gauges
 
     public static readonly Gauge Findings = new(
         "cheops_replica_finding",
-        "1 for each of up to 100 replicas that are missing or differ. The label 'wrong' says whether that site is known to be the wrong one.",
+        "1 for each of up to 100 replicas that are missing or differ. 'wrong' says whether that site is known to be the wrong one.",
         static now => now.Replication.Findings.Select(static one => new Reading(
             1, new(Member, one.Site), new(Service, one.Service), new("path", one.Path), new("fields", one.Fields),
             new("wrong", one.IsWrong ? "true" : "false"))));
@@ -150,13 +151,15 @@ internal static class Gauges
     public static readonly Gauge MemberAlerts = new(
         "cheops_member_alert",
         "1 for each alert that another site of this site's groups reports, and that only it can see.",
-        static now => now.Replication.Members.SelectMany(static member => member.Alerts.DistinctBy(static alert => alert.Name).Select(alert =>
+        static now =>
+            now.Replication.Members.SelectMany(static member => member.Alerts.DistinctBy(static alert => alert.Name).Select(alert =>
             new Reading(1, new(Member, member.Site), new(Alert, alert.Name)) { Detail = alert.Summary })));
 
     public static readonly Gauge ReportedDown = new(
         "cheops_site_reported_down",
         "1 for a site without a link to this one, which a neighbour cannot reach; none otherwise.",
-        static now => now.Replication.Unreachable.Select(static one => new Reading(1, new MetricLabel(Peer, one.Site)) { Detail = one.Neighbour }));
+        static now =>
+            now.Replication.Unreachable.Select(static one => new Reading(1, new MetricLabel(Peer, one.Site)) { Detail = one.Neighbour }));
 
     public static readonly Gauge Conflicts = new(
         "cheops_conflicts",

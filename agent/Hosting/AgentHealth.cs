@@ -2,7 +2,6 @@ using Cheops.Agent.Api;
 using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Health;
 using Cheops.Agent.Logging;
-using Cheops.Agent.Membership;
 using Cheops.Agent.Settings;
 using Cheops.Proto;
 using Microsoft.Extensions.Logging;

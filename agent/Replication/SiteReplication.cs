@@ -159,7 +159,8 @@ internal sealed class SiteReplication : IAsyncDisposable
         var confirmation = new ReplicaConfirmation(context, groups, Index, instance);
         Status = new ReplicationStatus(parts.Site, parts.Mesh, groups, administration, Index, checks, conflicts, _locator);
         Vitals = new VitalsReader(
-            context, groups, administration, Index, new(context, groups, Index, Checking), conflicts, () => Merging.ConflictCount, () => AtRisk.Count);
+            context, groups, administration, Index, new(context, groups, Index, Checking), conflicts,
+            () => Merging.ConflictCount, () => AtRisk.Count);
         var gone = new GoneReplicants(groups, Index, checks);
         var siteCommands = new SiteCommands(context, groups, administration, finder, Index, checks, reconciler, outcomes);
         var needs = new NeedFinder(context, groups, Index, instance, probe, preflight, checks);

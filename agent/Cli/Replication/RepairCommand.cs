@@ -38,12 +38,14 @@ internal static class RepairCommand
         ],
         Run = static invocation => WhyNot(invocation) is { } mistake
             ? Task.FromResult(invocation.Fail(ExitCode.Mistake, mistake))
-            : LongCommand.RunAsync(invocation, command => invocation.Has(Site) ? MendAsync(invocation, command) : RunAsync(invocation, command)),
+            : LongCommand.RunAsync(
+                invocation, command => invocation.Has(Site) ? MendAsync(invocation, command) : RunAsync(invocation, command)),
     };
 
     private static string? WhyNot(Invocation invocation) =>
         invocation.Value(Site) is "" || invocation.Value(From) is "" ? "--site and --from take the name of a site"
-        : !invocation.Has(Site) ? invocation.Positionals is [{ Length: > 0 }] ? null : "give a REPLICANT, or --site SITE for all replicas of a site"
+        : !invocation.Has(Site) && invocation.Positionals is [{ Length: > 0 }] ? null
+        : !invocation.Has(Site) ? "give a REPLICANT, or --site SITE for all replicas of a site"
         : invocation.Has(From) ? "give either --site, which is mended, or --from, which is right"
         : invocation.Has(Recreate) ? "--recreate does not go with --site: say --from and the site that is right"
         : null;
@@ -62,7 +64,8 @@ internal static class RepairCommand
             await invocation.Out.WriteAsync($"{Text(one.Service)} {Text(one.Path)}: {Text(one.Result)}: {Text(one.Detail)}\n");
         foreach (var problem in result.Problems) await invocation.Out.WriteAsync($"{Text(problem)}\n");
         var left = result.Left > 0 ? $", {Number(result.Left)} not as they should be" : "";
-        await invocation.Out.WriteAsync($"{Text(result.Site)}: {Number(result.Checked)} checked, {Number(result.Repaired)} repaired{left}\n");
+        await invocation.Out.WriteAsync(
+            $"{Text(result.Site)}: {Number(result.Checked)} checked, {Number(result.Repaired)} repaired{left}\n");
         return result is { Left: 0, Problems: [] } ? ExitCode.Ok : ExitCode.Failed;
     }
 

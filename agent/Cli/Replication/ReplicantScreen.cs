@@ -100,7 +100,8 @@ internal static class ReplicantScreen
         var table = new TerminalTable("FIELD", "SITE", "VALUE") { Indent = Indent, CutColumn = 2, KeepsOrder = true };
         foreach (var (field, bySite) in fields)
         {
-            foreach (var (site, value) in bySite) table.Add(field, site, value is { Length: > 0 } ? value : new Styled("none", Style.Quiet));
+            foreach (var (site, value) in bySite)
+                table.Add(field, site, value is { Length: > 0 } ? value : new Styled("none", Style.Quiet));
         }
 
         return table;
@@ -130,7 +131,10 @@ internal static class ReplicantScreen
                 ? [$"{site} is wrong. To give it the acknowledged state:", screen.Command("replicants repair", [.. name, "--site", site])]
                 : [],
             "missing" or "differs" when replicant.Finding is not null =>
-                ["Name the site that is right, and the others get its replica:", screen.Command("replicants repair", [.. name, "--from", "SITE"])],
+            [
+                "Name the site that is right, and the others get its replica:",
+                screen.Command("replicants repair", [.. name, "--from", "SITE"]),
+            ],
             "missing" or "differs" when isHere =>
                 ["To restore this site's replica, run at a site whose replica is right:", Shell.Command("cheops replicants repair", name)],
             "missing" or "differs" =>

@@ -54,7 +54,8 @@ internal static class ReplicantsScreen
 
         if (table.Count > 0) screen.Text.Append(table.Render(screen.Width)).Line();
         foreach (var site in wrong)
-            screen.Advise($"{Text(site)} is wrong. To give it the acknowledged state:", screen.Command("replicants repair", "--site", site));
+            screen.Advise(
+                $"{Text(site)} is wrong. To give it the acknowledged state:", screen.Command("replicants repair", "--site", site));
         if (repair.Length > 0) screen.Advise("If this site's replica is right, give the others the same:", repair);
         if (repair.Length > 0 || wrong.Count > 0) screen.Text.Line();
     }

@@ -120,6 +120,8 @@ export function Overview({ status }) {
       ${tile("Waiting operations", number(status.waiting.reduce((sum, one) => sum + one.operations, 0)))}
       ${tile("Alerts", number(status.alerts.length), link("attention"))}
     </div>
+    ${status.checks && html`<p class="facts">${number(status.checks.checked)} replicas checked${status.checks.unchecked > 0
+      && `, ${number(status.checks.unchecked)} unchecked: ${status.checks.advice}`}</p>`}
     ${failure("the sites", polled)}
     <div class=${polled.error ? "stale" : undefined}>
       ${sites.length > 1 && card("Sites and links", html`<${SiteMap} sites=${sites} />`)}

@@ -143,11 +143,15 @@ function sitesCard(replicant, context, status) {
       ],
     };
   });
-  const run = (/** @type {string} */ verb) => cheops("replicants", verb, replicant.path, "--service", replicant.service);
+  const run = (/** @type {string[]} */ ...[verb, ...more]) =>
+    cheops("replicants", verb, replicant.path, "--service", replicant.service, ...more);
+  const wrong = replicant.finding?.wrong ?? [];
   return card("State at each site", html`
     ${table(["Site", "State", "Local id", "Waiting operations"], rows)}
     <div class="foot">
-      ${replicas.some(one => one.tone === "bad" && ["missing", "differs"].includes(one.state))
+      ${replicant.finding && html`<p>It ${replicant.finding.summary}.</p>`}
+      ${wrong.map(site => command(run("repair", "--site", site), `To give ${site} the acknowledged state, run this at any site`))}
+      ${wrong.length === 0 && replicas.some(one => one.tone === "bad" && ["missing", "differs"].includes(one.state))
         && command(run("repair"), "To repair the others, run this at a site whose replica is right")}
       ${replicas.filter(one => one.state === "unconfirmed").map(one =>
         html`<div>${command(run("confirm"), `If the resource of this name at ${one.site} is the replica, run this there`)}</div>`)}

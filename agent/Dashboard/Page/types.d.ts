@@ -7,6 +7,7 @@ interface Waiting { site: string; operations: number; oldestSeconds?: number; co
 
 interface Status {
   site: string; time: string; version: string; ok: boolean; summary: string; waiting: Waiting[]; alerts: Alert[];
+  checks?: { checked: number; unchecked: number; advice?: string };
 }
 
 interface Site {
@@ -31,6 +32,7 @@ interface Need { service: string; path: string; site?: string; away?: boolean }
 interface Replicant {
   service: string; resource: string; path: string; metaId: string; operator: string; createdAt: string; replicas: Record<string, Replica>;
   shares?: Record<string, Record<string, number>>; takenOver?: string[]; movingTo?: string[]; rivals?: string[];
+  finding?: { summary: string; wrong: string[] };
 }
 
 interface ReplicantDetail extends Replicant {

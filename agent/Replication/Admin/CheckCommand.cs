@@ -77,10 +77,14 @@ internal sealed class CheckCommand(
     private async Task<Result> JudgeAsync(ReplicantRecord record, ImmutableArray<ReplicaCheck> sites, CancellationToken cancellation)
     {
         var finding = index.Notes.FindingOn(record);
-        var isEqual = sites.All(static check => check.State == ReplicaState.Same) && context.ResourceOf(record) is not { Copy.Refused.Length: > 0 };
+        var isEqual = sites.All(static check => check.State == ReplicaState.Same)
+            && context.ResourceOf(record) is not { Copy.Refused.Length: > 0 };
         if (!cancellation.IsCancellationRequested && (finding is not null || !isEqual))
             finding = (await checking.Judge.JudgeAsync(record.Key)).Finding;
-        return new(record, [.. sites.Select(check => ReplicaCheck.ByVerdict(check.Site, check, finding, context.Site)!)]) { Finding = finding };
+        return new(record, [.. sites.Select(check => ReplicaCheck.ByVerdict(check.Site, check, finding, context.Site)!)])
+        {
+            Finding = finding,
+        };
     }
 
     private CheckedReplicantInfo InfoOf(Result result) => new()

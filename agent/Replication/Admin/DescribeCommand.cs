@@ -24,7 +24,8 @@ internal sealed class DescribeCommand(
             var reading = relations.ReadAsync(record);
             await Task.WhenAll(checks.RefreshAsync([record]), reading);
             read = await reading;
-            if (request.MayChange && status.Describe(record).Finding is { Differing.IsEmpty: false }) values = await checking.ValuesAsync(record.Key);
+            if (request.MayChange && status.Describe(record).Finding is { Differing.IsEmpty: false })
+                values = await checking.ValuesAsync(record.Key);
         }
 
         var (view, needs) = (status.Describe(record), relations.NeedsOf(record, read));

@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Api;
 using Cheops.Agent.Progress;
-using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Needs;
 using Cheops.Proto.Operations;
@@ -141,7 +140,8 @@ internal sealed class ReplicationApi(
     public Task<ApiAnswer> RepairForOtherAsync(ReplicantKey key, bool recreates, CommandProgress progress)
     {
         var query = ImmutableDictionary<string, string>.Empty.Add("service", key.Service).Add("stuck", recreates ? "recreate" : "");
-        return RouteAsync(["replicants", Uri.EscapeDataString(key.DisplayPath()), "repair"], new(HttpMethod.Post, "", query, MayChange: true), progress);
+        return RouteAsync(
+            ["replicants", Uri.EscapeDataString(key.DisplayPath()), "repair"], new(HttpMethod.Post, "", query, MayChange: true), progress);
     }
 
     private Task<ApiAnswer> MendAsync(string name, ApiRequest request, CommandProgress progress) =>

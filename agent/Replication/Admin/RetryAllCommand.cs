@@ -99,9 +99,11 @@ internal sealed class RetryAllCommand(ReplicationContext context, GroupRegistry 
     };
 
     /// <summary>Why a retry cannot help an operation that waits for a credential here; null when it may.</summary>
-    public static string? WhyNoCredential(ReplicationContext context, Predicate<string> hasCredential, OperationView operation, string site) =>
-        site == context.Site && operation.StepAt(site) == SiteStep.Pending && context.Unauthorized.Has(operation.Id) && !hasCredential(operation.Key.Service)
-            ? $"{site} has no credential of its own for {operation.Key.Service}: set {Variables.ServiceCredential} there, and restart its agent"
+    public static string? WhyNoCredential(
+        ReplicationContext context, Predicate<string> hasCredential, OperationView operation, string site) =>
+        site == context.Site && operation.StepAt(site) == SiteStep.Pending && context.Unauthorized.Has(operation.Id)
+            && !hasCredential(operation.Key.Service)
+            ? $"{site} has no credential for {operation.Key.Service}: set {Variables.ServiceCredential} there, and restart its agent"
             : null;
 
     private sealed record Omission(OperationView Operation, string Reason);

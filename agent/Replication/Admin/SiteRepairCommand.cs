@@ -97,7 +97,8 @@ internal sealed class SiteRepairCommand(ReplicationContext context, GroupRegistr
         if (!known.Contains(site))
             throw new CommandException(422, $"'{site}' is no site of this mesh; 'cheops sites' lists them{NearestName.Hint(site, known)}");
         await context.Mesh.ReachAllAsync([site]);
-        if (!context.IsUp(site)) throw new CommandException(503, $"{site} is not reached now, so nothing is repaired") { IsTransient = true };
+        if (!context.IsUp(site))
+            throw new CommandException(503, $"{site} is not reached now, so nothing is repaired") { IsTransient = true };
     }
 
     // Any site may share replicants with the one that is mended, and a new machine knows of none.
@@ -106,7 +107,8 @@ internal sealed class SiteRepairCommand(ReplicationContext context, GroupRegistr
         var (all, sites) = (new Dictionary<ReplicantKey, Work>(), context.Mesh.Sites.Where(one => context.IsUp(one.Name)).ToList());
         var members = groups.All.Where(group => group.Sites.Contains(site)).SelectMany(static group => group.RemainingSites).ToHashSet();
         problems.AddRange(sites.Where(one => !one.IsSelf && !one.Has(PeerFeature.Checks) && members.Contains(one.Name))
-            .Select(static old => $"the agent of {old.Name} repairs for no other site: upgrade it, or run 'cheops replicants repair PATH' there"));
+            .Select(static old =>
+                $"the agent of {old.Name} repairs for no other site: upgrade it, or run 'cheops replicants repair PATH' there"));
         string[] asked =
         [
             .. sites.Where(static one => one.IsSelf || one.Has(PeerFeature.Checks)).Select(static one => one.Name)
@@ -126,7 +128,8 @@ internal sealed class SiteRepairCommand(ReplicationContext context, GroupRegistr
 
         // A site without records cannot know what the sites that are away have for it.
         var away = context.Mesh.Sites.Where(one => !one.IsIdle && !context.IsUp(one.Name)).Select(static one => one.Name).ToList();
-        if (away.Count > 0 && (all.Count == 0 || groups.All.Any(group => group.Sites.Contains(site) && !group.RemainingSites.Contains(site)) || !groups.All.Any()))
+        if (away.Count > 0 && (all.Count == 0 || groups.All.Any(group => group.Sites.Contains(site) && !group.RemainingSites.Contains(site))
+            || !groups.All.Any()))
             problems.Add($"{string.Join(", ", away.Take(3))} cannot be asked for replicants of {site} now");
         return [.. all.Values];
     }
@@ -144,7 +147,9 @@ internal sealed class SiteRepairCommand(ReplicationContext context, GroupRegistr
                 Service = work.Item.Key.Service,
                 Path = work.Item.Key.DisplayPath(),
                 Result = WordFor(work.Result.State),
-                Detail = work.Result.State == MendState.Wrong ? $"it {work.Result.Detail}, and the time is over: --wait has no limit" : work.Result.Detail,
+                Detail = work.Result.State == MendState.Wrong
+                    ? $"it {work.Result.Detail}, and the time is over: --wait has no limit"
+                    : work.Result.Detail,
             }),
         Problems = [.. problems],
     };

@@ -124,7 +124,8 @@ internal sealed record Baseline(ImmutableArray<WatchedField> Fields, byte[] Salt
             var (depth, excess) = (all.Max(DepthOf), all.Count + kept.Count - FieldsMax);
             var families = all.Where(one => DepthOf(one) == depth).GroupBy(static one => FieldPointer.Parent(one.Path!)).ToList();
             all.RemoveAll(one => DepthOf(one) == depth);
-            foreach (var family in families.OrderByDescending(static one => one.Count()).ThenBy(static one => one.Key, StringComparer.Ordinal))
+            foreach (var family in families.OrderByDescending(static one => one.Count())
+                .ThenBy(static one => one.Key, StringComparer.Ordinal))
             {
                 if (excess <= 0) all.AddRange(family);
                 else all.Add(Renewal.Of(family.Key, family.Aggregate(WatchMarks.None, static (marks, one) => marks | one.Marks)));

@@ -34,7 +34,8 @@ internal sealed class EffectRules(Baseline baseline, ReplicaFields after, Writte
         var paths = altered.Where(path => IsWatched(path) || BeginsToBeWatched(path, before)).Concat(written.Paths.Where(IsWatched));
         var renewals = paths.Select(path => baseline.Covering(path, WatchMarks.Latest))
             .Where(one => !dropped.Contains(one.Name) && !after.IsExempt(one.Name)).ToList();
-        var staying = renewals.Where(one => drifted.Contains(one.Name) && !written.IsAsWritten(one.Path!)).Select(static one => one.Name).ToHashSet();
+        var staying = renewals.Where(one => drifted.Contains(one.Name) && !written.IsAsWritten(one.Path!)).Select(static one => one.Name)
+            .ToHashSet();
         var renewed = baseline.WithoutLatest().Without(field => dropped.Contains(field.Name))
             .With(after, renewals.Where(one => !staying.Contains(one.Name)));
 
@@ -94,7 +95,9 @@ internal sealed class EffectRules(Baseline baseline, ReplicaFields after, Writte
         return baseline.WithoutLatest().With(after, renewals);
     }
 
-    /// <summary>The baseline after an operation whose result cannot be seen yet. The next comparison gives its fields their values.</summary>
+    /// <summary>
+    /// The baseline after an operation whose result cannot be seen yet. The next comparison gives its fields their values.
+    /// </summary>
     public Baseline Await(WatchMarks marks) => baseline.WithoutLatest().With(
         after,
         from path in written.Paths
@@ -135,7 +138,8 @@ internal sealed class EffectRules(Baseline baseline, ReplicaFields after, Writte
         var added = fields.Where(static field => field.Before == 0).Select(static field => field.Name).ToHashSet();
         return from leaf in after.All
                where !leaf.LooksOwn && !leaf.IsAmong(name => named.Contains(name) || baseline.Find(name) is not null)
-               where isCreate || FieldNames.Along(leaf.Path).Any(above => added.Contains(FieldNames.Of(leaf.Path[..above.Length] + FieldPointer.Empty)))
+               where isCreate || FieldNames.Along(leaf.Path)
+                   .Any(above => added.Contains(FieldNames.Of(leaf.Path[..above.Length] + FieldPointer.Empty)))
                select Renewal.Of(leaf.Path, WatchMarks.Unshared);
     }
 }

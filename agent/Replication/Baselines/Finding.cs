@@ -36,7 +36,9 @@ internal sealed record Finding(ImmutableArray<string> Missing, ImmutableArray<st
         string[] parts =
         [
             Missing.IsEmpty ? "" : $"is missing at {Listed(Missing)}",
-            Differing.IsEmpty ? "" : $"{(HasCulprit ? "is wrong" : "differs")} at {Listed(Differing)}{(Fields.Length > 0 ? $" in {Fields}" : "")}",
+            Differing.IsEmpty
+                ? ""
+                : $"{(HasCulprit ? "is wrong" : "differs")} at {Listed(Differing)}{(Fields.Length > 0 ? $" in {Fields}" : "")}",
         ];
         var cause = ChangedAt.Length > 0 ? $", after a client's write at {ChangedAt} alone"
             : HasCulprit ? ""
@@ -45,7 +47,8 @@ internal sealed record Finding(ImmutableArray<string> Missing, ImmutableArray<st
     }
 
     /// <summary>What a client is told.</summary>
-    public string WarningFor(ReplicantKey key) => $"{FieldPointer.LastSegment(key.Collection)}/{key.MetaId} {Describe()}; see 'cheops status'";
+    public string WarningFor(ReplicantKey key) =>
+        $"{FieldPointer.LastSegment(key.Collection)}/{key.MetaId} {Describe()}; see 'cheops status'";
 
     /// <summary>The commands that end it.</summary>
     public string[] CommandsFor(ReplicantKey key)
@@ -53,11 +56,13 @@ internal sealed record Finding(ImmutableArray<string> Missing, ImmutableArray<st
         var sources = Differing.Take(1).Append(Other).Where(static site => site.Length > 0);
         return HasCulprit ? [Repair("--site", Sites[0])] : [.. sources.Select(site => Repair("--from", site))];
 
-        string Repair(string option, string site) => Shell.Command("cheops replicants repair", key.DisplayPath(), "-s", key.Service, option, site);
+        string Repair(string option, string site) =>
+            Shell.Command("cheops replicants repair", key.DisplayPath(), "-s", key.Service, option, site);
     }
 
     public void Write(EntryWriter writer) =>
-        writer.Texts(Missing).Texts(Differing).Text(Fields).Byte(HasCulprit ? (byte)1 : (byte)0).Text(ChangedAt).Text(Other).Number(SinceUnixMs);
+        writer.Texts(Missing).Texts(Differing).Text(Fields).Byte(HasCulprit ? (byte)1 : (byte)0).Text(ChangedAt).Text(Other)
+            .Number(SinceUnixMs);
 
     public static Finding Read(ref EntryReader reader) => new(
         [.. reader.Texts(Bounds.GroupSitesReadMax, Bounds.SiteNameLengthMax)],
@@ -72,7 +77,8 @@ internal sealed record Finding(ImmutableArray<string> Missing, ImmutableArray<st
 
     /// <summary>Findings are equal by what they say, whenever they were made.</summary>
     public bool Equals(Finding? other) => other is not null && Missing.SequenceEqual(other.Missing)
-        && Differing.SequenceEqual(other.Differing) && (Fields, HasCulprit, ChangedAt, Other) == (other.Fields, other.HasCulprit, other.ChangedAt, other.Other);
+        && Differing.SequenceEqual(other.Differing)
+        && (Fields, HasCulprit, ChangedAt, Other) == (other.Fields, other.HasCulprit, other.ChangedAt, other.Other);
 
     /// <inheritdoc/>
     public override int GetHashCode() => HashCode.Combine(Fields, HasCulprit, Missing.Length, Differing.Length);

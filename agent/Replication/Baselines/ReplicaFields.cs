@@ -19,7 +19,9 @@ internal sealed record Leaf(string Path, string Content, bool LooksOwn = false)
 
     public uint Name { get; } = FieldNames.Of(Path);
 
-    /// <summary>Whether it counts for a watched name. A field that others are folded into leaves out what looks like the service's.</summary>
+    /// <summary>
+    /// Whether it counts for a watched name. A field that others are folded into leaves out what looks like the service's.
+    /// </summary>
     public bool IsAmong(Predicate<uint> isWatched) => LooksOwn ? isWatched(Name) : FieldNames.Covering(Path, isWatched) is not null;
 
     /// <summary>The keyed hash of path and content. It is never 0, which stands for an absent field.</summary>

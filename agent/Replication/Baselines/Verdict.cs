@@ -22,14 +22,16 @@ internal sealed class Verdict
         foreach (var look in _readable)
         {
             (_fields[look.Site], _moved[look.Site]) = (new(look.Leaves), look.Names(WatchMarks.Moved));
-            Watched.UnionWith(look.Watched.Where(one => !IsWritten || (one.Marks & WatchMarks.Guessed) == 0).Select(static one => one.Name));
+            Watched.UnionWith(
+                look.Watched.Where(one => !IsWritten || (one.Marks & WatchMarks.Guessed) == 0).Select(static one => one.Name));
             _unshared.UnionWith(look.Names(WatchMarks.Unshared));
             exempt.UnionWith(look.Exempt);
         }
 
         _differing = [.. _readable.SelectMany(static look => look.Leaves).DistinctBy(static leaf => leaf.Path)
             .Where(leaf => leaf.IsAmong(Watched.Contains) && !exempt.Contains(leaf.Name))
-            .Where(leaf => _readable.Exists(look => Differ(look, _readable[0], leaf))).OrderBy(static leaf => leaf.Path, StringComparer.Ordinal)];
+            .Where(leaf => _readable.Exists(look => Differ(look, _readable[0], leaf)))
+            .OrderBy(static leaf => leaf.Path, StringComparer.Ordinal)];
         ImmutableArray<string> gone = [.. looks.Where(static look => look.State == LookState.Gone).Select(static look => look.Site)];
         if (_present.Count == 0 || (gone.IsEmpty && _differing.Count == 0)) Right = [.. _present.Select(static look => look.Site)];
         else Finding = Judge(gone, looks.FirstOrDefault(static look => look.Has(LookMarks.Touched)));
@@ -67,11 +69,15 @@ internal sealed class Verdict
             from name in Watched.Union(moved)
             let known = kept.Find(name)
             let path = now.PathOf(name)
-            where path is not null && (known is not null ? moved.Contains(name) : now.AreAllUsers || !_moved.Values.Any(one => one.Contains(name)))
-            let marks = ((known?.Marks ?? (IsWritten ? 0 : WatchMarks.Guessed)) & ~WatchMarks.Lacking) | (_unshared.Contains(name) ? WatchMarks.Unshared : 0)
+            where path is not null
+                && (known is not null ? moved.Contains(name) : now.AreAllUsers || !_moved.Values.Any(one => one.Contains(name)))
+            let marks = ((known?.Marks ?? (IsWritten ? 0 : WatchMarks.Guessed)) & ~WatchMarks.Lacking)
+                | (_unshared.Contains(name) ? WatchMarks.Unshared : 0)
             select new Renewal(name, path, marks);
         var renewed = kept.With(now, renewals);
-        return IsWritten ? renewed with { Fields = [.. renewed.Fields.Select(static one => one with { Marks = one.Marks & ~WatchMarks.Guessed })] } : renewed;
+        return IsWritten
+            ? renewed with { Fields = [.. renewed.Fields.Select(static one => one with { Marks = one.Marks & ~WatchMarks.Guessed })] }
+            : renewed;
     }
 
     private bool HasMovedEverywhere(uint name) => _readable.Count > 1 && _readable.TrueForAll(look =>

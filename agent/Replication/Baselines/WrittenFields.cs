@@ -8,7 +8,9 @@ using Cheops.Agent.Translation.Json;
 namespace Cheops.Agent.Replication.Baselines;
 
 /// <summary>The fields of a replica that a request names, found by holding its body against what the service shows.</summary>
-/// <remarks>A service may put the body into a wrapper, or take it out of one. One place holds for all fields: where most are shown.</remarks>
+/// <remarks>
+/// A service may put the body into a wrapper, or take it out of one. One place holds for all fields: where most are shown.
+/// </remarks>
 internal sealed class WrittenFields
 {
     /// <summary>Most values of a body by which its place in the replica is searched.</summary>

@@ -48,7 +48,9 @@ internal sealed record HealthReport
         writer.Small(Findings.Length);
         foreach (var (group, key, finding) in Findings)
             finding.Write(writer.Id(new(group.Value)).Append(LookCalls.Naming(key).Written.Span));
-        return writer.Written.Length <= SizeMax || Findings.IsEmpty ? writer.Written : (this with { Findings = Findings[..(Findings.Length / 2)] }).Encode();
+        return writer.Written.Length <= SizeMax || Findings.IsEmpty
+            ? writer.Written
+            : (this with { Findings = Findings[..(Findings.Length / 2)] }).Encode();
     }
 
     /// <summary>Null when it is malformed, or of a later format.</summary>
@@ -63,7 +65,8 @@ internal sealed record HealthReport
             Unreachable = [.. reader.Texts(ListedMax, Bounds.SiteNameLengthMax)],
         };
         var (counts, alerts, findings) = (new List<(string, int)>(), new List<SharedAlert>(), new List<NamedFinding>());
-        for (var left = reader.Count(ListedMax); left > 0; left--) counts.Add((reader.Text(Bounds.SiteNameLengthMax), reader.Count(int.MaxValue)));
+        for (var left = reader.Count(ListedMax); left > 0; left--)
+            counts.Add((reader.Text(Bounds.SiteNameLengthMax), reader.Count(int.MaxValue)));
         for (var left = reader.Count(ListedMax); left > 0; left--)
             alerts.Add(new(reader.Text(Bounds.SiteNameLengthMax), reader.Text(Bounds.ResponseExcerptSizeMax)));
         for (var left = reader.Count(ListedMax); left > 0; left--)

@@ -27,7 +27,8 @@ internal sealed class HealthReports : AgentService
     private readonly ReplicaNotes _notes;
     private readonly AgentClient _client;
     private readonly WorkQueue<string> _queue;
-    private volatile ImmutableSortedDictionary<string, HealthReport> _reports = ImmutableSortedDictionary.Create<string, HealthReport>(StringComparer.Ordinal);
+    private volatile ImmutableSortedDictionary<string, HealthReport> _reports =
+        ImmutableSortedDictionary.Create<string, HealthReport>(StringComparer.Ordinal);
     private volatile HealthReport _own = HealthReport.Empty;
     private (int Changes, int Unchecked, HealthReport Own)? _digested;
     private long _digest;
@@ -61,14 +62,16 @@ internal sealed class HealthReports : AgentService
     {
         Announce();
         var sites = _context.Mesh.Sites;
-        foreach (var gone in _reports.Keys.Where(name => sites.Named(name) is null && !_groups.All.Any(group => group.RemainingSites.Contains(name))))
+        foreach (var gone in _reports.Keys.Where(
+            name => sites.Named(name) is null && !_groups.All.Any(group => group.RemainingSites.Contains(name))))
             Store(gone, HealthReport.Empty);
         foreach (var site in sites.Where(static site => site is { IsSelf: false, State: SiteState.Up }))
         {
             // A metered link carries no digest while there is nothing to tell.
             var digest = site.Has(PeerFeature.Checks) && site.Digests.Samples != 0 ? site.Digests.Samples : Digests.Quiet;
             if (digest == _reports.GetValueOrDefault(site.Name, HealthReport.Empty).Digest) continue;
-            if (site.Has(PeerFeature.Checks)) _queue.Add(site.Name, site.IsMetered && _reports.ContainsKey(site.Name) ? Bounds.SamplePauseMs : 0);
+            if (site.Has(PeerFeature.Checks))
+                _queue.Add(site.Name, site.IsMetered && _reports.ContainsKey(site.Name) ? Bounds.SamplePauseMs : 0);
             else Store(site.Name, HealthReport.Empty);
         }
 
@@ -77,7 +80,8 @@ internal sealed class HealthReports : AgentService
 
     /// <summary>Fetches the reports that have findings anew, so that the status shows at once what a command has changed.</summary>
     public Task RefreshAsync() =>
-        Task.WhenAll(_reports.Where(static one => !one.Value.Counts.IsEmpty).Select(async one => await FetchAsync(one.Key).IgnoringErrors()));
+        Task.WhenAll(
+            _reports.Where(static one => !one.Value.Counts.IsEmpty).Select(async one => await FetchAsync(one.Key).IgnoringErrors()));
 
     /// <inheritdoc/>
     protected override Task<AgentResponse> HandleAsync(AgentRequest request)
@@ -100,7 +104,8 @@ internal sealed class HealthReports : AgentService
         Findings =
         [
             .. _notes.Tally.Examples().Where(one => isShared(one.Group)
-                && (reader is null || _context.Mesh.WhyNotAmong(one.Key.Service, reader, [_context.Site]) is null)).Take(HealthReport.ListedMax),
+                && (reader is null || _context.Mesh.WhyNotAmong(one.Key.Service, reader, [_context.Site]) is null))
+                    .Take(HealthReport.ListedMax),
         ],
     };
 
@@ -110,10 +115,13 @@ internal sealed class HealthReports : AgentService
         lock (_gate)
         {
             var now = (_notes.Tally.Changes, _notes.Tally.Unchecked, _own);
-            if (_digested is { } before && (before.Changes, before.Unchecked) == (now.Changes, now.Unchecked) && ReferenceEquals(before.Own, now._own))
+            if (_digested is { } before && (before.Changes, before.Unchecked) == (now.Changes, now.Unchecked)
+                && ReferenceEquals(before.Own, now._own))
                 return _digest;
             var report = Describe(static _ => true, null);
-            var digest = report.IsEmpty ? Digests.Quiet : Digests.Of(new EntryWriter().Small(now.Changes).Append(report.Encode().Span).Written.Span) | 2;
+            var digest = report.IsEmpty
+                ? Digests.Quiet
+                : Digests.Of(new EntryWriter().Small(now.Changes).Append(report.Encode().Span).Written.Span) | 2;
             (_digested, _digest) = (now, digest);
             _context.Mesh.Announce(digests => digests with { Samples = digest });
             return digest;

@@ -31,7 +31,9 @@ internal sealed class LaggingSites(ReplicationContext context, GroupRegistry gro
         return OpenOf(key, sites).Any(open => now - open.AtUnixMs is >= AgeMinMs and < PatienceMs || IsRelated(open, key, isMissing));
     }
 
-    /// <summary>The same for a site that could compare with no other. Its own operations may wait for days, so only related ones count.</summary>
+    /// <summary>
+    /// The same for a site that could compare with no other. Its own operations may wait for days, so only related ones count.
+    /// </summary>
     public bool MayExplainAlone(ReplicantKey key, IReadOnlyCollection<string> sites, bool isMissing) =>
         OpenOf(key, sites).Any(open => IsRelated(open, key, isMissing));
 
@@ -45,7 +47,8 @@ internal sealed class LaggingSites(ReplicationContext context, GroupRegistry gro
         {
             if (_listedAt is not { } at || context.Time.GetElapsedTime(at).TotalMilliseconds >= _open.Count / 10)
             {
-                _open = [.. groups.All.Where(static group => group.OpenCount > 0).SelectMany(static group => group.Open(static one => !one.IsFinished))];
+                _open = [.. groups.All.Where(static group => group.OpenCount > 0)
+                    .SelectMany(static group => group.Open(static one => !one.IsFinished))];
                 _listedAt = context.Time.GetTimestamp();
             }
 

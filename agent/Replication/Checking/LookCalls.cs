@@ -64,7 +64,9 @@ internal sealed class LookCalls(ReplicationContext context, GroupRegistry groups
                 await Judge(key).IgnoringErrors();
                 return new(200);
             default:
-                return await ReadValuesAsync(key, paths) is { } values ? AgentResponse.Binary(new EntryWriter().Texts(values).Written) : new(404);
+                return await ReadValuesAsync(key, paths) is { } values
+                    ? AgentResponse.Binary(new EntryWriter().Texts(values).Written)
+                    : new(404);
         }
     }
 

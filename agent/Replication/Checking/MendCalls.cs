@@ -15,7 +15,9 @@ namespace Cheops.Agent.Replication.Checking;
 /// <param name="Rank">Its place in the order of needs: containers first, and then as they were made.</param>
 internal sealed record MendItem(ReplicantKey Key, string Holder, long Rank);
 
-/// <summary>Lets any site have another one mended. Only a site with a right replica can start a repair, so the work is done there.</summary>
+/// <summary>
+/// Lets any site have another one mended. Only a site with a right replica can start a repair, so the work is done there.
+/// </summary>
 /// <remarks>A site is served only if all sites of the replicant allow it to write: it could make the same changes as a client.</remarks>
 internal sealed class MendCalls(ReplicationContext context, GroupRegistry groups, ResourceIndex index, ReplicaMender mender)
     : AgentService(LinkService, Bounds.GroupEntrySizeMax)
@@ -33,7 +35,9 @@ internal sealed class MendCalls(ReplicationContext context, GroupRegistry groups
     private readonly AgentClient _client =
         context.ClientOf(LinkService, new(Bounds.ComparedSizeMax, Bounds.OperationWaitMaxMs + Bounds.ApiTimeMaxMs));
 
-    /// <summary>Runs <c>repair</c> here for another site's operator, with or without <c>--recreate</c>. It gives the API's response.</summary>
+    /// <summary>
+    /// Runs <c>repair</c> here for another site's operator, with or without <c>--recreate</c>. It gives the API's response.
+    /// </summary>
     public Func<ReplicantKey, bool, Task<ApiAnswer>>? Repair { get; set; }
 
     /// <summary>The replicants of a site that one of some sites is to see to: the first of them that has a replica.</summary>
@@ -44,7 +48,8 @@ internal sealed class MendCalls(ReplicationContext context, GroupRegistry groups
         for (var (after, isLast) = (0UL, false); !isLast;)
         {
             var request = new EntryWriter().Text(site).Text(service).Texts(asked).Number((long)after);
-            var page = ReadPage(holder, holder == context.Site ? List(context.Site, request.Written) : await CallAsync(holder, ListPath, request));
+            var page = ReadPage(
+                holder, holder == context.Site ? List(context.Site, request.Written) : await CallAsync(holder, ListPath, request));
             all.AddRange(page);
             isLast = page.Count < PageSize;
             if (!isLast) after = PlaceOf(page[^1].Key) + 1;
@@ -84,7 +89,8 @@ internal sealed class MendCalls(ReplicationContext context, GroupRegistry groups
         }
 
         var result = await MendAtAsync(context.Site, key, site, (MendMode)flag, context.Closing);
-        return AgentResponse.Binary(new EntryWriter().Byte((byte)result.State).Text(Excerpts.Of(result.Detail)).Text(result.Source).Written);
+        return AgentResponse.Binary(
+            new EntryWriter().Byte((byte)result.State).Text(Excerpts.Of(result.Detail)).Text(result.Source).Written);
     }
 
     private static (ReplicantKey Key, string Site, byte Flag)? Parse(string target, ReadOnlyMemory<byte> body)
@@ -114,7 +120,8 @@ internal sealed class MendCalls(ReplicationContext context, GroupRegistry groups
             if (holder != context.Site || record.IsTerminating || (service.Length > 0 && record.Key.Service != service)
                 || PlaceOf(record.Key) < after || groups.SitesOf(record.Group) is var sites && (sites.Length < 2 || !sites.Contains(site))
                 || WhyNotAllowed(asker, record) is not null) return true;
-            nearest.Enqueue(new(record.Key, holder, context.ResourceOf(record).IsContainer() ? 0 : record.CreatedUnixMs), ~PlaceOf(record.Key));
+            nearest.Enqueue(
+                new(record.Key, holder, context.ResourceOf(record).IsContainer() ? 0 : record.CreatedUnixMs), ~PlaceOf(record.Key));
             if (nearest.Count > PageSize) nearest.Dequeue();
             return true;
         });
@@ -138,7 +145,8 @@ internal sealed class MendCalls(ReplicationContext context, GroupRegistry groups
     {
         try
         {
-            if (holder != context.Site) return ReadResult(holder, await CallAsync(holder, MendPath, LookCalls.Naming(key).Text(site).Byte((byte)mode)));
+            if (holder != context.Site)
+                return ReadResult(holder, await CallAsync(holder, MendPath, LookCalls.Naming(key).Text(site).Byte((byte)mode)));
             using var deadline = context.DeadlineIn(Bounds.OperationWaitMaxMs, cancellation);
             return await mender.MendAsync(key, site, mode, deadline.Token);
         }
@@ -151,7 +159,10 @@ internal sealed class MendCalls(ReplicationContext context, GroupRegistry groups
     private static MendResult ReadResult(string holder, ReadOnlyMemory<byte> body)
     {
         var reader = new EntryReader(body);
-        var result = new MendResult((MendState)reader.Byte(), reader.Text(Bounds.ResponseExcerptSizeMax)) { Source = reader.Text(Bounds.SiteNameLengthMax) };
+        var result = new MendResult((MendState)reader.Byte(), reader.Text(Bounds.ResponseExcerptSizeMax))
+        {
+            Source = reader.Text(Bounds.SiteNameLengthMax),
+        };
         return reader.IsWhole && Enum.IsDefined(result.State) ? result : throw Malformed(holder);
     }
 
@@ -161,12 +172,14 @@ internal sealed class MendCalls(ReplicationContext context, GroupRegistry groups
         if (context.Mesh.Sites.Named(site) is not { State: SiteState.Up } known)
             throw new CommandException(503, $"{site} is not reached now") { IsTransient = true };
         if (!known.Has(PeerFeature.Checks))
-            throw new CommandException(409, $"the agent of {site} repairs for no other site: upgrade it, or run 'cheops replicants repair' there");
+            throw new CommandException(
+                409, $"the agent of {site} repairs for no other site: upgrade it, or run 'cheops replicants repair' there");
         try
         {
             var response = await _client.PostInTimeAsync(site, path, request.Written, context.Time, context.Closing);
             return response.Status == 200 ? response.Body
-                : throw new CommandException(response.Status is 403 or 404 ? response.Status : 502, $"{site} refuses: {Excerpts.Of(response)}");
+                : throw new CommandException(
+                    response.Status is 403 or 404 ? response.Status : 502, $"{site} refuses: {Excerpts.Of(response)}");
         }
         catch (TimeoutException)
         {

@@ -109,12 +109,14 @@ internal sealed class PassingRequests(
                     from collection in index.Store.Hints.CollectionsWith(request.Service, id)
                     let record = index.Store.AtItem(request.Service, IndexKeys.ItemPath(new(request.Service, collection, id), id))
                     where record is { IsTerminating: false, LocalIds.Count: > 1 } && record.LocalIds.ContainsKey(context.Site)
-                    select (Record: record, IsDeleted: request.Exchange.Request.Method == Proto.Http.HttpMethod.Delete && inPath.Contains(id));
+                    select (Record: record, IsDeleted: request.Exchange.Request.Method == Proto.Http.HttpMethod.Delete
+                        && inPath.Contains(id));
         try
         {
             foreach (var (record, isDeleted) in named.DistinctBy(static one => one.Record.Key).Take(NamedMax))
             {
-                if (!deadline.Token.IsCancellationRequested && TryCount()) await LookAsUserAsync(request, record, isDeleted, deadline.Token);
+                if (!deadline.Token.IsCancellationRequested && TryCount())
+                    await LookAsUserAsync(request, record, isDeleted, deadline.Token);
             }
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
@@ -134,7 +136,9 @@ internal sealed class PassingRequests(
 
         // Another user may see less of a replica, or nothing.
         var seesAll = note.Has(NoteMarks.Open) || request.User is not null;
-        var moved = sight.Fields is { } fields ? looks.Viewer.BaselineOf(record.Key, note).MovedIn(fields).Select(fields.PathOf).ToList() : [];
+        var moved = sight.Fields is { } fields
+            ? looks.Viewer.BaselineOf(record.Key, note).MovedIn(fields).Select(fields.PathOf).ToList()
+            : [];
         if (!seesAll) moved.RemoveAll(static path => path is null);
         var isGone = sight.State == LookState.Gone && (seesAll || isDeleted);
         if (visit.IsCrossed || (moved.Count == 0 && !isGone) || (!isGone && !looks.IsTrusted(new(sight.State, record, note)))) return;

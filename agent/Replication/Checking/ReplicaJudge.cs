@@ -15,7 +15,9 @@ namespace Cheops.Agent.Replication.Checking;
 /// <param name="Finding">The finding that holds now; null for none.</param>
 internal sealed record Judgement(Finding? Finding)
 {
-    /// <summary>Whether an operation or a service keeps the replicas from being compared now. The finding is then the earlier one.</summary>
+    /// <summary>
+    /// Whether an operation or a service keeps the replicas from being compared now. The finding is then the earlier one.
+    /// </summary>
     public bool IsPostponed { get; init; }
 
     /// <summary>The comparison; null when no two sites were compared by their baselines.</summary>
@@ -48,7 +50,8 @@ internal sealed class ReplicaJudge
         ReplicationContext context, GroupRegistry groups, ReplicaNotes notes, ReplicaLooks looks, LookCalls calls, ReplicaChecks checks,
         Func<byte[]> newKey)
     {
-        (_context, _groups, _notes, _looks, _calls, _checks, _newKey, _site) = (context, groups, notes, looks, calls, checks, newKey, context.Site);
+        (_context, _groups, _notes, _looks, _calls, _checks, _newKey, _site) =
+            (context, groups, notes, looks, calls, checks, newKey, context.Site);
         _lagging = new(context, groups);
         calls.Judge = key => JudgeAsync(key, tellsOthers: false);
     }
@@ -78,7 +81,8 @@ internal sealed class ReplicaJudge
 
         var finding = WithUncompared(judgement, own, looks, group);
         if (finding is not null && finding != earlier && MayBeExplained(key, finding, judgement, group)) return later;
-        if (finding is not null) finding = finding with { SinceUnixMs = earlier?.SinceUnixMs ?? _context.Time.GetUtcNow().ToUnixTimeMilliseconds() };
+        if (finding is not null)
+            finding = finding with { SinceUnixMs = earlier?.SinceUnixMs ?? _context.Time.GetUtcNow().ToUnixTimeMilliseconds() };
         var isEqual = finding is null && IsConclusive(own, judgement, looks, group);
         var renewed = isEqual ? Renewed(own, judgement.Verdict) : null;
         _notes.Edit(key, note => (renewed is not null && !visit.IsCrossed ? renewed : note) with { Finding = finding });
@@ -118,7 +122,8 @@ internal sealed class ReplicaJudge
         var verdict = comparable.Length > 1 ? new Verdict(comparable) : null;
         return (looks, new(verdict?.Finding)
         {
-            IsPostponed = Array.Exists(looks, look => look.State == LookState.Busy && (verdict is null || group.BacklogOf(key).OpenAt(look.Site) == 0)),
+            IsPostponed = Array.Exists(
+                looks, look => look.State == LookState.Busy && (verdict is null || group.BacklogOf(key).OpenAt(look.Site) == 0)),
             Verdict = verdict,
             Compared = [.. comparable.Select(static look => look.Site)],
             Right = verdict?.Right ?? [],
@@ -144,20 +149,26 @@ internal sealed class ReplicaJudge
     {
         var checks = (await _checks.CompareAsync(own.Record, withData: false, isUnlimited: false, _context.Closing))
             .RemoveAll(check => !(check.IsWrong || check.State == ReplicaState.Same) || !_context.IsUp(check.Site));
-        var (others, fields) = (checks.RemoveAll(check => check.Site == _site), checks.FirstOrDefault(static one => one.State == ReplicaState.Differs)?.Detail);
+        var (others, fields) = (checks.RemoveAll(check =>
+            check.Site == _site), checks.FirstOrDefault(static one => one.State == ReplicaState.Differs)?.Detail);
         var judgement = new Judgement(null) { Compared = others.IsEmpty ? [] : [.. checks.Select(static check => check.Site)] };
         if (others.IsEmpty || checks.All(static check => check.IsGone) || checks.All(static check => !check.IsWrong)) return judgement;
         if (own.State == LookState.Gone || fields is not null && own.Moved.Count > 0 && _looks.IsTrusted(own))
         {
             var other = others.FirstOrDefault(static check => check.State != ReplicaState.Missing)?.Site ?? "";
-            return judgement with { Finding = OwnFinding(own, other), Right = others.Length == 1 && !own.Note.Has(NoteMarks.Touched) ? [other] : [] };
+            return judgement with
+            {
+                Finding = OwnFinding(own, other),
+                Right = others.Length == 1 && !own.Note.Has(NoteMarks.Touched) ? [other] : [],
+            };
         }
 
         var hasCulprit = fields is null && own.Moved.Count == 0 && others.All(static check => !check.IsWrong || check.IsGone);
         var finding = new Finding(SitesIn(ReplicaState.Missing), SitesIn(ReplicaState.Differs), fields ?? "", hasCulprit) { Other = _site };
         return judgement with { Finding = finding, Right = hasCulprit ? [_site] : [] };
 
-        ImmutableArray<string> SitesIn(ReplicaState state) => [.. checks.Where(check => check.State == state).Select(static check => check.Site)];
+        ImmutableArray<string> SitesIn(ReplicaState state) =>
+            [.. checks.Where(check => check.State == state).Select(static check => check.Site)];
     }
 
     // What is known of a site stands until that site is compared again. One that cannot read ends it by the effect of a change.
@@ -172,7 +183,8 @@ internal sealed class ReplicaJudge
         }
 
         if (earlier is null) return found;
-        if (own.IsSuspect && earlier.Other != _site && !compared.Contains(earlier.Other) && found is null && compared.Length < group.RemainingSites.Length)
+        if (own.IsSuspect && earlier.Other != _site && !compared.Contains(earlier.Other) && found is null
+            && compared.Length < group.RemainingSites.Length)
             return earlier;
         if (earlier.Among(site => !compared.Contains(site) && !IsCleared(site)) is not { } open) return found;
         return found is null ? open
@@ -201,8 +213,13 @@ internal sealed class ReplicaJudge
         var isTouched = own.Note.Has(NoteMarks.Touched);
         var isGone = own.State == LookState.Gone || (own.State == LookState.Unreadable && isTouched && own.Note.Suspected.Length == 0);
         var paths = own.Moved.Select(name => own.Fields!.PathOf(name)).OfType<string>().Order(StringComparer.Ordinal).ToList();
-        var fields = isGone ? "" : paths.Count > 0 ? ReplicaFields.Display(paths) : own.Fields is null || own.Note.LacksEffect ? own.Note.Suspected : "a field that it has lost";
-        return new(isGone ? [_site] : [], isGone ? [] : [_site], fields, HasCulprit: !isTouched) { ChangedAt = isTouched ? _site : "", Other = other };
+        var fields = isGone ? "" : paths.Count > 0 ? ReplicaFields.Display(paths)
+            : own.Fields is null || own.Note.LacksEffect ? own.Note.Suspected : "a field that it has lost";
+        return new(isGone ? [_site] : [], isGone ? [] : [_site], fields, HasCulprit: !isTouched)
+        {
+            ChangedAt = isTouched ? _site : "",
+            Other = other,
+        };
     }
 
     private bool MayBeExplained(ReplicantKey key, Finding finding, Judgement judgement, ISiteGroup group) =>
@@ -227,7 +244,8 @@ internal sealed class ReplicaJudge
             note = note with { Fields = verdict.Renew(_looks.Viewer.BaselineOf(own.Record.Key, own.Note), fields).Fields };
         }
 
-        return note.With(verdict is { IsWritten: true } || note.Has(NoteMarks.Written) ? NoteMarks.Written : NoteMarks.Guessed).Without(NoteMarks.Unchecked) with
+        return note.With(verdict is { IsWritten: true } || note.Has(NoteMarks.Written) ? NoteMarks.Written : NoteMarks.Guessed)
+            .Without(NoteMarks.Unchecked) with
         {
             ChangedUnixMs = Math.Max(note.ChangedUnixMs, _looks.LastAppliedUnixMs(own.Record)),
         };

@@ -30,7 +30,8 @@ internal sealed record Look(LookState State, ReplicantRecord Record, ReplicaNote
 
 /// <summary>Reads this site's replicas as the agent, and holds them against their baselines. It changes no replica.</summary>
 internal sealed class ReplicaLooks(
-    ReplicationContext context, GroupRegistry groups, ResourceIndex index, ReplicaViewer viewer, ReplicaActivity activity, ReplicaProbe probe)
+    ReplicationContext context, GroupRegistry groups, ResourceIndex index, ReplicaViewer viewer, ReplicaActivity activity,
+    ReplicaProbe probe)
 {
     private readonly string _site = context.Site;
 
@@ -82,7 +83,9 @@ internal sealed class ReplicaLooks(
             : described with { Marks = marks | LookMarks.Bulky };
     }
 
-    /// <summary>Whether the baseline has had every effect. A crash loses its latest renewals, and the log then shows a later operation.</summary>
+    /// <summary>
+    /// Whether the baseline has had every effect. A crash loses its latest renewals, and the log then shows a later operation.
+    /// </summary>
     public bool IsTrusted(Look look) => look.Note.HasBaseline && !look.Note.Has(NoteMarks.Unsure) && !IsIncomplete(look.Record)
         && LastAppliedUnixMs(look.Record) <= look.Note.ChangedUnixMs;
 
@@ -99,7 +102,8 @@ internal sealed class ReplicaLooks(
 
     // A resource that expires, such as a job, ends at each site in its own time.
     private Look Ending(Look look) =>
-        look.State == LookState.Gone && context.ResourceOf(look.Record) is { ExpiresIf.IsEmpty: false } && look.Record.LocalIds.ContainsKey(_site)
+        look.State == LookState.Gone && context.ResourceOf(look.Record) is { ExpiresIf.IsEmpty: false }
+            && look.Record.LocalIds.ContainsKey(_site)
             ? look with { State = LookState.Unreadable }
             : look;
 
@@ -107,18 +111,24 @@ internal sealed class ReplicaLooks(
     {
         var (key, status) = (look.Record.Key, sight.Reply.Response?.Status);
         var isHidden = sight.State == LookState.Gone && status != 200 && !probe.WouldShow(look.Record, reader, sight.Reply);
-        look = look with { State = isHidden ? LookState.Unreadable : sight.State, Fields = sight.State == LookState.Present ? sight.Fields : null };
+        look = look with
+        {
+            State = isHidden ? LookState.Unreadable : sight.State,
+            Fields = sight.State == LookState.Present ? sight.Fields : null,
+        };
         if (look.Fields is { } fields) look = look with { Moved = viewer.BaselineOf(key, look.Note).MovedIn(fields) };
         if (look.State == LookState.Busy || (look.State == LookState.Unknown && status is null)) return look;
 
         var isRead = look.State is LookState.Present or LookState.Gone;
-        var isUncompared = !look.Note.HasBaseline && look.State == LookState.Present && !context.AreAllChecking(groups.SitesOf(look.Record.Group));
+        var isUncompared = !look.Note.HasBaseline && look.State == LookState.Present
+            && !context.AreAllChecking(groups.SitesOf(look.Record.Group));
         index.Notes.Edit(key, Mark);
         return look with { Note = Mark(look.Note) };
 
         ReplicaNote Mark(ReplicaNote note)
         {
-            note = note.With(NoteMarks.Unchecked, !isRead || isUncompared).With(NoteMarks.NeedsCredential, isHidden || status is 401 or 403);
+            note = note.With(NoteMarks.Unchecked, !isRead || isUncompared)
+                .With(NoteMarks.NeedsCredential, isHidden || status is 401 or 403);
             if (look.State != LookState.Present) return status is 401 or 403 ? note.Without(NoteMarks.Open) : note;
             var isOpen = look.Moved.Count == 0 && viewer.IsAnonymous(reader);
             return note.Without(NoteMarks.Ended).With((isOpen ? NoteMarks.Open : 0) | (sight.IsBulky ? NoteMarks.Bulky : 0));

@@ -47,7 +47,8 @@ internal enum MendMode : byte
 
 /// <summary>Brings one site's replica to the acknowledged state, from this site's, if a verdict shows that this one is right.</summary>
 internal sealed class ReplicaMender(
-    ReplicationContext context, GroupRegistry groups, ResourceIndex index, ReplicaJudge judge, RepairOutcomes outcomes, ReplicaChecks checks)
+    ReplicationContext context, GroupRegistry groups, ResourceIndex index, ReplicaJudge judge, RepairOutcomes outcomes,
+    ReplicaChecks checks)
 {
     /// <summary>Most fields that a repair names. One of more has all fields repaired.</summary>
     private const int NamedFieldsMax = 128;
@@ -106,7 +107,8 @@ internal sealed class ReplicaMender(
     // Null for all fields. What a service makes for itself differs in a copy too, and must not fail it.
     private uint[]? FieldsFor(Verdict? verdict, ReplicantRecord record, bool isMissing)
     {
-        if (verdict is null || (isMissing && context.ResourceOf(record) is { Traits.RecordsWriters: true } or { Copy.Fields.IsEmpty: false }))
+        var namesAllFields = context.ResourceOf(record) is { Traits.RecordsWriters: true } or { Copy.Fields.IsEmpty: false };
+        if (verdict is null || (isMissing && namesAllFields))
             return null;
         uint[] names = [.. isMissing ? verdict.SharedNames : verdict.SharedPaths.Select(FieldNames.Of)];
         return names.Length <= NamedFieldsMax ? names : null;
@@ -116,7 +118,8 @@ internal sealed class ReplicaMender(
     {
         var after = await judge.JudgeSettledAsync(record.Key);
         if (after is { IsPostponed: false, Finding: { } left } && left.Sites.Contains(site))
-            return new(MendState.Unmended, $"it still {left.Describe()}. No request of the agent changes that: have a client write it again");
+            return new(
+                MendState.Unmended, $"it still {left.Describe()}. No request of the agent changes that: have a client write it again");
         var uncopied = found.Missing.IsEmpty ? ""
             : context.ResourceOf(record) is { Copy.HoldsData: true } ? "the data that it holds"
             : index.Notes.Of(record).Has(NoteMarks.WriteOnly) ? "its password or secret, which no read shows: set that again"

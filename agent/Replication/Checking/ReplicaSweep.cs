@@ -66,8 +66,8 @@ internal sealed class ReplicaSweep
     }
 
     public ReplicaSweep(
-        ReplicationContext context, GroupRegistry groups, ResourceIndex index, ReplicaLooks looks, ReplicaJudge judge, Suspicions suspicions,
-        RecentChanges recent, Func<string, DriftMode> modeOf)
+        ReplicationContext context, GroupRegistry groups, ResourceIndex index, ReplicaLooks looks, ReplicaJudge judge,
+        Suspicions suspicions, RecentChanges recent, Func<string, DriftMode> modeOf)
     {
         (_context, _groups, _index, _looks, _suspicions, _recent, _modeOf) = (context, groups, index, looks, suspicions, recent, modeOf);
         _queue = context.NewQueue<string>(RunAsync, Backoff.Constant(Bounds.SamplePauseMs), isConcurrent: true);
@@ -117,13 +117,15 @@ internal sealed class ReplicaSweep
     private bool NoteReturned()
     {
         var returned = _groups.All.Where(static group => group.RemainingSites.Length < group.Sites.Length)
-            .SelectMany(static group => group.Sites.RemoveRange(group.RemainingSites)).Where(site => site != _context.Site && _context.IsUp(site)).ToArray();
+            .SelectMany(static group => group.Sites.RemoveRange(group.RemainingSites))
+            .Where(site => site != _context.Site && _context.IsUp(site)).ToArray();
         var isNews = returned.Except(_returned).Any();
         _returned = returned;
         return isNews;
     }
 
-    private bool IsChecking(ReplicantKey key) => _index.Find(key) is not { } record || _context.AreAllChecking(_groups.SitesOf(record.Group));
+    private bool IsChecking(ReplicantKey key) =>
+        _index.Find(key) is not { } record || _context.AreAllChecking(_groups.SitesOf(record.Group));
 
     private async Task<WorkResult> RunAsync(string name)
     {

@@ -78,7 +78,8 @@ internal sealed class SelfRepair
             _attempts.Set(key, new(last.Repairs + (isMended ? 1 : 0), _context.Time.GetTimestamp(), pauseMs, told));
 
             // What a copy lacks, no later look can see.
-            if (result.State == MendState.Incomplete) _context.Events.Publish(new DataDamaged($"{key} was lost at {_context.Site}, and {result.Detail}"));
+            if (result.State == MendState.Incomplete)
+                _context.Events.Publish(new DataDamaged($"{key} was lost at {_context.Site}, and {result.Detail}"));
         }
 
         return WorkResult.Done;

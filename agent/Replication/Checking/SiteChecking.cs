@@ -21,8 +21,8 @@ internal sealed class SiteChecking
     private readonly Suspicions _suspicions;
 
     public SiteChecking(
-        ReplicationContext context, GroupRegistry groups, ResourceIndex index, LocalInstance instance, ReplicaLooks looks, ReplicaChecks checks,
-        RecentChanges recent, RepairOutcomes outcomes, Func<string, DriftMode> modeOf)
+        ReplicationContext context, GroupRegistry groups, ResourceIndex index, LocalInstance instance, ReplicaLooks looks,
+        ReplicaChecks checks, RecentChanges recent, RepairOutcomes outcomes, Func<string, DriftMode> modeOf)
     {
         (_context, _notes) = (context, index.Notes);
         Looks = new(context, groups, index, looks);
@@ -76,8 +76,14 @@ internal sealed class SiteChecking
         async Task<Dictionary<string, Dictionary<string, string>>?> ReadAsync()
         {
             var judgement = await Judge.JudgeAsync(key);
-            if (judgement.Verdict?.Paths.Where(static path => !FieldPointer.IsOpaque(path)).Take(LookCalls.ValuesMax).ToArray() is not [_, ..] paths) return null;
-            var (fields, all) = (new Dictionary<string, Dictionary<string, string>>(), await Task.WhenAll(judgement.Compared.Select(site => Looks.ValuesAsync(site, key, paths))));
+            if (judgement.Verdict?.Paths.Where(static path => !FieldPointer.IsOpaque(path)).Take(LookCalls.ValuesMax)
+                .ToArray() is not [_, ..] paths)
+            {
+                return null;
+            }
+
+            var fields = new Dictionary<string, Dictionary<string, string>>();
+            var all = await Task.WhenAll(judgement.Compared.Select(site => Looks.ValuesAsync(site, key, paths)));
             foreach (var (site, values) in judgement.Compared.Zip(all))
             {
                 foreach (var (path, value) in paths.Zip(values ?? []))

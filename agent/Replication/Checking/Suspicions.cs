@@ -88,7 +88,8 @@ internal sealed class Suspicions
         {
             // The sweep takes over from a suspicion that has waited as long as its own pause.
             _pauses.Remove(key, out var lastMs);
-            if (isPostponed && lastMs < Bounds.SamplePauseMs && _waiting.Count < WaitingMax) Raise(key, _pauses[key] = Pauses.After(lastMs));
+            if (isPostponed && lastMs < Bounds.SamplePauseMs && _waiting.Count < WaitingMax)
+                Raise(key, _pauses[key] = Pauses.After(lastMs));
         }
 
         return WorkResult.Done;

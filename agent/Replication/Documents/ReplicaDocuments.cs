@@ -107,7 +107,8 @@ internal sealed class ReplicaDocuments(ReplicationContext context, LocalInstance
 
     /// <summary>The replica in a read that was made for another purpose; null where that cannot stand for one of its own.</summary>
     public ReplicaRead? Reuse(ReplicantRecord replicant, ContentRead? read) =>
-        read is { Content: not null } && read.Key == replicant.Key && ShapeOf(replicant.Key, replicant.Resource).Kind.Interchangeable.IsEmpty
+        read is { Content: not null } && read.Key == replicant.Key
+            && ShapeOf(replicant.Key, replicant.Resource).Kind.Interchangeable.IsEmpty
             ? Interpret(replicant, read)
             : null;
 

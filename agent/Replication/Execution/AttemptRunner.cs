@@ -56,7 +56,10 @@ internal sealed class AttemptRunner(
         if (isProvisional && !job.Operation.TiesAt(context.Site) && !job.Operation.IsDoneAt(context.Site))
             return new(ExecutionOutcome.NoReplica($"no change has tied the equal resource of {context.Site}, so it stays its own"));
         if (containers?.Handles(job) == true) return await containers.RunAsync(attempt with { Job = job }, RunAsync);
-        job = job with { Replicant = (isProvisional ? job.Replicant!.TiedAt(context.Site) : job.Replicant)?.WithoutAdoptionAt(context.Site) };
+        job = job with
+        {
+            Replicant = (isProvisional ? job.Replicant!.TiedAt(context.Site) : job.Replicant)?.WithoutAdoptionAt(context.Site),
+        };
         job = job with { Operation = job.Operation.WithFallback(new(job.MayUseSiteCredential, attempt.Context.ReadSuccessorsAsync)) };
         attempt = attempt with { Job = job with { IsTagDemanded = attempt.Retry.IsTagDemanded } };
         try

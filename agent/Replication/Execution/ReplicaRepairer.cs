@@ -128,7 +128,7 @@ internal sealed class ReplicaRepairer(ReplicationContext context, LocalInstance 
         var (own, wanted) = (repair.Own.Content!, repair.Wanted);
         if (repair.Attempt.Operation.RepairedFields() is not { } named || !own.IsJson || !wanted.IsJson) return wanted;
         var values = new FieldSet(wanted.Item, repair.Resource.Keys).Since(new(own.Item, repair.Resource.Keys)).Where(field =>
-            FieldNames.Covering(field.Kind == FieldKind.Element ? field.Path + FieldPointer.Empty : field.Path, named.Contains) is not null);
+            FieldNames.Covering(field.Path + (field.Kind == FieldKind.Element ? FieldPointer.Empty : ""), named.Contains) is not null);
         return wanted.With(DocumentEditor.With(own.Item, values));
     }
 

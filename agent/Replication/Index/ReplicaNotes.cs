@@ -39,7 +39,8 @@ internal sealed class ReplicaNotes(string site, ReplicantStore store, StoredReco
     {
         var reports = new Dictionary<string, byte[]>();
         if (table.MayHold(IndexKeys.Reports))
-            table.Visit(IndexKeys.Reports, (key, value) => key.Length == 1 || reports.TryAdd(Encoding.UTF8.GetString(key[1..]), value.ToArray()));
+            table.Visit(
+                IndexKeys.Reports, (key, value) => key.Length == 1 || reports.TryAdd(Encoding.UTF8.GetString(key[1..]), value.ToArray()));
         return reports;
     }
 

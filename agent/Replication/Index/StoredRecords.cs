@@ -42,7 +42,9 @@ internal sealed class StoredRecords(string site, IReplicantTable table)
         var recordKey = ReplicantRecord.TableKey(record.Group, record.Key);
         var value = ValueOf(recordKey);
         var stored = NoteIn(value);
-        var note = value.IsEmpty && record.Moves > 0 && findFormer(record.Key) is { } former ? NoteOf(former) with { Finding = null } : stored;
+        var note = value.IsEmpty && record.Moves > 0 && findFormer(record.Key) is { } former
+            ? NoteOf(former) with { Finding = null }
+            : stored;
         var isWaiting = _waiting.TryGetValue(record.Key, out var made) && record.LocalIds.ContainsKey(site) && !record.IsTerminating;
         if (isWaiting) note = made! with { Finding = note.Finding };
         else if (record.IsTerminating) note = ReplicaNote.Empty;

@@ -31,14 +31,16 @@ internal sealed class SweepOrder(IReplicantTable table)
             var distance = unchecked((ulong)Digests.Of(name) - start);
             if (distance < from || !name.StartsWith(prefix)) return true;
             if (nearest.Count < countMax) nearest.Enqueue(name.ToArray(), ~distance);
-            else if (nearest.TryPeek(out var _, out var farthest) && distance < ~farthest) nearest.EnqueueDequeue(name.ToArray(), ~distance);
+            else if (nearest.TryPeek(out var _, out var farthest) && distance < ~farthest)
+                nearest.EnqueueDequeue(name.ToArray(), ~distance);
             return true;
         });
 
         var places = new List<SweepPlace>();
         while (nearest.TryDequeue(out var name, out var inverted))
         {
-            if (Encoding.UTF8.GetString(name).Split('\0') is [_, var collection, var metaId, ""]) places.Add(new(~inverted, new(service, collection, metaId)));
+            if (Encoding.UTF8.GetString(name).Split('\0') is [_, var collection, var metaId, ""])
+                places.Add(new(~inverted, new(service, collection, metaId)));
         }
 
         places.Reverse();

@@ -279,7 +279,8 @@ internal sealed class MergeGroup : ISiteGroup
     public ImmutableArray<OperationView> History() => _backlog.History();
 
     public long LastAppliedUnixMs(ReplicantKey key, string site) => Store.Read(() => Store.Find(key)?.Record is not { } record ? 0 :
-        record.Edits.Where(change => change is { Kind: ChangeKind.Values or ChangeKind.Action, Request: not null } && record.ProgressOf(site).Holds(change))
+        record.Edits.Where(change => change is { Kind: ChangeKind.Values or ChangeKind.Action, Request: not null }
+            && record.ProgressOf(site).Holds(change))
             .Select(static change => change.Request!.AtUnixMs).DefaultIfEmpty().Max());
 
     public string? WhyWaiting(OperationId id) =>

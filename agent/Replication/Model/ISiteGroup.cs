@@ -35,7 +35,9 @@ internal interface IOperationBacklog
     /// <summary>The operations that have finished lately, followed by the open ones.</summary>
     ImmutableArray<OperationView> History();
 
-    /// <summary>When the newest operation on a replicant entered that this site has applied, as far as that is remembered; else 0.</summary>
+    /// <summary>
+    /// When the newest operation on a replicant entered that this site has applied, as far as that is remembered; else 0.
+    /// </summary>
     long LastAppliedUnixMs(ReplicantKey key, string site) =>
         History().Where(one => one.Key == key && one.StepAt(site) == SiteStep.Applied && !one.IsLapse && one.Makes == one.Id)
             .Select(static one => one.AtUnixMs).DefaultIfEmpty().Max();

@@ -163,7 +163,8 @@ internal static class OperationHeaders
 
     /// <summary>The names of <see cref="Repairing"/>; null for a repair of all fields.</summary>
     public static HashSet<uint>? RepairedFields(this Operation repair) => repair.Header(Fields) is not { Length: > 0 } listed ? null
-        : [.. listed.Split(',').Select(static name => uint.TryParse(name, NumberStyles.HexNumber, CultureInfo.InvariantCulture, out var number) ? number : 0)];
+        : [.. listed.Split(',').Select(
+            static name => uint.TryParse(name, NumberStyles.HexNumber, CultureInfo.InvariantCulture, out var number) ? number : 0)];
 
     /// <summary>Records a request's effect with it, for a protocol that has no outcomes. It is left out where there is no room.</summary>
     public static T WithEffect<T>(this T request, ReadOnlyMemory<byte>? effect) where T : Operation =>

@@ -3,7 +3,9 @@ using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Model;
 
-/// <summary>The operations whose last request this site's service has refused with 401. Unless that passes soon, they need a person.</summary>
+/// <summary>
+/// The operations whose last request this site's service has refused with 401. Unless that passes soon, they need a person.
+/// </summary>
 internal sealed class UnauthorizedOperations(TimeProvider time)
 {
     /// <summary>Most operations that are remembered.</summary>
@@ -23,5 +25,6 @@ internal sealed class UnauthorizedOperations(TimeProvider time)
 
     public bool Has(OperationId id) => _since.TryGet(id, out _);
 
-    public bool IsLasting(OperationId id) => _since.TryGet(id, out var since) && time.GetElapsedTime(since).TotalMilliseconds >= PassingMaxMs;
+    public bool IsLasting(OperationId id) =>
+        _since.TryGet(id, out var since) && time.GetElapsedTime(since).TotalMilliseconds >= PassingMaxMs;
 }

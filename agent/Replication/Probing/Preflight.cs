@@ -86,7 +86,8 @@ internal sealed class Preflight(
     {
         if (!change.BodyHash.IsEmpty) return [];
         var request = new ProposedEntry(change with { Kind = OperationKind.Update }).Encode();
-        return (await Task.WhenAll(Askable(change, sites).Select(site => AskAsync(site.Name, DryRunPath, request)))).OfType<PreflightRefusal>();
+        var refusals = await Task.WhenAll(Askable(change, sites).Select(site => AskAsync(site.Name, DryRunPath, request)));
+        return refusals.OfType<PreflightRefusal>();
     }
 
     /// <summary>Asks both questions of an optimistic operation at once; null when no site objects.</summary>

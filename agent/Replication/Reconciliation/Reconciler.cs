@@ -57,7 +57,8 @@ internal sealed class Reconciler
         if (facts is null) return unusable!;
 
         var plan = RepairPlanner.Plan(_site, request, facts.Record, facts.Observations, facts.WhyNeverCopied);
-        if ((WhyNoSource(request, known, plan) ?? await _obstacles.WhyNotCarriedOutAsync(facts, plan)) is { } refusal) return new(null, refusal, facts.Observations);
+        if ((WhyNoSource(request, known, plan) ?? await _obstacles.WhyNotCarriedOutAsync(facts, plan)) is { } refusal)
+            return new(null, refusal, facts.Observations);
 
         return await ActAsync(facts, plan, cancellation);
     }
@@ -124,7 +125,8 @@ internal sealed class Reconciler
     {
         if (known is null || plan is { CopyTo.IsEmpty: true, Overwritten.IsEmpty: true }) return null;
         if (!plan.Overwritten.IsEmpty && _index.Notes.Of(known).Has(NoteMarks.OtherForm))
-            return ReplicationProblems.NotAdopted($"{known.Key} cannot be repaired: {ReplicationProblems.OtherForm}. Have a client write it again");
+            return ReplicationProblems.NotAdopted(
+                $"{known.Key} cannot be repaired: {ReplicationProblems.OtherForm}. Have a client write it again");
         return request.Trigger != RepairTrigger.RepairCommand && _index.Notes.WhyWrong(known, _site) is { } wrong
             ? ReplicationProblems.NotAdopted($"{wrong}, so no site gets it: say {known.Key.Advice("repair", "--site", _site)} first", 409)
             : null;

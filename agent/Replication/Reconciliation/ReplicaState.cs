@@ -46,7 +46,9 @@ internal sealed record ReplicaCheck(string Site, ReplicaState State, string Deta
 
     public bool IsWrong => State is ReplicaState.Differs or ReplicaState.Missing;
 
-    /// <summary>A site's state by a verdict. A comparison holds all others against this site, and so blames them where that is wrong.</summary>
+    /// <summary>
+    /// A site's state by a verdict. A comparison holds all others against this site, and so blames them where that is wrong.
+    /// </summary>
     /// <param name="site">The site.</param>
     /// <param name="compared">What a comparison with this site's replica has found there; null for nothing.</param>
     /// <param name="finding">The finding on the replicant; null for none.</param>
@@ -59,7 +61,9 @@ internal sealed record ReplicaCheck(string Site, ReplicaState State, string Deta
         if (finding.Missing.Contains(site)) return new(site, ReplicaState.Missing, "it is gone") { At = at };
         if (finding.Differing.Contains(site))
             return compared is { State: ReplicaState.Differs } ? compared : new(site, ReplicaState.Differs, finding.Fields) { At = at };
-        return finding.IsWrong(self) && compared is { State: ReplicaState.Differs } ? new(site, ReplicaState.Same) { At = compared.At } : compared;
+        return finding.IsWrong(self) && compared is { State: ReplicaState.Differs }
+            ? new(site, ReplicaState.Same) { At = compared.At }
+            : compared;
     }
 
     /// <summary>What the index and the backlog say of a site's replica, without asking any service.</summary>

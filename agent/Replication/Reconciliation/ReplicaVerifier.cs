@@ -150,7 +150,8 @@ internal sealed class ReplicaVerifier
         var query = new ContentQuery(reader, localId) { OfUser = _instance.Contents.UserQuery(resource, record), WithData = true };
         var own = ReplicaContents.WhyNoPath(localId) is null ? await _instance.Contents.ReadAsync(query, _context.Closing) : null;
         var isAhead = replica.Suspicion.HasFlag(Suspicion.ChangedAlone) && !replica.HasLapsed;
-        if (own is not null && FinalResponse(own.Reply) is { Status: 404 or 410 } && (!isAhead || _probe.WouldShow(record, reader, own.Reply)))
+        if (own is not null && FinalResponse(own.Reply) is { Status: 404 or 410 }
+            && (!isAhead || _probe.WouldShow(record, reader, own.Reply)))
         {
             return isAhead
                 ? new ServiceResult(ServiceResult.NoReplica, "", $"it was deleted at {Site} alone, which did not allow the other sites")

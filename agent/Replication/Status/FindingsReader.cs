@@ -31,7 +31,8 @@ internal sealed class FindingsReader(ReplicationContext context, GroupRegistry g
 
         foreach (var (site, report) in reports) (members[site].Unchecked, members[site].Alerts) = (report.Unchecked, report.Alerts);
         members.GetValueOrDefault(context.Site)?.Unchecked = tally.Unchecked;
-        var findings = from one in tally.Examples().Concat(reports.SelectMany(static one => one.Value.Findings)).DistinctBy(static one => one.Key)
+        var findings = from one in tally.Examples().Concat(reports.SelectMany(static one => one.Value.Findings))
+            .DistinctBy(static one => one.Key)
                        from site in one.Finding.Sites
                        where members.GetValueOrDefault(site)?.Differing > 0
                        select Describe(one, site);
@@ -61,7 +62,9 @@ internal sealed class FindingsReader(ReplicationContext context, GroupRegistry g
         return new()
         {
             Swept = rounds.Sum(static round => round.LastCount ?? round.Count),
-            RoundEndedAt = rounds.Count > 0 && rounds.TrueForAll(static round => round.LastCount is not null) ? rounds.Min(static round => round.EndedAt) : null,
+            RoundEndedAt = rounds.Count > 0 && rounds.TrueForAll(static round => round.LastCount is not null)
+                ? rounds.Min(static round => round.EndedAt)
+                : null,
             Unchecked = tally.Unchecked,
             NeedingCredential = tally.NeedingCredential,
         };
@@ -69,7 +72,8 @@ internal sealed class FindingsReader(ReplicationContext context, GroupRegistry g
 
     private List<(string Site, string Neighbour)> UnreachableIn(IReadOnlyDictionary<string, HealthReport> reports) =>
     [
-        .. reports.Where(one => context.IsUp(one.Key)).SelectMany(static one => one.Value.Unreachable.Select(site => (Site: site, Neighbour: one.Key)))
+        .. reports.Where(one => context.IsUp(one.Key))
+            .SelectMany(static one => one.Value.Unreachable.Select(site => (Site: site, Neighbour: one.Key)))
             .Where(one => context.Mesh.Sites.Named(one.Site) is { IsIdle: true }).DistinctBy(static one => one.Site),
     ];
 }

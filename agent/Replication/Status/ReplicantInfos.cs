@@ -1,7 +1,6 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Replication.Baselines;
-using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Agent.Translation.Text;

@@ -44,14 +44,17 @@ internal sealed class ReplicationStatus(
         var group = groups.Find(record.Group);
         var backlog = group?.BacklogOf(record.Key);
         var verdict = index.Notes.FindingOn(record);
-        var replicas = (group?.Sites ?? [.. record.LocalIds.Keys]).Select(member => DescribeReplica(record, group, backlog, member, verdict));
+        var replicas = (group?.Sites ?? [.. record.LocalIds.Keys])
+            .Select(member => DescribeReplica(record, group, backlog, member, verdict));
         var movingTo = index.Handovers.Find(record.Key)?.Handover.To ?? backlog?.MovingTo ?? [];
         return new(record, [.. replicas], movingTo, conflicts.WritersOf(record.Key) ?? []) { Finding = verdict };
     }
 
-    private ReplicaView DescribeReplica(ReplicantRecord record, ISiteGroup? group, ReplicantBacklog? backlog, string member, Finding? verdict)
+    private ReplicaView DescribeReplica(
+        ReplicantRecord record, ISiteGroup? group, ReplicantBacklog? backlog, string member, Finding? verdict)
     {
-        var (pending, last) = (backlog?.OpenAt(member) ?? 0, ReplicaCheck.ByVerdict(member, checks.LastAt(record.Key, member), verdict, site));
+        var (pending, last) =
+            (backlog?.OpenAt(member) ?? 0, ReplicaCheck.ByVerdict(member, checks.LastAt(record.Key, member), verdict, site));
         var state = StateOf(record, backlog, member, last);
         var seemsIntact = pending == 0 && state is ReplicaState.Known or ReplicaState.KnownByNameOnly;
         var finding = seemsIntact && last is { IsWrong: true } ? last : null;

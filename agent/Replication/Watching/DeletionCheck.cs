@@ -17,7 +17,9 @@ internal sealed class DeletionCheck(ReplicationContext context, LocalInstance in
 
     private static readonly byte[] AcceptJson = "Accept: application/json\r\n"u8.ToArray();
 
-    /// <summary>Takes the effect of an accepted deletion, or compares it. Where the resource alone stays, the deletion has failed.</summary>
+    /// <summary>
+    /// Takes the effect of an accepted deletion, or compares it. Where the resource alone stays, the deletion has failed.
+    /// </summary>
     public async Task<AttemptResult> CheckAsync(Attempt attempt, ReplicantRecord record, ExecutionOutcome done)
     {
         var (job, operation) = (attempt.Job, attempt.Operation);
@@ -25,7 +27,8 @@ internal sealed class DeletionCheck(ReplicationContext context, LocalInstance in
 
         // These services say themselves that they are not done, and the index follows such a replica until it is gone.
         if (done.Result.Status is 202 or >= 400 || (!job.Decides && effect is null) || operation.SparesResourceAt(context.Site)
-            || operation.ResourceProfile is { Traits.EchoesWrites: true } or { EndsLater: true } or { Rest: not null } or { IsVerbatim: true })
+            || operation.ResourceProfile is { Traits.EchoesWrites: true } or { EndsLater: true } or { Rest: not null }
+                or { IsVerbatim: true })
         {
             return new(done);
         }
@@ -33,13 +36,15 @@ internal sealed class DeletionCheck(ReplicationContext context, LocalInstance in
         var state = (await viewer.ReadAsync(record, operation, isBulky: false, context.Closing)).State;
         if (state is not (LookState.Gone or LookState.Present)) return new(done);
         var isGone = state == LookState.Gone;
-        if (effect is null) return new(done with { Result = done.Result with { Effect = new OperationEffect([]) { IsGone = isGone }.Encode() } });
+        if (effect is null)
+            return new(done with { Result = done.Result with { Effect = new OperationEffect([]) { IsGone = isGone }.Encode() } });
         if (effect.IsGone == isGone) return new(done);
         if (isGone)
             return new(done with { Result = done.Result with { Excerpt = EffectRemarks.Differs("its existence", job.View.Decider) } });
 
         var reason = $"its service answers {done.Result.Status}, and still has the resource";
-        if (operation.RetrySafety == RetrySafety.Idempotent && context.Time.GetElapsedTime(attempt.Retry.StartedAt).TotalMilliseconds < LingerMaxMs)
+        if (operation.RetrySafety == RetrySafety.Idempotent
+            && context.Time.GetElapsedTime(attempt.Retry.StartedAt).TotalMilliseconds < LingerMaxMs)
         {
             attempt.Context.ReportWaiting(reason);
             return AttemptResult.RetryLater;

@@ -18,8 +18,8 @@ namespace Cheops.Agent.Replication.Watching;
 /// </summary>
 /// <remarks>A read that fails never fails the operation: the baseline is then unsure, and a verdict follows.</remarks>
 internal sealed class EffectCheck(
-    ReplicationContext context, GroupRegistry groups, ReplicaNotes notes, LocalInstance instance, RequestBuilder requests, ReplicaViewer viewer,
-    ReplicaActivity activity) : IEffectCheck
+    ReplicationContext context, GroupRegistry groups, ReplicaNotes notes, LocalInstance instance, RequestBuilder requests,
+    ReplicaViewer viewer, ReplicaActivity activity) : IEffectCheck
 {
     /// <summary>Most kinds of resources whose own values the log has told of.</summary>
     private const int ToldKindsMax = 256;
@@ -95,7 +95,8 @@ internal sealed class EffectCheck(
         var sight = await _results.LookAsync(record, writer, note.Has(NoteMarks.Bulky), context.Closing);
         var (baseline, after) = (viewer.BaselineOf(record.Key, note), sight.Fields ?? ReplicaFields.None);
         var renewals = from value in values
-                       where value is { IsWriteOnly: false, IsOpaque: false } && (value.Content is null || after[FieldSelection.PathOf(value)] is not null)
+                       where value is { IsWriteOnly: false, IsOpaque: false }
+                           && (value.Content is null || after[FieldSelection.PathOf(value)] is not null)
                        let renewal = baseline.Covering(FieldSelection.PathOf(value), WatchMarks.Latest)
                        let isUsers = value is { IsDerived: false, IsQuiet: false } && after[renewal.Path!] is not { LooksOwn: true }
                        where isUsers || after.AreAllUsers || baseline.Find(renewal.Name) is not null
@@ -168,7 +169,8 @@ internal sealed class EffectCheck(
             return await _deletions.TakeBackAsync(job, record);
 
         if (done.Result.Status == 202 || result.After is not { State: LookState.Present, Fields: not null }) Await(result, baseline);
-        else if (job.Decides && (result.IsCreate || before?.Fields is not null)) Take(result, baseline, before?.Fields ?? ReplicaFields.None);
+        else if (job.Decides && (result.IsCreate || before?.Fields is not null))
+            Take(result, baseline, before?.Fields ?? ReplicaFields.None);
         else if (effect is not null) await FollowAsync(result, baseline, effect);
         else Presume(result, baseline);
         Conclude(result);
@@ -255,7 +257,8 @@ internal sealed class EffectCheck(
 
         var awaited = RulesFor(result, baseline).Await(result.IsCopy ? WatchMarks.Guessed : WatchMarks.None);
         var isDeferred = result.Outcome.Result.Status == 202 || result.After.State == LookState.Busy;
-        result.Note = (result.Note with { Fields = awaited.Fields }).With(NoteMarks.Unsure).With(NoteMarks.Leads, isDeferred && result.Job.Decides);
+        result.Note = (result.Note with { Fields = awaited.Fields }).With(NoteMarks.Unsure)
+            .With(NoteMarks.Leads, isDeferred && result.Job.Decides);
         result.IsSuspect = true;
     }
 
@@ -294,9 +297,11 @@ internal sealed class EffectCheck(
             var (baseline, named) = (viewer.BaselineOf(record.Key, note), operation.RepairedFields());
             var renewals = from name in baseline.MovedIn(now)
                            let path = now.PathOf(name)
-                           where named is null || named.Contains(name) || now.All.Any(leaf => named.Contains(leaf.Name) && leaf.IsAmong(one => one == name))
+                           where named is null || named.Contains(name)
+                               || now.All.Any(leaf => named.Contains(leaf.Name) && leaf.IsAmong(one => one == name))
                            select new Renewal(name, path, (baseline.Find(name)?.Marks ?? 0) & ~WatchMarks.Lacking);
-            note = (note with { Fields = baseline.With(now, renewals).Fields }).Without(named is null ? NoteMarks.Unsure | NoteMarks.Leads : 0);
+            note = (note with { Fields = baseline.With(now, renewals).Fields })
+                .Without(named is null ? NoteMarks.Unsure | NoteMarks.Leads : 0);
         }
 
         Store(record.Key, note, operation.AtUnixMs);
@@ -315,12 +320,19 @@ internal sealed class EffectCheck(
     private static void Remark(Result result, string remark)
     {
         var recorded = result.Outcome.Result;
-        result.Outcome = result.Outcome with { Result = recorded with { Excerpt = Excerpts.Of($"{remark}. {recorded.Excerpt}".TrimEnd(' ', '.')) } };
+        result.Outcome = result.Outcome with
+        {
+            Result = recorded with { Excerpt = Excerpts.Of($"{remark}. {recorded.Excerpt}".TrimEnd(' ', '.')) },
+        };
     }
 
     // A verdict may have changed the finding since the note was read.
     private void Store(ReplicantKey key, ReplicaNote note, long atUnixMs) => notes.Edit(key, stored =>
-        note.Without(NoteMarks.Touched | NoteMarks.Ended) with { Finding = stored.Finding, ChangedUnixMs = Math.Max(stored.ChangedUnixMs, atUnixMs) });
+        note.Without(NoteMarks.Touched | NoteMarks.Ended) with
+        {
+            Finding = stored.Finding,
+            ChangedUnixMs = Math.Max(stored.ChangedUnixMs, atUnixMs),
+        });
 
     private void Suspect(ReplicantKey key) => context.Events.Publish(new ReplicaSuspected(key));
 }

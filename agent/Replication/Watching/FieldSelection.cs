@@ -19,7 +19,8 @@ internal static class FieldSelection
     /// <summary>The characters in the paths of all fields of a watched document. Each path repeats the names above it.</summary>
     private const long PathsLengthMax = 16 * 1024 * 1024;
 
-    private const FieldOwner NeverWatched = FieldOwner.Timestamp | FieldOwner.RevisionNumber | FieldOwner.RevisionTag | FieldOwner.EventTime;
+    private const FieldOwner NeverWatched = FieldOwner.Timestamp | FieldOwner.RevisionNumber | FieldOwner.RevisionTag
+        | FieldOwner.EventTime;
 
     private const FieldOwner LooksOwn = FieldOwner.Stated | FieldOwner.IdName | FieldOwner.UniqueId | FieldOwner.TimeShape
         | FieldOwner.EpochTime | FieldOwner.LinkName | FieldOwner.LinkUrl | FieldOwner.Counter | FieldOwner.RevisionName
@@ -37,13 +38,15 @@ internal static class FieldSelection
         try
         {
             // A store of values may show one entry in a list.
-            if (!content.IsJson && JsonTree.TryParse(body.Span) is JsonArray and [JsonObject only]) content = ResourceContent.Of(JsonTree.BytesOf(only));
+            if (!content.IsJson && JsonTree.TryParse(body.Span) is JsonArray and [JsonObject only])
+                content = ResourceContent.Of(JsonTree.BytesOf(only));
             if (!content.IsJson) return new([new(FieldPointer.Opaque(""), WrittenFields.ContentOf(body.Span), LooksOwn: true)]);
 
             var compared = ContentComparison.FieldsOf(kind, AdoptedRecord.IsNamedByClients(kind, key.MetaId), ignored, content);
             foreach (var field in kind.Copy.Compares)
             {
-                if (JsonTree.At(content.Item, field.Segments) is { } value) DocumentEditor.Put(compared, FieldPointer.Of(field), value.DeepClone());
+                if (JsonTree.At(content.Item, field.Segments) is { } value)
+                    DocumentEditor.Put(compared, FieldPointer.Of(field), value.DeepClone());
             }
 
             compared.Remove(FieldPointer.PartsMember);
@@ -62,7 +65,9 @@ internal static class FieldSelection
         }
     }
 
-    /// <summary>The values that a request's body has, as <see cref="WrittenFields"/> takes them; null for a body of another format.</summary>
+    /// <summary>
+    /// The values that a request's body has, as <see cref="WrittenFields"/> takes them; null for a body of another format.
+    /// </summary>
     public static List<Field>? SentIn(ResourceProfile kind, DecodedOperation request, ReadOnlyMemory<byte> body)
     {
         try
@@ -91,8 +96,10 @@ internal static class FieldSelection
                let name = FieldPointer.LastName(leaf.Path)
                let isSecret = CredentialNames.Has(name)
                where leaf.Content is ['"', not '"', ..] && !FieldPointer.IsInElement(leaf.Path) && !FieldPointer.IsOpaque(leaf.Path)
-               where !written.Names(leaf.Path) && (!leaf.LooksOwn || isSecret) && (isSecret || !name.EndsWith("id", StringComparison.OrdinalIgnoreCase))
-               where FieldPointer.Parent(leaf.Path) is var above && (above.Length == 0 || isSecret || !embedded.Contains(FieldNames.Of($"{above}/id")))
+               where !written.Names(leaf.Path) && (!leaf.LooksOwn || isSecret)
+                   && (isSecret || !name.EndsWith("id", StringComparison.OrdinalIgnoreCase))
+               where FieldPointer.Parent(leaf.Path) is var above
+                   && (above.Length == 0 || isSecret || !embedded.Contains(FieldNames.Of($"{above}/id")))
                select leaf;
     }
 
@@ -137,7 +144,9 @@ internal static class FieldSelection
         var isStated = kind.Traits.NamesAllSiteFields || !kind.Copy.Fields.IsEmpty || !kind.Copy.Compares.IsEmpty;
         var looksOwn = isStated ? owner.IsAny(FieldOwner.Stated) : owner.IsAny(LooksOwn) || field.Content is ['[', '{', ..];
         var leaf = new Leaf(field.Path, ContentOf(kind, field), looksOwn || isUnwritten);
-        return owner.IsAny(FieldOwner.LinkText) && DocumentEditor.At(item, field.Path) is { } link ? leaf with { Shown = link.ToJsonString() } : leaf;
+        return owner.IsAny(FieldOwner.LinkText) && DocumentEditor.At(item, field.Path) is { } link
+            ? leaf with { Shown = link.ToJsonString() }
+            : leaf;
     }
 
     // A service may keep a list as a set, and show it in any order.

@@ -29,7 +29,8 @@ internal sealed class ReplicaActivity
         lock (_gate)
         {
             if (!_visits.TryGetValue(key, out var others)) _visits[key] = others = [];
-            foreach (var other in others) (other.IsCrossed, visit.IsCrossed) = (other.IsCrossed || isChange, visit.IsCrossed || other.IsChange);
+            foreach (var other in others)
+                (other.IsCrossed, visit.IsCrossed) = (other.IsCrossed || isChange, visit.IsCrossed || other.IsChange);
             others.Add(visit);
         }
 

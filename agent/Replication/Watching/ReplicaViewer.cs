@@ -85,8 +85,10 @@ internal sealed class ReplicaViewer(ReplicationContext context, LocalInstance in
         var sight = new Sight(StateOf(read.Reply)) { Read = read, Reply = read.Reply };
         if (read is not { Content: { } content, Reply.Response: { } item } || context.ResourceOf(record) is not { } kind) return sight;
         if (read.IsOtherThan(record.TiedAt(context.Site), context.Site)) return sight with { State = LookState.Gone };
-        if (Termination.IsTerminating(kind.Rules.Resources, item.Body) && kind.Traits.EchoesWrites) return sight with { State = LookState.Gone };
-        if (kind.Rest is { } rest && ResourceReadiness.Of(rest, item.Body).Kind == ReadinessKind.Busy) sight = sight with { State = LookState.Busy };
+        if (Termination.IsTerminating(kind.Rules.Resources, item.Body) && kind.Traits.EchoesWrites)
+            return sight with { State = LookState.Gone };
+        if (kind.Rest is { } rest && ResourceReadiness.Of(rest, item.Body).Kind == ReadinessKind.Busy)
+            sight = sight with { State = LookState.Busy };
 
         // Another version of an API has other fields.
         if (read.Key != record.Key) return sight;
@@ -101,7 +103,9 @@ internal sealed class ReplicaViewer(ReplicationContext context, LocalInstance in
         if (response is not { Status: 200 or 201, IsOutline: false } || response.Body.Span.TrimStart(" \t\r\n"u8) is not [(byte)'{', ..])
             return null;
         var body = instance.Ids.ToMeta(record.Key, record.Key.ItemPath(record.LocalIds[context.Site]), response.Body);
-        return ResourceContent.Of(body.Span) is { IsJson: true } content ? FieldsOf(record, operation.ResourceProfile!, content, body) : null;
+        return ResourceContent.Of(body.Span) is { IsJson: true } content
+            ? FieldsOf(record, operation.ResourceProfile!, content, body)
+            : null;
     }
 
     private ReplicaFields? FieldsOf(ReplicantRecord record, ResourceProfile kind, ResourceContent content, ReadOnlyMemory<byte> body) =>

@@ -35,7 +35,8 @@ internal sealed class ResultReader(ReplicationContext context, LocalInstance ins
     public bool Echoes(ReplicantRecord record, DecodedOperation operation)
     {
         var kind = operation.ResourceProfile!;
-        if (DocumentShape.Of(kind).NeedsOwnReads || kind.Rest is not null || instance.Contents.OwnFields?.HasAny(record.Key) == true) return false;
+        if (DocumentShape.Of(kind).NeedsOwnReads || kind.Rest is not null || instance.Contents.OwnFields?.HasAny(record.Key) == true)
+            return false;
         if (!kind.Traits.EchoesWrites) return _echoes.Find(KindOf(operation));
 
         // A client may ask for a table, for the metadata alone, or for another version.

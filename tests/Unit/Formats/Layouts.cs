@@ -103,7 +103,8 @@ internal sealed class Layouts
 
     /// <summary>A record as the table has it: perhaps with the site's note, whose hashes and times vary.</summary>
     public Layouts StoredRecord() => _rest.Span[0] != 0x80 ? Record()
-        : Byte("noted").Nested("record", one => one.Record()).Line().Byte("noteVersion").Int("marks").Byte("hasFinding").OpaqueRest("baseline");
+        : Byte("noted").Nested("record", one => one.Record()).Line().Byte("noteVersion").Int("marks").Byte("hasFinding")
+            .OpaqueRest("baseline");
 
     public Layouts Entry()
     {

@@ -62,7 +62,8 @@ public sealed class AlertRuleTests
             With(Member(one => one.Unauthorized.Add(new(7), Ago(1)), "Site1")),
             "1 operation waits at Site1: its service refuses the user's credential"),
         ["CheopsJoinFailed"] = (
-            Well with { JoinFailure = "the invitation has expired" }, "this site has not joined with CHEOPS_JOIN: the invitation has expired"),
+            Well with { JoinFailure = "the invitation has expired" },
+            "this site has not joined with CHEOPS_JOIN: the invitation has expired"),
         ["CheopsSiteReportedDown"] = (
             Well with { Replication = new() { Unreachable = [("Site4", "Site2")] } },
             "Site4 is unreachable from Site2, and has no link with this site"),

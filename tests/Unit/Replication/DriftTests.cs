@@ -182,7 +182,8 @@ public sealed class DriftTests : TwoClusters
         Clusters["Site2"].Remove($"{Maps}/new");
         Sites.Time.Advance(TimeSpan.FromMilliseconds(Bounds.SamplePauseMs));
         await Sites.UntilAsync("it is told", () => Sites["Site1"].Replication!.Vitals.Read().Findings.Count == 2);
-        Assert.All(Sites["Site1"].Replication!.Vitals.Read().Findings, finding => Assert.Equal(("Site2", true), (finding.Site, finding.IsWrong)));
+        Assert.All(
+            Sites["Site1"].Replication!.Vitals.Read().Findings, finding => Assert.Equal(("Site2", true), (finding.Site, finding.IsWrong)));
         Assert.Contains(Sites["Site2"].Warnings, warning => warning.Contains("--site Site2", StringComparison.Ordinal));
     }
 

@@ -184,7 +184,10 @@ public sealed class TranslatedRequestsTests : IAsyncLifetime
     private void AssertNoted(object inText, int size, (string MetaId, long First, long Second) first, (string MetaId, long First, long Second) second)
     {
         foreach (var (site, here, other) in ((string, long, long)[])[("Site1", first.First, second.First), ("Site2", first.Second, second.Second)])
-            Assert.Equal(Note(here, other, size).Replace($" {here}\"", $" {inText}\"", StringComparison.Ordinal), LastAsked(site, withBody: true).Content);
+        {
+            var expected = Note(here, other, size).Replace($" {here}\"", $" {inText}\"", StringComparison.Ordinal);
+            Assert.Equal(expected, LastAsked(site, withBody: true).Content);
+        }
     }
 
     [Fact]

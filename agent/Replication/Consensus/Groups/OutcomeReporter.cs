@@ -68,7 +68,9 @@ internal sealed class OutcomeReporter(GroupFounding founding, GroupRunnerParts p
 
     // With an effect, the entry would be written in the newest version that the members read, and no longer in the lowest.
     private ServiceResult AsReadByAll(ServiceResult result) =>
-        result.Effect is null || GroupReplicas.EntryVersionOf(founding, parts) >= GroupEntry.Effects ? result : result with { Effect = null };
+        result.Effect is null || GroupReplicas.EntryVersionOf(founding, parts) >= GroupEntry.Effects
+            ? result
+            : result with { Effect = null };
 
     private Task RecordStepAsync(OperationState state, SiteResult step, ServiceResult result) =>
         member.RecordAsync(new AppliedEntry(state.Id, _site, step, result), () => state.StepAt(_site) != SiteStep.Pending);

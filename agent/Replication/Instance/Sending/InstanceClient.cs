@@ -78,7 +78,8 @@ internal sealed class InstanceClient(
             return await SendAsAsync(operation, user, WithParameter(build, word), receive, cancellation);
 
         if (!mayFallBack) return reply;
-        if (reply.Response is { Status: 401 or 403 or 404 }) reply = await FallBackAsync(operation, user, reply, build, receive, cancellation);
+        if (reply.Response is { Status: 401 or 403 or 404 })
+            reply = await FallBackAsync(operation, user, reply, build, receive, cancellation);
         if (reply.Response is { } last && !operation.IsSiteOperation) context.Unauthorized.Note(operation.Id, last.Status);
         return reply;
     }

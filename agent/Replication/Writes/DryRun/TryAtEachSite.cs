@@ -19,7 +19,8 @@ namespace Cheops.Agent.Replication.Writes.DryRun;
 /// </summary>
 /// <remarks>The operation keeps the client's mark of a dry run, and is never proposed.</remarks>
 internal sealed class TryAtEachSite(
-    ReplicationContext context, LocalInstance instance, DirectSender sender, Preflight preflight, ReplicaProbe probe, PreflightCreate creates)
+    ReplicationContext context, LocalInstance instance, DirectSender sender, Preflight preflight, ReplicaProbe probe,
+    PreflightCreate creates)
     : IWriteStep
 {
     private readonly string _site = context.Site;
@@ -71,8 +72,8 @@ internal sealed class TryAtEachSite(
     {
         var key = write.Operation.Replicant;
         var target = key.ItemPath(write.Replicant?.LocalIds.GetValueOrDefault(_site) ?? key.MetaId);
-        if ((await instance.Reader.GetAsync(write.Operation, target, ReadOptions.None, context.Closing)).Response is not { Status: 200 } read)
-            return null;
+        var reply = await instance.Reader.GetAsync(write.Operation, target, ReadOptions.None, context.Closing);
+        if (reply.Response is not { Status: 200 } read) return null;
         read = instance.Translation.ToMeta(read, write.Operation, write.Request.Profile);
         return read with { Body = instance.Contents.OwnFields?.ToCommon(key, read.Body) ?? read.Body };
     }

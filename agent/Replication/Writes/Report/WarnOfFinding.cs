@@ -13,7 +13,8 @@ internal sealed class WarnOfFinding(ReplicaNotes notes) : IWriteStep
     // A site that has failed or left out an operation has a warning of its own.
     public ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
-        if (notes.FindingOn(write.Replicant!)?.Among(site => write.Progress.StepAt(site) is SiteStep.Applied or SiteStep.Pending) is { } finding)
+        var known = notes.FindingOn(write.Replicant!);
+        if (known?.Among(site => write.Progress.StepAt(site) is SiteStep.Applied or SiteStep.Pending) is { } finding)
             write.Warn($"at the last look, {finding.WarningFor(write.Replicant!.Key)}");
         return default;
     }

@@ -48,7 +48,8 @@ public abstract class CheckedShops : CommandedSites
 
     /// <summary>The findings that a site knows, such as <c>Site2 wrong /items/tea price</c>.</summary>
     protected string FindingsAt(string site) => string.Join("; ", VitalsAt(site).Findings
-        .Select(one => $"{one.Site} {(one.IsWrong ? "wrong" : "differs")} {one.Path} {one.Fields}".TrimEnd()).Order(StringComparer.Ordinal));
+        .Select(one => $"{one.Site} {(one.IsWrong ? "wrong" : "differs")} {one.Path} {one.Fields}".TrimEnd())
+        .Order(StringComparer.Ordinal));
 
     protected void AssertFindings(string expected) => Assert.Equal(Names.Select(_ => expected), Names.Select(FindingsAt));
 
