@@ -87,6 +87,9 @@ internal sealed class Verdict
     {
         var right = _present.FindAll(static look => look.Has(LookMarks.Leads));
         if (right.Count != 1) right = _present.FindAll(IsRight);
+
+        // A baseline that may be out of date still serves against sites that are known to be wrong.
+        if (right.Count == 0 && _present.Exists(IsKnownWrong)) right = _present.FindAll(look => !IsKnownWrong(look) && !HasMoved(look));
         var hasCulprit = touched is null && right.Count > 0 && right.TrueForAll(look => !Differ(look, right[0]));
         var other = hasCulprit ? right[0] : _present.Find(look => look.Site != touched?.Site) ?? _present[0];
         if (hasCulprit) Right = [.. _present.Where(look => !Differ(look, other)).Select(static look => look.Site)];
@@ -96,8 +99,12 @@ internal sealed class Verdict
 
     // What has moved at all sites alike takes nothing from a site. The only replica that is left has no other to show that.
     private bool IsRight(SiteLook look) => _differing.Count > 0
-        ? look.Has(LookMarks.Trusted) && !_differing.Exists(leaf => HasMoved(look, leaf))
+        ? look.Has(LookMarks.Trusted) && !HasMoved(look)
         : !look.Has(LookMarks.Incomplete) && (_readable.Count > 1 || !look.HasMoved);
+
+    private bool IsKnownWrong(SiteLook look) => look.Has(LookMarks.Incomplete) || (look.Has(LookMarks.Trusted) && HasMoved(look));
+
+    private bool HasMoved(SiteLook look) => _differing.Exists(leaf => HasMoved(look, leaf));
 
     private bool HasMoved(SiteLook look, Leaf leaf) => _moved.TryGetValue(look.Site, out var moved) && leaf.IsAmong(moved.Contains);
 

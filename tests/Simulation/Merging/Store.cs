@@ -46,6 +46,15 @@ internal sealed class Store(World world, Stores stores, string site)
         foreach (var (path, now) in ReplicasOf(item).ToList()) _resources[path] = now with { Spec = now.Previous!, Version = ++_issued };
     }
 
+    /// <summary>Somebody changes a field of an item past the agent.</summary>
+    public void Tamper(string item, string field, string value)
+    {
+        var (path, now) = ReplicasOf(item).Last();
+        var spec = now.Spec.DeepClone().AsObject();
+        spec[field] = value;
+        _resources[path] = now with { Spec = spec, Version = ++_issued };
+    }
+
     public (int Status, string Body) Answer(Message asked)
     {
         var (method, path) = (asked.First.Split(' ')[0], asked.First.Split(' ')[1].Split('?')[0]);

@@ -65,6 +65,10 @@ internal sealed class StoreOperator(World world, Stores stores)
     /// <summary>Begins a command.</summary>
     public void Command(string site, string path) => world.Life.Run(() => world.Watch(path, CommandAsync(site, path)));
 
+    /// <summary>Begins to repair one site's replica of an item.</summary>
+    public void Mend(string at, string item, string site) => world.Life.Run(() => world.Watch(
+        $"repair of {item}", CommandAsync(at, $"replicants/{Uri.EscapeDataString(Paths[item])}/mend", item, mended: site)));
+
     /// <summary>Begins to change an item's operator.</summary>
     public void Begin(SetMode step) => world.Life.Run(() => world.Watch($"mode of {step.Item}", SetModeAsync(step)));
 
@@ -78,11 +82,13 @@ internal sealed class StoreOperator(World world, Stores stores)
         mode.AnsweredAtMs = stores.NowMs;
     }
 
-    private async Task<(int Status, string Problem)> CommandAsync(string site, string path, string? item = null, string? symbol = null)
+    private async Task<(int Status, string Problem)> CommandAsync(
+        string site, string path, string? item = null, string? symbol = null, string? mended = null)
     {
         stores.OnWork($"a person says {path} at {site}");
         var parameters = ImmutableDictionary<string, string>.Empty;
         if (symbol is not null) parameters = parameters.Add("operator", symbol);
+        if (mended is not null) parameters = parameters.Add("site", mended);
 
         // The person says 'done' only of what has created nothing.
         if (path.EndsWith("/done", StringComparison.Ordinal)) parameters = parameters.Add("localId", "none");

@@ -83,7 +83,7 @@ internal sealed class Stores
 
     public void OnWork(string what) => LastWork = (NowMs, what);
 
-    /// <summary>Each agent compares samples in its own minute. So a short round is no work if that agent was silent before.</summary>
+    /// <summary>Each agent compares replicas in its own minute. So a short round is no work if that agent was silent before.</summary>
     public void OnComparison(string by, bool reportsDifference, string what)
     {
         var pauseMs = reportsDifference ? PauseOfTwoRoundsMs : SilenceMs;

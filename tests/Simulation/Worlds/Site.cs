@@ -13,6 +13,7 @@ using Cheops.Agent.Mesh.Protocol;
 using Cheops.Agent.Replication;
 using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Consensus;
+using Cheops.Agent.Replication.Checking;
 using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Transport;
@@ -321,7 +322,7 @@ internal sealed partial class Site
         private Task ServeLinkAsync(InboundStream inbound)
         {
             var what = $"{_site.Name} is called for {inbound.Opening.Service}";
-            if (inbound.Opening.Service != ReplicaProbe.LinkService) _world.Stores?.OnWork(what);
+            if (inbound.Opening.Service is not (ReplicaProbe.LinkService or LookCalls.LinkService)) _world.Stores?.OnWork(what);
             else _world.Stores?.OnComparison(inbound.FromSite, ReportsDifference(inbound.FromSite), what);
             var origin = new ExchangeOrigin { Service = inbound.Opening.Service, Scheme = inbound.Opening.Scheme, ClientAddress = inbound.Opening.ClientAddress, Link = inbound };
             return new ServerConnection(inbound.Channel, origin, _context!).RunAsync();
