@@ -71,15 +71,7 @@ internal static class RequestComposition
             replication.OfOneSite = service => once.All.Where(mirror => mirror.Service == service).Select(static mirror => mirror.Path);
         var users = new UserFinder(parts.Site, parts.Tokens);
         var lending = new Lending(parts.Loans);
-        var siteClient = new SiteClient(
-            parts.Site, parts.Services, parts.Mesh, parts.Workflows, parts.Calls, parts.Replication?.Ids, lending)
-        {
-            Strong = parts.Replication?.StrongCalls(users),
-            Documents = parts.Replication?.Documents,
-            Passing = parts.Replication?.Checking.Passing,
-            Sees = parts.Mirroring?.Refresher,
-            Users = parts.Replication?.ForeignUsers ?? new ForeignUsers(parts.Site, parts.Mesh, signer: null),
-        };
+        var siteClient = SiteClientOf(parts, users, lending);
         var oneSite = new OneSite(siteClient, parts.Tokens);
         IReplicants replicants = parts.Replication is { } known ? known.Replicants : new NoReplicants();
         var replicated = parts.Replication?.ReplicatedRequests(oneSite, siteClient, parts.Bodies);
@@ -140,4 +132,14 @@ internal static class RequestComposition
                 [.. parts.Offered, .. receivers, .. parts.Replication?.Services ?? []]),
         });
     }
+
+    private static SiteClient SiteClientOf(RequestParts parts, UserFinder users, Lending lending) =>
+        new(parts.Site, parts.Services, parts.Mesh, parts.Workflows, parts.Calls, parts.Replication?.Ids, lending)
+        {
+            Strong = parts.Replication?.StrongCalls(users),
+            Documents = parts.Replication?.Documents,
+            Passing = parts.Replication?.Checking.Passing,
+            Sees = parts.Mirroring?.Refresher,
+            Users = parts.Replication?.ForeignUsers ?? new ForeignUsers(parts.Site, parts.Mesh, signer: null),
+        };
 }

@@ -177,10 +177,7 @@ internal sealed class SiteRequests(
         }
         else if (request.Workflow?.Scope.LocationOf(request.Service, addressed: false) is null && (replicant is null || plan is not SitePlan { IsLocal: true }))
         {
-            // Under '&&' a 404 says that the resource is gone, and this site may only be behind.
-            await exchange.RespondAsync(isStrong
-                ? RequestProblems.NotKnownYet($"{site} does not know that replicant yet; nothing was executed")
-                : RequestProblems.NoReplicant(site));
+            await exchange.RespondAsync(RequestProblems.NoReplicant(site));
         }
         else
         {

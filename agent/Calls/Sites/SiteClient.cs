@@ -108,6 +108,11 @@ internal sealed class SiteClient(
     private ValueTask<Call> SendAsync(in PlannedRequest request, string at) =>
         at != site ? TryThereAsync(request, at) : Passing?.MayTouch(request) == true ? TryExaminedAsync(request) : TryHereAsync(request);
 
+    private void SeeStatus(in PlannedRequest request, int status)
+    {
+        if (status is 404 or 410) Passing?.SeeNotFound(request);
+    }
+
     private async ValueTask<Call> TryExaminedAsync(PlannedRequest request)
     {
         Func<Task>? look;
@@ -215,7 +220,7 @@ internal sealed class SiteClient(
                 sent.End(begun, exchange, AttemptKind.Answered, connection.Answer.Status);
                 NoteInWorkflow(request, connection.Answer);
                 call.Answered(AttemptOutcome.Answered(connection.Answer.Status));
-                if (call.Outcome.Status is 404 or 410) Passing?.SeeNotFound(request);
+                SeeStatus(request, call.Outcome.Status);
                 if (Sees is not null && request.Question is null && Sees.Concerns(request, call.Outcome.Status))
                     await Sees.SeeAsync(this, request, call.Outcome.Status);
                 return call;

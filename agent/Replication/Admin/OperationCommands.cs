@@ -59,8 +59,15 @@ internal sealed class OperationCommands(
                 : NothingToResolve("a move goes on by itself; 'skip' calls it off");
         }
 
-        if (status.FindOperation(id) is not var (group, operation)) return Unknown(text);
+        return status.FindOperation(id) is var (group, operation)
+            ? await ResolveAsync(group, operation, how, request, deadline)
+            : Unknown(text);
+    }
 
+    private async Task<ApiAnswer> ResolveAsync(
+        ISiteGroup group, OperationView operation, Resolve how, ApiRequest request, DeadlineScope deadline)
+    {
+        var id = operation.Id;
         var (site, hasMadeNothing) = (request.Query.GetValueOrDefault("site", _site), request.Parameter("localId") == NoId);
         var localId = hasMadeNothing ? "" : request.Parameter("localId");
         if (!operation.Sites.Contains(site)) return ApiRequests.NoMember(_site, site, operation.Sites);

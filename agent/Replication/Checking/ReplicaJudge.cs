@@ -81,16 +81,11 @@ internal sealed class ReplicaJudge
 
         var finding = WithUncompared(judgement, own, looks, group);
         if (finding is not null && finding != earlier && MayBeExplained(key, finding, judgement, group)) return later;
-        if (finding is not null)
-            finding = finding with { SinceUnixMs = earlier?.SinceUnixMs ?? _context.Time.GetUtcNow().ToUnixTimeMilliseconds() };
-        var isEqual = finding is null && IsConclusive(own, judgement, looks, group);
-        var renewed = isEqual ? Renewed(own, judgement.Verdict) : null;
-        _notes.Edit(key, note => (renewed is not null && !visit.IsCrossed ? renewed : note) with { Finding = finding });
-        if (finding is not null && finding != earlier) Found?.Invoke(key, finding);
-
-        var concerned = looks.Where(look => tellsOthers && look.Site != _site
-            && (look.Has(LookMarks.HasFinding) ? finding is null || finding != earlier : finding?.IsWrong(look.Site) == true));
-        await Task.WhenAll(concerned.Select(look => _calls.TellAsync(look.Site, key)));
+        finding = finding is null ? null
+            : finding with { SinceUnixMs = earlier?.SinceUnixMs ?? _context.Time.GetUtcNow().ToUnixTimeMilliseconds() };
+        var renewed = finding is null && IsConclusive(own, judgement, looks, group) ? Renewed(own, judgement.Verdict) : null;
+        Record(key, earlier, finding, () => visit.IsCrossed ? null : renewed);
+        if (tellsOthers) await TellAsync(key, looks, earlier, finding);
         return judgement with { Finding = finding };
     }
 
@@ -105,6 +100,20 @@ internal sealed class ReplicaJudge
         }
 
         return judgement;
+    }
+
+    // Whether an operation has crossed the verdict is asked under the lock that its own note needs.
+    private void Record(ReplicantKey key, Finding? earlier, Finding? finding, Func<ReplicaNote?> renewed)
+    {
+        _notes.Edit(key, note => (renewed() ?? note) with { Finding = finding });
+        if (finding is not null && finding != earlier) Found?.Invoke(key, finding);
+    }
+
+    private async Task TellAsync(ReplicantKey key, SiteLook[] looks, Finding? earlier, Finding? finding)
+    {
+        var concerned = looks.Where(look => look.Site != _site
+            && (look.Has(LookMarks.HasFinding) ? finding is null || finding != earlier : finding?.IsWrong(look.Site) == true));
+        await Task.WhenAll(concerned.Select(look => _calls.TellAsync(look.Site, key)));
     }
 
     private async Task<(SiteLook[] Looks, Judgement Judgement)> CompareAsync(ISiteGroup group, Look own)
@@ -149,11 +158,17 @@ internal sealed class ReplicaJudge
     {
         var checks = (await _checks.CompareAsync(own.Record, withData: false, isUnlimited: false, _context.Closing))
             .RemoveAll(check => !(check.IsWrong || check.State == ReplicaState.Same) || !_context.IsUp(check.Site));
-        var (others, fields) = (checks.RemoveAll(check =>
-            check.Site == _site), checks.FirstOrDefault(static one => one.State == ReplicaState.Differs)?.Detail);
+        var others = checks.RemoveAll(check => check.Site == _site);
         var judgement = new Judgement(null) { Compared = others.IsEmpty ? [] : [.. checks.Select(static check => check.Site)] };
-        if (others.IsEmpty || checks.All(static check => check.IsGone) || checks.All(static check => !check.IsWrong)) return judgement;
-        if (own.State == LookState.Gone || fields is not null && own.Moved.Count > 0 && _looks.IsTrusted(own))
+        var isEqual = others.IsEmpty || checks.All(static check => check.IsGone) || checks.All(static check => !check.IsWrong);
+        return isEqual ? judgement : WithDifference(judgement, own, checks, others);
+    }
+
+    private Judgement WithDifference(
+        Judgement judgement, Look own, ImmutableArray<ReplicaCheck> checks, ImmutableArray<ReplicaCheck> others)
+    {
+        var fields = checks.FirstOrDefault(static one => one.State == ReplicaState.Differs)?.Detail;
+        if (own.State == LookState.Gone || (fields is not null && own.Moved.Count > 0 && _looks.IsTrusted(own)))
         {
             var other = others.FirstOrDefault(static check => check.State != ReplicaState.Missing)?.Site ?? "";
             return judgement with
@@ -185,17 +200,20 @@ internal sealed class ReplicaJudge
         if (earlier is null) return found;
         if (own.IsSuspect && earlier.Other != _site && !compared.Contains(earlier.Other) && found is null
             && compared.Length < group.RemainingSites.Length)
+        {
             return earlier;
-        if (earlier.Among(site => !compared.Contains(site) && !IsCleared(site)) is not { } open) return found;
-        return found is null ? open
-            : found.HasCulprit && open.HasCulprit
-                ? found with { Missing = found.Missing.AddRange(open.Missing), Differing = found.Differing.AddRange(open.Differing) }
-            : found;
+        }
 
-        bool IsCleared(string site) => site == _site
-            ? own.State != LookState.Unreadable || !own.Note.Has(NoteMarks.NeedsCredential)
-            : Array.Exists(looks, look => look.Site == site && look.State == LookState.Unreadable && !look.Has(LookMarks.HasFinding));
+        return Joined(found, earlier.Among(site => !compared.Contains(site) && !IsCleared(site, own, looks)));
     }
+
+    private static Finding? Joined(Finding? found, Finding? open) => found is { HasCulprit: true } && open is { HasCulprit: true }
+        ? found with { Missing = found.Missing.AddRange(open.Missing), Differing = found.Differing.AddRange(open.Differing) }
+        : found ?? open;
+
+    private bool IsCleared(string site, Look own, SiteLook[] looks) => site == _site
+        ? own.State != LookState.Unreadable || !own.Note.Has(NoteMarks.NeedsCredential)
+        : Array.Exists(looks, look => look.Site == site && look.State == LookState.Unreadable && !look.Has(LookMarks.HasFinding));
 
     // The agent's own read may lack fields that a user's has shown, so an absent one counts only where the two have been alike.
     private bool IsWrongAlone(Look own)

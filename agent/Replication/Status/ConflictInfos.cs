@@ -4,7 +4,6 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Replication.Documents;
-using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Translation.Documents;
 

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Api.Contracts;
-using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Operations;
 using Cheops.Proto.Scopes;

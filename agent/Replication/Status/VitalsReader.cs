@@ -116,21 +116,26 @@ internal sealed class VitalsReader(
                 var (site, step) = (operation.Sites[at], operation.Steps[at]);
                 if (step == SiteStep.Pending && _failed.GetValueOrDefault(site)?.Contains(operation.Id) == true) step = SiteStep.Failed;
                 if (step == SiteStep.Failed) (failed.GetValueOrDefault(site) ?? (failed[site] = [])).Add(operation.Id);
-                var tally = step switch
-                {
-                    SiteStep.Pending or SiteStep.Replaced => MemberOf(members, site).Pending,
-                    SiteStep.Failed => MemberOf(members, site).Failed,
-                    SiteStep.InDoubt => MemberOf(members, site).InDoubt,
-                    _ => null,
-                };
-                tally?.Add(operation.Id, operation.AtUnixMs, operation.Key);
-                if (step == SiteStep.Pending && site == context.Site && context.Unauthorized.IsLasting(operation.Id))
-                    MemberOf(members, site).Unauthorized.Add(operation.Id, operation.AtUnixMs, operation.Key);
+                Count(operation, site, step, members);
             }
         }
 
         // Changes of a replicant wait for its move, so a move that hangs is a lag of the site that was asked for it.
         foreach (var move in administration.DescribeMoves(view.Id)) MemberOf(members, move.Origin).Pending.Add(move.Id, move.AtUnixMs);
+    }
+
+    private void Count(OperationView operation, string site, SiteStep step, Dictionary<string, MemberVitals> members)
+    {
+        var tally = step switch
+        {
+            SiteStep.Pending or SiteStep.Replaced => MemberOf(members, site).Pending,
+            SiteStep.Failed => MemberOf(members, site).Failed,
+            SiteStep.InDoubt => MemberOf(members, site).InDoubt,
+            _ => null,
+        };
+        tally?.Add(operation.Id, operation.AtUnixMs, operation.Key);
+        if (step == SiteStep.Pending && site == context.Site && context.Unauthorized.IsLasting(operation.Id))
+            MemberOf(members, site).Unauthorized.Add(operation.Id, operation.AtUnixMs, operation.Key);
     }
 
     private static MemberVitals MemberOf(Dictionary<string, MemberVitals> members, string site) =>

@@ -13,7 +13,9 @@ internal sealed class CurrentReplicaRouting(CurrentReplicas replicas) : IWriteSt
         if (write.Replicant is not { } record || !replicas.IsUnfitHere(record)) return null;
         if (request.Exchange.Origin.Link is { } link && write.Sites.Contains(link.FromSite)) return null;
         if (RequestShape.Of(request, write.Plan.Replicant).Shape?.Kind is null || request.Profile.IsOfSite(request.User?.Name)) return null;
-        if (replicas.Others(record.Key, write.Sites) is not [var other, ..]) return null;
+
+        // A site that has not executed the create may not know the replicant, and would respond with 404.
+        if (replicas.Others(record.Key, write.Sites).Find(record.LocalIds.ContainsKey) is not { } other) return null;
         replicas.PrepareForOthers(request);
         return new WriteOutcome.Forward(other);
     }

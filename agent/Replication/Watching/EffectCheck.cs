@@ -196,7 +196,7 @@ internal sealed class EffectCheck(
     private static bool IsComplete(ReplicaFields response, Baseline baseline) => response.AreAllUsers
         || (response.All.Count > 0 && baseline.Fields.All(field => field.Value == 0 || response.PathOf(field.Name) is not null));
 
-    private void Take(Result result, Baseline baseline, ReplicaFields before)
+    private static void Take(Result result, Baseline baseline, ReplicaFields before)
     {
         var after = result.After.Fields!;
         var drifted = result.IsCreate || result.Note.Has(NoteMarks.Unsure) ? [] : baseline.MovedIn(before);
@@ -246,7 +246,7 @@ internal sealed class EffectCheck(
         result.IsSuspect = hasMoved || groups.Find(result.Job.Group) is not { } group || context.AreAllChecking(group.RemainingSites);
     }
 
-    private void Await(Result result, Baseline baseline)
+    private static void Await(Result result, Baseline baseline)
     {
         result.Note = result.Note.With(NoteMarks.Bulky, result.After.IsBulky);
         if (result.After.IsBulky)

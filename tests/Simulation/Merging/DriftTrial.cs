@@ -12,7 +12,8 @@ internal sealed class DriftTrial(World world, Stores stores, StoreOperator perso
     private const string Field = "a";
     private const int VerdictMs = 15_000;
 
-    public void Run()
+    /// <returns>Whether the world had a replica to change.</returns>
+    public bool Run()
     {
         var equal = stores.Plan.Items.Where(item => person.Paths.ContainsKey(item.Name) && IsEqual(item)).ToList();
         if (equal.Any(item => FindingsOn(item).Any())) pass(Bounds.SamplePauseMs + VerdictMs);
@@ -24,9 +25,10 @@ internal sealed class DriftTrial(World world, Stores stores, StoreOperator perso
         var chance = world.ChanceFor("drift");
         var candidates = equal.FindAll(item => !FindingsOn(item).Any() && item.Sites.Count > 1 && ValueAt(item, item.Sites[0]) is not null
             && person.Look(item).All(static site => site.IsListed));
-        if (candidates.Count == 0) return;
+        if (candidates.Count == 0) return false;
         var changed = candidates[chance.Next(candidates.Count)];
         Try(changed, changed.Sites[chance.Next(changed.Sites.Count)], changed.Sites[chance.Next(changed.Sites.Count)]);
+        return true;
     }
 
     private void Try(Item item, string site, string repairedAt)

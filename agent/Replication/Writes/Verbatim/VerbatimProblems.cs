@@ -1,5 +1,4 @@
 using Cheops.Agent.Mesh;
-using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Json;
 using Cheops.Proto.Operations;
