@@ -200,6 +200,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             Probe = probe,
             Reconciler = reconciler,
             Retrier = retrier,
+            Passing = Checking.Passing,
             Runs = waits.Watch,
             Changes = changes,
             Conflicts = conflicts,

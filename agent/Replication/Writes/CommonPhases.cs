@@ -118,6 +118,7 @@ internal static class CommonPhases
             steps.WarnOfRuns,
             steps.WarnOfContainer,
             steps.WarnOfFinding,
+            steps.LookBesideDeletion,
             steps.FailForLackingContent,
             steps.HastenRetries,
             steps.RepairMissing,

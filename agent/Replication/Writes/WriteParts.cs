@@ -1,4 +1,5 @@
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Execution.Senders;
 using Cheops.Agent.Replication.Index;
@@ -44,6 +45,8 @@ internal sealed record WriteParts
     public required Reconciler Reconciler { get; init; }
 
     public required FailedReplicaRetrier Retrier { get; init; }
+
+    public required IPassingRequests Passing { get; init; }
 
     public required RunWatch Runs { get; init; }
 

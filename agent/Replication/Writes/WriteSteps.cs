@@ -148,6 +148,8 @@ internal sealed class WriteSteps(WriteParts parts, VerbatimParts verbatim, Func<
 
     public WarnOfContainer WarnOfContainer => new(Index);
 
+    public LookBesideDeletion LookBesideDeletion => new(parts.Passing);
+
     public WarnOfFinding WarnOfFinding => new(Index.Notes);
 
     public FailForLackingContent FailForLackingContent { get; } = new();

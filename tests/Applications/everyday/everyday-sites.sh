@@ -1,7 +1,7 @@
 #!/bin/bash
 # Ordinary applications at several sites of one machine: site K is at 127.0.K.1. README.md tells more.
 #
-#   everyday-sites.sh up SITES APP...          APP: registry s3 git alerts couch stock dav
+#   everyday-sites.sh up SITES APP...          APP: registry s3 git alerts couch stock dav dns secrets broker kv
 #   everyday-sites.sh down [APP...]            ends what `up` started, and deletes its data
 #   everyday-sites.sh run APP ADDRESS FOLDER   becomes one server, with its data in FOLDER; the system tests start theirs so
 #
@@ -12,8 +12,11 @@ here=$(dirname "$(realpath "$0")")
 top=${EVERYDAY:-${TMPDIR:-/tmp}/everyday}
 prefix=${EVERYDAY_PREFIX:-127.0}
 programs=${XDG_CACHE_HOME:-$HOME/.cache}/cheops/everyday
-export PATH=$programs/conda/bin:$programs/node/node_modules/.bin:$PATH
-declare -A ports=([registry]=5000 [s3]=9000 [git]=3300 [alerts]=9093 [couch]=5984 [stock]=8000 [dav]=5232)
+export PATH=$programs/conda/bin:$programs/stores/bin:$programs/node/node_modules/.bin:$PATH:/usr/sbin
+declare -A ports=(
+    [registry]=5000 [s3]=9000 [git]=3300 [alerts]=9093 [couch]=5984 [stock]=8000 [dav]=5232
+    [dns]=8081 [secrets]=8200 [broker]=15672 [kv]=8500
+)
 
 # Each of these runs in the site's folder for the application, with $ip and $port, and becomes the server.
 registry() {
@@ -76,6 +79,33 @@ couch() { exec pouchdb-server --host "$ip" --port "$port" --in-memory; }
 stock() { exec /usr/bin/python3 "$here/stock.py" "$PWD" "$ip:$port"; }
 
 dav() { exec radicale --config "" --server-hosts "$ip:$port" --storage-filesystem-folder "$PWD/data" --auth-type none; }
+
+dns() {
+    sqlite3 pdns.db </usr/share/pdns-backend-sqlite3/schema/schema.sqlite3.sql
+    exec pdns_server --no-config --launch=gsqlite3 --gsqlite3-database="$PWD/pdns.db" --gsqlite3-pragma-synchronous=0 --socket-dir=. \
+        --guardian=no --daemon=no --disable-syslog --security-poll-suffix= --local-address="$ip" --local-port=5300 \
+        --api=yes --api-key=dns-secret --webserver-address="$ip" --webserver-port="$port" --webserver-allow-from=127.0.0.0/8
+}
+
+secrets() { HOME=$PWD exec vault server -dev -dev-no-store-token -dev-listen-address "$ip:$port" -dev-root-token-id root-secret; }
+
+free_port() { /usr/bin/python3 -c 'import socket; print(socket.create_server(("127.0.0.1", 0)).getsockname()[1])'; }
+
+# Erlang's port mapper always listens at 127.0.0.1, so each server has one of its own at another port. It ends with its server.
+broker() {
+    printf '%s\n' 'listeners.tcp = none' "management.tcp.ip = $ip" "management.tcp.port = $port" \
+        'distribution.listener.interface = 127.0.0.1' 'default_user = admin' 'default_pass = admin-secret' >rabbitmq.conf
+    echo '[rabbitmq_management].' >enabled_plugins
+    export HOME=$PWD ERL_EPMD_PORT RABBITMQ_DIST_PORT
+    ERL_EPMD_PORT=$(free_port) RABBITMQ_DIST_PORT=$(free_port)
+    setpriv --pdeathsig KILL epmd -address 127.0.0.1 &
+    RUNNING_UNDER_SYSTEMD=true RABBITMQ_NODENAME=rabbit@localhost RABBITMQ_CONFIG_FILE=$PWD/rabbitmq.conf \
+        RABBITMQ_ENABLED_PLUGINS_FILE=$PWD/enabled_plugins RABBITMQ_MNESIA_BASE=$PWD/data RABBITMQ_LOG_BASE=$PWD/log \
+        RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS='+S 1:1 +sbwt none +sbwtdcpu none +sbwtdio none -start_epmd false' \
+        exec /usr/lib/rabbitmq/bin/rabbitmq-server
+}
+
+kv() { exec consul agent -dev -node site -bind "$ip" -client "$ip" -log-level warn -hcl 'disable_update_check = true'; }
 
 case ${1:-} in
 run)

@@ -50,3 +50,31 @@ public sealed class WithDav : ICollectionFixture<DavServers>
 {
     public const string Name = "Dav";
 }
+
+/// <summary>The tests with PowerDNS.</summary>
+[CollectionDefinition(Name)]
+public sealed class WithDns : ICollectionFixture<DnsServers>
+{
+    public const string Name = "Dns";
+}
+
+/// <summary>The tests with Vault.</summary>
+[CollectionDefinition(Name)]
+public sealed class WithVault : ICollectionFixture<VaultServers>
+{
+    public const string Name = "Vault";
+}
+
+/// <summary>The tests with RabbitMQ.</summary>
+[CollectionDefinition(Name)]
+public sealed class WithBroker : ICollectionFixture<BrokerServers>
+{
+    public const string Name = "Broker";
+}
+
+/// <summary>The tests with Consul.</summary>
+[CollectionDefinition(Name)]
+public sealed class WithConsul : ICollectionFixture<ConsulServers>
+{
+    public const string Name = "Consul";
+}

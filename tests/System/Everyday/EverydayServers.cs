@@ -11,8 +11,10 @@ namespace Cheops.Tests.System.Everyday;
 /// <param name="application">Its name in <c>everyday-sites.sh</c>.</param>
 /// <param name="port">Where that script has it listen.</param>
 /// <param name="ready">A path that responds without a server error once it serves.</param>
-/// <param name="user">Name and password for basic authentication, if it wants them.</param>
-public abstract class EverydayServers(string application, int port, string ready, string? user = null) : IAsyncLifetime
+/// <param name="user">Name and password for basic authentication, if it wants them; or the value of <paramref name="header"/>.</param>
+/// <param name="header">The header in which it takes a key instead.</param>
+public abstract class EverydayServers(string application, int port, string ready, string? user = null, string? header = null)
+    : IAsyncLifetime
 {
     private readonly string _state = Places.NewDirectory();
     private readonly List<(Uri Url, Daemon Process)> _servers = [];
@@ -22,7 +24,8 @@ public abstract class EverydayServers(string application, int port, string ready
 
     /// <summary>The headers with which a request is that of the application's administrator.</summary>
     internal (string Name, string Value)[] Credential { get; } =
-        user is null ? [] : [("Authorization", "Basic " + Convert.ToBase64String(Encoding.UTF8.GetBytes(user)))];
+        user is null ? [] : header is not null ? [(header, user)]
+        : [("Authorization", "Basic " + Convert.ToBase64String(Encoding.UTF8.GetBytes(user)))];
 
     /// <summary>The path of a profile in <c>tests/Applications/everyday/profiles</c>.</summary>
     internal static string ExampleProfile(string name) => Application.Script("everyday", $"profiles/{name}.json");
@@ -110,3 +113,15 @@ public sealed class StockServers() : EverydayServers("stock", 8000, "/api/", "ad
 
 /// <summary>Radicale.</summary>
 public sealed class DavServers() : EverydayServers("dav", 5232, "/", "ann:any");
+
+/// <summary>PowerDNS.</summary>
+public sealed class DnsServers() : EverydayServers("dns", 8081, "/api/v1/servers", "dns-secret", "X-API-Key");
+
+/// <summary>Vault. It mounts its store of secrets a moment after it is ready.</summary>
+public sealed class VaultServers() : EverydayServers("secrets", 8200, "/v1/sys/health", "root-secret", "X-Vault-Token");
+
+/// <summary>RabbitMQ's management API.</summary>
+public sealed class BrokerServers() : EverydayServers("broker", 15672, "/api/overview", "admin:admin-secret");
+
+/// <summary>Consul.</summary>
+public sealed class ConsulServers() : EverydayServers("kv", 8500, "/v1/kv/none");

@@ -105,3 +105,35 @@ public sealed class DavConformanceTests(DavServers servers, ITestOutputHelper ou
 {
     private protected override Day NewDay(bool withProfile) => new DavDay { IsPlaceReplicated = withProfile };
 }
+
+[Collection(WithDns.Name)]
+[Trait("Needs", "everyday")]
+public sealed class DnsConformanceTests(DnsServers servers, ITestOutputHelper output)
+    : ConformanceTests(servers, "PowerDNS", "dns", "dns.json", output)
+{
+    private protected override Day NewDay(bool withProfile) => new DnsDay();
+}
+
+[Collection(WithVault.Name)]
+[Trait("Needs", "everyday")]
+public sealed class VaultConformanceTests(VaultServers servers, ITestOutputHelper output)
+    : ConformanceTests(servers, "Vault", "secrets", "secrets.json", output)
+{
+    private protected override Day NewDay(bool withProfile) => new VaultDay();
+}
+
+[Collection(WithBroker.Name)]
+[Trait("Needs", "everyday")]
+public sealed class BrokerConformanceTests(BrokerServers servers, ITestOutputHelper output)
+    : ConformanceTests(servers, "RabbitMQ", "broker", "broker.json", output)
+{
+    private protected override Day NewDay(bool withProfile) => new BrokerDay();
+}
+
+[Collection(WithConsul.Name)]
+[Trait("Needs", "everyday")]
+public sealed class ConsulConformanceTests(ConsulServers servers, ITestOutputHelper output)
+    : ConformanceTests(servers, "Consul", "kv", "kv.json", output)
+{
+    private protected override Day NewDay(bool withProfile) => new ConsulDay();
+}

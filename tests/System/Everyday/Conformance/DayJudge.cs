@@ -71,6 +71,7 @@ internal sealed class DayJudge(Day day, EverydaySites sites, (string Name, strin
                 "action", holders, With(one => one with { Actions = 1 }), async caller => path = await day.ActAsync(caller, path));
         }
 
+        if (scope == Replicated && _steps.Count == 0) await CheckAsync();
         await ChangeAsync("delete", holders, held => held.Where(one => one.Name != thing.Name), caller => day.DeleteAsync(caller, path));
 
         Func<List<Thing>, IEnumerable<Thing>> With(Func<Thing, Thing> change) =>
@@ -90,6 +91,15 @@ internal sealed class DayJudge(Day day, EverydaySites sites, (string Name, strin
             : isWarned && after.Index().All(site => site.Item == before[site.Index] || site.Item == asked[site.Index]) ? "warned"
             : "WRONG";
         Note(verdict, step, caller, string.Join(" | ", asked), string.Join(" | ", after));
+    }
+
+    // A check makes at once the verdicts that the sweep would come to.
+    private async Task CheckAsync()
+    {
+        var site = sites.Mesh[2];
+        using var response = await site.Api.PostAsync($"{site.ApiUrl}/_cheops/v1/replicants/check", null);
+        var told = await response.EnsureSuccessStatusCode().Content.ReadAsStringAsync();
+        Note(told.Contains("\"finding\"", StringComparison.Ordinal) ? "WRONG" : null, "alarm", Direct(2), "no finding", told);
     }
 
     private async Task ReadAsync(string path, Thing thing)

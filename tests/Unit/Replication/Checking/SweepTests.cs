@@ -70,12 +70,14 @@ public sealed class SweepTests : CheckedShops
         AssertFindings("Site2 wrong /items/tea");
     }
 
-    [Fact]
-    public async Task A_write_at_a_second_path_warns_and_names_no_culprit()
+    [Theory]
+    [InlineData("")]
+    [InlineData("Scope: Site1 & Site2 & Site3\r\n")]
+    public async Task A_write_at_a_second_path_warns_and_names_no_culprit(string scope)
     {
         await CreateAsync();
         Sites["Site1"].Drift = DriftMode.Repair;
-        Assert.Contains("/items/tea", WarningsOf(await SendAsync("DELETE", "/trash/tea")), StringComparison.Ordinal);
+        Assert.Contains("/items/tea", WarningsOf(await SendAsync("DELETE", "/trash/tea", headers: scope)), StringComparison.Ordinal);
         await Sites.PassAsync(2 * RoundMs);
         AssertFindings("Site1 differs /items/tea");
         Assert.Equal("- 7 7", Prices());
