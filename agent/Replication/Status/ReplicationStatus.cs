@@ -53,8 +53,8 @@ internal sealed class ReplicationStatus(
     private ReplicaView DescribeReplica(
         ReplicantRecord record, ISiteGroup? group, ReplicantBacklog? backlog, string member, Finding? verdict)
     {
-        var (pending, last) =
-            (backlog?.OpenAt(member) ?? 0, ReplicaCheck.ByVerdict(member, checks.LastAt(record.Key, member), verdict, site));
+        var pending = backlog?.OpenAt(member) ?? 0;
+        var last = ReplicaCheck.ByVerdict(member, checks.LastAt(record.Key, member), verdict, site);
         var state = StateOf(record, backlog, member, last);
         var seemsIntact = pending == 0 && state is ReplicaState.Known or ReplicaState.KnownByNameOnly;
         var finding = seemsIntact && last is { IsWrong: true } ? last : null;
