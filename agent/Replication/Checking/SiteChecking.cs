@@ -27,6 +27,7 @@ internal sealed class SiteChecking
         (_context, _notes) = (context, index.Notes);
         Looks = new(context, groups, index, looks);
         Judge = new(context, groups, index.Notes, looks, Looks, checks, instance.Operations.Random);
+        checks.FindEqual = FindEqualAsync;
         _suspicions = new(context, index.Notes, Judge);
         Sweep = new(context, groups, index, looks, Judge, _suspicions, recent, modeOf) { HadReplicants = index.Any };
         Reports = new(context, groups, index.Notes);
@@ -104,4 +105,12 @@ internal sealed class SiteChecking
         SelfRepair.Tick();
         Reports.Tick();
     }
+
+    // A wrapper has the service's own values, and nothing tells them from users'. Only what users have written can be compared then.
+    private async Task<ImmutableArray<string>> FindEqualAsync(ReplicantRecord record) =>
+        _notes.Of(record).Has(NoteMarks.OtherForm)
+        && await Judge.JudgeAsync(record.Key) is { Finding: null, IsPostponed: false, Verdict: not null } judgement
+        && judgement.Compared.Contains(_context.Site)
+            ? judgement.Compared
+            : [];
 }

@@ -58,6 +58,9 @@ internal sealed class ReplicaChecks(ReplicationContext context, GroupRegistry gr
     /// <summary>Told the result of each comparison. After a command, it has only the sites that may be as they were.</summary>
     public Action<ReplicantKey, ReplicaCheck[]>? Checked { get; set; }
 
+    /// <summary>Names the sites whose replicas are equal to this site's although their reads differ.</summary>
+    public Func<ReplicantRecord, Task<ImmutableArray<string>>>? FindEqual { get; set; }
+
     /// <summary>The last check of a site's replica; null when none is remembered.</summary>
     public ReplicaCheck? LastAt(ReplicantKey key, string site) => _last.Find(key)?.Sites.FirstOrDefault(check => check.Site == site);
 
@@ -172,6 +175,8 @@ internal sealed class ReplicaChecks(ReplicationContext context, GroupRegistry gr
     {
         var now = context.Time.GetUtcNow();
         var checks = await CompareAsync(record, withData, isUnlimited, cancellation);
+        if (checks.Any(static check => check.State == ReplicaState.Differs) && FindEqual is { } find && await find(record) is var equal)
+            checks = [.. checks.Select(check => equal.Contains(check.Site) ? new(check.Site, ReplicaState.Same) : check)];
         lock (_gate)
         {
             var known = checks.Select(check =>

@@ -115,6 +115,17 @@ public sealed class EffectTests : CheckedShops
     }
 
     [Fact]
+    public async Task A_check_passes_over_the_values_of_a_wrapper()
+    {
+        AtAll(shop => shop.Wraps = true);
+        await CreateAsync();
+        await SendAsync("PUT", "/items/own", "{'price':1}", site: "Site2");
+        Assert.Equal("", await CheckAsync());
+        At("Site2").Items["tea"]["price"] = 9;
+        Assert.StartsWith("Site2 differs data.price", await CheckAsync(), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_merged_change_reaches_a_service_that_wraps_as_it_was_written()
     {
         AtAll(shop => shop.Wraps = true);

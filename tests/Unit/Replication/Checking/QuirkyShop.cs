@@ -13,7 +13,7 @@ internal sealed class QuirkyShop(string site)
     /// <summary>Whether it responds to a write with <c>200 false</c>, and changes nothing.</summary>
     public bool Declines { get; set; }
 
-    /// <summary>Whether a read shows the document inside <c>data</c>, beside a version.</summary>
+    /// <summary>Whether a read shows the document inside <c>data</c>, beside a number of its own.</summary>
     public bool Wraps { get; set; }
 
     /// <summary>Whether the response to a create has a key of the service's own making.</summary>
@@ -53,5 +53,5 @@ internal sealed class QuirkyShop(string site)
             : PairOfSites.Answer(item is null ? 201 : 200, "true");
     }
 
-    private string Shown(JsonObject item) => Wraps ? $$"""{"data":{{item.ToJsonString()}},"version":{{_writes}}}""" : item.ToJsonString();
+    private string Shown(JsonObject item) => Wraps ? $$"""{"data":{{item.ToJsonString()}},"writes":{{_writes}}}""" : item.ToJsonString();
 }
