@@ -89,7 +89,7 @@ internal sealed class ReplicaMender(
     {
         if (judgement.IsPostponed) return new(MendState.Postponed, "it is being changed, or its service does not respond");
         if (judgement.Finding is { HasCulprit: false } open)
-            return new(MendState.Unmended, $"it {open.Describe()}: {record.Key.Advice("repair", "--from", "SITE")} says which is");
+            return new(MendState.Unmended, $"it {open.Describe()}. Name the right site: {record.Key.Advice("repair", "--from", "SITE")}");
         if (judgement.Finding?.IsWrong(site) == true)
             return judgement.Right.IsEmpty ? new(MendState.Postponed, "no site with a right replica can be asked now") : null;
         if (judgement.Compared.Contains(site) && judgement.Compared.Length > 1) return new(MendState.Right);

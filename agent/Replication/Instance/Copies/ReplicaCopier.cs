@@ -109,10 +109,10 @@ internal sealed class ReplicaCopier(
     {
         if (original.Refusal.Length > 0) return original.Refusal;
         var (key, content, resource) = (original.Record.Key, original.Content, context.ResourceOf(original.Record));
-        if (!content.IsJson && FileOf(original) is null && resource is not ({ Copy.Refused.Length: > 0 } or { IsVerbatim: true }))
-            return $"{key} is not represented in JSON at {context.Site}: create it anew, with a scope that names the sites";
         if (!original.IsNew && Notes?.Of(key).Has(NoteMarks.OtherForm) == true)
             return $"{key} cannot be copied: {ReplicationProblems.OtherForm}. Create it anew, with a scope that names the sites";
+        if (!content.IsJson && FileOf(original) is null && resource is not ({ Copy.Refused.Length: > 0 } or { IsVerbatim: true }))
+            return $"{key} is not represented in JSON at {context.Site}: create it anew, with a scope that names the sites";
         if (resource is null) return "";
 
         var (copy, body) = (resource.Copy, original.Read!.Reply.Response!.Body);

@@ -42,10 +42,10 @@ internal sealed class FittedWriter(
         if (forbidden is not null)
             return new WriteResult(null, $"{FieldPointer.Display(forbidden.Path)}, since {parts.Site} has forbidden an action on it");
 
-        if (parts.Shared.Index.Notes.Of(slot.Key).Has(NoteMarks.OtherForm)
-            && write.Values.Find(value => !value.IsQuiet && !read.Document!.Fields.Shows(value)) is { } unwritten)
+        if (parts.Shared.Index.Notes.Of(slot.Key).Has(NoteMarks.OtherForm))
         {
-            return new WriteResult(null, $"{FieldPointer.Display(unwritten.Path)}, and {ReplicationProblems.OtherForm}");
+            var lacking = write.Values.Find(value => value is { IsQuiet: false, IsDerived: false } && !read.Document!.Fields.Shows(value));
+            return lacking is null ? new() : new(null, $"{FieldPointer.Display(lacking.Path)}, and {ReplicationProblems.OtherForm}");
         }
 
         var effects = parts.Shared.Executor.Effects;

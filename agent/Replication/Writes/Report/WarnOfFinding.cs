@@ -13,9 +13,14 @@ internal sealed class WarnOfFinding(ReplicaNotes notes) : IWriteStep
     // A site that has failed or left out an operation has a warning of its own.
     public ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
-        var known = notes.FindingOn(write.Replicant!);
-        if (known?.Among(site => write.Progress.StepAt(site) is SiteStep.Applied or SiteStep.Pending) is { } finding)
+        if (notes.FindingOn(write.Replicant!) is not { } known) return default;
+        var isWhole = write.Operation.Method == "PUT" && write.Operation.IsDeclarative();
+        if (known.Among(site => MayBeWrong(site, write.Progress.StepAt(site))) is { } finding)
             write.Warn($"at the last look, {finding.WarningFor(write.Replicant!.Key)}");
         return default;
+
+        // A PUT names all fields, so its own effect has shown whether a replica still differs.
+        bool MayBeWrong(string site, SiteStep step) =>
+            step == SiteStep.Pending || (step == SiteStep.Applied && (!isWhole || known.Missing.Contains(site)));
     }
 }

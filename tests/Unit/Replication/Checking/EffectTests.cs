@@ -109,7 +109,7 @@ public sealed class EffectTests : CheckedShops
         Assert.Contains("another form", (await RepairAsync(Tea)).Told, StringComparison.Ordinal);
         Assert.Equal("""{"price":9,"note":"green"}""", At("Site2").Items["tea"].ToJsonString());
 
-        await SendAsync("PUT", Tea, "{'price':7,'note':'green'}");
+        Assert.Equal("", WarningsOf(await SendAsync("PUT", Tea, "{'price':7,'note':'green'}")));
         await Sites.PassAsync(10_000);
         AssertFindings("");
     }
