@@ -54,7 +54,7 @@ internal sealed class StatusApi(string site, string version, Func<Vitals> vitals
         Unchecked = sweep.Unchecked,
         Advice = sweep.Unchecked == 0 ? null
             : sweep.NeedingCredential > 0 ? $"set {Variables.ServiceCredential}"
-            : "their service does not show them, or a site of theirs has an earlier release",
+            : "their service does not show them, a profile must say their path, or a site of theirs has an earlier release",
     };
 
     private static AlertInfo InfoOf(Alert alert) => new()

@@ -33,6 +33,8 @@ internal sealed class SiteRepairCommand(ReplicationContext context, GroupRegistr
 
         public MendResult Result { get; set; } = new(MendState.Postponed, "the time limit has ended the repair: --wait has none");
 
+        public bool WasMissing { get; set; }
+
         public bool IsMended => Result.State is MendState.Mended or MendState.Incomplete;
     }
 
@@ -55,7 +57,16 @@ internal sealed class SiteRepairCommand(ReplicationContext context, GroupRegistr
         var left = all.Where(static work => work.Result.State != MendState.Right).OrderBy(static work => work.Item.Rank).ToList();
         for (var pass = 0; pass < PassesMax && left.Count > 0; pass++)
         {
-            foreach (var work in left.TakeWhile(_ => !IsOver())) await RunAsync(work, MendMode.Command);
+            var lacking = new List<ReplicantKey>();
+            foreach (var work in left.TakeWhile(_ => !IsOver()))
+            {
+                if (lacking.Find(work.Item.Key.IsBelow) is { } parent)
+                    work.Result = new(MendState.Unmended, $"it belongs in {parent.DisplayPath()}, which {site} lacks");
+                else
+                    await RunAsync(work, MendMode.Command);
+                if (work is { WasMissing: true, Result.State: MendState.Unmended }) lacking.Add(work.Item.Key);
+            }
+
             if (left.RemoveAll(static work => work.IsMended || work.Result.State == MendState.Right) == 0) break;
         }
 
@@ -68,6 +79,7 @@ internal sealed class SiteRepairCommand(ReplicationContext context, GroupRegistr
         {
             await Scheduling.Yield();
             work.Result = await checking.Mends.MendAsync(work.Item.Holder, work.Item.Key, site, mode, deadline.Token);
+            work.WasMissing |= work.Result.State == MendState.Missing;
             if (work.IsMended || work.Result.State == MendState.Right) progress.Advance();
         }
     }
@@ -147,7 +159,7 @@ internal sealed class SiteRepairCommand(ReplicationContext context, GroupRegistr
                 Service = work.Item.Key.Service,
                 Path = work.Item.Key.DisplayPath(),
                 Result = WordFor(work.Result.State),
-                Detail = work.Result.State == MendState.Wrong
+                Detail = work.Result.State is MendState.Wrong or MendState.Missing
                     ? $"it {work.Result.Detail}, and the time is over: --wait has no limit"
                     : work.Result.Detail,
             }),

@@ -115,7 +115,8 @@ internal sealed class WrittenFields
         if (body.IsEmpty) return false;
         if (_after[FieldPointer.Opaque("")] is { } whole)
         {
-            if (whole.Content == ContentOf(body.Span)) _written[whole.Path] = whole.Content;
+            var content = ContentOf(body.Span);
+            if (whole.Content == content || !(whole.LooksOwn || AreKnown)) _written[whole.Path] = content;
             return false;
         }
 

@@ -15,6 +15,9 @@ internal enum MendState : byte
     /// <summary>It is wrong, and was only looked at.</summary>
     Wrong,
 
+    /// <summary>It is missing, and was only looked at.</summary>
+    Missing,
+
     Mended,
 
     /// <summary>It was copied, without something that no read shows.</summary>
@@ -59,7 +62,7 @@ internal sealed class ReplicaMender(
         if (index.Find(key) is not { } record || groups.Find(record.Group) is not { } group) return new(MendState.Right);
         if (WhyNot(judgement, record, site) is { } result) return result;
         var finding = judgement.Finding!.Among(one => one == site)!;
-        if (mode == MendMode.Look) return new(MendState.Wrong, finding.Describe());
+        if (mode == MendMode.Look) return new(finding.Missing.IsEmpty ? MendState.Wrong : MendState.Missing, finding.Describe());
         if (mode == MendMode.Automatic && WhyNotAutomatic(group, record, site) is { } reason) return new(MendState.Unmended, reason);
         if (!judgement.Right.Contains(context.Site))
             return new(MendState.Postponed, $"the replica at {context.Site} is not right") { Source = judgement.Right.FirstOrDefault("") };
@@ -95,7 +98,7 @@ internal sealed class ReplicaMender(
         if (judgement.Compared.Contains(site) && judgement.Compared.Length > 1) return new(MendState.Right);
         if (context.ResourceOf(record) is { ExpiresIf.IsEmpty: false } || record.IsUnconfirmedAt(site)) return new(MendState.Right);
         return context.IsUp(site) && record.LocalIds.Keys.Any(other => other != site && context.IsUp(other))
-            ? new(MendState.Unmended, "the agents cannot read it: set CHEOPS_SERVICE_CREDENTIAL, or give its kind a profile")
+            ? new(MendState.Unmended, "the agents cannot read it: give its kind a profile, or set CHEOPS_SERVICE_CREDENTIAL if none is set")
             : new(MendState.Postponed, "its other sites are not reached now");
     }
 

@@ -40,7 +40,10 @@ internal static class FieldSelection
             // A store of values may show one entry in a list.
             if (!content.IsJson && JsonTree.TryParse(body.Span) is JsonArray and [JsonObject only])
                 content = ResourceContent.Of(JsonTree.BytesOf(only));
-            if (!content.IsJson) return new([new(FieldPointer.Opaque(""), WrittenFields.ContentOf(body.Span), LooksOwn: true)]);
+
+            // HTML, XML and lists may have the service's own ids and counters, and so count only where they are shown as written.
+            var isMarkup = body.Span.TrimStart(" \t\r\n"u8) is [(byte)'<' or (byte)'[', ..];
+            if (!content.IsJson) return new([new(FieldPointer.Opaque(""), WrittenFields.ContentOf(body.Span), LooksOwn: isMarkup)]);
 
             var compared = ContentComparison.FieldsOf(kind, AdoptedRecord.IsNamedByClients(kind, key.MetaId), ignored, content);
             foreach (var field in kind.Copy.Compares)

@@ -60,6 +60,18 @@ public sealed class SiteRepairTests : CheckedShops
     }
 
     [Fact]
+    public async Task What_belongs_in_something_that_cannot_be_copied_is_not_tried()
+    {
+        AtAll(shop => shop.Wraps = true);
+        await CreateAsync();
+        AtAll(shop => shop.Wraps = false);
+        await CreateAsync(path: $"{Tea}/leaves/green");
+        AtAll(shop => shop.Wraps = true);
+        At("Site2").Items.Clear();
+        Assert.Contains($"it belongs in {Tea}", (await CommandAsync("mend", "site=Site2")).Told, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_site_mends_itself_until_something_keeps_undoing_that()
     {
         Sites["Site2"].Drift = DriftMode.Repair;

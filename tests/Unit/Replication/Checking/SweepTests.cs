@@ -1,5 +1,6 @@
 using Cheops.Agent.Replication.Checking;
 using Cheops.Agent.Settings;
+using Cheops.Tests.Unit.Collaboration;
 
 namespace Cheops.Tests.Unit.Replication.Checking;
 
@@ -48,6 +49,34 @@ public sealed class SweepTests : CheckedShops
         AtAll(shop => shop.Items.Clear());
         await Sites.PassAsync(2 * RoundMs);
         AssertFindings("");
+    }
+
+    [Theory]
+    [InlineData("&")]
+    [InlineData("&~")]
+    public async Task A_text_that_the_service_normalizes_is_watched_as_a_whole(string by)
+    {
+        var texts = Names.ToDictionary(site => site, _ => "");
+        foreach (var site in Names) Sites[site].Services["shop"] = asked => Task.FromResult<string?>(Respond(site, asked));
+        foreach (var text in (string[])["summary:one", "summary:two"])
+        {
+            var headers = $"Scope: Site1 {by} Site2 {by} Site3\r\nContent-Type: text/calendar\r\n";
+            Assert.Equal("", WarningsOf(await Sites.WithTimeAsync(Sites["Site1"].AskAsync("shop", "PUT", Tea, headers, text))));
+            await Sites.PassAsync(RoundMs);
+            AssertFindings("");
+        }
+
+        texts["Site2"] = "SUMMARY:OTHER";
+        await Sites.PassAsync(RoundMs);
+        AssertFindings("Site2 wrong /items/tea its content");
+
+        string Respond(string site, Asked asked)
+        {
+            if (asked.FirstLine.StartsWith("PUT", StringComparison.Ordinal)) texts[site] = asked.Content.ToUpperInvariant();
+            else if (texts[site].Length == 0) return SimulatedSites.Answer(404, "");
+            else return SimulatedSites.Answer(200, texts[site], "Content-Type: text/calendar\r\n");
+            return SimulatedSites.Answer(201, "");
+        }
     }
 
     [Fact]
