@@ -97,7 +97,8 @@ public sealed class MergeFaultTests : ShopSites
     {
         string[] doubts = [];
         await Wait.UntilAsync($"{site.Name} is in doubt", async () => (doubts = await DoubtsAsync()).Length > 0, more: Mesh.Logs);
-        var retried = (await site.CheopsAsync("operations", "retry", "--all")).Succeeded();
+        var retried = await site.CheopsAsync("operations", "retry", "--all");
+        Assert.Equal(1, retried.ExitCode);
         Assert.Contains($"left out: {Assert.Single(doubts)} POST /v1/items/counted/add", retried.Output, StringComparison.Ordinal);
         (await site.CheopsAsync("operations", "done", doubts[0])).Succeeded();
 
