@@ -92,10 +92,9 @@ internal sealed class RetryAllCommand(ReplicationContext context, GroupRegistry 
         SiteStep.InDoubt => "it is in doubt, and may have been executed",
         SiteStep.Failed => "the service has refused it, and it may undo later changes",
         _ when operation.Decision != Decision.Accepted => "no site has accepted it",
-        _ when WhyNoCredential(context, hasCredential, operation, site) is { } reason => reason,
         _ when context.ResourceOf(operation.Key, operation.Resource) is { IsOfUser: true } =>
             "it belongs to a user, and the site's credential is another user's",
-        _ => null,
+        _ => WhyNoCredential(context, hasCredential, operation, site),
     };
 
     /// <summary>Why a retry cannot help an operation that waits for a credential here; null when it may.</summary>

@@ -57,16 +57,7 @@ internal sealed class SiteRepairCommand(ReplicationContext context, GroupRegistr
         var left = all.Where(static work => work.Result.State != MendState.Right).OrderBy(static work => work.Item.Rank).ToList();
         for (var pass = 0; pass < PassesMax && left.Count > 0; pass++)
         {
-            var lacking = new List<ReplicantKey>();
-            foreach (var work in left.TakeWhile(_ => !IsOver()))
-            {
-                if (lacking.Find(work.Item.Key.IsBelow) is { } parent)
-                    work.Result = new(MendState.Unmended, $"it belongs in {parent.DisplayPath()}, which {site} lacks");
-                else
-                    await RunAsync(work, MendMode.Command);
-                if (work is { WasMissing: true, Result.State: MendState.Unmended }) lacking.Add(work.Item.Key);
-            }
-
+            await MendInOrderAsync(left.TakeWhile(_ => !IsOver()), site, work => RunAsync(work, MendMode.Command));
             if (left.RemoveAll(static work => work.IsMended || work.Result.State == MendState.Right) == 0) break;
         }
 
@@ -94,6 +85,19 @@ internal sealed class SiteRepairCommand(ReplicationContext context, GroupRegistr
         await checking.Reports.RefreshAsync();
         progress.IsUnfinished = status is 503 or 504;
         return new(status, status == 200 ? "application/json" : Problem.MediaType, body);
+    }
+
+    private static async Task MendInOrderAsync(IEnumerable<Work> left, string site, Func<Work, Task> mend)
+    {
+        var lacking = new List<ReplicantKey>();
+        foreach (var work in left)
+        {
+            if (lacking.Find(work.Item.Key.IsBelow) is { } parent)
+                work.Result = new(MendState.Unmended, $"it belongs in {parent.DisplayPath()}, which {site} lacks");
+            else
+                await mend(work);
+            if (work is { WasMissing: true, Result.State: MendState.Unmended }) lacking.Add(work.Item.Key);
+        }
     }
 
     private MendItem ItemOf(ReplicantRecord record, string site)
