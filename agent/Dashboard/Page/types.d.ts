@@ -7,8 +7,10 @@ interface Waiting { site: string; operations: number; oldestSeconds?: number; co
 
 interface Status {
   site: string; time: string; version: string; ok: boolean; summary: string; waiting: Waiting[]; alerts: Alert[];
-  checks?: { checked: number; unchecked: number; advice?: string };
+  checks?: Checks;
 }
+
+interface Checks { checked: number; unchecked: number; advice?: string }
 
 interface Site {
   name: string; self: boolean; state: string; services: Record<string, string>;
@@ -32,8 +34,10 @@ interface Need { service: string; path: string; site?: string; away?: boolean }
 interface Replicant {
   service: string; resource: string; path: string; metaId: string; operator: string; createdAt: string; replicas: Record<string, Replica>;
   shares?: Record<string, Record<string, number>>; takenOver?: string[]; movingTo?: string[]; rivals?: string[];
-  finding?: { summary: string; wrong: string[] };
+  finding?: Finding;
 }
+
+interface Finding { summary: string; wrong: string[] }
 
 interface ReplicantDetail extends Replicant {
   needs: Need[]; neededBy: Need[]; moreNeededBy: boolean; operations: Operation[]; moreOperations: boolean;

@@ -136,7 +136,9 @@ public sealed class MergeStoryTests
     public void A_site_that_has_lost_its_disk_does_not_go_back_to_the_first_state_that_it_hears_of()
     {
         var story = Passes([Create, Cut(4, 3, 2), Cut(4, 3, 1, seconds: 4), Ask(5, 2, Verb.Set), Cut(6, 1, 2), Lose(7), Cut(15, 1, 2)]);
-        Assert.DoesNotContain($"to {MergeHistory.Agent}", story, StringComparison.Ordinal);
+
+        // The repair that ends each world is the agent's own write.
+        Assert.DoesNotContain($"to {MergeHistory.Agent}", story.Split("past the agent")[0], StringComparison.Ordinal);
     }
 
     [Fact]

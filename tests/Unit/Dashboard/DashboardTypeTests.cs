@@ -12,6 +12,8 @@ public sealed class DashboardTypeTests
     private static readonly Dictionary<Type, string> Interfaces = new()
     {
         [typeof(StatusResponse)] = "Status",
+        [typeof(ChecksInfo)] = "Checks",
+        [typeof(FindingInfo)] = "Finding",
         [typeof(AlertInfo)] = "Alert",
         [typeof(WaitingInfo)] = "Waiting",
         [typeof(SitesResponse)] = "Sites",

@@ -101,8 +101,9 @@ public sealed class RepairPlannerTests
     }
 
     // These two restate the table of who may repair what, so that a change of RepairPolicy fails here.
+    // The repair of a site observes no other than the one that a verdict has found wrong.
     private static bool MayOverwrite(RepairTrigger trigger, Other other) =>
-        trigger == RepairTrigger.RepairCommand
+        trigger is RepairTrigger.RepairCommand or RepairTrigger.SiteCommand or RepairTrigger.Drift
         || (trigger is RepairTrigger.RefusedChange or RepairTrigger.ReturnCommand && other.HasRefusedChange);
 
     private static bool MayReplace(RepairTrigger trigger, Situation situation) =>

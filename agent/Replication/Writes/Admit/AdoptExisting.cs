@@ -34,9 +34,10 @@ internal sealed class AdoptExisting(
         }
         catch (IOException e) when (e is not GroupException)
         {
+            if (await verdict.FindRefusalAsync() is { } refusal) return refusal;
+
             // Only the write's own read has a credential whose header has no telling name.
-            if (write.Plan.Replicant is null && await verdict.IsAbsentAsync()) return null;
-            return await verdict.FindRefusalAsync() ?? CallProblems.NotConnected(site, request.Service, e);
+            return write.Plan.Replicant is null && verdict.HasFoundNothing ? null : CallProblems.NotConnected(site, request.Service, e);
         }
 
         // A role may allow the write without the read. That is enough where nothing has to be copied.

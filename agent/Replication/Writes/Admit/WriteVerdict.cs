@@ -77,8 +77,16 @@ internal sealed class WriteVerdict(
     /// <summary>Whether this site has no resource at the write's path, also where the user may not look.</summary>
     public async Task<bool> IsAbsentAsync() => await ReadAsync(ReadOptions.ForAgent) is { Status: 404 or 410 };
 
-    private async Task<BufferedResponse?> ReadAsync(ReadOptions options) => (await instance.Reader.GetAsync(
-        write.Operation, write.Operation.Replicant.ItemPath(), options | ReadOptions.Outline, context.Closing)).Response;
+    /// <summary>Whether the last read as the write's user has found no such resource.</summary>
+    public bool HasFoundNothing { get; private set; }
+
+    private async Task<BufferedResponse?> ReadAsync(ReadOptions options)
+    {
+        var target = write.Operation.Replicant.ItemPath();
+        var read = (await instance.Reader.GetAsync(write.Operation, target, options | ReadOptions.Outline, context.Closing)).Response;
+        HasFoundNothing = read is { Status: 404 or 410 };
+        return read;
+    }
 
     private bool IsRefusal(BufferedResponse? tried) => tried is not null && (tried.Status == 401 || ServiceStatus.IsRefusal(tried.Status))
         && !write.Request.Profile.Trial!.MayPass(tried.Body.Span);

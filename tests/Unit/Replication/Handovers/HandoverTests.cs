@@ -97,6 +97,9 @@ public sealed class HandoverTests : StockedSites
         await SetPriceAsync("Site1", 2);
         await Sites.PassAsync(45_000);
         await FailsAsync(ModeAsync(to), "is failed at Site3");
+
+        // The other sites hear a moment later that it is called off.
+        await Sites.PassAsync(2_000);
         await FailsAsync(RemoveAsync("Site3"), "\"moved\":true", 200);
         await SucceedsAsync(ModeAsync(to));
     }
