@@ -101,10 +101,11 @@ public sealed class RepairPlannerTests
     }
 
     // These two restate the table of who may repair what, so that a change of RepairPolicy fails here.
-    // The repair of a site observes no other than the one that a verdict has found wrong.
+    // The planner is told the wrong site as it is told the refusing ones.
     private static bool MayOverwrite(RepairTrigger trigger, Other other) =>
-        trigger is RepairTrigger.RepairCommand or RepairTrigger.SiteCommand or RepairTrigger.Drift
-        || (trigger is RepairTrigger.RefusedChange or RepairTrigger.ReturnCommand && other.HasRefusedChange);
+        trigger == RepairTrigger.RepairCommand
+        || (trigger is RepairTrigger.RefusedChange or RepairTrigger.ReturnCommand or RepairTrigger.SiteCommand or RepairTrigger.Drift
+            && other.HasRefusedChange);
 
     private static bool MayReplace(RepairTrigger trigger, Situation situation) =>
         situation.SaysReplace && trigger is RepairTrigger.AdoptCommand or RepairTrigger.RepairCommand or RepairTrigger.ReturnCommand;
