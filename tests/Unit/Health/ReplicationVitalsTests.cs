@@ -55,6 +55,7 @@ public sealed class ReplicationVitalsTests : RecordedSites
         At("Site2").Refuse("", 500);
         Assert.Equal(200, (await ApiAsync("Site1", $"POST operations/{id}/skip?site=Site2")).Status);
         await Sites.PassAsync(20_000);
+        Assert.Equal(1, Of("Site2").Differing);
 
         // Later changes take its place among the latest.
         At("Site2").Recover();
