@@ -241,6 +241,7 @@ internal sealed class Heartbeats(
             if (_statuses.Read(frame, payload) is not { } status) return;
             var now = NowUs;
             var change = liveness.OnHeartbeat(frame, status, now);
+            if (frame.FromSession != liveness.PeerSession) _statuses.NoteStranger();
             if (change == LivenessChange.Ignored) return;
             if (status.RoundTrips != PeerStatus.RoundTrips)
                 _roundTripsFromThere = status.RoundTrips.ToImmutableDictionary(to => to.Key, to => TimeSpan.FromMicroseconds(to.Value));

@@ -22,6 +22,7 @@ internal sealed class StatusExchange
     private uint _ownThere;
     private uint _held;
     private uint _heldSession;
+    private bool _hasStranger;
 
     /// <summary>The peer's status.</summary>
     public HeartbeatStatus Peer { get; private set; } = new();
@@ -44,8 +45,16 @@ internal sealed class StatusExchange
         }
 
         frame = frame with { Stream = ((ulong)_held << 32) | _own };
-        return isUp && _ownThere == _own ? status.EncodeBrief() : (status with { RoundTrips = _roundTrips }).Encode();
+        var isBrief = isUp && _ownThere == _own && !_hasStranger;
+        _hasStranger = false;
+        return isBrief ? status.EncodeBrief() : (status with { RoundTrips = _roundTrips }).Encode();
     }
+
+    /// <summary>
+    /// Another agent with the peer's name was heard. It can read only a heartbeat with the status, and is known to live only once it has
+    /// echoed one.
+    /// </summary>
+    public void NoteStranger() => _hasStranger = true;
 
     /// <summary>All that a heartbeat says; null when it is malformed, or leaves out a status that is not held here.</summary>
     public HeartbeatStatus? Read(in Frame frame, ReadOnlySpan<byte> payload)
