@@ -250,7 +250,7 @@ internal static class AlertRules
         }
 
         return finding.IsWrong
-            ? new(summary, $"The repair gives {count.Site} the acknowledged state. Run it at any site.", all, describe)
+            ? new(summary, $"Run the repair at any site. It mends {count.Site}, or lists what a client must write again.", all, describe)
             : new(
                 summary,
                 "Compare the values, and repair from the right site, which overwrites the others. Or delete it everywhere, at its path.",

@@ -24,8 +24,10 @@ public sealed record ReplicantKey(string Service, string Collection, string Meta
             ? $"its path has more than {ReplicantPathSizeMax} bytes"
         : null;
 
-    internal void Write(EntryWriter writer) => writer.Text(Service).Text(Collection).Text(MetaId);
+    /// <summary>Appends it, and returns the writer.</summary>
+    public EntryWriter Write(EntryWriter writer) => writer.Text(Service).Text(Collection).Text(MetaId);
 
-    internal static ReplicantKey Read(ref EntryReader reader) =>
+    /// <summary>Reads what <see cref="Write"/> has written.</summary>
+    public static ReplicantKey Read(ref EntryReader reader) =>
         new(reader.Text(Bounds.ServiceNameLengthMax), reader.Text(Bounds.TargetSizeMax), reader.Text(Bounds.LocalIdSizeMax));
 }

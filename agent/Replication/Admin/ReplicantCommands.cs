@@ -64,10 +64,7 @@ internal sealed class ReplicantCommands(
         var first = await outcomes.RunAsync(command, deadline.Token);
         if (first.Observations.IsDefault) throw BeingChanged(key);
 
-        // A replica that was deleted to be recreated is missing now.
-        var lacking = await outcomes.AwaitAsync(group, first, progress, deadline.Token);
-        if (command.Recreates && first.Repair is { } repair && repair.Results.Any(result => result?.Status == ServiceResult.NoReplica))
-            lacking = await outcomes.AwaitAsync(group, await outcomes.RunAsync(command, deadline.Token), progress, deadline.Token);
+        var lacking = await outcomes.FinishAsync(command, first, deadline.Token);
         string[] sites = [.. lacking.Select(site => site.Site)];
         checks.Forget(key, but: sites);
         await checking.SettleAsync(record);

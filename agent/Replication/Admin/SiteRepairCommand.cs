@@ -8,6 +8,7 @@ using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Agent.Support;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Proto.Problems;
@@ -89,14 +90,25 @@ internal sealed class SiteRepairCommand(ReplicationContext context, GroupRegistr
 
     private static async Task MendInOrderAsync(IEnumerable<Work> left, string site, Func<Work, Task> mend)
     {
-        var lacking = new List<ReplicantKey>();
+        var lacking = new Dictionary<(string Service, string Path), ReplicantKey>();
         foreach (var work in left)
         {
-            if (lacking.Find(work.Item.Key.IsBelow) is { } parent)
+            var key = work.Item.Key;
+            if (LackingParentOf(key) is { } parent)
                 work.Result = new(MendState.Unmended, $"it belongs in {parent.DisplayPath()}, which {site} lacks");
             else
                 await mend(work);
-            if (work is { WasMissing: true, Result.State: MendState.Unmended }) lacking.Add(work.Item.Key);
+            if (work is { WasMissing: true, Result.State: MendState.Unmended }) lacking[(key.Service, key.ItemPath())] = key;
+        }
+
+        ReplicantKey? LackingParentOf(ReplicantKey key)
+        {
+            for (var path = key.Collection; path.Length > 0; path = FieldPointer.Parent(path))
+            {
+                if (lacking.TryGetValue((key.Service, path), out var parent)) return parent;
+            }
+
+            return null;
         }
     }
 

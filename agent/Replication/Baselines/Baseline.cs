@@ -86,6 +86,10 @@ internal sealed record Baseline(ImmutableArray<WatchedField> Fields, byte[] Salt
 
     public Baseline Without(Func<WatchedField, bool> isDropped) => this with { Fields = [.. Fields.Where(field => !isDropped(field))] };
 
+    /// <summary>The baseline of data that were written as a whole. Equal data may have another entity tag at each site.</summary>
+    public Baseline OfData(ReplicaFields now) => (this with { Fields = [] }).With(
+        now, now.All.Select(static leaf => Renewal.Of(leaf.Path, WatchMarks.Latest | (leaf.LooksOwn ? WatchMarks.Unshared : 0))));
+
     /// <summary>The baseline before another operation renews its fields.</summary>
     public Baseline WithoutLatest() =>
         this with { Fields = [.. Fields.Select(static field => field with { Marks = field.Marks & ~WatchMarks.Latest })] };

@@ -52,6 +52,11 @@ internal sealed class EffectRules(Baseline baseline, ReplicaFields after, Writte
         bool IsWatched(string path) => (after[path] ?? before[path] ?? new Leaf(path, "")).IsAmong(name => baseline.Find(name) is not null);
     }
 
+    /// <summary>The effect of a write of data: the digest that the service shows of them.</summary>
+    public OperationEffect TakeData() => new(
+        [.. after.All.Where(static leaf => !leaf.LooksOwn)
+            .Select(leaf => new EffectField(leaf.Name, EffectRole.Altered, 0, leaf.HashWith(_salt)))]);
+
     /// <summary>Compares this site's replica with the deciding site's effect.</summary>
     public FollowedEffect Follow(OperationEffect effect, bool isCreate)
     {
@@ -86,7 +91,7 @@ internal sealed class EffectRules(Baseline baseline, ReplicaFields after, Writte
         // Without the replica as it was before, a value that is only written back cannot be told from one that a user has set.
         var renewals = isCreate
             ? from leaf in after.All
-              where BeginsToBeWatched(leaf.Path, ReplicaFields.None) && !(leaf.LooksOwn && marks == WatchMarks.Guessed)
+              where BeginsToBeWatched(leaf.Path, ReplicaFields.None) && (leaf.LooksWritten || marks != WatchMarks.Guessed)
               select Renewal.Of(leaf.Path, marks | WatchMarks.Latest)
             : from path in written.Paths
               let watched = baseline.Find(FieldNames.Of(path))

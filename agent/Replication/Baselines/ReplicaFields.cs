@@ -14,6 +14,14 @@ namespace Cheops.Agent.Replication.Baselines;
 /// <param name="LooksOwn">Whether it looks like the service's own. It is then watched only where it is shown as written.</param>
 internal sealed record Leaf(string Path, string Content, bool LooksOwn = false)
 {
+    /// <summary>What makes a value look like the service's own.</summary>
+    public const FieldOwner OwnSigns = FieldOwner.Stated | FieldOwner.IdName | FieldOwner.UniqueId | FieldOwner.TimeShape
+        | FieldOwner.EpochTime | FieldOwner.LinkName | FieldOwner.LinkUrl | FieldOwner.Counter | FieldOwner.RevisionName
+        | FieldOwner.RunningNumber;
+
+    /// <summary>Whether it may be watched where no user's request is known.</summary>
+    public bool LooksWritten => !LooksOwn && !LooseValues.IsLoose(Path);
+
     /// <summary>Its JSON text as the service shows it.</summary>
     public string Shown { get; init; } = Content;
 
@@ -110,7 +118,7 @@ internal sealed class ReplicaFields(IEnumerable<Leaf> leaves, Func<HashSet<uint>
     /// <summary>The first of some paths, for a person.</summary>
     public static string Display(IEnumerable<string> paths)
     {
-        var names = paths.Select(static path => path.EndsWith(FieldPointer.Empty, StringComparison.Ordinal)
+        var names = paths.Select(LooseValues.MemberOf).Select(static path => path.EndsWith(FieldPointer.Empty, StringComparison.Ordinal)
                 || path.EndsWith(FieldPointer.Order, StringComparison.Ordinal) ? FieldPointer.Parent(path) : path)
             .Select(static path => path.Length == 0 || FieldPointer.IsOpaque(path) ? ResourceContent.Itself : FieldPointer.Display(path))
             .Distinct().Take(ResourceDiff.ReportedMax + 1).ToList();

@@ -31,7 +31,7 @@ internal enum NoteMarks
     /// <summary>A user has written a credential that no read shows.</summary>
     WriteOnly = 64,
 
-    /// <summary>The replica is data, or is too large for a document. Only its existence is watched.</summary>
+    /// <summary>The replica is data, or is too large for a document. It is watched by the headers of a HEAD.</summary>
     Bulky = 128,
 
     /// <summary>A client's write that was no operation has changed the replica.</summary>

@@ -89,7 +89,7 @@ internal sealed record SiteLook(string Site, LookState State)
         foreach (var leaf in now.All)
         {
             leaves.Add(new(leaf.Path, leaf.HashWith(key).ToString("x", CultureInfo.InvariantCulture), leaf.LooksOwn));
-            if (!baseline.IsComplete && !leaf.LooksOwn && baseline.Find(leaf.Name) is null) watched.Add((leaf.Name, WatchMarks.Guessed));
+            if (!baseline.IsComplete && leaf.LooksWritten && baseline.Find(leaf.Name) is null) watched.Add((leaf.Name, WatchMarks.Guessed));
         }
 
         return this with { Leaves = [.. leaves], Watched = [.. watched], Exempt = [.. now.Exempt] };

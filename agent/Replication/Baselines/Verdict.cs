@@ -59,12 +59,15 @@ internal sealed class Verdict
     public IEnumerable<uint> SharedNames => Watched.Except(_unshared);
 
     /// <summary>A site's baseline after a verdict without a finding. It takes the present values, and what other sites watch.</summary>
-    /// <remarks>A field that has moved at all sites is the service's, unless the last operation has named it.</remarks>
+    /// <remarks>
+    /// A field that has moved at all sites is the service's, unless the last operation has named it. One that sites do not compare is
+    /// never renewed: the sites that come to their verdicts later would be the only ones at which it has moved.
+    /// </remarks>
     public Baseline Renew(Baseline baseline, ReplicaFields now)
     {
         var moved = baseline.MovedIn(now);
-        var kept = baseline.Without(field => !Watched.Contains(field.Name) || now.IsExempt(field.Name) || (moved.Contains(field.Name)
-            && (now.PathOf(field.Name) is null || (!now.AreAllUsers && !field.Has(WatchMarks.Latest) && HasMovedEverywhere(field.Name)))));
+        var kept = baseline.Without(field => !Watched.Contains(field.Name) || now.IsExempt(field.Name)
+            || (moved.Contains(field.Name) && IsGivenUp(field, now)));
         var renewals =
             from name in Watched.Union(moved)
             let known = kept.Find(name)
@@ -79,6 +82,9 @@ internal sealed class Verdict
             ? renewed with { Fields = [.. renewed.Fields.Select(static one => one with { Marks = one.Marks & ~WatchMarks.Guessed })] }
             : renewed;
     }
+
+    private bool IsGivenUp(WatchedField moved, ReplicaFields now) => now.PathOf(moved.Name) is null || _unshared.Contains(moved.Name)
+        || (!now.AreAllUsers && !moved.Has(WatchMarks.Latest) && HasMovedEverywhere(moved.Name));
 
     private bool HasMovedEverywhere(uint name) => _readable.Count > 1 && _readable.TrueForAll(look =>
         look.Has(LookMarks.Trusted) && (_moved[look.Site].Contains(name) || look.Watched.All(one => one.Name != name)));
@@ -114,5 +120,8 @@ internal sealed class Verdict
     // Where each service has its own value, a site can only say whether that has changed.
     private bool Differ(SiteLook one, SiteLook other, Leaf leaf) =>
         _fields[one.Site][leaf.Path]?.Content != _fields[other.Site][leaf.Path]?.Content
-        && (!leaf.IsAmong(_unshared.Contains) || HasMoved(one, leaf) != HasMoved(other, leaf));
+        && (!leaf.IsAmong(_unshared.Contains) || (HasMoved(one, leaf) != HasMoved(other, leaf) && Watches(one, leaf)
+        && Watches(other, leaf)));
+
+    private static bool Watches(SiteLook look, Leaf leaf) => leaf.IsAmong(name => look.Watched.Any(one => one.Name == name));
 }

@@ -26,16 +26,19 @@ internal sealed class WrittenFields
     public WrittenFields(IReadOnlyCollection<Field>? sent, ReadOnlyMemory<byte> body, ReplicaFields after)
     {
         (_after, AreKnown) = (after, sent is not null);
-        var values = sent?.Where(static field => field.Content is not null).ToList() ?? [];
+        var values = sent?.Where(static field => field.Content is not null && !LooseValues.IsLoose(field.Path)).ToList() ?? [];
         var (inner, outer, shown) = PlaceOf([.. values.Take(ProbesMax)]);
+        var loose = new List<string>();
         foreach (var field in sent ?? [])
         {
             if (!FieldPointer.IsBelow(field.Path, inner)) continue;
             var path = outer + field.Path[inner.Length..];
-            if (field.Content is { } content) _written[path] = content;
+            if (LooseValues.IsLoose(path)) loose.Add(path);
+            else if (field.Content is { } content) _written[path] = content;
             else _cleared.Add(FieldNames.Of(path));
         }
 
+        NameLoose(loose);
         var isWrapped = outer.Length > 0 && values.Take(ProbesMax).Count(field => after[field.Path] is not null) < shown;
         HasOtherForm = (shown == 0 && NameHolders(body)) || isWrapped;
         HasWriteOnly = _written.Any(one => CredentialNames.Has(FieldPointer.LastName(one.Key)) && one.Value is ['"', not '"', ..]
@@ -109,6 +112,18 @@ internal sealed class WrittenFields
         }
     }
 
+    // Where a whole is shown as written, or its elements are found by their keys, their own fields say more.
+    private void NameLoose(IEnumerable<string> paths)
+    {
+        HashSet<string>? keyed = null;
+        foreach (var whole in paths.Where(path => _after[path] is not null).GroupBy(LooseValues.WholeOf))
+        {
+            keyed ??= [.. _written.Keys.Where(path => _after[path] is not null).SelectMany(FieldPointer.ListsAbove)];
+            if (keyed.Contains(whole.Key) || (_after[whole.Key] is not null && IsAsWritten(whole.Key))) continue;
+            foreach (var path in whole) _written[path] = _after[path]!.Content;
+        }
+    }
+
     // A store of values may show the whole body in one member, as text or in Base64. Returns whether it does.
     private bool NameHolders(ReadOnlyMemory<byte> body)
     {
@@ -117,6 +132,7 @@ internal sealed class WrittenFields
         {
             var content = ContentOf(body.Span);
             if (whole.Content == content || !(whole.LooksOwn || AreKnown)) _written[whole.Path] = content;
+            else if (whole.LooksOwn) NameLoose(LooseValues.In(body.Span).Select(static leaf => leaf.Path));
             return false;
         }
 

@@ -47,7 +47,7 @@ internal sealed record HealthReport
         foreach (var alert in Alerts) writer.Text(alert.Name).Text(Excerpts.Of(alert.Summary));
         writer.Small(Findings.Length);
         foreach (var (group, key, finding) in Findings)
-            finding.Write(writer.Id(new(group.Value)).Append(LookCalls.Naming(key).Written.Span));
+            finding.Write(key.Write(writer.Id(new(group.Value))));
         return writer.Written.Length <= SizeMax || Findings.IsEmpty
             ? writer.Written
             : (this with { Findings = Findings[..(Findings.Length / 2)] }).Encode();
@@ -70,7 +70,7 @@ internal sealed record HealthReport
         for (var left = reader.Count(ListedMax); left > 0; left--)
             alerts.Add(new(reader.Text(Bounds.SiteNameLengthMax), reader.Text(Bounds.ResponseExcerptSizeMax)));
         for (var left = reader.Count(ListedMax); left > 0; left--)
-            findings.Add(new(new(reader.Id().Value), LookCalls.ReadKey(ref reader), Finding.Read(ref reader)));
+            findings.Add(new(new(reader.Id().Value), ReplicantKey.Read(ref reader), Finding.Read(ref reader)));
         return reader.IsWhole && findings.TrueForAll(static one => !one.Finding.Sites.IsEmpty)
             ? report with { Counts = [.. counts], Alerts = [.. alerts], Findings = [.. findings] }
             : null;

@@ -27,26 +27,21 @@ internal sealed class LookCalls(ReplicationContext context, GroupRegistry groups
 
     /// <summary>Has a site look at its replica, and hash its values under a verdict's key.</summary>
     public async Task<SiteLook> AskAsync(string site, ReplicantKey key, byte[] verdictKey) =>
-        (await CallAsync(site, LookPath, Naming(key).Bytes(verdictKey), key) is { } body ? SiteLook.Decode(site, body) : null)
+        (await CallAsync(site, LookPath, key.Write(new()).Bytes(verdictKey), key) is { } body ? SiteLook.Decode(site, body) : null)
         ?? new(site, LookState.Unknown);
 
     /// <summary>Has a site come to a verdict of its own now. No site takes another's word for a finding on its replica.</summary>
-    public Task TellAsync(string site, ReplicantKey key) => CallAsync(site, JudgePath, Naming(key), key);
+    public Task TellAsync(string site, ReplicantKey key) => CallAsync(site, JudgePath, key.Write(new()), key);
 
     /// <summary>A site's values at some paths, as JSON text; empty for an absent one. Null when the site cannot tell.</summary>
     public async Task<string[]?> ValuesAsync(string site, ReplicantKey key, string[] paths)
     {
         if (site == context.Site) return await ReadValuesAsync(key, paths);
-        if (await CallAsync(site, ValuesPath, Naming(key).Texts(paths), key) is not { } body) return null;
+        if (await CallAsync(site, ValuesPath, key.Write(new()).Texts(paths), key) is not { } body) return null;
         var reader = new EntryReader(body);
         var values = reader.Texts(ValuesMax, Bounds.ResponseExcerptSizeMax);
         return reader.IsWhole && values.Length == paths.Length ? values : null;
     }
-
-    public static EntryWriter Naming(ReplicantKey key) => new EntryWriter().Text(key.Service).Text(key.Collection).Text(key.MetaId);
-
-    public static ReplicantKey ReadKey(ref EntryReader reader) =>
-        new(reader.Text(Bounds.ServiceNameLengthMax), reader.Text(Bounds.TargetSizeMax), reader.Text(Bounds.LocalIdSizeMax));
 
     /// <inheritdoc/>
     protected override async Task<AgentResponse> HandleAsync(AgentRequest request)
@@ -73,7 +68,7 @@ internal sealed class LookCalls(ReplicationContext context, GroupRegistry groups
     private static (ReplicantKey Key, byte[] VerdictKey, string[] Paths)? Parse(AgentRequest request)
     {
         var reader = new EntryReader(request.Body.GetValueOrDefault());
-        var key = ReadKey(ref reader);
+        var key = ReplicantKey.Read(ref reader);
         var verdictKey = request.Target == LookPath ? reader.Bytes(OperationId.Size).ToArray() : [];
         var paths = request.Target == ValuesPath ? reader.Texts(ValuesMax, Bounds.TargetSizeMax) : [];
         return reader.IsWhole && request.Target is LookPath or JudgePath or ValuesPath ? (key, verdictKey, paths) : null;

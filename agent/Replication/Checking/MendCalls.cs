@@ -69,7 +69,7 @@ internal sealed class MendCalls(ReplicationContext context, GroupRegistry groups
     /// <exception cref="IOException">The site cannot be asked.</exception>
     public async Task<(int Status, ReadOnlyMemory<byte> Body)> RepairFromAsync(string source, ReplicantKey key, bool recreates)
     {
-        var reader = new EntryReader(await CallAsync(source, FromPath, LookCalls.Naming(key).Byte(recreates ? (byte)1 : (byte)0)));
+        var reader = new EntryReader(await CallAsync(source, FromPath, key.Write(new()).Byte(recreates ? (byte)1 : (byte)0)));
         var (status, body) = (reader.Small(), reader.Bytes(Bounds.ComparedSizeMax));
         return reader.IsWhole && status is >= 200 and < 600 ? (status, body) : throw Malformed(source);
     }
@@ -96,7 +96,7 @@ internal sealed class MendCalls(ReplicationContext context, GroupRegistry groups
     private static (ReplicantKey Key, string Site, byte Flag)? Parse(string target, ReadOnlyMemory<byte> body)
     {
         var reader = new EntryReader(body);
-        var (key, site) = (LookCalls.ReadKey(ref reader), target == MendPath ? reader.Text(Bounds.SiteNameLengthMax) : "");
+        var (key, site) = (ReplicantKey.Read(ref reader), target == MendPath ? reader.Text(Bounds.SiteNameLengthMax) : "");
         var flag = reader.Byte();
         return reader.IsWhole && target is MendPath or FromPath && Enum.IsDefined((MendMode)flag) ? (key, site, flag) : null;
     }
@@ -127,17 +127,17 @@ internal sealed class MendCalls(ReplicationContext context, GroupRegistry groups
         });
         var writer = new EntryWriter().Small(nearest.Count);
         foreach (var (item, _) in nearest.UnorderedItems.OrderByDescending(static one => one.Priority))
-            writer.Append(LookCalls.Naming(item.Key).Written.Span).Number(item.Rank);
+            item.Key.Write(writer).Number(item.Rank);
         return writer.Written;
     }
 
-    private static ulong PlaceOf(ReplicantKey key) => (ulong)Digests.Of(LookCalls.Naming(key).Written.Span) >> 1;
+    private static ulong PlaceOf(ReplicantKey key) => (ulong)Digests.Of(key.Write(new()).Written.Span) >> 1;
 
     private static List<MendItem> ReadPage(string holder, ReadOnlyMemory<byte> page)
     {
         var reader = new EntryReader(page);
         var items = new List<MendItem>();
-        for (var left = reader.Count(PageSize); left > 0; left--) items.Add(new(LookCalls.ReadKey(ref reader), holder, reader.Number()));
+        for (var left = reader.Count(PageSize); left > 0; left--) items.Add(new(ReplicantKey.Read(ref reader), holder, reader.Number()));
         return reader.IsWhole ? items : throw Malformed(holder);
     }
 
@@ -146,7 +146,7 @@ internal sealed class MendCalls(ReplicationContext context, GroupRegistry groups
         try
         {
             if (holder != context.Site)
-                return ReadResult(holder, await CallAsync(holder, MendPath, LookCalls.Naming(key).Text(site).Byte((byte)mode)));
+                return ReadResult(holder, await CallAsync(holder, MendPath, key.Write(new()).Text(site).Byte((byte)mode)));
             using var deadline = context.DeadlineIn(Bounds.OperationWaitMaxMs, cancellation);
             return await mender.MendAsync(key, site, mode, deadline.Token);
         }

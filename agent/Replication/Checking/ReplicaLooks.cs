@@ -62,7 +62,7 @@ internal sealed class ReplicaLooks(
         if (isForVerdict && sight.Fields is { } first && viewer.BaselineOf(key, look.Note) is var baseline
             && (!baseline.IsComplete || baseline.MovedIn(first).Count > 0))
         {
-            sight = await viewer.ReadAsync(record, reader, isBulky: false, context.Closing);
+            sight = await viewer.ReadAsync(record, reader, sight.IsBulky, context.Closing);
             sight = sight with { Fields = sight.Fields?.Exempting([.. sight.Fields.PathsDifferingFrom(first)]) };
         }
 
@@ -131,7 +131,8 @@ internal sealed class ReplicaLooks(
                 .With(NoteMarks.NeedsCredential, isHidden || status is 401 or 403);
             if (look.State != LookState.Present) return status is 401 or 403 ? note.Without(NoteMarks.Open) : note;
             var isOpen = look.Moved.Count == 0 && viewer.IsAnonymous(reader);
-            return note.Without(NoteMarks.Ended).With((isOpen ? NoteMarks.Open : 0) | (sight.IsBulky ? NoteMarks.Bulky : 0));
+            var isBulky = sight.IsBulky && look.Moved.Count == 0;
+            return note.Without(NoteMarks.Ended).With((isOpen ? NoteMarks.Open : 0) | (isBulky ? NoteMarks.Bulky : 0));
         }
     }
 }

@@ -2,6 +2,7 @@ using Cheops.Agent.Replication.Baselines;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Reconciliation;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Checking;
@@ -63,6 +64,9 @@ internal sealed class ReplicaMender(
         if (WhyNot(judgement, record, site) is { } result) return result;
         var finding = judgement.Finding!.Among(one => one == site)!;
         if (mode == MendMode.Look) return new(finding.Missing.IsEmpty ? MendState.Wrong : MendState.Missing, finding.Describe());
+        var kind = context.ResourceOf(record);
+        if (kind is { IsVerbatim: true } && finding.Missing.IsEmpty)
+            return new(MendState.Unmended, $"it {finding.Describe()}, and {kind.WhyNeverCopied}");
         if (mode == MendMode.Automatic && WhyNotAutomatic(group, record, site) is { } reason) return new(MendState.Unmended, reason);
         if (!judgement.Right.Contains(context.Site))
             return new(MendState.Postponed, $"the replica at {context.Site} is not right") { Source = judgement.Right.FirstOrDefault("") };
@@ -72,9 +76,12 @@ internal sealed class ReplicaMender(
             var request = new RepairRequest(mode == MendMode.Automatic ? RepairTrigger.Drift : RepairTrigger.SiteCommand, group, record)
             {
                 Target = site,
+
+                // A client's change may replace such a resource too.
+                Recreates = kind is { ChangesId: true },
                 Fields = FieldsFor(judgement.Verdict, record, isMissing: !finding.Missing.IsEmpty),
             };
-            var lacking = await outcomes.AwaitAsync(group, await outcomes.RunAsync(request, cancellation), null, cancellation);
+            var lacking = await outcomes.FinishAsync(request, await outcomes.RunAsync(request, cancellation), cancellation);
             if (lacking.Find(one => one.Site == site || one.Site == context.Site) is { } shortfall)
                 return new(shortfall.IsFinal ? MendState.Unmended : MendState.Postponed, shortfall.Reason);
         }
@@ -111,9 +118,9 @@ internal sealed class ReplicaMender(
     private uint[]? FieldsFor(Verdict? verdict, ReplicantRecord record, bool isMissing)
     {
         var namesAllFields = context.ResourceOf(record) is { Traits.RecordsWriters: true } or { Copy.Fields.IsEmpty: false };
-        if (verdict is null || (isMissing && namesAllFields))
-            return null;
-        uint[] names = [.. isMissing ? verdict.SharedNames : verdict.SharedPaths.Select(FieldNames.Of)];
+        if (verdict is null || (isMissing && namesAllFields) || verdict.Paths.Any(FieldPointer.IsOpaque)) return null;
+        uint[] names = [.. isMissing ? verdict.SharedNames
+            : verdict.SharedPaths.Select(LooseValues.WholeOf).Distinct().Select(FieldNames.Of)];
         return names.Length <= NamedFieldsMax ? names : null;
     }
 
@@ -127,8 +134,8 @@ internal sealed class ReplicaMender(
             : context.ResourceOf(record) is { Copy.HoldsData: true } ? "the data that it holds"
             : index.Notes.Of(record).Has(NoteMarks.WriteOnly) ? "its password or secret, which no read shows: set that again"
             : "";
-        return uncopied.Length > 0
-            ? new(MendState.Incomplete, $"it is copied without {uncopied}")
+        return uncopied.Length > 0 ? new(MendState.Incomplete, $"it is copied without {uncopied}")
+            : after.IsPostponed ? new(MendState.Postponed, "it is written, but cannot be compared now: repeat the command")
             : new(MendState.Mended, found.Missing.IsEmpty ? $"it was wrong in {found.Fields}" : "it was missing");
     }
 }

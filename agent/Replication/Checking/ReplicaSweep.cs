@@ -149,7 +149,7 @@ internal sealed class ReplicaSweep
             // After a start, what changed last is not known. The first of a batch stand in for it.
             var isSample = service.ComparesAll || (isHourly && first.Count == 0 && left > BatchSize - LatestMax);
             if (first.Contains(key)) left++;
-            else await LookAtAsync(key, isSample, isHourly);
+            else if (!await LookAtAsync(key, isSample, isHourly)) service.Round.Miss();
         }
 
         return service.IsFast ? WorkResult.Poll : WorkResult.Retry;
@@ -176,10 +176,17 @@ internal sealed class ReplicaSweep
         return looked;
     }
 
-    private async Task LookAtAsync(ReplicantKey key, bool isSample, bool isHourly)
+    // False when the replica counts neither as checked nor as unchecked. One with an operation under way is checked by that.
+    private async Task<bool> LookAtAsync(ReplicantKey key, bool isSample, bool isHourly)
     {
-        if (await _looks.LookAsync(key, isForVerdict: false) is not { State: not (LookState.Busy or LookState.Unknown) } look) return;
-        var (note, sites) = (look.Note, _groups.SitesOf(look.Record.Group));
+        var look = await _looks.LookAsync(key, isForVerdict: false);
+        if (look is { State: not (LookState.Busy or LookState.Unknown) }) Suspect(look, isSample, isHourly);
+        return look?.State != LookState.Unknown || look.Note.Has(NoteMarks.Unchecked);
+    }
+
+    private void Suspect(Look look, bool isSample, bool isHourly)
+    {
+        var (key, note, sites) = (look.Record.Key, look.Note, _groups.SitesOf(look.Record.Group));
         if (note.Finding is not null) _index.Notes.Recall(look.Record);
         var isNews = look.IsSuspect != (note.Finding?.Sites.Contains(_context.Site) == true) && !note.Has(NoteMarks.Unsure);
         var isRoutine = note.Finding is not null || look.IsSuspect || sites.Intersect(_returned).Any()

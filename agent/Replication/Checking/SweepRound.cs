@@ -26,6 +26,9 @@ internal sealed class SweepRound(string service, SweepOrder order, TimeProvider 
     /// <summary>The replicants that this round has had so far.</summary>
     public int Count { get; private set; }
 
+    /// <summary>The service has not responded for the last replicant, so that does not count.</summary>
+    public void Miss() => Count--;
+
     /// <summary>Begins a whole round where the sweep is now.</summary>
     public void Restart()
     {

@@ -44,14 +44,21 @@ internal sealed class ReplicaNotes(string site, ReplicantStore store, StoredReco
         return reports;
     }
 
-    /// <summary>Stores a site's report; an empty one removes it.</summary>
+    /// <summary>Stores a site's report; an empty one removes it. On a full disk it is fetched again after the next start.</summary>
     /// <exception cref="TableException">The table cannot be written.</exception>
     public void StoreReport(string of, ReadOnlySpan<byte> report)
     {
-        table.Put(IndexKeys.Reports, [1]);
-        if (report.IsEmpty) table.Remove(IndexKeys.Report(of));
-        else table.Put(IndexKeys.Report(of), report);
-        Interlocked.Increment(ref _storedReports);
+        try
+        {
+            table.Put(IndexKeys.Reports, [1]);
+            if (report.IsEmpty) table.Remove(IndexKeys.Report(of));
+            else table.Put(IndexKeys.Report(of), report);
+            Interlocked.Increment(ref _storedReports);
+        }
+        catch (TableException e) when (e.Error == TableError.Full)
+        {
+            // The disk has an alert of its own.
+        }
     }
 
     /// <summary>Changes the note of a replicant. Nothing happens without a record.</summary>

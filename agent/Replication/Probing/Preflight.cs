@@ -52,7 +52,10 @@ internal sealed class Preflight(
         context.ClientOf(LinkService, new(4 * Bounds.ResponseExcerptSizeMax, Timeouts.PreflightMs));
 
     /// <summary>Asks those of the sites that are up; null when none refuses.</summary>
-    public async Task<PreflightRefusal?> AskAsync(DecodedOperation create, ImmutableArray<string> sites)
+    /// <param name="create">The create.</param>
+    /// <param name="sites">Its sites.</param>
+    /// <param name="responded">Told each site that responds.</param>
+    public async Task<PreflightRefusal?> AskAsync(DecodedOperation create, ImmutableArray<string> sites, Action<string>? responded = null)
     {
         if (!create.BodyHash.IsEmpty || (context.ProfileOf(create.Replicant).Trial is null && !names.MayConflict(create))) return null;
         var asked = Askable(create, sites).Where(site => !HasPrerequisiteLeft(site.Name, create));
@@ -60,7 +63,7 @@ internal sealed class Preflight(
         // A look at the name needs no body, which would cross the line twice. An objection is asked again, with all of the request.
         var isByName = create.IsOptimistic() && context.ProfileOf(create.Replicant).Trial is null && !names.HasUniqueKey(create);
         var request = new ProposedEntry(isByName ? create.WithBody(default) : create).Encode();
-        var refusals = await Task.WhenAll(asked.Select(site => AskAsync(site.Name, "/", request)));
+        var refusals = await Task.WhenAll(asked.Select(site => AskAsync(site.Name, "/", request, responded)));
 
         // A 403 does not count from a site that has yet to execute what may grant the permission.
         var profile = context.ProfileOf(create.Replicant);
@@ -82,11 +85,15 @@ internal sealed class Preflight(
     }
 
     /// <summary>Has those of the sites that are up dry-run a change, and returns their refusals.</summary>
-    public async Task<IEnumerable<PreflightRefusal>> TryAsync(DecodedOperation change, ImmutableArray<string> sites)
+    /// <param name="change">The change.</param>
+    /// <param name="sites">Its sites.</param>
+    /// <param name="responded">Told each site that responds.</param>
+    public async Task<IEnumerable<PreflightRefusal>> TryAsync(
+        DecodedOperation change, ImmutableArray<string> sites, Action<string> responded)
     {
         if (!change.BodyHash.IsEmpty) return [];
         var request = new ProposedEntry(change with { Kind = OperationKind.Update }).Encode();
-        var refusals = await Task.WhenAll(Askable(change, sites).Select(site => AskAsync(site.Name, DryRunPath, request)));
+        var refusals = await Task.WhenAll(Askable(change, sites).Select(site => AskAsync(site.Name, DryRunPath, request, responded)));
         return refusals.OfType<PreflightRefusal>();
     }
 
@@ -107,14 +114,16 @@ internal sealed class Preflight(
         && context.Mesh.WhyNotAmong(operation.Replicant.Service, site.Name, [context.Site]) is null);
 
     // An agent of the first release responds with an error, or not at all.
-    private async Task<PreflightRefusal?> AskAsync(string site, string path, ReadOnlyMemory<byte> request)
+    private async Task<PreflightRefusal?> AskAsync(string site, string path, ReadOnlyMemory<byte> request, Action<string>? responded = null)
     {
         try
         {
             var response = await _client.PostInTimeAsync(site, path, request, context.Time, context.Closing);
             var reader = new EntryReader(response.Body);
             var (status, message, exists) = (reader.Small(), reader.Text(Bounds.ResponseExcerptSizeMax), reader.Byte());
-            return response.Status == 200 && reader.IsWhole && status is >= 400 and < 500
+            if (response.Status != 200 || !reader.IsWhole) return null;
+            responded?.Invoke(site);
+            return status is >= 400 and < 500
                 ? new PreflightRefusal(site, status, message, exists != 0) { HasAnotherId = exists == ExistsWithAnotherId }
                 : null;
         }

@@ -63,6 +63,18 @@ internal sealed class RepairOutcomes(ReplicationContext context, ResourceIndex i
             : result;
     }
 
+    /// <summary>
+    /// Waits for a repair as <see cref="AwaitAsync"/> does, and copies the replicas that it has deleted to recreate them.
+    /// </summary>
+    public async Task<List<Shortfall>> FinishAsync(RepairRequest request, RepairResult first, CancellationToken cancellation)
+    {
+        var lacking = await AwaitAsync(request.Group, first, request.Progress, cancellation);
+        if (!request.Recreates || first.Repair?.Results.Any(static result => result?.Status == ServiceResult.NoReplica) != true)
+            return lacking;
+        return await AwaitAsync(
+            request.Group, await RunAsync(request with { Fields = null }, cancellation), request.Progress, cancellation);
+    }
+
     /// <summary>Takes the removed sites of a command's group back. One that is gone stays out, unless the command names it.</summary>
     /// <exception cref="CommandException">A site that is named, or is there, stays removed.</exception>
     public async Task ReadmitAsync(RepairRequest request, CancellationToken cancellation)

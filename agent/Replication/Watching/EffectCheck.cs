@@ -61,6 +61,8 @@ internal sealed class EffectCheck(
 
         public bool IsSuspect { get; set; }
 
+        public void Take(OperationEffect effect) => Outcome = Outcome with { Result = Outcome.Result with { Effect = effect.Encode() } };
+
         public void See(Sight after) => (After, Written) = (after, new(Sent, Body, after.Fields ?? ReplicaFields.None));
     }
 
@@ -101,9 +103,9 @@ internal sealed class EffectCheck(
                        let isUsers = value is { IsDerived: false, IsQuiet: false } && after[renewal.Path!] is not { LooksOwn: true }
                        where isUsers || after.AreAllUsers || baseline.Find(renewal.Name) is not null
                        select renewal with { Marks = renewal.Marks | ((baseline.Find(renewal.Name)?.Marks ?? 0) & WatchMarks.Unshared) };
-        if (sight.Fields is not null) baseline = baseline.WithoutLatest().With(after, renewals);
+        if (sight.Fields is not null) baseline = sight.IsBulky ? baseline.OfData(after) : baseline.WithoutLatest().With(after, renewals);
         var isUnsure = sight.Fields is null ? !sight.IsBulky : baseline.MovedIn(after).Count > 0;
-        Store(record.Key, (note with { Fields = baseline.Fields }).With(isUnsure ? NoteMarks.Unsure : 0), atUnixMs);
+        Store(record.Key, (note with { Fields = baseline.Fields }).With(isUnsure ? NoteMarks.Unsure : 0), atUnixMs, sight.Fields);
         if (isUnsure || note.Finding is not null) Suspect(record.Key);
     }
 
@@ -125,9 +127,12 @@ internal sealed class EffectCheck(
 
     // Data that are put at the item's own path make it bulky, and anything else that is put there ends that.
     private static bool IsBulky(DecodedOperation operation, ReplicaNote note) => operation.ResourceProfile!.IsVerbatim
-        || (operation.Method == "PUT" && RequestForm.BelowOf(operation.Profile, operation).Length == 0
+        || (IsPutOfItem(operation)
             ? !operation.BodyHash.IsEmpty && (!operation.IsJson() || operation.BodySize > Bounds.OperationResponseSizeMax)
             : note.Has(NoteMarks.Bulky));
+
+    private static bool IsPutOfItem(DecodedOperation operation) =>
+        operation.Method == "PUT" && RequestForm.BelowOf(operation.Profile, operation).Length == 0;
 
     // The replicant with the replica that the operation has left here; null for none.
     private ReplicantRecord? ReplicaOf(ExecutionJob job, ExecutionOutcome done)
@@ -169,12 +174,28 @@ internal sealed class EffectCheck(
             return await _deletions.TakeBackAsync(job, record);
 
         if (done.Result.Status == 202 || result.After is not { State: LookState.Present, Fields: not null }) Await(result, baseline);
+        else if (result.After.IsBulky) await CheckDataAsync(result, baseline, effect);
         else if (job.Decides && (result.IsCreate || before?.Fields is not null))
             Take(result, baseline, before?.Fields ?? ReplicaFields.None);
         else if (effect is not null) await FollowAsync(result, baseline, effect);
         else Presume(result, baseline);
         Conclude(result);
         return result.Outcome with { After = result.After.Read };
+    }
+
+    // Only a write of all the data ends earlier drift, so only that renews their baseline.
+    private async Task CheckDataAsync(Result result, Baseline baseline, OperationEffect? effect)
+    {
+        if (!result.IsCreate && !IsPutOfItem(result.Operation))
+        {
+            Presume(result, baseline);
+            return;
+        }
+
+        baseline = baseline.OfData(result.After.Fields!);
+        result.Note = result.Note with { Fields = baseline.Fields };
+        if (effect is not null) await FollowAsync(result, baseline, effect);
+        else if (result.Job.Decides) result.Take(RulesFor(result, baseline).TakeData());
     }
 
     private async Task ParseAsync(Result result)
@@ -203,7 +224,7 @@ internal sealed class EffectCheck(
         var (renewed, effect) = RulesFor(result, baseline).Take(before, drifted, IssuedIn(result));
         (result.Note, result.IsSuspect) = (result.Note with { Fields = renewed.Fields }, drifted.Count > 0);
         if (!result.IsSuspect && !result.IsCreate) result.IsSuspect = renewed.MovedIn(after).Count > 0;
-        result.Outcome = result.Outcome with { Result = result.Outcome.Result with { Effect = effect.Encode() } };
+        result.Take(effect);
     }
 
     private async Task FollowAsync(Result result, Baseline baseline, OperationEffect effect)
@@ -213,7 +234,7 @@ internal sealed class EffectCheck(
         {
             if (followed.Differing.Count == 0) break;
             await Task.Delay(TimeSpan.FromMilliseconds(pauseMs), context.Time, context.Closing);
-            if (await _results.ReadAsync(result.Record, result.Operation, result.Response, isBulky: false) is not
+            if (await _results.ReadAsync(result.Record, result.Operation, result.Response, result.After.IsBulky) is not
                 { State: LookState.Present, Fields: not null } again) break;
             result.See(again);
             followed = RulesFor(result, baseline).Follow(effect, result.IsCreate);
@@ -267,15 +288,18 @@ internal sealed class EffectCheck(
         var (note, key, operation) = (result.Note, result.Record.Key, result.Operation);
         var isOfItem = RequestForm.BelowOf(operation.Profile, operation).Length == 0;
         if (result.IsCreate) note = note.With(result.IsCopy ? NoteMarks.Guessed : NoteMarks.Written);
-        if (result.After.Fields is not null) note = note.Without(NoteMarks.Bulky);
-        if (result.After.Fields is not null && isOfItem && result.Written.HasOtherForm) note = note.With(NoteMarks.OtherForm);
-        if (result.After.Fields is not null && result.Written.HasWriteOnly) note = note.With(NoteMarks.WriteOnly);
+        if (result.After.Fields is not null) note = note.With(NoteMarks.Bulky, result.After.IsBulky);
+        if (result.After is { Fields: not null, IsBulky: false })
+        {
+            note = note.With(isOfItem && result.Written.HasOtherForm ? NoteMarks.OtherForm : 0)
+                .With(result.Written.HasWriteOnly ? NoteMarks.WriteOnly : 0);
+        }
 
         // A service that takes a stranger's write hides nothing from one.
         var isOpen = viewer.IsAnonymous(operation) && result.After.Reply.Response is not { Status: 401 or 403 };
         note = note.With(NoteMarks.Open, isOpen && !note.Has(NoteMarks.NeedsCredential));
         if (result.IsCreate) notes.Begin(key, note with { ChangedUnixMs = operation.AtUnixMs });
-        else Store(key, note, operation.AtUnixMs);
+        else Store(key, note, operation.AtUnixMs, result.After.Fields);
 
         // Where the agent may not read, only a user's read can end a finding.
         if (note is { Finding: not null, LacksEffect: false } && note.Has(NoteMarks.NeedsCredential) && !result.IsSuspect
@@ -291,8 +315,10 @@ internal sealed class EffectCheck(
     private async Task RenewRepairedAsync(ExecutionJob job, ReplicantRecord record)
     {
         var (operation, note) = (job.Operation, notes.Of(record.Key));
-        if ((job.Decides || operation.RepairsAt(_site)) && !note.Has(NoteMarks.Bulky)
-            && (await viewer.ReadAsync(record, viewer.AsOperator(record), isBulky: false, context.Closing)).Fields is { } now)
+        var sight = job.Decides || operation.RepairsAt(_site)
+            ? await viewer.ReadAsync(record, viewer.AsOperator(record), note.Has(NoteMarks.Bulky), context.Closing)
+            : null;
+        if (sight?.Fields is { } now)
         {
             var (baseline, named) = (viewer.BaselineOf(record.Key, note), operation.RepairedFields());
             var renewals = from name in baseline.MovedIn(now)
@@ -304,7 +330,7 @@ internal sealed class EffectCheck(
                 .Without(named is null ? NoteMarks.Unsure | NoteMarks.Leads : 0);
         }
 
-        Store(record.Key, note, operation.AtUnixMs);
+        Store(record.Key, note, operation.AtUnixMs, sight?.Fields);
         Suspect(record.Key);
     }
 
@@ -326,9 +352,11 @@ internal sealed class EffectCheck(
         };
     }
 
-    // A verdict may have changed the finding since the note was read.
-    private void Store(ReplicantKey key, ReplicaNote note, long atUnixMs) => notes.Edit(key, stored =>
-        note.Without(NoteMarks.Touched | NoteMarks.Ended) with
+    // A verdict may have changed the finding since the note was read. What a client has touched stays so while it shows: else this site
+    // would be called wrong, and a repair would undo that client's change.
+    private void Store(ReplicantKey key, ReplicaNote note, long atUnixMs, ReplicaFields? now) => notes.Edit(key, stored =>
+        note.Without(NoteMarks.Ended).With(
+            NoteMarks.Touched, stored.Has(NoteMarks.Touched) && (now is null || viewer.BaselineOf(key, note).MovedIn(now).Count > 0)) with
         {
             Finding = stored.Finding,
             ChangedUnixMs = Math.Max(stored.ChangedUnixMs, atUnixMs),

@@ -1,10 +1,13 @@
 using System.Collections.Immutable;
+using System.Text;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Identity;
+using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Baselines;
 using Cheops.Agent.Replication.Documents;
 using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance.Copies;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Json;
@@ -22,9 +25,7 @@ internal static class FieldSelection
     private const FieldOwner NeverWatched = FieldOwner.Timestamp | FieldOwner.RevisionNumber | FieldOwner.RevisionTag
         | FieldOwner.EventTime;
 
-    private const FieldOwner LooksOwn = FieldOwner.Stated | FieldOwner.IdName | FieldOwner.UniqueId | FieldOwner.TimeShape
-        | FieldOwner.EpochTime | FieldOwner.LinkName | FieldOwner.LinkUrl | FieldOwner.Counter | FieldOwner.RevisionName
-        | FieldOwner.RunningNumber;
+    private static readonly string DigestPath = FieldPointer.Opaque("digest"), TagPath = FieldPointer.Opaque("tag");
 
     /// <param name="kind">The kind of resource.</param>
     /// <param name="key">The replicant.</param>
@@ -41,9 +42,13 @@ internal static class FieldSelection
             if (!content.IsJson && JsonTree.TryParse(body.Span) is JsonArray and [JsonObject only])
                 content = ResourceContent.Of(JsonTree.BytesOf(only));
 
-            // HTML, XML and lists may have the service's own ids and counters, and so count only where they are shown as written.
+            // HTML, XML and lists may have the service's own ids and counters, and so count as a whole only where they are as written.
             var isMarkup = body.Span.TrimStart(" \t\r\n"u8) is [(byte)'<' or (byte)'[', ..];
-            if (!content.IsJson) return new([new(FieldPointer.Opaque(""), WrittenFields.ContentOf(body.Span), LooksOwn: isMarkup)]);
+            if (!content.IsJson)
+            {
+                var whole = new Leaf(FieldPointer.Opaque(""), WrittenFields.ContentOf(body.Span), LooksOwn: isMarkup);
+                return new([whole, .. isMarkup ? LooseValues.In(body.Span) : []]);
+            }
 
             var compared = ContentComparison.FieldsOf(kind, AdoptedRecord.IsNamedByClients(kind, key.MetaId), ignored, content);
             foreach (var field in kind.Copy.Compares)
@@ -56,7 +61,7 @@ internal static class FieldSelection
             if (PartFields.Of(DocumentShape.Of(kind), content) is { Count: > 0 } parts) compared[FieldPointer.PartsMember] = parts;
             var isWritten = kind.Rules.Resources.FindWritten(content.Item);
             var leaves = ValuesIn(kind, compared).Select(field => LeafOf(kind, field, content.Item, isWritten)).OfType<Leaf>();
-            return new(leaves, () => ExemptIn(kind, content, compared))
+            return new(leaves.Concat(LooseIn(kind, compared)), () => ExemptIn(kind, content, compared))
             {
                 AreAllUsers = kind.Traits.RecordsWriters || !kind.Copy.Fields.IsEmpty || !kind.Copy.Compares.IsEmpty,
             };
@@ -66,6 +71,23 @@ internal static class FieldSelection
             // A string has half of a surrogate pair, or the paths are too long.
             return null;
         }
+    }
+
+    /// <summary>What a response's headers say of data that are not read: their digest, or else their strong entity tag.</summary>
+    /// <returns>Null for a large document. Its entity tag also changes with the service's own fields.</returns>
+    public static ReplicaFields? OfData(ResourceProfile kind, BufferedResponse response)
+    {
+        if (!kind.IsVerbatim && !ReplicaContents.IsBytes(response)) return null;
+        var digests = HeaderLines.Where(response.Headers.Span, static name => name.EndsWith("Digest", StringComparison.OrdinalIgnoreCase));
+        var digest = Encoding.Latin1.GetString(digests).Split("\r\n").Select(static line => line[(line.IndexOf(':') + 1)..].Trim())
+            .Max(StringComparer.Ordinal);
+        Leaf[] leaves = digest is { Length: > 0 } ? [new(DigestPath, Field.Quote(digest))]
+            : response.Header("ETag") is [not 'W', ..] tag ? [new(TagPath, Field.Quote(tag), LooksOwn: true)]
+            : [];
+
+        // A service of another version may lack a header.
+        return new(
+            leaves, () => [.. ((string[])[DigestPath, TagPath]).Except(leaves.Select(static leaf => leaf.Path)).Select(FieldNames.Of)]);
     }
 
     /// <summary>
@@ -99,6 +121,7 @@ internal static class FieldSelection
                let name = FieldPointer.LastName(leaf.Path)
                let isSecret = CredentialNames.Has(name)
                where leaf.Content is ['"', not '"', ..] && !FieldPointer.IsInElement(leaf.Path) && !FieldPointer.IsOpaque(leaf.Path)
+               where !LooseValues.IsLoose(leaf.Path)
                where !written.Names(leaf.Path) && (!leaf.LooksOwn || isSecret)
                    && (isSecret || !name.EndsWith("id", StringComparison.OrdinalIgnoreCase))
                where FieldPointer.Parent(leaf.Path) is var above
@@ -115,7 +138,15 @@ internal static class FieldSelection
             field.Kind == FieldKind.Empty ? new Field(FieldPointer.Parent(field.Path), null)
             : field.Content == "null" ? field with { Content = null }
             : new Field(PathOf(field), ContentOf(kind, field))),
+        .. LooseIn(kind, members).Select(static leaf => new Field(leaf.Path, leaf.Content)),
     ];
+
+    // Where a kind says which fields are the service's, a list counts as a whole.
+    private static IReadOnlyCollection<Leaf> LooseIn(ResourceProfile kind, JsonObject document) =>
+        IsStated(kind) || kind.Traits.RecordsWriters ? [] : LooseValues.In(document);
+
+    private static bool IsStated(ResourceProfile kind) =>
+        kind.Traits.NamesAllSiteFields || !kind.Copy.Fields.IsEmpty || !kind.Copy.Compares.IsEmpty;
 
     // A step names a list's elements by their indexes, and so names all of the list.
     private static List<Field> SentInStep(ResourceProfile kind, JsonObject step)
@@ -144,8 +175,7 @@ internal static class FieldSelection
         var owner = FieldOwnership.Of(kind, field.Path, FieldContent.Of(field));
         if (owner.IsAny(NeverWatched)) return null;
 
-        var isStated = kind.Traits.NamesAllSiteFields || !kind.Copy.Fields.IsEmpty || !kind.Copy.Compares.IsEmpty;
-        var looksOwn = isStated ? owner.IsAny(FieldOwner.Stated) : owner.IsAny(LooksOwn) || field.Content is ['[', '{', ..];
+        var looksOwn = IsStated(kind) ? owner.IsAny(FieldOwner.Stated) : owner.IsAny(Leaf.OwnSigns) || field.Content is ['[', '{', ..];
         var leaf = new Leaf(field.Path, ContentOf(kind, field), looksOwn || isUnwritten);
         return owner.IsAny(FieldOwner.LinkText) && DocumentEditor.At(item, field.Path) is { } link
             ? leaf with { Shown = link.ToJsonString() }

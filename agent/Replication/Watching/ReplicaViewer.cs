@@ -55,7 +55,7 @@ internal sealed class ReplicaViewer(ReplicationContext context, LocalInstance in
     /// <summary>Reads a replica as an operation's user. A failure is reported in the result, not thrown.</summary>
     /// <param name="record">The replicant, with this site's id.</param>
     /// <param name="reader">Supplies the user.</param>
-    /// <param name="isBulky">Whether a HEAD is to show only that it exists.</param>
+    /// <param name="isBulky">Whether a HEAD is to show only that it exists, and its digest.</param>
     /// <param name="cancellation">Aborts the read.</param>
     public async Task<Sight> ReadAsync(ReplicantRecord record, DecodedOperation reader, bool isBulky, CancellationToken cancellation)
     {
@@ -69,7 +69,8 @@ internal sealed class ReplicaViewer(ReplicationContext context, LocalInstance in
         {
             var options = ReadOptions.WithFallback | ReadOptions.HeadOnly;
             var head = await instance.Reader.GetAsync(reader, record.Key.ItemPath(localId), options, deadline.Token);
-            return new(StateOf(head)) { Reply = head, IsBulky = true };
+            var fields = head.Response is { Status: 200 } response ? FieldSelection.OfData(kind, response) : null;
+            return new(StateOf(head)) { Reply = head, IsBulky = true, Fields = fields };
         }
 
         var query = new ContentQuery(reader, localId, ReadOptions.WithFallback | ReadOptions.Outline)
@@ -93,7 +94,7 @@ internal sealed class ReplicaViewer(ReplicationContext context, LocalInstance in
         // Another version of an API has other fields.
         if (read.Key != record.Key) return sight;
         return item.IsOutline || (!content.IsJson && item.Body.Length > Bounds.BodyMemorySizeMax)
-            ? sight with { IsBulky = true }
+            ? sight with { IsBulky = true, Fields = FieldSelection.OfData(kind, item) }
             : sight with { Fields = FieldsOf(record, kind, content, item.Body) };
     }
 

@@ -48,7 +48,7 @@ internal sealed class ResultReader(ReplicationContext context, LocalInstance ins
     public async Task<Sight> ReadAsync(ReplicantRecord record, DecodedOperation operation, ReplicaFields? response, bool isBulky)
     {
         var sight = await LookAsync(record, operation, isBulky, context.Closing);
-        if (sight is { State: LookState.Present, Fields: { } read })
+        if (sight is { State: LookState.Present, IsBulky: false, Fields: { } read })
         {
             var isSame = response is { All.Count: > 0 }
                 && response.PathsDifferingFrom(read).All(path => response[path] is { LooksOwn: true } && read[path] is not null);

@@ -9,6 +9,8 @@ namespace Cheops.Tests.Simulation.Merging;
 /// </summary>
 internal sealed class Store(World world, Stores stores, string site)
 {
+    private const string SecondPath = "/v1/offers";
+
     private readonly SortedDictionary<string, Resource> _resources = new(StringComparer.Ordinal);
     private readonly Random _chance = world.ChanceFor($"store of {site}");
     private int _issued = 1000 * (world.Scenario.Sites.IndexOf(site) + 1);
@@ -18,6 +20,11 @@ internal sealed class Store(World world, Stores stores, string site)
 
     /// <summary>Runs once, at the next write.</summary>
     public Action? AtNextWrite { get; set; }
+
+    /// <summary>Whether it responds to a change with 200, and leaves the item as it is.</summary>
+    public bool Declines { get; set; }
+
+    public Safe Safe { get; } = new(site);
 
     private bool IsCluster => stores.Plan.Dialect == Dialect.Cluster;
 
@@ -55,6 +62,12 @@ internal sealed class Store(World world, Stores stores, string site)
         _resources[path] = now with { Spec = spec, Version = ++_issued };
     }
 
+    /// <summary>Somebody deletes an item past the agent.</summary>
+    public void Lose(string item) => _resources.Remove(ReplicasOf(item).Last().Key);
+
+    /// <summary>A path that no profile describes, at which a PATCH changes an item too.</summary>
+    public string SecondPathOf(string item) => $"{SecondPath}/{ReplicasOf(item).Last().Key.Split('/')[^1]}";
+
     public (int Status, string Body) Answer(Message asked)
     {
         var (method, path) = (asked.First.Split(' ')[0], asked.First.Split(' ')[1].Split('?')[0]);
@@ -83,6 +96,10 @@ internal sealed class Store(World world, Stores stores, string site)
     private (int Status, string Body) Route(Call call)
     {
         var (parent, last) = (ParentOf(call.Path), call.Path.Split('/')[^1]);
+        if (Safe.Has(call.Path)) return Safe.Answer(call.Method, last, call.Body);
+        if (parent == SecondPath && _resources.Keys.FirstOrDefault(path =>
+            path.EndsWith($"/{last}", StringComparison.Ordinal)) is { } first)
+            return Route(call with { Path = first });
         if (last is "items" or "rooms")
         {
             if (call.Method == "POST") return parent == "/v1" || _resources.ContainsKey(parent) ? Create(call) : Refusal(404, "no room");
@@ -135,7 +152,7 @@ internal sealed class Store(World world, Stores stores, string site)
         if (document?["spec"] is not { } spec) return Refusal(422, "the request does not fit");
         if (Differs("uid", resource.Id)) return Refusal(409, "Precondition failed: UID in precondition");
         if (Differs("resourceVersion", resource.Version)) return Refusal(409, "the object has been modified");
-        return Put(call, Effect.Change, resource with { Spec = spec });
+        return Declines ? (200, Show(resource).ToJsonString()) : Put(call, Effect.Change, resource with { Spec = spec });
 
         bool Differs(string name, int own) => (string?)document["metadata"]?[name] is { } named && named != $"{own}";
     }

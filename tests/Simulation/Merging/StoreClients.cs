@@ -16,6 +16,21 @@ internal sealed class StoreClients(World world, Stores stores, StoreOperator per
 
     public void Begin(AskOfItem ask) => _life.Run(() => world.Watch($"client of {ask.Item}", AskAsync(ask)));
 
+    /// <summary>Begins a request that is in no history. The task ends while time passes.</summary>
+    public Task<Message?> Send(string site, string method, string path, string body, string? scope = null)
+    {
+        List<(string, string)> fields =
+        [
+            ("Host", Stores.Service), ("Connection", "close"), ("X-Operation", "trial"),
+            ("Content-Type", method == "PATCH" ? MergePatch : Json), ("Authorization", $"Bearer {MergeScenario.Users[0]}"),
+        ];
+        if (scope is not null) fields.Add(("Scope", $"{Stores.Service}: {scope}"));
+        Task<Message?> response = null!;
+        var request = Message.Encode($"{method} {path} HTTP/1.1", body, [.. fields]);
+        _life.Run(() => world.Watch($"client of {path}", response = Exchanges.AskAsync(world, site, Stores.Service, "trial", request)));
+        return response;
+    }
+
     private async Task AskAsync(AskOfItem ask)
     {
         _waiting++;

@@ -49,12 +49,12 @@ internal sealed partial class World
             foreach (var listed in _person.ListedActions) _world.Violate("an action leaves no replicant", listed);
             var conflicts = _stores.Plan.Items.Sum(item => _person.Look(item)[0].Conflicts.Count);
             if (Violations.Count == 0) EndConflicts();
-            var hasDrifted = Violations.Count == 0 && new DriftTrial(_world, _stores, _person, Pass).Run();
+            var flaw = Violations.Count == 0 ? new DriftTrial(_world, _stores, _person, _clients, Pass).Run() : null;
             if (_world._scheduler.Escape is { } escape) _world.Violate("one thread", escape);
             foreach (var site in _world.Present) site.Crash();
             var counts = $"{Scenario.Sites.Length} sites, {_stores.Plan.Dialect}, {History.Requests.Count(one => one.IsAcknowledged)} "
                 + $"changes, {conflicts} conflicts, {_world._crashes} crashes, {History.LostAtMs.Count} disks lost";
-            if (hasDrifted) counts += ", drift repaired";
+            if (flaw is not null) counts += $", {flaw} found";
             if (_stores.Plan.IsMixed) counts += $", {MixedJudge.Counts(History, _stores.Plan)}";
             var named = _stores.Plan.Items.Where(item => Violations.Exists(one => Words(one.Detail).Contains(item.Name)));
             return new Outcome([.. Violations], _world.Story, _world._scheduler.Trace, TimeSpan.FromTicks(_world.Now), counts)

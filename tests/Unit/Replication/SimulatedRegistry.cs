@@ -50,8 +50,9 @@ internal sealed class SimulatedRegistry(string site)
         if (method is "GET" or "HEAD")
         {
             var isShown = !isManifest || asked.Field("Accept")?.Contains(ManifestType, StringComparison.Ordinal) == true;
+            var type = isManifest ? $"Content-Type: {ManifestType}\r\n" : "";
             return isShown && Stored.TryGetValue(path, out var bytes)
-                ? SimulatedSites.Answer(200, method == "GET" ? bytes : "", isManifest ? $"Content-Type: {ManifestType}\r\n" : "")
+                ? SimulatedSites.Answer(200, method == "GET" ? bytes : "", $"{type}Docker-Content-Digest: {DigestOf(bytes)}\r\n")
                 : SimulatedSites.Answer(404, "");
         }
 

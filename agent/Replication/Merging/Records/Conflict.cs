@@ -84,7 +84,12 @@ internal sealed record Conflict(ReplicantKey Key, ConflictNote Note, List<Remova
             return null;
         }
 
-        var winner = (shown ?? merged.Above(value))?.Change ?? merged.Base;
+        // A list that is sent with keys may be shown without. That hides the elements as they were sent, and overrules nobody.
+        var above = shown is null ? merged.Above(value) : null;
+        if (!isDeleted && field.IsWriteOnly && above?.Change is { } list && (list.Dot == change.Dot || list.Basis.Covers(change.Dot)))
+            return null;
+
+        var winner = (shown ?? above)?.Change ?? merged.Base;
         var reason = isDeleted || winner is null ? "the resource was deleted"
             : winner.Kind == ChangeKind.Reassertion ? $"{winner.Site} could not take it"
             : "another change has won";

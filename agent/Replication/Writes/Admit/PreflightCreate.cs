@@ -23,10 +23,14 @@ internal sealed class PreflightCreate(Preflight preflight, DryRuns dryRuns, Reco
     public ValueTask<WriteOutcome?> RunAsync(WriteContext write) => FindRefusalAsync(write, write.Group.Sites);
 
     /// <summary>What the client of a create is told if one of the sites would refuse it; null when none would.</summary>
-    public async ValueTask<WriteOutcome?> FindRefusalAsync(WriteContext write, ImmutableArray<string> sites)
+    /// <param name="write">The create.</param>
+    /// <param name="sites">Its sites.</param>
+    /// <param name="responded">Told each site that responds.</param>
+    public async ValueTask<WriteOutcome?> FindRefusalAsync(
+        WriteContext write, ImmutableArray<string> sites, Action<string>? responded = null)
     {
         var adoptsEqual = OperationHeaders.NameConflictPolicyOf(write.Operation) == NameConflictPolicy.AdoptIfEqual;
-        if (await preflight.AskAsync(write.Operation, sites) is not { } refusal) return null;
+        if (await preflight.AskAsync(write.Operation, sites, responded) is not { } refusal) return null;
         var problem = adoptsEqual && refusal is { Status: 409, HasAnotherId: false }
             ? await reconciler.WhyNotEqualAsync(write.Operation, sites)
             : ReplicationProblems.RefusedInPreflight(refusal);

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Execution.Senders;
 using Cheops.Agent.Replication.Index;
@@ -8,6 +9,7 @@ using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Replication.Writes.Admit;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Translation.Json;
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Proto.Scopes;
 
@@ -33,13 +35,14 @@ internal sealed class TryAtEachSite(
         write.ReleaseReplica();
         if (reply.Response is not { Status: < 300 } response) return WriteOutcome.Of(reply, _site, write.Request.Service);
 
+        var tried = new ConcurrentBag<string>();
         if (own is null && operation.Kind == OperationKind.Create)
         {
-            WarnOfUntried(write, others.Where(site => !context.IsUp(site)));
             if (AdoptEqual.MayAdopt(write)) write.Operation = operation.With(NameConflictPolicy.AdoptIfEqual);
 
             // With 'deep' the real create first brings what a site lacks.
-            var refusal = await creates.FindRefusalAsync(write, write.Sites);
+            var refusal = await creates.FindRefusalAsync(write, write.Sites, tried.Add);
+            WarnOfUntried(write, others.Except(tried));
             if (refusal is not WriteOutcome.Reject { Problem: var problem } || write.Request.Mode != ScopeMode.Deep)
                 return refusal ?? new WriteOutcome.Relay(response);
             write.Warn($"{problem.Detail}. A dry run brings no needs along");
@@ -55,16 +58,19 @@ internal sealed class TryAtEachSite(
         }
 
         var holders = others.RemoveAll(site => unlike.Exists(one => one.Site == site && one.Condition == ReplicaCondition.Missing));
-        foreach (var refusal in await preflight.TryAsync(operation, holders))
+        foreach (var refusal in await preflight.TryAsync(operation, holders, tried.Add))
             write.Warn(refusal.Site, $"the change would fail there ({refusal.Status}): {refusal.Message}");
-        WarnOfUntried(write, others.Where(site =>
-            !context.IsUp(site) || seen.Any(one => one.Site == site && one.Condition == ReplicaCondition.Unknown)));
+        WarnOfUntried(write, holders.Where(site =>
+            !tried.Contains(site) || seen.Any(one => one.Site == site && one.Condition == ReplicaCondition.Unknown)));
         return new WriteOutcome.Relay(unlike.Count == 0 ? response : Marked(write, response, unlike.Select(one => one.Site)));
     }
 
     private static void WarnOfUntried(WriteContext write, IEnumerable<string> sites)
     {
-        foreach (var site in sites) write.Warn(site, "the dry run says nothing of this site, which does not respond or cannot compare");
+        var reason = write.Operation.BodyHash.IsEmpty
+            ? "it does not respond in time, has earlier changes left, or has an older agent"
+            : $"the body has more than {Bounds.BodyMemorySizeMax / 1024} KiB";
+        foreach (var site in sites) write.Warn(site, $"the dry run was not tried at this site: {reason}");
     }
 
     // This site's resource with meta-ids and common values; null for none.

@@ -1,3 +1,5 @@
+using Cheops.Proto;
+
 namespace Cheops.Tests.Unit.Replication.Checking;
 
 /// <summary>A dry run whose scope names several sites answers for all of them, and changes none.</summary>
@@ -38,6 +40,15 @@ public sealed class DryRunTests : TwoClusters
         var tried = await AskAsync("Site1", "POST", $"{Maps}?dryRun=All", Both + Json, ConfigMaps.Object("web", "one"));
         var real = await AskAsync("Site1", "POST", Maps, Both + Json, ConfigMaps.Object("web", "one"));
         Assert.Equal((409, real.Content), (PairOfSites.StatusOf(tried), tried.Content));
+    }
+
+    [Fact]
+    public async Task It_says_that_a_large_body_was_tried_at_one_site_only()
+    {
+        foreach (var cluster in Clusters.Values) cluster.DryRunMethods = ["POST"];
+        var large = ConfigMaps.Object("web", new string('a', Bounds.BodyMemorySizeMax));
+        var tried = await AskAsync("Site1", "POST", $"{Maps}?dryRun=All", Both + Json, large);
+        Assert.Matches("^299 Site2 .*not tried.*256 KiB", tried.Field("Warning"));
     }
 
     [Fact]

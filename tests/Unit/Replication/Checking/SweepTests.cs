@@ -112,6 +112,33 @@ public sealed class SweepTests : CheckedShops
         Assert.Equal("- 7 7", Prices());
     }
 
+    [Theory]
+    [InlineData("&")]
+    [InlineData("&~")]
+    public async Task A_later_change_does_not_make_a_culprit_of_the_site_with_a_second_path(string by)
+    {
+        await CreateAsync(by);
+        Sites["Site1"].Drift = DriftMode.Repair;
+        Assert.Contains("/items/tea", WarningsOf(await SendAsync("PATCH", "/prices/tea", "{'price':9}")), StringComparison.Ordinal);
+        await SendAsync("PATCH", Tea, "{'note':'black'}");
+        await Sites.PassAsync(2 * RoundMs);
+        AssertFindings("Site1 differs /items/tea price");
+        Assert.Equal("9 7 7", Prices());
+    }
+
+    [Fact]
+    public async Task A_replica_whose_service_does_not_respond_is_not_counted_as_checked()
+    {
+        await CreateAsync();
+        await CreateAsync(path: "/items/milk");
+        await CreateAsync(path: "/items/salt");
+        await CreateAsync(path: "/items/rice");
+        Sites["Site1"].Services["shop"] = asked =>
+            asked.FirstLine.Contains(Tea, StringComparison.Ordinal) ? Task.FromResult<string?>(null) : At("Site1").RespondAsync(asked);
+        await Sites.PassAsync(2 * RoundMs);
+        Assert.Equal((3, 4), (VitalsAt("Site1").Sweep.Swept, VitalsAt("Site2").Sweep.Swept));
+    }
+
     [Fact]
     public async Task Changes_and_reads_for_several_sites_warn_of_a_finding()
     {

@@ -1,4 +1,5 @@
 using Cheops.Agent.Hosting;
+using Cheops.Proto;
 using Cheops.Tests.Twins;
 using Cheops.Tests.Unit.Collaboration;
 
@@ -30,6 +31,21 @@ public sealed class TagCheckTests : CommandedSites
         await FailsAsync(RepairAsync(Tag), "push it again to restore it");
         await PushAsync();
         Assert.Equal("", await CheckAsync());
+    }
+
+    [Fact]
+    public async Task The_sweep_finds_a_tag_that_was_moved_at_one_site()
+    {
+        await PushAsync();
+        _second.Stored["manifests/latest"] = """{ "layers":[ ] }""";
+        await Sites.PassAsync(Bounds.SamplePauseMs + 15_000);
+        var finding = Assert.Single(Sites["Site1"].Replication!.Vitals.Read().Findings);
+        Assert.Equal(("Site2", Tag, true), (finding.Site, finding.Path, finding.IsWrong));
+        Assert.Contains("push it again", (await CommandAsync("mend", "site=Site2")).Told, StringComparison.Ordinal);
+
+        await PushAsync();
+        await Sites.PassAsync(15_000);
+        Assert.Empty(Sites["Site1"].Replication!.Vitals.Read().Findings);
     }
 
     private async Task PushAsync()

@@ -1,0 +1,133 @@
+using System.Text.Json.Nodes;
+using Cheops.Proto;
+using Cheops.Tests.Unit.Collaboration;
+
+namespace Cheops.Tests.Unit.Replication.Checking;
+
+/// <summary>What users wrote is watched also where it has no fixed place in a document, and where it is too large to be read.</summary>
+public sealed class ContentTests : CheckedShops
+{
+    private readonly Dictionary<string, string> _texts = Names.ToDictionary(site => site, _ => "");
+    private readonly Dictionary<string, int> _versions = Names.ToDictionary(site => site, site => 100 * site[^1]);
+
+    [Theory]
+    [InlineData("&")]
+    [InlineData("&~")]
+    [InlineData("&&")]
+    public async Task A_value_in_a_list_that_the_service_rewrites_is_watched(string by)
+    {
+        // As in a DNS zone: the service adds an element with its own serial number, and members to the others.
+        foreach (var site in Names) At(site).Alters = zone => Rewrite(zone, site);
+        var scope = $"Scope: Site1 {by} Site2 {by} Site3\r\n";
+        Assert.Equal("", WarningsOf(await SendAsync("PUT", Tea, "{'sets':[{'name':'www','mode':'set','hosts':[{'at':'one'}]}]}", scope)));
+        Assert.Equal("", WarningsOf(await SendAsync("PUT", Tea, "{'sets':[{'name':'www','mode':'set','hosts':[{'at':'two'}]}]}", scope)));
+        Rewrite(At("Site3").Items["tea"], "Site3");
+        await Sites.PassAsync(RoundMs);
+        AssertFindings("");
+
+        At("Site2").Items["tea"]["sets"]![0]!["hosts"]![0]!["at"] = "other";
+        await Sites.PassAsync(RoundMs);
+        AssertFindings("Site2 wrong /items/tea sets[name=www].hosts.at");
+
+        await SendAsync("PUT", Tea, "{'sets':[{'name':'www','mode':'set','hosts':[{'at':'three'}]}]}", scope);
+        await Sites.PassAsync(RoundMs);
+        AssertFindings("");
+    }
+
+    [Fact]
+    public async Task A_repair_writes_the_list_that_has_lost_a_value()
+    {
+        AtAll(shop => shop.Alters = static item => item["sets"]![0]!["state"] = "active");
+        await SendAsync("PUT", Tea, "{'sets':[{'at':'one'},{'at':'two'}]}", "Scope: Site1 & Site2 & Site3\r\n");
+        At("Site2").Items["tea"]["sets"]!.AsArray().RemoveAt(1);
+        await SucceedsAsync(CommandAsync("mend", "site=Site2"));
+        Assert.Equal(At("Site1").Items["tea"].ToJsonString(), At("Site2").Items["tea"].ToJsonString());
+    }
+
+    [Theory]
+    [InlineData("&", "<s:title>Green &amp; black</s:title>", "<s:title>Red</s:title>")]
+    [InlineData("&~", "<s:title>Green &amp; black</s:title>", "")]
+    [InlineData("&", "sale=\"yes\"", "sale=\"no\"")]
+    public async Task A_value_in_XML_that_the_service_rewrites_is_watched(string by, string written, string changed)
+    {
+        ServeTexts("application/xml", site =>
+            $"<s:item xmlns:s=\"urn:shop\" sale=\"yes\"><s:served>{site} {_versions[site]++}</s:served>{written.Split("sale")[0]}</s:item>");
+        await PutAsync(by, "application/xml", "<?xml version='1.0'?>\n<item sale='yes'>\n  <title>Green &#38; black</title>\n</item>");
+        await Sites.PassAsync(RoundMs);
+        AssertFindings("");
+
+        _texts["Site2"] = _texts["Site2"].Replace(written, changed, StringComparison.Ordinal);
+        await Sites.PassAsync(RoundMs);
+        AssertFindings("Site2 wrong /items/tea its content");
+    }
+
+    [Theory]
+    [InlineData("&")]
+    [InlineData("&~")]
+    public async Task A_large_file_is_watched_by_the_entity_tag_of_its_own_site(string by)
+    {
+        ServeTexts("application/octet-stream");
+        foreach (var letter in "ab") await PutAsync(by, "application/octet-stream", new string(letter, Bounds.BodyMemorySizeMax + 1));
+        await Sites.PassAsync(RoundMs);
+        AssertFindings("");
+
+        (_texts["Site2"], _versions["Site2"]) = (new string('c', Bounds.BodyMemorySizeMax + 1), 7);
+        await Sites.PassAsync(RoundMs);
+        AssertFindings("Site2 wrong /items/tea its content");
+
+        await SucceedsAsync(CommandAsync("mend", "site=Site2"));
+        await Sites.PassAsync(RoundMs);
+        AssertFindings("");
+        Assert.Equal(_texts["Site1"], _texts["Site2"]);
+
+        // The services rewrite their files alike, and come to their verdicts one after the other.
+        foreach (var site in Names) _versions[site]++;
+        await Sites.PassAsync(3 * RoundMs);
+        AssertFindings("");
+    }
+
+    [Fact]
+    public async Task A_small_file_that_is_replaced_by_a_large_one_is_wrong()
+    {
+        ServeTexts("text/plain");
+        await PutAsync("&", "text/plain", "small");
+        _texts["Site2"] = new string('c', Bounds.BodyMemorySizeMax + 1);
+        await Sites.PassAsync(RoundMs);
+        AssertFindings("Site2 wrong /items/tea its content");
+    }
+
+    private void Rewrite(JsonObject zone, string site)
+    {
+        var written = zone["sets"]![0]!.DeepClone().AsObject();
+        written.Remove("mode");
+        written["comment"] = $"by {site}";
+        zone["sets"] = new JsonArray(written, Parse($"{{'name':'www','hosts':[{{'at':'serial {_versions[site]++}'}}]}}"));
+    }
+
+    private async Task PutAsync(string by, string type, string text)
+    {
+        var headers = $"Scope: Site1 {by} Site2 {by} Site3\r\nContent-Type: {type}\r\n";
+        var response = await Sites.WithTimeAsync(Sites["Site1"].AskAsync("shop", "PUT", Tea, headers, text));
+        Assert.Equal((201, ""), (PairOfSites.StatusOf(response), WarningsOf(response)));
+        await Sites.PassAsync(2_000);
+    }
+
+    private void ServeTexts(string type, Func<string, string>? rewritten = null)
+    {
+        foreach (var site in Names) Sites[site].Services["shop"] = asked => Task.FromResult<string?>(Respond(site, asked));
+
+        string Respond(string site, Asked asked)
+        {
+            var method = asked.FirstLine.Split(' ')[0];
+            if (method == "PUT")
+            {
+                (_texts[site], _versions[site]) = (rewritten?.Invoke(site) ?? asked.Content, _versions[site] + 1);
+                return SimulatedSites.Answer(201, "");
+            }
+
+            return _texts[site].Length == 0 ? SimulatedSites.Answer(404, "")
+                : SimulatedSites.Answer(
+                    200, method == "HEAD" ? "" : _texts[site], $"Content-Type: {type}\r\nETag: \"{_versions[site]}\"\r\n");
+        }
+    }
+}
