@@ -90,8 +90,9 @@ internal sealed class DriftTrial(World world, Stores stores, StoreOperator perso
     {
         stores[site].Declines = true;
         var response = Ask(item.Sites.First(other => other != site), "PATCH", person.Paths[item.Name], Change);
-        if (response is not { Status: 200 } || response.Field("Cheops-Replicas")?.Contains($"{site}=applied", StringComparison.Ordinal) == true)
-            world.Violate(Told, $"{item.Name} was declined at {site}: {response?.Status} {response?.Field("Cheops-Replicas")}");
+        var states = response?.Field("Cheops-Replicas") ?? "";
+        if (response is not { Status: 200 } || states.Contains($"{site}=applied", StringComparison.Ordinal))
+            world.Violate(Told, $"{item.Name} was declined at {site}: {response?.Status} {states}");
         return Written;
     }
 

@@ -51,7 +51,8 @@ public sealed class ContentTests : CheckedShops
     public async Task A_value_in_XML_that_the_service_rewrites_is_watched(string by, string written, string changed)
     {
         ServeTexts("application/xml", site =>
-            $"<s:item xmlns:s=\"urn:shop\" sale=\"yes\"><s:served>{site} {_versions[site]++}</s:served>{written.Split("sale")[0]}</s:item>");
+            $"<s:item xmlns:s=\"urn:shop\" sale=\"yes\"><s:served>{site} {_versions[site]++}</s:served>"
+            + "<s:title>Green &amp; black</s:title></s:item>");
         await PutAsync(by, "application/xml", "<?xml version='1.0'?>\n<item sale='yes'>\n  <title>Green &#38; black</title>\n</item>");
         await Sites.PassAsync(RoundMs);
         AssertFindings("");
