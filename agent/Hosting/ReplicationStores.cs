@@ -58,6 +58,10 @@ internal sealed class ReplicationStores : IAsyncDisposable
 
         log.DamageFound = () => warn("a record of the operation log has changed on the disk: restart the agent, which cuts the log there");
         table.DamageFound = () => warn("the replicant table has changed on the disk: restart the agent, which builds it anew");
+        table.Checkpointing = () =>
+        {
+            if (table.Count > 0) data.CloseToEarlierVersions();
+        };
         var stores = new ReplicationStores(log, groups, journal, table, new FileContentStore(data.PathOf("contents"), time));
         tell(
             $"recovered {log.Recovery.Records} records of the operation log ({log.DiskBytes >> 20} MiB), groups: {groups.GroupCount}, "

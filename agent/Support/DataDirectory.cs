@@ -14,10 +14,14 @@ public sealed class DataDirectory : IDisposable
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
     private const UnixFileMode FileOwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
-    private readonly FileStream _lock;
+    // Agents up to 0.2.0 know no version of the data, but refuse an incarnation that is followed by anything.
+    private const char Closed = ' ';
 
-    private DataDirectory(string path, FileStream @lock, string incarnation, bool isNew) =>
-        (Path, _lock, Incarnation, IsNew) = (path, @lock, incarnation, isNew);
+    private readonly FileStream _lock;
+    private bool _isClosed;
+
+    private DataDirectory(string path, FileStream @lock, string line, bool isNew) =>
+        (Path, _lock, Incarnation, _isClosed, IsNew) = (path, @lock, line[..IncarnationLength], line.EndsWith(Closed), isNew);
 
     /// <summary>Its absolute path.</summary>
     public string Path { get; }
@@ -33,8 +37,20 @@ public sealed class DataDirectory : IDisposable
     public void Renew()
     {
         (Incarnation, IsNew) = (NewIncarnation(), true);
-        LinuxFile.Replace(FileOf(Path), Encoding.ASCII.GetBytes(Incarnation + "\n"));
+        WriteIncarnation(_isClosed);
     }
+
+    /// <summary>Keeps agents of 0.2.0 and earlier from starting with these data. They would take replicants for local resources.</summary>
+    /// <exception cref="IOException">That is not durable.</exception>
+    public void CloseToEarlierVersions()
+    {
+        if (_isClosed) return;
+        WriteIncarnation(isClosed: true);
+        _isClosed = true;
+    }
+
+    private void WriteIncarnation(bool isClosed) =>
+        LinuxFile.Replace(FileOf(Path), Encoding.ASCII.GetBytes(isClosed ? $"{Incarnation}{Closed}\n" : $"{Incarnation}\n"));
 
     /// <summary>Opens the directory; makes it when it is not there.</summary>
     /// <exception cref="IOException">
@@ -151,7 +167,7 @@ public sealed class DataDirectory : IDisposable
         }
 
         var text = File.ReadAllText(file).TrimEnd('\n');
-        if (text.Length == IncarnationLength && text.All(char.IsAsciiHexDigitLower)) return text;
+        if (text.TrimEnd(Closed) is { Length: IncarnationLength } id && id.All(char.IsAsciiHexDigitLower)) return text;
         throw new IOException(
             $"{file} is damaged; restore it from a backup, or remove the whole of {path}: "
                 + "the site then comes back as one whose data were lost");

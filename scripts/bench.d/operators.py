@@ -68,6 +68,8 @@ def round_trips(shops: Shops, lines: Lines, figures: Figures) -> None:
     for name, site, requests in cases:
         medians = []
         for lines.round_trip in (0, ROUND_TRIP_MS / 1000):
+            # The agents choose their protocol by the delay, which they measure only with their heartbeats.
+            time.sleep(REST_SECONDS)
             medians.append(shops.send(site, 1, itertools.islice(requests, SAMPLES)).median)
             shops.settle()
         figures[name].append(max(medians[1] - medians[0], 0) / ROUND_TRIP_MS)

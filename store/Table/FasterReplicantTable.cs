@@ -84,6 +84,9 @@ public sealed class FasterReplicantTable : IReplicantTable
     /// <inheritdoc/>
     public string? Damage { get; }
 
+    /// <summary>Called before each checkpoint, which fails with what it throws.</summary>
+    public Action? Checkpointing { get; set; }
+
     /// <summary>Told when a read finds that the table has changed on the disk since the start.</summary>
     public Action? DamageFound
     {
@@ -189,6 +192,7 @@ public sealed class FasterReplicantTable : IReplicantTable
             {
                 try
                 {
+                    Checkpointing?.Invoke();
                     Checkpoint(copy);
                 }
                 finally

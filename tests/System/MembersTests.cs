@@ -47,6 +47,22 @@ public sealed class MembersTests() : HostsTest(4)
     }
 
     [Fact]
+    public async Task The_status_says_why_the_line_in_the_settings_has_not_joined()
+    {
+        await StartAsync(1);
+        var line = await InviteAsync(1, "Site2");
+        (await CheopsAsync(1, "invites", "withdraw", "Site2")).Succeeded();
+        await StartAsync(2, ("CHEOPS_JOIN", line));
+        Ran status = null!;
+        await Wait.UntilAsync(
+            "the status tells of the join",
+            async () => (status = await CheopsAsync(2, "status")).Output.Contains("withdrawn", StringComparison.Ordinal),
+            more: () => status.Output);
+        Assert.Equal(1, status.ExitCode);
+        Assert.Contains("has not joined with CHEOPS_JOIN", status.Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task An_operator_with_a_server_of_their_own_is_told_what_an_invitation_needs()
     {
         await Task.WhenAll(StartAsync(1, ("CHEOPS_NATS_URL", "nats://cheops:password@127.0.0.1:4222")), StartAsync(2));

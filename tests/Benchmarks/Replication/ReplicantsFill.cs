@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using Cheops.Agent.Hosting;
+using Cheops.Agent.Replication.Baselines;
 using Cheops.Agent.Replication.Consensus.Groups;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
@@ -16,6 +17,8 @@ namespace Cheops.Tests.Benchmarks.Replication;
 /// </summary>
 internal static class ReplicantsFill
 {
+    private const int WatchedFields = 8;
+
     private static readonly string[] Sites = ["Site1", "Site2", "Site3"];
 
     /// <summary>Runs it, and prints JSON.</summary>
@@ -25,7 +28,18 @@ internal static class ReplicantsFill
         await using var table = FasterReplicantTable.Open(data.PathOf("table"));
         var group = GroupId.Of(Sites);
         var replicants = new ResourceIndex(Sites[0], ProfileLoader.Combine([], out _), table, new IdleGroups());
-        for (var i = 0; i < count; i++) replicants.Import(Record(group, i, idsOfService));
+        var note = new ReplicaNote
+        {
+            Marks = NoteMarks.Written,
+            Fields = [.. Enumerable.Range(1, WatchedFields).Select(static name => new WatchedField((uint)name, 1, WatchMarks.None))],
+        };
+        for (var i = 0; i < count; i++)
+        {
+            var record = Record(group, i, idsOfService);
+            replicants.Notes.Begin(record.Key, note);
+            replicants.Import(record);
+        }
+
         await table.CheckpointAsync(CheckpointMark.Write([(group, 1)]));
         var nanoseconds = LookUp(replicants, count);
         Console.WriteLine(string.Create(

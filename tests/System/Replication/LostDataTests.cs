@@ -163,7 +163,7 @@ public sealed class LostDataTests
 
     private static string DataOf(Site site) => site.Environment()["CHEOPS_DATA"];
 
-    private static string IncarnationOf(Site site) => File.ReadAllText(Path.Combine(DataOf(site), "incarnation"));
+    private static string IncarnationOf(Site site) => File.ReadAllText(Path.Combine(DataOf(site), "incarnation")).Trim();
 
     private static void Lose(string data, string lost)
     {

@@ -61,6 +61,53 @@ public sealed class ReleasedAgentTests
         await ChangeAtEachSiteAsync(sites, others, "upgraded");
     }
 
+    [Fact]
+    public async Task Drift_is_found_and_repaired_in_a_group_with_the_last_release()
+    {
+        await using var sites = await NumbersSites.StartAsync(3, 3, site =>
+        {
+            if (site.Name != "Site2") return;
+            site.Program = [Releases.Executable(Releases.All[^1])];
+            site.Settings["CHEOPS_NATS_SERVER"] = Releases.NatsServer;
+        });
+        var metaId = await sites.CreatedAsync(1, "tea", "7");
+        await sites.AssertReplicatedAsync("tea", metaId, 1, 2, 3);
+        await sites.QuietAsync();
+        foreach (var site in (int[])[3, 2])
+        {
+            var direct = new Uri(sites.Of(site).Url);
+            var path = $"/v1/things/{sites.ThingAt(site, "tea").Id}";
+            var changed = await Client.SendAsync(HttpMethod.Put, direct, path, null, """{"key":"tea","value":"9"}""");
+            Assert.Equal(200, changed.Status);
+
+            // Only a site with a baseline can know that it is the wrong one.
+            var judge = sites.Mesh[site == 3 ? 3 : 1];
+            Assert.Equal(1, (await judge.CheopsAsync("replicants", "check")).ExitCode);
+            var told = site == 3 ? "is wrong at Site3 in value" : "differs at Site2 in value";
+            await Wait.UntilAsync(
+                $"Site1 says that it {told}",
+                async () => (await sites.Mesh[1].CheopsAsync("status")).Output.Contains(told, StringComparison.Ordinal),
+                more: sites.Mesh.Logs);
+            (await sites.Mesh[1].CheopsAsync("replicants", "repair", $"/v1/things/{metaId}", "--from", "Site1")).Succeeded();
+            await ComesToAsync(sites, "tea", "7");
+        }
+    }
+
+    [Theory]
+    [MemberData(nameof(All))]
+    public async Task A_release_does_not_start_with_replicants_that_it_could_not_read(string release)
+    {
+        await using var sites = await NumbersSites.StartAsync(2, 2);
+        await sites.AssertReplicatedAsync("tea", await sites.CreatedAsync(1, "tea"), 1, 2);
+        var site = sites.Mesh[1];
+        site.Agent.Signal(Daemon.SigTerm);
+        Assert.Equal(0, await site.Agent.WaitAsync());
+
+        var ran = await Commands.RunAsync([Releases.Executable(release), "agent"], site.Environment());
+        Assert.NotEqual(0, ran.ExitCode);
+        Assert.Contains("restore it from a backup", ran.Error, StringComparison.Ordinal);
+    }
+
     // Each version creates one with each operator. The result has their meta-ids by their keys.
     private static async Task<Dictionary<string, string>> CreateWithOtherOperatorsAsync(NumbersSites sites)
     {

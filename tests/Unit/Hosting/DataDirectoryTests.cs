@@ -29,6 +29,22 @@ public sealed class DataDirectoryTests : IDisposable
     }
 
     [Fact]
+    public void Data_that_are_closed_to_earlier_versions_keep_their_incarnation_and_stay_closed()
+    {
+        string incarnation;
+        using (var first = DataDirectory.Open(Path_))
+        {
+            incarnation = first.Incarnation;
+            first.CloseToEarlierVersions();
+        }
+
+        using var second = DataDirectory.Open(Path_);
+        Assert.Equal(incarnation, second.Incarnation);
+        second.Renew();
+        Assert.Equal($"{second.Incarnation} \n", File.ReadAllText(second.PathOf("incarnation")));
+    }
+
+    [Fact]
     public void Wiped_data_come_back_as_others()
     {
         var first = DataDirectory.Open(Path_);
