@@ -58,7 +58,9 @@ internal static class ManagedFields
 
             foreach (var name in author is null ? [] : Unowned)
             {
-                if (UnownedIn(owned, name) is not null) (root["spec"] as JsonObject)?.Remove(name);
+                // A scale to 0 leaves no manager either, and no horizontal autoscaler goes there.
+                if (UnownedIn(owned, name) is { } value && (isCertain || JsonTree.NumberIn(value) != 0))
+                    (root["spec"] as JsonObject)?.Remove(name);
             }
 
             return Encoding.UTF8.GetBytes(root.ToJsonString());
@@ -138,7 +140,8 @@ internal static class ManagedFields
         || Array.Exists(Controllers, word => manager.Contains(word, StringComparison.OrdinalIgnoreCase)));
 
     private static bool IsOfController(JsonObject entry) =>
-        TextOf(entry["subresource"]).Length > 0 || TextOf(entry["manager"]).StartsWith("kube-", StringComparison.Ordinal);
+        (TextOf(entry["subresource"]) is { Length: > 0 } subresource && !(subresource == "scale" && IsTool(TextOf(entry["manager"]))))
+        || TextOf(entry["manager"]).StartsWith("kube-", StringComparison.Ordinal);
 
     private static JsonObject? AuthorOf(List<JsonObject> entries)
     {

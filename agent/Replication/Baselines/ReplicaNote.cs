@@ -45,6 +45,12 @@ internal enum NoteMarks
 
     /// <summary>The replicas have ended at all sites without an operation.</summary>
     Ended = 2048,
+
+    /// <summary>A client's write that was no operation has named the replica, and no look has shown yet what it did.</summary>
+    MaybeTouched = 4096,
+
+    /// <summary>A user has written headers with it that the service keeps, and a copy does not send.</summary>
+    WithHeaders = 8192,
 }
 
 /// <summary>A site's baseline of its replica, and its finding on the replicant. It lies in the record, and no other site gets it.</summary>
@@ -67,6 +73,9 @@ internal sealed record ReplicaNote
     public string Suspected { get; init; } = "";
 
     public bool HasBaseline => Has(NoteMarks.Written | NoteMarks.Guessed);
+
+    /// <summary>Whether a difference may be a client's own work, so that no site may be called wrong.</summary>
+    public bool IsOfClient => Has(NoteMarks.Touched | NoteMarks.MaybeTouched);
 
     /// <summary>Whether an operation has not had its effect here.</summary>
     public bool LacksEffect => !Has(NoteMarks.Unsure) && Fields.Any(static watched => watched.Has(WatchMarks.Lacking));

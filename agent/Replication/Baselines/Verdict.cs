@@ -34,7 +34,7 @@ internal sealed class Verdict
             .OrderBy(static leaf => leaf.Path, StringComparer.Ordinal)];
         ImmutableArray<string> gone = [.. looks.Where(static look => look.State == LookState.Gone).Select(static look => look.Site)];
         if (_present.Count == 0 || (gone.IsEmpty && _differing.Count == 0)) Right = [.. _present.Select(static look => look.Site)];
-        else Finding = Judge(gone, looks.FirstOrDefault(static look => look.Has(LookMarks.Touched)));
+        else Finding = Judge(gone, looks.FirstOrDefault(IsTouched));
     }
 
     /// <summary>Null when the replicas are equal, or are all gone.</summary>
@@ -88,6 +88,10 @@ internal sealed class Verdict
 
     private bool HasMovedEverywhere(uint name) => _readable.Count > 1 && _readable.TrueForAll(look =>
         look.Has(LookMarks.Trusted) && (_moved[look.Site].Contains(name) || look.Watched.All(one => one.Name != name)));
+
+    // A write that has left its site's replica as it was explains nothing.
+    private static bool IsTouched(SiteLook look) =>
+        look.Has(LookMarks.Touched) && (look.State == LookState.Gone || look.HasMoved || !look.Has(LookMarks.Trusted));
 
     private Finding Judge(ImmutableArray<string> gone, SiteLook? touched)
     {

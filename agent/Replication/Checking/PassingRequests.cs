@@ -111,26 +111,27 @@ internal sealed class PassingRequests(
                     where record is { IsTerminating: false, LocalIds.Count: > 1 } && record.LocalIds.ContainsKey(context.Site)
                     select (Record: record, IsDeleted: request.Exchange.Request.Method == Proto.Http.HttpMethod.Delete
                         && inPath.Contains(id));
-        try
+        foreach (var (record, isDeleted) in named.DistinctBy(static one => one.Record.Key).Take(NamedMax))
         {
-            foreach (var (record, isDeleted) in named.DistinctBy(static one => one.Record.Key).Take(NamedMax))
-            {
-                if (!deadline.Token.IsCancellationRequested && TryCount())
-                    await LookAsUserAsync(request, record, isDeleted, deadline.Token);
-            }
-        }
-        catch (Exception e) when (e is IOException or OperationCanceledException)
-        {
+            var look = !deadline.Token.IsCancellationRequested && TryCount()
+                ? LookAsUserAsync(request, record, isDeleted, deadline.Token)
+                : Task.FromResult(false);
+            await look.IgnoringErrors();
+
             // The write is done, and the sweep will look.
+            if (!look.IsCompletedSuccessfully || !await look)
+                index.Notes.Edit(record.Key, static note => note.With(NoteMarks.MaybeTouched));
         }
     }
 
-    private async Task LookAsUserAsync(PlannedRequest request, ReplicantRecord record, bool isDeleted, CancellationToken cancellation)
+    // False when it is not known what the write has done.
+    private async Task<bool> LookAsUserAsync(PlannedRequest request, ReplicantRecord record, bool isDeleted, CancellationToken cancellation)
     {
         using var documents = context.Documents.OpenUnlessWithin();
         using var visit = looks.Activity.Look(record.Key);
         var (note, site) = (index.Notes.Of(record), context.Site);
-        if (note.Has(NoteMarks.Unsure | NoteMarks.Ended) || note.Finding is { ChangedAt: "" } || note.LacksEffect) return;
+        if (note.Has(NoteMarks.Ended) || note.Finding is { ChangedAt: "" } || note.LacksEffect) return true;
+        if (note.Has(NoteMarks.Unsure)) return false;
         var reader = instance.Operations.Read(Principal.ClientOf(request, [site], instance.Credentials), record);
         var sight = await looks.Viewer.ReadAsync(record, reader, note.Has(NoteMarks.Bulky), cancellation);
 
@@ -141,7 +142,8 @@ internal sealed class PassingRequests(
             : [];
         if (!seesAll) moved.RemoveAll(static path => path is null);
         var isGone = sight.State == LookState.Gone && (seesAll || isDeleted);
-        if (visit.IsCrossed || (moved.Count == 0 && !isGone) || (!isGone && !looks.IsTrusted(new(sight.State, record, note)))) return;
+        if (visit.IsCrossed || (!isGone && !looks.IsTrusted(new(sight.State, record, note)))) return false;
+        if (moved.Count == 0 && !isGone) return sight.State == LookState.Present;
 
         var what = isGone ? "" : ReplicaFields.Display(moved.Select(static path => path ?? "").Order(StringComparer.Ordinal));
         index.Notes.Edit(record.Key, stored => stored.With(NoteMarks.Touched) with { Suspected = what });
@@ -149,5 +151,6 @@ internal sealed class PassingRequests(
         var text = $"this request has reached {site} alone, and {record.Key.DisplayPath()}, which is replicated, "
             + $"{(isGone ? "is gone" : $"has changed in {what}")} here. Only a request to that path reaches all its sites";
         request.Exchange.ForAdmitted.Add("Warning"u8, WarningHeader.Of(site, text));
+        return true;
     }
 }

@@ -174,7 +174,7 @@ internal sealed class ReplicaJudge
             return judgement with
             {
                 Finding = OwnFinding(own, other),
-                Right = others.Length == 1 && !own.Note.Has(NoteMarks.Touched) ? [other] : [],
+                Right = others.Length == 1 && !own.Note.IsOfClient ? [other] : [],
             };
         }
 
@@ -228,7 +228,7 @@ internal sealed class ReplicaJudge
 
     private Finding OwnFinding(Look own, string other)
     {
-        var isTouched = own.Note.Has(NoteMarks.Touched);
+        var isTouched = own.Note.Has(NoteMarks.Touched) || (own.Note.IsOfClient && !own.Note.LacksEffect);
         var isGone = own.State == LookState.Gone || (own.State == LookState.Unreadable && isTouched && own.Note.Suspected.Length == 0);
         var paths = own.Moved.Select(name => own.Fields!.PathOf(name)).OfType<string>().Order(StringComparer.Ordinal).ToList();
         var fields = isGone ? "" : paths.Count > 0 ? ReplicaFields.Display(paths)
@@ -254,7 +254,10 @@ internal sealed class ReplicaJudge
 
     private ReplicaNote Renewed(Look own, Verdict? verdict)
     {
-        var note = own.Note.Without(NoteMarks.Unsure | NoteMarks.Leads | NoteMarks.Touched) with { Suspected = "" };
+        var note = own.Note.Without(NoteMarks.Unsure | NoteMarks.Leads | NoteMarks.Touched | NoteMarks.MaybeTouched) with
+        {
+            Suspected = "",
+        };
         if (own.State == LookState.Gone) return note.With(NoteMarks.Ended);
         if (own.Fields is { } fields)
         {

@@ -75,7 +75,7 @@ internal sealed class ReplicaLooks(
     {
         var (record, note) = (look.Record, look.Note);
         var marks = (IsTrusted(look) ? LookMarks.Trusted : 0) | (IsIncomplete(record) ? LookMarks.Incomplete : 0)
-            | (note.Has(NoteMarks.Leads) ? LookMarks.Leads : 0) | (note.Has(NoteMarks.Touched) ? LookMarks.Touched : 0)
+            | (note.Has(NoteMarks.Leads) ? LookMarks.Leads : 0) | (note.IsOfClient ? LookMarks.Touched : 0)
             | (note.Has(NoteMarks.Written) ? LookMarks.Written : 0) | (note.Finding is null ? 0 : LookMarks.HasFinding);
         var described = new SiteLook(_site, look.State) { Marks = marks };
         return look.Fields is { } fields
@@ -132,7 +132,8 @@ internal sealed class ReplicaLooks(
             if (look.State != LookState.Present) return status is 401 or 403 ? note.Without(NoteMarks.Open) : note;
             var isOpen = look.Moved.Count == 0 && viewer.IsAnonymous(reader);
             var isBulky = sight.IsBulky && look.Moved.Count == 0;
-            return note.Without(NoteMarks.Ended).With((isOpen ? NoteMarks.Open : 0) | (isBulky ? NoteMarks.Bulky : 0));
+            return note.Without(NoteMarks.Ended | (look.Moved.Count == 0 ? NoteMarks.MaybeTouched : 0))
+                .With((isOpen ? NoteMarks.Open : 0) | (isBulky ? NoteMarks.Bulky : 0));
         }
     }
 }

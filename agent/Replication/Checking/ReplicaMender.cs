@@ -83,7 +83,7 @@ internal sealed class ReplicaMender(
             };
             var lacking = await outcomes.FinishAsync(request, await outcomes.RunAsync(request, cancellation), cancellation);
             if (lacking.Find(one => one.Site == site || one.Site == context.Site) is { } shortfall)
-                return new(shortfall.IsFinal ? MendState.Unmended : MendState.Postponed, shortfall.Reason);
+                return shortfall.IsFinal ? Refused(shortfall, finding, key) : new(MendState.Postponed, shortfall.Reason);
         }
         catch (CommandException e)
         {
@@ -93,6 +93,12 @@ internal sealed class ReplicaMender(
         checks.Forget(key, but: []);
         return await ConcludeAsync(record, site, finding);
     }
+
+    private MendResult Refused(Shortfall shortfall, Finding finding, ReplicantKey key) => new(
+        MendState.Unmended,
+        finding.Missing.IsEmpty
+            ? $"{shortfall.Reason}. Have a client write it again, or say {key.Advice("repair", "--from", context.Site, "--recreate")}"
+            : shortfall.Reason);
 
     // Null when the site is known to be wrong.
     private MendResult? WhyNot(Judgement judgement, ReplicantRecord record, string site)
@@ -130,9 +136,11 @@ internal sealed class ReplicaMender(
         if (after is { IsPostponed: false, Finding: { } left } && left.Sites.Contains(site))
             return new(
                 MendState.Unmended, $"it still {left.Describe()}. No request of the agent changes that: have a client write it again");
-        var uncopied = found.Missing.IsEmpty ? ""
+        var note = index.Notes.Of(record);
+        var uncopied = note.Has(NoteMarks.WithHeaders) ? "the headers that a client wrote with it, such as its metadata: put it again"
+            : found.Missing.IsEmpty ? ""
             : context.ResourceOf(record) is { Copy.HoldsData: true } ? "the data that it holds"
-            : index.Notes.Of(record).Has(NoteMarks.WriteOnly) ? "its password or secret, which no read shows: set that again"
+            : note.Has(NoteMarks.WriteOnly) ? "its password or secret, which no read shows: set that again"
             : "";
         return uncopied.Length > 0 ? new(MendState.Incomplete, $"it is copied without {uncopied}")
             : after.IsPostponed ? new(MendState.Postponed, "it is written, but cannot be compared now: repeat the command")

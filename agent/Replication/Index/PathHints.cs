@@ -68,7 +68,12 @@ internal sealed class PathHints(string site, ProfileSet profiles, bool isComplet
         var kind = profiles.For(key.Service).Resources.GetValueOrDefault(record.Resource);
         if (kind is null || (mayPredateProfile && DependsOnIdField(kind, record))) Put(_earlier, key.Service, key.Collection);
 
-        if (kind is not { Traits.NamesAllSiteFields: true } && record.AddressAt(site) is { HasIdInPath: true, Id: var id }) AddId(key, id);
+        if (kind is not { Traits.NamesAllSiteFields: true } && record.AddressAt(site) is { HasIdInPath: true, Id: var id })
+        {
+            // Clients know a replicant by its meta-id.
+            AddId(key, id);
+            AddId(key, key.MetaId);
+        }
 
         // The parts of a replicant are found through it, so those that have no name of their own need no hint.
         var hasCapitals = key.MetaId.AsSpan().ContainsAnyInRange('A', 'Z') || key.Collection.AsSpan().ContainsAnyInRange('A', 'Z');
@@ -78,15 +83,8 @@ internal sealed class PathHints(string site, ProfileSet profiles, bool isComplet
     public void Remove(ReplicantRecord record)
     {
         var key = record.Key;
-        lock (_ids)
-        {
-            if (record.AddressAt(site) is { } address && _ids.Remove(HashOf(key.Service, address.Id), out var collections)
-                && Array.FindAll(collections, other => other != key.Collection) is [_, ..] others)
-            {
-                _ids[HashOf(key.Service, address.Id)] = others;
-            }
-        }
-
+        if (record.AddressAt(site) is { } address) RemoveId(key, address.Id);
+        RemoveId(key, key.MetaId);
         if (_hasAny && WithCapitals(key.Service, key.ItemPath()) == key.ItemPath())
             _withCapitals.TryRemove(key.Service + key.ItemPath(), out _);
     }
@@ -103,6 +101,18 @@ internal sealed class PathHints(string site, ProfileSet profiles, bool isComplet
             if (_collections.Count >= PathHintsMax) _collections.Clear();
             if (!_collections.TryGetValue(key.Collection, out var alone)) _collections[key.Collection] = alone = [key.Collection];
             _ids[hash] = known is [] ? alone : [.. known, .. alone];
+        }
+    }
+
+    private void RemoveId(ReplicantKey key, string id)
+    {
+        lock (_ids)
+        {
+            if (_ids.Remove(HashOf(key.Service, id), out var collections)
+                && Array.FindAll(collections, other => other != key.Collection) is [_, ..] others)
+            {
+                _ids[HashOf(key.Service, id)] = others;
+            }
         }
     }
 

@@ -1,3 +1,4 @@
+using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Baselines;
 using Cheops.Agent.Replication.Documents;
 using Cheops.Agent.Replication.Execution.Jobs;
@@ -26,6 +27,8 @@ internal sealed class EffectCheck(
 
     // A service may show a change a moment after it has accepted it.
     private static readonly int[] PausesMs = [30, 120];
+
+    private static readonly string[] StoredHeaders = ["Content-Disposition", "Content-Language", "Expires"];
 
     private readonly string _site = context.Site;
     private readonly ResultReader _results = new(context, instance, viewer);
@@ -295,6 +298,8 @@ internal sealed class EffectCheck(
                 .With(result.Written.HasWriteOnly ? NoteMarks.WriteOnly : 0);
         }
 
+        if (IsPutOfItem(operation)) note = note.With(NoteMarks.WithHeaders, ShowsHeadersOf(operation, result.After.Reply.Response));
+
         // A service that takes a stranger's write hides nothing from one.
         var isOpen = viewer.IsAnonymous(operation) && result.After.Reply.Response is not { Status: 401 or 403 };
         note = note.With(NoteMarks.Open, isOpen && !note.Has(NoteMarks.NeedsCredential));
@@ -310,6 +315,13 @@ internal sealed class EffectCheck(
 
         if (result.IsSuspect || note.Finding is not null) Suspect(key);
     }
+
+    // An object store keeps an object's metadata as headers.
+    private static bool ShowsHeadersOf(DecodedOperation put, BufferedResponse? read) => read is not null && HeaderLines.Where(
+        put.Headers.Span,
+        name =>
+            (name.Contains("-meta-", StringComparison.OrdinalIgnoreCase) || StoredHeaders.Contains(name, StringComparer.OrdinalIgnoreCase))
+            && read.Header(name) == put.Header(name)).Length > 0;
 
     // A repair gives its sites the state of its source. One that names its fields leaves the others as they are.
     private async Task RenewRepairedAsync(ExecutionJob job, ReplicantRecord record)
@@ -355,12 +367,15 @@ internal sealed class EffectCheck(
     // A verdict may have changed the finding since the note was read. What a client has touched stays so while it shows: else this site
     // would be called wrong, and a repair would undo that client's change.
     private void Store(ReplicantKey key, ReplicaNote note, long atUnixMs, ReplicaFields? now) => notes.Edit(key, stored =>
-        note.Without(NoteMarks.Ended).With(
-            NoteMarks.Touched, stored.Has(NoteMarks.Touched) && (now is null || viewer.BaselineOf(key, note).MovedIn(now).Count > 0)) with
+    {
+        const NoteMarks OfClient = NoteMarks.Touched | NoteMarks.MaybeTouched;
+        var shows = stored.IsOfClient && (now is null || viewer.BaselineOf(key, note).MovedIn(now).Count > 0);
+        return note.Without(NoteMarks.Ended | OfClient).With(shows ? stored.Marks & OfClient : 0) with
         {
             Finding = stored.Finding,
             ChangedUnixMs = Math.Max(stored.ChangedUnixMs, atUnixMs),
-        });
+        };
+    });
 
     private void Suspect(ReplicantKey key) => context.Events.Publish(new ReplicaSuspected(key));
 }

@@ -53,13 +53,15 @@ internal sealed class TryAtEachSite(
         var unlike = seen.Where(one => one.Condition is ReplicaCondition.Missing or ReplicaCondition.Differs).ToList();
         foreach (var one in unlike)
         {
-            var how = one.Condition == ReplicaCondition.Missing ? "is missing there" : $"differs from that of {_site} ({one.Detail})";
+            var how = one.Condition == ReplicaCondition.Missing
+                ? $"is missing at {one.Site}"
+                : $"differs between {_site} and {one.Site} ({one.Detail})";
             write.Warn(one.Site, $"{operation.Replicant.DisplayPath()} {how}");
         }
 
         var holders = others.RemoveAll(site => unlike.Exists(one => one.Site == site && one.Condition == ReplicaCondition.Missing));
         foreach (var refusal in await preflight.TryAsync(operation, holders, tried.Add))
-            write.Warn(refusal.Site, $"the change would fail there ({refusal.Status}): {refusal.Message}");
+            write.Warn(refusal.Site, $"the change would fail at {refusal.Site} ({refusal.Status}): {refusal.Message}");
         WarnOfUntried(write, holders.Where(site =>
             !tried.Contains(site) || seen.Any(one => one.Site == site && one.Condition == ReplicaCondition.Unknown)));
         return new WriteOutcome.Relay(unlike.Count == 0 ? response : Marked(write, response, unlike.Select(one => one.Site)));
@@ -70,7 +72,7 @@ internal sealed class TryAtEachSite(
         var reason = write.Operation.BodyHash.IsEmpty
             ? "it does not respond in time, has earlier changes left, or has an older agent"
             : $"the body has more than {Bounds.BodyMemorySizeMax / 1024} KiB";
-        foreach (var site in sites) write.Warn(site, $"the dry run was not tried at this site: {reason}");
+        foreach (var site in sites) write.Warn(site, $"the dry run was not tried at {site}: {reason}");
     }
 
     // This site's resource with meta-ids and common values; null for none.

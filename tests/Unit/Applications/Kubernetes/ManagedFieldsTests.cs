@@ -8,6 +8,8 @@ public sealed class ManagedFieldsTests
     [Theory]
     [InlineData("""{"manager":"kube-controller-manager","subresource":"scale","fieldsV1":{"f:spec":{"f:replicas":{}}}}""",
         """{"a":1,"containers":[{"name":"x","image":"i"}]}""")]
+    [InlineData("""{"manager":"kubectl","subresource":"scale","fieldsV1":{"f:spec":{"f:replicas":{}}}}""",
+        """{"replicas":3,"a":1,"containers":[{"name":"x","image":"i"}]}""")]
     [InlineData("""{"manager":"keda","subresource":"scale","fieldsV1":{"f:spec":{"f:replicas":{}}}}""",
         """{"a":1,"containers":[{"name":"x","image":"i"}]}""")]
     [InlineData(
@@ -42,6 +44,17 @@ public sealed class ManagedFieldsTests
             + """{}}}}]},"spec":{"replicas":3,"caBundle":"c","name":"x","storageClassName":"s"}}""");
         var rest = Encoding.UTF8.GetString(ManagedFields.WithoutSiteWritten(body).Span);
         Assert.EndsWith($"\"spec\":{spec}}}", rest, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(3, false)]
+    [InlineData(0, true)]
+    public void A_number_of_replicas_without_a_manager_is_compared_only_if_it_is_0(int replicas, bool isCompared)
+    {
+        var body = Encoding.UTF8.GetBytes(
+            """{"metadata":{"managedFields":[{"manager":"helm","fieldsV1":{"f:spec":{"f:template":{}}}}]},"""
+            + $$$""" "spec":{"replicas":{{{replicas}}},"template":{} }}""");
+        Assert.Equal(isCompared, ManagedFields.Without(body, body).Span.IndexOf("\"replicas\""u8) >= 0);
     }
 
     [Theory]

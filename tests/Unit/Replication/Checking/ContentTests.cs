@@ -97,6 +97,17 @@ public sealed class ContentTests : CheckedShops
         AssertFindings("Site2 wrong /items/tea its content");
     }
 
+    [Fact]
+    public async Task A_repair_says_that_it_has_not_brought_the_metadata_of_an_object()
+    {
+        const string WithOwner = "text/plain\r\nX-Amz-Meta-Owner: ann";
+        ServeTexts(WithOwner);
+        await PutAsync("&", WithOwner, "small");
+        _texts["Site2"] = "";
+        Assert.Contains("without the headers", (await CommandAsync("mend", "site=Site2")).Told, StringComparison.Ordinal);
+        Assert.Equal("small", _texts["Site2"]);
+    }
+
     private void Rewrite(JsonObject zone, string site)
     {
         var written = zone["sets"]![0]!.DeepClone().AsObject();

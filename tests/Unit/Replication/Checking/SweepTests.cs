@@ -127,6 +127,31 @@ public sealed class SweepTests : CheckedShops
     }
 
     [Fact]
+    public async Task A_write_at_a_second_path_names_no_culprit_when_the_look_after_it_fails()
+    {
+        await CreateAsync();
+        var serve = Sites["Site1"].Services["shop"];
+        Sites["Site1"].Services["shop"] = asked => asked.FirstLine.StartsWith("GET", StringComparison.Ordinal)
+            ? Task.FromResult<string?>(SimulatedSites.Answer(503, "{}"))
+            : serve(asked);
+        await SendAsync("PATCH", "/prices/tea", "{'price':9}");
+        Sites["Site1"].Services["shop"] = serve;
+        await Sites.PassAsync(RoundMs);
+        AssertFindings("Site1 differs /items/tea price");
+    }
+
+    [Fact]
+    public async Task A_write_that_names_a_replica_and_leaves_it_alone_hides_no_culprit()
+    {
+        await CreateAsync();
+        for (var writes = 0; writes <= ReplicaSweep.FastBatchSize; writes++)
+            await Sites.WithTimeAsync(Sites["Site1"].AskAsync("shop", "PUT", "/orders/one", Json, """{"of":"tea"}"""));
+        At("Site2").Items["tea"]["price"] = 9;
+        await Sites.PassAsync(RoundMs);
+        AssertFindings("Site2 wrong /items/tea price");
+    }
+
+    [Fact]
     public async Task A_replica_whose_service_does_not_respond_is_not_counted_as_checked()
     {
         await CreateAsync();
