@@ -14,6 +14,7 @@ using Cheops.Agent.Support;
 using Cheops.Proto;
 using Cheops.Proto.Http;
 using Cheops.Proto.Operations;
+using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Agent.Replication.Checking;
 
@@ -30,13 +31,16 @@ internal sealed class PassingRequests(
     /// <summary>Most replicas that are looked at for one write.</summary>
     private const int NamedMax = 8;
 
+    /// <summary>What stands around a value in XML or in a form.</summary>
+    private static readonly char[] Separators = ['<', '>', '"', '\'', '&', '=', '\r', '\n'];
+
     private readonly Lock _gate = new();
     private long _secondAt;
     private int _looks;
 
     /// <inheritdoc/>
     public bool MayTouch(in PlannedRequest request) => index.Any && request.Question is null && index.Store.Hints.MayHaveIds
-        && !RequestPlanner.IsRead(request.Exchange.Request) && request.Match.Kind is PathKind.None or PathKind.Convention
+        && !RequestPlanner.IsRead(request.Exchange.Request) && IsUndescribed(request)
         && !AboutFinder.OnlyReads(request.Exchange, request.Profile);
 
     /// <inheritdoc/>
@@ -46,12 +50,13 @@ internal sealed class PassingRequests(
         var inPath = Encoding.ASCII.GetString(exchange.Path).Split('/').Reverse().Select(Uri.UnescapeDataString).ToList();
 
         // An upload is not held up, and nor is a body that its client sends only when the service asks for it.
+        var isJson = head.TryGet(KnownField.ContentType, out var type) && head.Value(type).IndexOf("json"u8) >= 0;
         var isSearched = head.Framing != BodyFraming.Chunked && head.ContentLength > 0 && !head.TryGet(KnownField.Expect, out _)
-            && !exchange.Body.IsTouched && head.TryGet(KnownField.ContentType, out var type) && head.Value(type).IndexOf("json"u8) >= 0;
+            && (isJson || (head.Method == HttpMethod.Post && head.ContentLength <= SearchedSizeMax));
         var body = isSearched ? await exchange.PeekBodyAsync(SearchedSizeMax) : default;
-        var ids = inPath.Concat(ValuesIn(body.Span[..Math.Min(body.Length, SearchedSizeMax)])).Distinct()
-            .Where(id => id.Length > 0 && index.Store.Hints.MayHaveId(request.Service, id)).Take(NamedMax).ToList();
-        return ids.Count == 0 ? null : () => LookAsync(request, ids, inPath);
+        var ids = inPath.Concat(WordsIn(body.Span[..Math.Min(body.Length, SearchedSizeMax)])).Distinct()
+            .Where(id => id.Length > 0 && index.Store.Hints.MayHaveId(request.Service, id)).ToList();
+        return ids.Count == 0 && !DeletesCollection(request) ? null : () => LookAsync(request, ids, inPath);
     }
 
     /// <inheritdoc/>
@@ -60,6 +65,20 @@ internal sealed class PassingRequests(
         if (request.Question is null && index.MayName(request.Service, request.Exchange.ResourcePath) && TryCount())
             _ = LookAfterNotFoundAsync(request.Service, request.Exchange.ResourcePath.ToArray()).IgnoringErrors();
     }
+
+    // A profile's path for items also matches a batch, such as POST /db/_bulk_docs.
+    private bool IsUndescribed(in PlannedRequest request) => request.Match.Kind is PathKind.None or PathKind.Convention
+        || (request.Match.Resource is { Traits.NamesAllSiteFields: false, Upload: null }
+            && (request.Exchange.Request.Method == HttpMethod.Post || DeletesCollection(request)));
+
+    private bool DeletesCollection(in PlannedRequest request) => request.Exchange.Request.Method == HttpMethod.Delete
+        && index.MayBeCollection(request.Service, request.Exchange.Path.TrimEnd((byte)'/'));
+
+    // An id may end a path, such as an object's key.
+    private static IEnumerable<string> WordsIn(ReadOnlySpan<byte> body) =>
+        (body.TrimStart(" \t\r\n"u8) is [(byte)'{' or (byte)'[', ..] ? ValuesIn(body)
+            : [.. Encoding.UTF8.GetString(body).Split(Separators)])
+        .SelectMany(static word => (string[])[word, word[(word.LastIndexOf('/') + 1)..]]);
 
     private static List<string> ValuesIn(ReadOnlySpan<byte> json)
     {
@@ -105,15 +124,17 @@ internal sealed class PassingRequests(
     {
         await Scheduling.Yield();
         using var deadline = context.DeadlineIn(Timeouts.UnrecognizedLookMs, context.Closing);
+        var (isDeletion, looksLeft) = (request.Exchange.Request.Method == HttpMethod.Delete, NamedMax);
         var named = from id in ids
                     from collection in index.Store.Hints.CollectionsWith(request.Service, id)
-                    let record = index.Store.AtItem(request.Service, IndexKeys.ItemPath(new(request.Service, collection, id), id))
-                    where record is { IsTerminating: false, LocalIds.Count: > 1 } && record.LocalIds.ContainsKey(context.Site)
-                    select (Record: record, IsDeleted: request.Exchange.Request.Method == Proto.Http.HttpMethod.Delete
-                        && inPath.Contains(id));
-        foreach (var (record, isDeleted) in named.DistinctBy(static one => one.Record.Key).Take(NamedMax))
+                    select (Record: index.Store.AtItem(request.Service, IndexKeys.ItemPath(new(request.Service, collection, id), id)),
+                        IsDeleted: isDeletion && inPath.Contains(id));
+        var members = DeletesCollection(request) ? index.ListCollection(request.Service, request.Exchange.Path.TrimEnd((byte)'/')) : [];
+        foreach (var (record, isDeleted) in named.Concat(members.Select(static one => (Record: (ReplicantRecord?)one.Record, true)))
+            .DistinctBy(static one => one.Record?.Key))
         {
-            var look = !deadline.Token.IsCancellationRequested && TryCount()
+            if (record is not { IsTerminating: false, LocalIds.Count: > 1 } || !record.LocalIds.ContainsKey(context.Site)) continue;
+            var look = looksLeft-- > 0 && !deadline.Token.IsCancellationRequested && TryCount()
                 ? LookAsUserAsync(request, record, isDeleted, deadline.Token)
                 : Task.FromResult(false);
             await look.IgnoringErrors();

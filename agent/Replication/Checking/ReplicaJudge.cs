@@ -129,19 +129,34 @@ internal sealed class ReplicaJudge
             site == _site ? _looks.Describe(own, verdictKey) : AsSeenHere(await _calls.AskAsync(site, key, verdictKey), group, key)));
         var comparable = Array.FindAll(looks, static look => look.IsComparable);
         var verdict = comparable.Length > 1 ? new Verdict(comparable) : null;
-        return (looks, new(verdict?.Finding)
+        var finding = verdict is null ? null : verdict.Finding ?? await CompareDataAsync(own);
+        return (looks, new(finding)
         {
             IsPostponed = Array.Exists(
                 looks, look => look.State == LookState.Busy && (verdict is null || group.BacklogOf(key).OpenAt(look.Site) == 0)),
             Verdict = verdict,
             Compared = [.. comparable.Select(static look => look.Site)],
-            Right = verdict?.Right ?? [],
+            Right = finding is { HasCulprit: false } ? [] : verdict?.Right ?? [],
         });
     }
 
-    // A site that was removed, and is in the mesh again, has missed changes whatever its baseline says. A new machine has no records.
-    private static SiteLook AsSeenHere(SiteLook look, ISiteGroup group, ReplicantKey key)
+    // Where each site's entity tag has changed, only the data say whether they have changed alike.
+    private async Task<Finding?> CompareDataAsync(Look own)
     {
+        if (!own.Note.Has(NoteMarks.Bulky) || own.Moved.Count == 0) return null;
+        var checks = await _checks.CompareAsync(own.Record, withData: false, isUnlimited: false, _context.Closing);
+        return checks.RemoveAll(static check => check.State != ReplicaState.Differs) is [var first, ..] differing
+            ? new([], [.. differing.Select(static check => check.Site)], first.Detail, HasCulprit: false) { Other = _site }
+            : null;
+    }
+
+    // A site that was removed, and is in the mesh again, has missed changes whatever its baseline says. A new machine has no records.
+    private SiteLook AsSeenHere(SiteLook look, ISiteGroup group, ReplicantKey key)
+    {
+        // A site that stays behind must not keep this one from finding its own drift.
+        var before = _context.Time.GetUtcNow().ToUnixTimeMilliseconds() - Bounds.SamplePauseMs;
+        if (group.BacklogOf(key).Queue.Any(open => open.IsOpenAt(look.Site) && open.AtUnixMs < before) && look.State == LookState.Busy)
+            return look with { State = LookState.Unknown };
         if (group.RemainingSites.Contains(look.Site))
             return look.IsComparable && group.BacklogOf(key).OpenAt(look.Site) > 0 ? look with { State = LookState.Busy } : look;
         var state = look.State switch

@@ -88,6 +88,17 @@ public sealed class ContentTests : CheckedShops
     }
 
     [Fact]
+    public async Task A_large_file_that_each_site_has_changed_in_its_own_way_has_no_right_site()
+    {
+        ServeTexts("application/octet-stream");
+        await PutAsync("&", "application/octet-stream", new string('a', Bounds.BodyMemorySizeMax + 1));
+        foreach (var site in Names) (_texts[site], _versions[site]) = (new string(site[^1], Bounds.BodyMemorySizeMax + 1), 7 + site[^1]);
+        await Sites.PassAsync(2 * RoundMs);
+        Assert.All(Names, site => Assert.Contains(VitalsAt(site).Findings, static one => !one.IsWrong && one.Fields == "its content"));
+        Assert.All(Names, site => Assert.DoesNotContain(VitalsAt(site).Findings, static one => one.IsWrong));
+    }
+
+    [Fact]
     public async Task A_small_file_that_is_replaced_by_a_large_one_is_wrong()
     {
         ServeTexts("text/plain");

@@ -140,6 +140,47 @@ public sealed class SweepTests : CheckedShops
         AssertFindings("Site1 differs /items/tea price");
     }
 
+    [Theory]
+    [InlineData("POST", "/batch", "application/xml", "<Delete><Key>shelf/item0</Key>*</Delete>")]
+    [InlineData("POST", "/items/_bulk", "application/json", "[{'id':'item0'}*]")]
+    [InlineData("DELETE", "/items/?recurse", "text/plain", "")]
+    public async Task A_batch_is_undone_in_none_of_its_replicas(string method, string path, string type, string body)
+    {
+        var names = Enumerable.Range(0, 12).Select(static number => $"item{number}").ToList();
+        foreach (var name in names) await CreateAsync(path: $"/items/{name}");
+        Sites["Site1"].Drift = DriftMode.Repair;
+        Sites["Site1"].Services["shop"] = asked =>
+        {
+            if (!asked.FirstLine.StartsWith($"{method} {path} ", StringComparison.Ordinal)) return At("Site1").RespondAsync(asked);
+            At("Site1").Items.Clear();
+            return Task.FromResult<string?>(SimulatedSites.Answer(200, "{}"));
+        };
+        var all = string.Concat(names.Select(name => type == "application/xml" ? $"<Key>shelf/{name}</Key>" : $",{{'id':'{name}'}}"));
+        var response = await Sites.WithTimeAsync(Sites["Site1"].AskAsync(
+            "shop", method, path, $"Content-Type: {type}\r\n", body.Replace("*", all, StringComparison.Ordinal).Replace('\'', '"')));
+        Assert.Contains("which is replicated, is gone", WarningsOf(response), StringComparison.Ordinal);
+        await Sites.PassAsync(2 * RoundMs);
+        AssertFindings(string.Join("; ", names.Select(static name => $"Site1 differs /items/{name}").Order(StringComparer.Ordinal)));
+        Assert.Empty(At("Site1").Items);
+    }
+
+    [Fact]
+    public async Task A_site_finds_its_own_drift_while_the_others_stay_behind()
+    {
+        await CreateAsync();
+        foreach (var site in Names.Skip(1))
+        {
+            Sites[site].Services["shop"] = asked => asked.FirstLine.StartsWith("PATCH", StringComparison.Ordinal)
+                ? Task.FromResult<string?>(SimulatedSites.Answer(503, "{}"))
+                : At(site).RespondAsync(asked);
+        }
+
+        await SendAsync("PATCH", Tea, "{'note':'black'}");
+        At("Site1").Items["tea"]["price"] = 9;
+        await Sites.PassAsync(2 * RoundMs);
+        Assert.Equal("Site1 wrong /items/tea price", FindingsAt("Site1"));
+    }
+
     [Fact]
     public async Task A_write_that_names_a_replica_and_leaves_it_alone_hides_no_culprit()
     {
