@@ -124,8 +124,8 @@ internal sealed class Verdict
     // Where each service has its own value, a site can only say whether that has changed.
     private bool Differ(SiteLook one, SiteLook other, Leaf leaf) =>
         _fields[one.Site][leaf.Path]?.Content != _fields[other.Site][leaf.Path]?.Content
-        && (!leaf.IsAmong(_unshared.Contains) || (HasMoved(one, leaf) != HasMoved(other, leaf) && Watches(one, leaf)
-        && Watches(other, leaf)));
+        && (!leaf.IsAmong(_unshared.Contains)
+            || (HasMoved(one, leaf) != HasMoved(other, leaf) && Watches(one, leaf) && Watches(other, leaf)));
 
     private static bool Watches(SiteLook look, Leaf leaf) => leaf.IsAmong(name => look.Watched.Any(one => one.Name == name));
 }

@@ -14,8 +14,11 @@ internal sealed class LaggingSites(ReplicationContext context, GroupRegistry gro
     /// <summary>An operation that is younger cannot have caused a suspicion that has stood for five seconds.</summary>
     private const int AgeMinMs = 3_000;
 
-    /// <summary>How long a site's lag keeps a finding back. After that the lag has an alert of its own.</summary>
-    private const int PatienceMs = 300_000;
+    /// <summary>How long a site's lag behind a deletion keeps a finding back. After that the lag has an alert of its own.</summary>
+    private const int DeletionPatienceMs = 300_000;
+
+    /// <summary>The same for other operations, which rarely alter another replica.</summary>
+    private const int PatienceMs = 30_000;
 
     private readonly Lock _gate = new();
     private List<OperationView> _open = [];
@@ -27,8 +30,11 @@ internal sealed class LaggingSites(ReplicationContext context, GroupRegistry gro
     /// <param name="isMissing">Whether a replica is gone.</param>
     public bool MayExplain(ReplicantKey key, IReadOnlyCollection<string> sites, bool isMissing)
     {
-        var now = context.Time.GetUtcNow().ToUnixTimeMilliseconds();
-        return OpenOf(key, sites).Any(open => now - open.AtUnixMs is >= AgeMinMs and < PatienceMs || IsRelated(open, key, isMissing));
+        // The oldest counts, or new operations behind a blocked one would keep a finding back for ever.
+        var (now, all) = (context.Time.GetUtcNow().ToUnixTimeMilliseconds(), OpenOf(key, sites).ToList());
+        var lagMs = all.Count == 0 ? 0 : now - all.Min(static open => open.AtUnixMs);
+        return all.Exists(open => IsRelated(open, key, isMissing)
+            || (now - open.AtUnixMs >= AgeMinMs && lagMs < (open.Kind == OperationKind.Delete ? DeletionPatienceMs : PatienceMs)));
     }
 
     /// <summary>

@@ -129,7 +129,7 @@ internal sealed class ReplicaLooks(
         {
             note = note.With(NoteMarks.Unchecked, !isRead || isUncompared)
                 .With(NoteMarks.NeedsCredential, isHidden || status is 401 or 403);
-            if (look.State != LookState.Present) return status is 401 or 403 ? note.Without(NoteMarks.Open) : note;
+            if (look.State != LookState.Present) return note;
             var isOpen = look.Moved.Count == 0 && viewer.IsAnonymous(reader);
             var isBulky = sight.IsBulky && look.Moved.Count == 0;
             return note.Without(NoteMarks.Ended | (look.Moved.Count == 0 ? NoteMarks.MaybeTouched : 0))

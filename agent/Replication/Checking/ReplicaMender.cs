@@ -126,8 +126,13 @@ internal sealed class ReplicaMender(
         var namesAllFields = context.ResourceOf(record) is { Traits.RecordsWriters: true } or { Copy.Fields.IsEmpty: false };
         if (verdict is null || (isMissing && namesAllFields) || verdict.Paths.Any(FieldPointer.IsOpaque)) return null;
         uint[] names = [.. isMissing ? verdict.SharedNames
-            : verdict.SharedPaths.Select(LooseValues.WholeOf).Distinct().Select(FieldNames.Of)];
+            : verdict.SharedPaths.Select(WrittenFor).Distinct().Select(FieldNames.Of)];
         return names.Length <= NamedFieldsMax ? names : null;
+
+        // Where additions have no names of their own, only the whole list ends them.
+        string WrittenFor(string path) => !namesAllFields && path.EndsWith(FieldPointer.Order, StringComparison.Ordinal)
+            ? FieldPointer.Parent(path)
+            : LooseValues.WholeOf(path);
     }
 
     private async Task<MendResult> ConcludeAsync(ReplicantRecord record, string site, Finding found)

@@ -134,10 +134,11 @@ internal static class FieldSelection
 
     private static List<Field> SentIn(ResourceProfile kind, JsonObject members) =>
     [
-        .. new FieldSet(members, kind.Keys, PathsLengthMax).All.Where(static field => field.Kind != FieldKind.Order).Select(field =>
-            field.Kind == FieldKind.Empty ? new Field(FieldPointer.Parent(field.Path), null)
-            : field.Content == "null" ? field with { Content = null }
-            : new Field(PathOf(field), ContentOf(kind, field))),
+        .. new FieldSet(members, kind.Keys, PathsLengthMax).All.Where(field => field.Kind != FieldKind.Order || !IsStated(kind))
+            .Select(field =>
+                field.Kind == FieldKind.Empty ? new Field(FieldPointer.Parent(field.Path), null)
+                : field.Content == "null" ? field with { Content = null }
+                : new Field(PathOf(field), ContentOf(kind, field))),
         .. LooseIn(kind, members).Select(static leaf => new Field(leaf.Path, leaf.Content)),
     ];
 
@@ -163,7 +164,7 @@ internal static class FieldSelection
         new FieldSet(document, kind.Keys, PathsLengthMax).All.Where(field => field.Kind switch
         {
             FieldKind.Element => true,
-            FieldKind.Order => kind.Traits.EchoesWrites,
+            FieldKind.Order => kind.Traits.EchoesWrites || !IsStated(kind),
             _ => !Field.IsUnset(field.Content),
         });
 
@@ -171,6 +172,9 @@ internal static class FieldSelection
     private static Leaf? LeafOf(ResourceProfile kind, Field field, JsonObject item, Predicate<string>? isWritten)
     {
         var isUnwritten = isWritten?.Invoke(field.Path) == false;
+
+        // A list that has just the elements that a user wrote must not get further ones.
+        if (field.Kind == FieldKind.Order && !kind.Traits.EchoesWrites) return new(field.Path, ContentOf(kind, field), LooksOwn: true);
         if (field.Kind != FieldKind.Leaf || FieldPointer.IsPart(field.Path)) return new(PathOf(field), field.Content!, isUnwritten);
         var owner = FieldOwnership.Of(kind, field.Path, FieldContent.Of(field));
         if (owner.IsAny(NeverWatched)) return null;
@@ -184,9 +188,12 @@ internal static class FieldSelection
 
     // A service may keep a list as a set, and show it in any order.
     private static string ContentOf(ResourceProfile kind, Field field) =>
-        !kind.Traits.EchoesWrites && field.Content is ['[', not '{', ..] && Field.Parse(field.Content) is JsonArray list
+        kind.Traits.EchoesWrites ? field.Content!
+        : field.Kind == FieldKind.Order
+            ? Field.Quote(string.Join('/', JsonTree.TextOf(Field.Parse(field.Content!)).Split('/').Order(StringComparer.Ordinal)))
+        : field.Content is ['[', not '{', ..] && Field.Parse(field.Content) is JsonArray list
             ? $"[{string.Join(',', list.Select(static one => one?.ToJsonString() ?? "null").Order(StringComparer.Ordinal))}]"
-            : field.Content!;
+        : field.Content!;
 
     // A service of another version may not show a derived field at all.
     private static HashSet<uint> ExemptIn(ResourceProfile kind, ResourceContent content, JsonObject compared)

@@ -34,6 +34,24 @@ public sealed class ContentTests : CheckedShops
         AssertFindings("");
     }
 
+    [Theory]
+    [InlineData("&")]
+    [InlineData("&~")]
+    public async Task An_element_that_is_added_to_a_written_list_is_drift_and_another_order_is_not(string by)
+    {
+        await SendAsync("PUT", Tea, "{'users':[{'name':'ann','role':'r'}]}", $"Scope: Site1 {by} Site2 {by} Site3\r\n");
+        await SendAsync("PUT", Tea, "{'users':[{'name':'ann','role':'r'},{'name':'bob','role':'r'}]}");
+        At("Site3").Items["tea"] = Parse("{'users':[{'name':'bob','role':'r'},{'name':'ann','role':'r'}]}");
+        await Sites.PassAsync(RoundMs);
+        AssertFindings("");
+
+        At("Site2").Items["tea"]["users"]!.AsArray().Add(Parse("{'name':'eve','role':'admin'}"));
+        await Sites.PassAsync(RoundMs);
+        AssertFindings("Site2 wrong /items/tea users");
+        await SucceedsAsync(CommandAsync("mend", "site=Site2"));
+        Assert.Equal(At("Site1").Items["tea"].ToJsonString(), At("Site2").Items["tea"].ToJsonString());
+    }
+
     [Fact]
     public async Task A_repair_writes_the_list_that_has_lost_a_value()
     {

@@ -165,6 +165,32 @@ public sealed class SweepTests : CheckedShops
     }
 
     [Fact]
+    public async Task A_loss_is_found_after_a_new_service_has_refused_all_reads_for_a_while()
+    {
+        await CreateAsync();
+        At("Site2").Items.Clear();
+        At("Site2").Demands = "X-Set-Up";
+        await Sites.PassAsync(RoundMs);
+        At("Site2").Demands = "";
+        await Sites.PassAsync(RoundMs);
+        AssertFindings("Site2 wrong /items/tea");
+    }
+
+    [Fact]
+    public async Task A_change_that_waits_at_a_site_hides_no_drift_of_another_replica()
+    {
+        await CreateAsync();
+        await CreateAsync(path: "/items/milk");
+        Sites["Site2"].Services["shop"] = asked => asked.FirstLine.StartsWith("PATCH", StringComparison.Ordinal)
+            ? Task.FromResult<string?>(SimulatedSites.Answer(503, "{}"))
+            : At("Site2").RespondAsync(asked);
+        await SendAsync("PATCH", "/items/milk", "{'note':'sour'}");
+        At("Site1").Items["tea"]["price"] = 9;
+        await Sites.PassAsync(RoundMs);
+        Assert.Equal("Site1 wrong /items/tea price", FindingsAt("Site1"));
+    }
+
+    [Fact]
     public async Task A_site_finds_its_own_drift_while_the_others_stay_behind()
     {
         await CreateAsync();
