@@ -138,7 +138,7 @@ public sealed class MergeStoryTests
         var story = Passes([Create, Cut(4, 3, 2), Cut(4, 3, 1, seconds: 4), Ask(5, 2, Verb.Set), Cut(6, 1, 2), Lose(7), Cut(15, 1, 2)]);
 
         // The repair that ends each world is the agent's own write.
-        Assert.DoesNotContain($"to {MergeHistory.Agent}", story.Split("past the agent")[0], StringComparison.Ordinal);
+        Assert.DoesNotContain($"to {MergeHistory.Agent}", story.Split("the trial of")[0], StringComparison.Ordinal);
     }
 
     [Fact]
