@@ -51,11 +51,17 @@ internal enum NoteMarks
 
     /// <summary>A user has written headers with it that the service keeps, and a copy does not send.</summary>
     WithHeaders = 8192,
+
+    /// <summary>An operation below the replica, which no profile describes, may have been an action that has changed it.</summary>
+    MaybeActedOn = 16384,
 }
 
 /// <summary>A site's baseline of its replica, and its finding on the replicant. It lies in the record, and no other site gets it.</summary>
 internal sealed record ReplicaNote
 {
+    /// <summary>The marks that end when a look finds the replica as its baseline has it.</summary>
+    public const NoteMarks Doubts = NoteMarks.MaybeTouched | NoteMarks.MaybeActedOn;
+
     private const byte Format = 1;
 
     public static ReplicaNote Empty { get; } = new();

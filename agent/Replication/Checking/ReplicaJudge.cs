@@ -235,7 +235,7 @@ internal sealed class ReplicaJudge
     {
         if (!own.IsSuspect || _looks.IsIncomplete(own.Record)) return false;
         if (own.Note.Has(NoteMarks.Touched)) return own.State != LookState.Present || own.Moved.Count > 0;
-        if (own.Note.Has(NoteMarks.Unsure)) return false;
+        if (own.Note.Has(NoteMarks.Unsure) || (own.Note.Has(NoteMarks.MaybeActedOn) && own.Moved.Count > 0)) return false;
         if (own.Fields is not { } fields || own.Note.LacksEffect) return true;
         var seesAll = own.Note.Has(NoteMarks.Open) || Principal.HasOperators(_context.ProfileOf(own.Record.Key));
         return _looks.IsTrusted(own) && own.Moved.Any(name => seesAll || fields.PathOf(name) is not null);
@@ -269,7 +269,7 @@ internal sealed class ReplicaJudge
 
     private ReplicaNote Renewed(Look own, Verdict? verdict)
     {
-        var note = own.Note.Without(NoteMarks.Unsure | NoteMarks.Leads | NoteMarks.Touched | NoteMarks.MaybeTouched) with
+        var note = own.Note.Without(NoteMarks.Unsure | NoteMarks.Leads | NoteMarks.Touched | ReplicaNote.Doubts) with
         {
             Suspected = "",
         };

@@ -132,7 +132,7 @@ internal sealed class ReplicaLooks(
             if (look.State != LookState.Present) return note;
             var isOpen = look.Moved.Count == 0 && viewer.IsAnonymous(reader);
             var isBulky = sight.IsBulky && look.Moved.Count == 0;
-            return note.Without(NoteMarks.Ended | (look.Moved.Count == 0 ? NoteMarks.MaybeTouched : 0))
+            return note.Without(NoteMarks.Ended | (look.Moved.Count == 0 ? ReplicaNote.Doubts : 0))
                 .With((isOpen ? NoteMarks.Open : 0) | (isBulky ? NoteMarks.Bulky : 0));
         }
     }

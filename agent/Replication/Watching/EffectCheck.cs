@@ -86,6 +86,7 @@ internal sealed class EffectCheck(
             return result;
         }
 
+        NoteParent(operation);
         if (ReplicaOf(job, done) is not { } record) return result;
         if (operation.Kind == OperationKind.Delete) return await _deletions.CheckAsync(attempt, record, done);
         if (!operation.IsRepair()) return new(await CheckAsync(job, done, record, before));
@@ -110,6 +111,15 @@ internal sealed class EffectCheck(
         var isUnsure = sight.Fields is null ? !sight.IsBulky : baseline.MovedIn(after).Count > 0;
         Store(record.Key, (note with { Fields = baseline.Fields }).With(isUnsure ? NoteMarks.Unsure : 0), atUnixMs, sight.Fields);
         if (isUnsure || note.Finding is not null) Suspect(record.Key);
+    }
+
+    // All sites execute such an action, so only a comparison can tell its work from drift.
+    private void NoteParent(DecodedOperation operation)
+    {
+        if (!operation.ResourceProfile!.Collection.IsConvention) return;
+        var item = FieldPointer.Parent(operation.Replicant.Collection.TrimEnd('/'));
+        var parent = new ReplicantKey(operation.Replicant.Service, FieldPointer.Parent(item), FieldPointer.LastSegment(item));
+        if (parent.Collection.Length > 0) notes.Edit(parent, static note => note.With(NoteMarks.MaybeActedOn));
     }
 
     // Without this read, drift would pass for the work of the change. After a first attempt the replica may have the change already.

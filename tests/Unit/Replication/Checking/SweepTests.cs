@@ -164,6 +164,29 @@ public sealed class SweepTests : CheckedShops
         Assert.Empty(At("Site1").Items);
     }
 
+    [Theory]
+    [InlineData("&")]
+    [InlineData("&~")]
+    public async Task An_undescribed_action_is_no_drift_at_a_site_that_is_then_cut_off(string by)
+    {
+        await CreateAsync(by);
+        foreach (var site in Names)
+        {
+            Sites[site].Services["shop"] = asked =>
+            {
+                if (!asked.FirstLine.StartsWith($"POST {Tea}/halve", StringComparison.Ordinal)) return At(site).RespondAsync(asked);
+                At(site).Items["tea"]["price"] = 3;
+                return Task.FromResult<string?>(SimulatedSites.Answer(200, "{}"));
+            };
+        }
+
+        await SendAsync("POST", $"{Tea}/halve", headers: $"Scope: Site1 {by} Site2 {by} Site3\r\n");
+        Assert.Equal("3 3 3", Prices());
+        Sites.Down.UnionWith(["Site2", "Site3"]);
+        await Sites.PassAsync(RoundMs);
+        Assert.Equal("", FindingsAt("Site1"));
+    }
+
     [Fact]
     public async Task A_loss_is_found_after_a_new_service_has_refused_all_reads_for_a_while()
     {
