@@ -87,7 +87,10 @@ internal sealed class ReplicaSweep
     {
         if (!_index.Expected.IsRecovered || _context.Mesh.Sites.Named(_context.Site) is not { } self) return;
         var hasReturned = NoteReturned();
-        foreach (var name in self.Services.Keys.Union(self.Troubles.Keys).Where(name => _modeOf(name) != DriftMode.Off))
+
+        // Sorted, since the order of an immutable dictionary differs between processes, and a simulated seed must not.
+        var names = self.Services.Keys.Union(self.Troubles.Keys).Order(StringComparer.Ordinal);
+        foreach (var name in names.Where(name => _modeOf(name) != DriftMode.Off))
         {
             if (!_services.TryGetValue(name, out var service))
             {

@@ -33,6 +33,7 @@ internal sealed class ReplicaVerifier
     private readonly Func<ReplicantRecord, Task> _restoreShare;
     private readonly WorkQueue<ReplicantKey> _lapsed;
     private readonly WorkQueue<ReplicantKey> _others;
+    private readonly WorkQueue<UnverifiedReplica> _shares;
     private readonly ConcurrentDictionary<ReplicantKey, bool> _foundWrong = new();
     private int _added;
 
@@ -49,6 +50,9 @@ internal sealed class ReplicaVerifier
 
         // Operations wait for the replicas that have lapsed, so those do not queue behind the others.
         (_lapsed, _others) = (context.NewQueue<ReplicantKey>(VerifyAsync), context.NewQueue<ReplicantKey>(VerifyAsync));
+
+        // Restoring a share waits for other sites, so no look queues behind that.
+        _shares = context.NewQueue<UnverifiedReplica>(RestoreShareAsync);
     }
 
     private string Site => _context.Site;
@@ -65,6 +69,7 @@ internal sealed class ReplicaVerifier
 
         _lapsed.Tick();
         _others.Tick();
+        _shares.Tick();
     }
 
     private async Task<WorkResult> VerifyAsync(ReplicantKey key)
@@ -120,10 +125,18 @@ internal sealed class ReplicaVerifier
         if (IsLeaving(group, record)) return WorkResult.Poll;
 
         // The comparison leaves shares out. The operation that restores this site's share must not wait for this verification.
-        if (replica.HasLapsed && found?.Status != ServiceResult.NoReplica && record is { Shares.Length: > 0 }) await _restoreShare(record);
-
         _foundWrong.TryRemove(replica.Key, out _);
-        return Forget(replica);
+        if (!replica.HasLapsed || found?.Status == ServiceResult.NoReplica || record is not { Shares.Length: > 0 }) return Forget(replica);
+        _shares.Add(replica);
+        return WorkResult.Done;
+    }
+
+    private async Task<WorkResult> RestoreShareAsync(UnverifiedReplica replica)
+    {
+        if (_index.Unverified.Find(replica.Key) is null) return WorkResult.Done;
+        if (_index.Find(replica.Key) is { } record) await _restoreShare(record);
+        if (!_index.Unverified.Remove(replica)) _lapsed.Add(replica.Key);
+        return WorkResult.Done;
     }
 
     private WorkResult Forget(UnverifiedReplica replica) => _index.Unverified.Remove(replica) ? WorkResult.Done : WorkResult.Poll;
