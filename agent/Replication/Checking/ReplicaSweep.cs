@@ -85,7 +85,7 @@ internal sealed class ReplicaSweep
 
     public void Tick()
     {
-        if (!_index.Expected.IsRecovered || _context.Mesh.Sites.Named(_context.Site) is not { } self) return;
+        if (_index.Expected.IsRecovering || _context.Mesh.Sites.Named(_context.Site) is not { } self) return;
         var hasReturned = NoteReturned();
 
         // Sorted, since the order of an immutable dictionary differs between processes, and a simulated seed must not.

@@ -45,7 +45,7 @@ internal sealed class TableRecovery(ResourceIndex index, ReplicaGroups groups, R
             await _replayed.OrCancelled(Bound, context.Time, context.Closing);
             if (index.ExpectedAt(service, path.Span) is not { } expected || groups.Find(expected.Group) is not { } runner) return null;
             var waitMs = context.TimeoutMs(Bounds.RecoveryTimeMaxMs, 6, runner.Founding.Sites);
-            if (expected.Undecided is { } create) return isRead ? null : await WhyUndecidedAsync(runner, create, waitMs);
+            if (expected.Undecided is { } create) return isRead ? null : await WhyUndecidedAsync(runner, create, expected, waitMs);
 
             var reason = await runner.WhyNotRecoveredAsync(TimeSpan.FromMilliseconds(waitMs));
 
@@ -65,13 +65,16 @@ internal sealed class TableRecovery(ResourceIndex index, ReplicaGroups groups, R
         }
     }
 
-    private async Task<string?> WhyUndecidedAsync(GroupRunner runner, OperationId create, int waitMs)
+    private async Task<string?> WhyUndecidedAsync(GroupRunner runner, OperationId create, Expectation expected, int waitMs)
     {
         using var deadline = context.DeadlineIn(waitMs, context.Closing);
-        await runner.WaitAsync(create, state => state.Decision is not null || IsInDoubt(state), deadline.Token).IgnoringErrors();
-        return runner.Read(state => !state.TryFind(create, out var found) || found.Decision is not null ? null
+        await runner.WaitAsync(create, state => IsRecorded(state) || IsInDoubt(state), deadline.Token).IgnoringErrors();
+        return runner.Read(state => !state.TryFind(create, out var found) || IsRecorded(found) ? null
             : IsInDoubt(found) ? $"its create is in doubt: resolve operation {create}, or use the scope 'here' for this site's resource"
-            : $"operation {create} may have created it here, and is not decided yet: 'cheops operations' tells why");
+            : $"operation {create} may have created it here, and is not {(expected.IsFollowed ? "recorded" : "decided")} yet: "
+                + "'cheops operations' tells why");
+
+        bool IsRecorded(OperationState state) => UndecidedCreates.IsRecorded(state, context.Site, expected.IsFollowed);
 
         bool IsInDoubt(OperationState state) => state.StepAt(context.Site) == SiteStep.InDoubt;
     }

@@ -9,13 +9,17 @@ namespace Cheops.Agent.Replication.Index;
 /// <param name="Group">The group whose log has the replicant.</param>
 /// <param name="HasAnotherId">Whether this site's service knows the replica by another id than the path has.</param>
 /// <param name="Undecided">The create whose decision tells whether it is a replicant; null when the recovery tells.</param>
-internal sealed record Expectation(GroupId Group, bool HasAnotherId, OperationId? Undecided);
+internal sealed record Expectation(GroupId Group, bool HasAnotherId, OperationId? Undecided)
+{
+    /// <summary>Whether that create is decided, and only this site's result is not recorded yet.</summary>
+    public bool IsFollowed { get; init; }
+}
 
 /// <summary>The paths of replicants that the table may still lack after a start, since it is only as new as its last checkpoint.</summary>
 /// <remarks>
 /// While committed entries are replayed, every item of a kind that may be shared is expected. After that, only the replicants in the
 /// rest of the logs are, until a quorum has said how far those are committed. At any time, what this site has just created is expected
-/// until its group has decided.
+/// until its group has recorded that.
 /// </remarks>
 internal sealed class ExpectedReplicants(ProfileSet profiles)
 {
@@ -39,16 +43,21 @@ internal sealed class ExpectedReplicants(ProfileSet profiles)
     public void Expect(GroupId group, ReplicantKey key, string localId, OperationId? undecided = null)
     {
         var byMetaId = new Expectation(group, HasAnotherId: localId.Length > 0 && localId != key.MetaId, undecided);
-        ImmutableInterlocked.AddOrUpdate(
-            ref _expected, NameOf(key, key.MetaId), byMetaId, (_, known) => localId.Length > 0 ? byMetaId : known with { Group = group });
+        ImmutableInterlocked.AddOrUpdate(ref _expected, NameOf(key, key.MetaId), byMetaId, (_, known) =>
+            localId.Length > 0 ? byMetaId : known with { Group = group, Undecided = undecided ?? known.Undecided });
         if (!byMetaId.HasAnotherId) return;
         var byLocalId = new Expectation(group, HasAnotherId: false, undecided);
         ImmutableInterlocked.Update(ref _expected, expected => expected.SetItem(NameOf(key, localId), byLocalId));
     }
 
-    /// <summary>Ends the expectations of a group: its replicants are in the table, or will not come.</summary>
-    public void Forget(GroupId group) => ImmutableInterlocked.Update(
-        ref _expected, expected => expected.RemoveRange(expected.Where(pair => pair.Value.Group == group).Select(pair => pair.Key)));
+    /// <summary>Expects the replica that this site has made after another site's decision, under the key's id.</summary>
+    public void ExpectFollowed(GroupId group, ReplicantKey local, OperationId create) => ImmutableInterlocked.Update(
+        ref _expected,
+        expected => expected.SetItem(NameOf(local, local.MetaId), new(group, HasAnotherId: false, create) { IsFollowed = true }));
+
+    /// <summary>Ends a group's recovery: its replicants are in the table, or will not come. Undecided creates stay expected.</summary>
+    public void Forget(GroupId group) => ImmutableInterlocked.Update(ref _expected, expected => expected.RemoveRange(
+        expected.Where(pair => pair.Value.Group == group && pair.Value.Undecided is null).Select(pair => pair.Key)));
 
     /// <summary>Ends the expectation of one replicant.</summary>
     public void Forget(ReplicantKey key, string localId) =>

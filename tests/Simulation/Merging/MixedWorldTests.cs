@@ -50,6 +50,18 @@ public sealed class MixedWorldTests
     }
 
     [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_change_without_a_scope_waits_for_a_create_that_a_crash_has_left_undecided(bool isCutOff)
+    {
+        Step[] cuts = isCutOff ? [CutOff("Site2"), CutOff("Site3")] : [];
+        var act = Set(2, 5_000, "Site1", "increment") with { Verb = Verb.Act };
+        Passes("&", Dialect.Cluster, [Create, new CrashAtWrite(1_001, "Site1", 0, 1_000), act, .. cuts]);
+
+        static Cut CutOff(string from) => new(1_800, "Site1", from, BothWays: true, 12_000, 0);
+    }
+
+    [Theory]
     [InlineData("Site1")]
     [InlineData("Site2")]
     public void A_replicant_does_not_become_one_copy_beside_a_change_with_only(string commanded)

@@ -30,6 +30,9 @@ internal sealed class GroupStart(GroupFounding founding, GroupRunnerParts parts,
         {
             case ProposedEntry { Operation: { Kind: OperationKind.Create } create }:
                 _creates[create.Id] = create.Replicant;
+
+                // The site that a request has entered decides it, and may have executed it.
+                if (create.Origin == parts.Site) Expect(create.Id, "", "", "");
                 break;
             case OpeningEntry { Record: { } record } opening:
                 ExpectCopied(record, opening.Move, opening.Copies);

@@ -1,16 +1,21 @@
 using Cheops.Agent.Replication.Consensus.State;
 using Cheops.Agent.Replication.Execution.Jobs;
+using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Consensus.Groups;
 
 /// <summary>
-/// The creates that this site's service has executed or may have, and whose decisions the group has not recorded yet. The index expects
+/// The creates that this site's service has executed or may have, and whose results the group has not recorded yet. The index expects
 /// their resources meanwhile, since a change without a scope would reach this site alone. The group's lock guards this class.
 /// </summary>
 internal sealed class UndecidedCreates(GroupId id, GroupRunnerParts parts, GuardedState group)
 {
-    private readonly Dictionary<OperationId, (ReplicantKey Key, string LocalId)> _expected = [];
+    private readonly Dictionary<OperationId, (ReplicantKey Key, string LocalId, bool IsFollowed)> _expected = [];
+
+    /// <summary>Whether the group has recorded what an expectation waits for.</summary>
+    public static bool IsRecorded(OperationState create, string site, bool isFollowed) =>
+        create.Decision is not null && !(isFollowed && create.StepAt(site) == SiteStep.Pending);
 
     /// <param name="create">An operation of this site.</param>
     /// <param name="outcome">Its outcome; null while there is none.</param>
@@ -21,19 +26,28 @@ internal sealed class UndecidedCreates(GroupId id, GroupRunnerParts parts, Guard
         Remove(create.Id);
         var key = create.Key.MetaId.Length > 0 ? create.Key : create.Key with { MetaId = outcome?.MetaId ?? "" };
         var mayExist = outcome is null or { Kind: OutcomeKind.Done or OutcomeKind.InDoubt };
-        if (create.Decision is not null || key.MetaId.Length == 0 || !mayExist) return;
+        if (key.MetaId.Length == 0 || !mayExist) return;
 
         var localId = outcome?.Result.LocalId ?? "";
-        _expected[create.Id] = (key, localId);
-        parts.Index.Expected.Expect(id, key, localId, undecided: create.Id);
+        if (create.Decision is null)
+        {
+            _expected[create.Id] = (key, localId, false);
+            parts.Index.Expected.Expect(id, key, localId, undecided: create.Id);
+        }
+        else if (localId.Length > 0 && localId != key.MetaId && !IsRecorded(create, parts.Site, isFollowed: true))
+        {
+            // The table has the replicant by its meta-id, but not yet by the id that this site's service has given.
+            _expected[create.Id] = (key with { MetaId = localId }, localId, true);
+            parts.Index.Expected.ExpectFollowed(id, key with { MetaId = localId }, create.Id);
+        }
     }
 
     /// <summary>Must follow every change of the group's state that the table has taken.</summary>
     public void RemoveDecided()
     {
-        foreach (var create in _expected.Keys)
+        foreach (var (create, known) in _expected)
         {
-            if (!group.Now.TryFind(create, out var state) || state.Decision is not null) Remove(create);
+            if (!group.Now.TryFind(create, out var state) || IsRecorded(state, parts.Site, known.IsFollowed)) Remove(create);
         }
     }
 
