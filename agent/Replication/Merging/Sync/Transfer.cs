@@ -61,6 +61,7 @@ internal sealed record Transfer(VersionVector Seen, VersionVector Since, Immutab
     public bool ApplyTo(RecordStore store)
     {
         var forgotten = new Dictionary<ReplicantKey, VersionVector>();
+        var madeSince = new Dictionary<ReplicantKey, Replica?>();
         store.Transact(() =>
         {
             if (!store.Seen.Covers(Since) || store.Seen.Covers(Seen)) return;
@@ -71,16 +72,26 @@ internal sealed record Transfer(VersionVector Seen, VersionVector Since, Immutab
                 {
                     forgotten[item.Key] = own.Passed.With(store.SlotOf(item.Key).Record.ProgressOf(store.Site).Passed)
                         .With(forgotten.GetValueOrDefault(item.Key, VersionVector.Empty));
+                    var replica = madeSince.GetValueOrDefault(item.Key, store.SlotOf(item.Key).Record.ReplicaOf(store.Site));
+                    madeSince[item.Key] = IsMadeSince(own, replica) ? replica : null;
                 }
 
                 if (Unchanged is null && !store.Seen.Covers(item.Dot)) store.Apply(item);
             }
 
             if (Unchanged is not null) Join(store);
+
+            // New data number their facts from the start, so a forgotten replica may have displaced the one that exists.
+            foreach (var (key, replica) in madeSince.Where(static one => one.Value is not null))
+                store.Edit(key, edit => edit.Replica = replica);
             if (forgotten.Count > 0) DataLoss.Note(store, forgotten);
         });
         return forgotten.Count > 0;
     }
+
+    // A forgotten report cannot be newer than a replica that the sender lacks, or whose create that report has not passed.
+    private bool IsMadeSince(SiteProgress forgotten, Replica? replica) =>
+        replica is not null && !(Seen.Covers(replica.Dot) && replica.Creates.All(forgotten.Passed.Covers));
 
     private static long HashOf(ReplicantKey key) =>
         BinaryPrimitives.ReadInt64LittleEndian(SHA256.HashData(new EntryWriter().Put(key).Written.Span));
