@@ -115,19 +115,9 @@ internal sealed class SiteClient(
 
     private async ValueTask<Call> TryExaminedAsync(PlannedRequest request)
     {
-        Func<Task>? look;
-        try
-        {
-            look = await Passing!.ExamineAsync(request);
-        }
-        catch (IOException)
-        {
-            request.Exchange.NoteClientGone();
-            return new Call(request.Exchange, problem: null);
-        }
-
-        var call = await TryHereAsync(request);
-        if (look is not null && call is { HasAnswer: true, Outcome.Status: < 300 }) await look();
+        var (examined, look) = Passing!.Examine(request);
+        var call = await TryHereAsync(examined);
+        if (call is { HasAnswer: true, Outcome.Status: < 300 }) await look();
         return call;
     }
 

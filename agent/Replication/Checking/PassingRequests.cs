@@ -1,5 +1,3 @@
-using System.Text;
-using System.Text.Json;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Headers;
 using Cheops.Agent.Calls.Sites;
@@ -11,8 +9,6 @@ using Cheops.Agent.Replication.Instance.Credentials;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Requests;
 using Cheops.Agent.Support;
-using Cheops.Proto;
-using Cheops.Proto.Http;
 using Cheops.Proto.Operations;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
@@ -25,14 +21,8 @@ namespace Cheops.Agent.Replication.Checking;
 internal sealed class PassingRequests(
     ReplicationContext context, ResourceIndex index, LocalInstance instance, ReplicaLooks looks, Suspicions suspicions) : IPassingRequests
 {
-    /// <summary>Most bytes of a body that are searched for ids.</summary>
-    private const int SearchedSizeMax = 64 * 1024;
-
     /// <summary>Most replicas that are looked at for one write.</summary>
     private const int NamedMax = 8;
-
-    /// <summary>What stands around a value in XML or in a form.</summary>
-    private static readonly char[] Separators = ['<', '>', '"', '\'', '&', '=', '\r', '\n'];
 
     private readonly Lock _gate = new();
     private long _secondAt;
@@ -44,19 +34,13 @@ internal sealed class PassingRequests(
         && !AboutFinder.OnlyReads(request.Exchange, request.Profile);
 
     /// <inheritdoc/>
-    public async ValueTask<Func<Task>?> ExamineAsync(PlannedRequest request)
+    public (PlannedRequest Request, Func<ValueTask> Look) Examine(in PlannedRequest request)
     {
-        var (exchange, head) = (request.Exchange, request.Exchange.Request);
-        var inPath = Encoding.ASCII.GetString(exchange.Path).Split('/').Reverse().Select(Uri.UnescapeDataString).ToList();
-
-        // An upload is not held up, and nor is a body that its client sends only when the service asks for it.
-        var isJson = head.TryGet(KnownField.ContentType, out var type) && head.Value(type).IndexOf("json"u8) >= 0;
-        var isSearched = head.Framing != BodyFraming.Chunked && head.ContentLength > 0 && !head.TryGet(KnownField.Expect, out _)
-            && (isJson || (head.Method == HttpMethod.Post && head.ContentLength <= SearchedSizeMax));
-        var body = isSearched ? await exchange.PeekBodyAsync(SearchedSizeMax) : default;
-        var ids = inPath.Concat(WordsIn(body.Span[..Math.Min(body.Length, SearchedSizeMax)])).Distinct()
-            .Where(id => id.Length > 0 && index.Store.Hints.MayHaveId(request.Service, id)).ToList();
-        return ids.Count == 0 && !DeletesCollection(request) ? null : () => LookAsync(request, ids, inPath);
+        var (examined, named) = (request, new NamedIds(index.Store.Hints, request));
+        return (named.Watch(request), () =>
+            named.All() is var ids && (ids.Count > 0 || DeletesCollection(examined))
+                ? new(LookAsync(examined, ids, named.InPath))
+                : default);
     }
 
     /// <inheritdoc/>
@@ -73,32 +57,6 @@ internal sealed class PassingRequests(
 
     private bool DeletesCollection(in PlannedRequest request) => request.Exchange.Request.Method == HttpMethod.Delete
         && index.MayBeCollection(request.Service, request.Exchange.Path.TrimEnd((byte)'/'));
-
-    // An id may end a path, such as an object's key.
-    private static IEnumerable<string> WordsIn(ReadOnlySpan<byte> body) =>
-        (body.TrimStart(" \t\r\n"u8) is [(byte)'{' or (byte)'[', ..] ? ValuesIn(body)
-            : [.. Encoding.UTF8.GetString(body).Split(Separators)])
-        .SelectMany(static word => (string[])[word, word[(word.LastIndexOf('/') + 1)..]]);
-
-    private static List<string> ValuesIn(ReadOnlySpan<byte> json)
-    {
-        var reader = new Utf8JsonReader(json, isFinalBlock: false, default);
-        var values = new List<string>();
-        try
-        {
-            while (reader.Read())
-            {
-                if (reader.TokenType is JsonTokenType.String or JsonTokenType.Number && reader.ValueSpan.Length <= Bounds.LocalIdSizeMax)
-                    values.Add(reader.ValueIsEscaped ? reader.GetString()! : Encoding.UTF8.GetString(reader.ValueSpan));
-            }
-        }
-        catch (Exception e) when (e is JsonException or InvalidOperationException)
-        {
-            // The service judges the body.
-        }
-
-        return values;
-    }
 
     // These looks share the rate of a fast round, so that clients cannot multiply the load on a service.
     private bool TryCount()

@@ -14,7 +14,7 @@ internal sealed class LookBesideDeletion(IPassingRequests passing) : IWriteStep
 
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
-        if (await passing.ExamineAsync(write.Request) is { } look) await look();
+        await passing.Examine(write.Request).Look();
         return null;
     }
 }

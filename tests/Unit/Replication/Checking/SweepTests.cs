@@ -165,6 +165,32 @@ public sealed class SweepTests : CheckedShops
     }
 
     [Theory]
+    [InlineData("application/json", "[{'pad':'*'},{'id':'t\\u0065a'}]", "")]
+    [InlineData("application/x-ndjson", "{'pad':'*'}\n{'delete':{'_id':'tea'}}\n", "")]
+    [InlineData("application/xml", "<Delete><Key>*</Key><Key>tea</Key></Delete>", "expect: 100-continue\r\n")]
+    [InlineData("application/x-www-form-urlencoded", "pad=*&id=tea", "Transfer-Encoding: chunked\r\n")]
+    public async Task A_batch_of_any_size_and_framing_names_no_culprit(string type, string body, string framing)
+    {
+        await CreateAsync();
+        Sites["Site1"].Drift = DriftMode.Repair;
+        Sites["Site1"].Services["shop"] = asked =>
+        {
+            if (!asked.FirstLine.StartsWith("POST /batch", StringComparison.Ordinal)) return At("Site1").RespondAsync(asked);
+            At("Site1").Items.Clear();
+            return Task.FromResult<string?>(SimulatedSites.Answer(200, "{}"));
+        };
+        body = body.Replace("*", new string('x', 300_000), StringComparison.Ordinal).Replace('\'', '"');
+        if (framing.Contains("chunked", StringComparison.Ordinal))
+            body = $"{body.Length - 2:x}\r\n{body[..^2]}\r\n2\r\n{body[^2..]}\r\n0\r\n\r\n";
+        var response = await Sites.WithTimeAsync(
+            Sites["Site1"].AskAsync("shop", "POST", "/batch", $"Content-Type: {type}\r\n{framing}", body));
+        Assert.Contains("which is replicated, is gone", WarningsOf(response), StringComparison.Ordinal);
+        await Sites.PassAsync(2 * RoundMs);
+        AssertFindings("Site1 differs /items/tea");
+        Assert.Equal("- 7 7", Prices());
+    }
+
+    [Theory]
     [InlineData("&")]
     [InlineData("&~")]
     public async Task An_undescribed_action_is_no_drift_at_a_site_that_is_then_cut_off(string by)
