@@ -85,18 +85,23 @@ public sealed partial class WorldTests(ITestOutputHelper output)
         Assert.Equal(World.Run(scenario).Trace, World.Run(scenario).Trace);
     }
 
-    // Hash codes of strings, for one, are others in each process.
+    // Hash codes of strings, for one, are others in each process. The sites have several services, whose order must not follow them.
     [Theory]
     [InlineData(0)]
     [InlineData(1)]
     public void The_same_seed_is_the_same_run_in_another_process(int slow)
     {
-        string[] arguments = [typeof(WorldTests).Assembly.Location, "--seeds", "1", "--seed", $"{First}", "--slow", $"{slow}"];
+        string[] arguments =
+        [
+            typeof(WorldTests).Assembly.Location, "--seeds", "1", "--seed", $"{First}", "--slow", $"{slow}",
+            "--changes", "0", "--neighbours", "1", "--herds", "1",
+        ];
+        var wishes = new Wishes { Slow = slow == 1, Changes = false, Neighbours = true, Herds = true };
         var program = new ProcessStartInfo("dotnet", arguments) { RedirectStandardOutput = true };
         using var process = Process.Start(program)!;
         var there = Trace().Match(process.StandardOutput.ReadToEnd()).Groups[1].Value;
         process.WaitForExit();
-        Assert.Equal($"{World.Run(Scenario.Of(First, new Wishes { Slow = slow == 1 })).Trace:x16}", there);
+        Assert.Equal($"{World.Run(Scenario.Of(First, wishes)).Trace:x16}", there);
     }
 
     private void AllPass(int first, int count)

@@ -77,6 +77,24 @@ public sealed class RestoredSiteTests
     }
 
     [Fact]
+    public async Task A_share_that_waits_for_its_restoration_keeps_no_other_replica_from_being_told()
+    {
+        await using var shops = await StartAsync();
+        await shops.ChangeAsync("POST", "/v1/herds", """{"name":"h","heads":3}""", "Site1 % Site2 % Site3");
+        await shops.ChangeAsync("POST", "/v1/names", """{"name":"x","n":0}""", All);
+        Action release = static () => { };
+        await RestoreAroundAsync(shops, async () =>
+        {
+            await shops.ChangeAsync("PATCH", "/v1/herds/h", """{"heads":9}""");
+            await shops.ChangeAsync("PATCH", X, """{"n":5}""");
+            release = shops.Hold("Site3", "PATCH").Release;
+        });
+
+        Assert.Equal(Behind, await shops.ReplicasAsync("Site1", X));
+        release();
+    }
+
+    [Fact]
     public async Task A_deleted_resource_that_is_back_is_told()
     {
         await using var shops = await StartAsync();
