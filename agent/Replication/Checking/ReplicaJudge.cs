@@ -129,7 +129,7 @@ internal sealed class ReplicaJudge
             site == _site ? _looks.Describe(own, verdictKey) : AsSeenHere(await _calls.AskAsync(site, key, verdictKey), group, key)));
         var comparable = Array.FindAll(looks, static look => look.IsComparable);
         var verdict = comparable.Length > 1 ? new Verdict(comparable) : null;
-        var finding = verdict is null ? null : verdict.Finding ?? await CompareDataAsync(own);
+        var finding = verdict is null ? null : verdict.Finding ?? await CompareDataAsync(own, comparable);
         return (looks, new(finding)
         {
             IsPostponed = Array.Exists(
@@ -140,14 +140,17 @@ internal sealed class ReplicaJudge
         });
     }
 
-    // Where each site's entity tag has changed, only the data say whether they have changed alike.
-    private async Task<Finding?> CompareDataAsync(Look own)
+    // Where each site's entity tag has changed, only the data say whether they have changed alike. Without a finding the tag would be
+    // given up, so data that cannot be compared count as different until they can.
+    private async Task<Finding?> CompareDataAsync(Look own, SiteLook[] comparable)
     {
         if (!own.Note.Has(NoteMarks.Bulky) || own.Moved.Count == 0) return null;
-        var checks = await _checks.CompareAsync(own.Record, withData: false, isUnlimited: false, _context.Closing);
-        return checks.RemoveAll(static check => check.State != ReplicaState.Differs) is [var first, ..] differing
-            ? new([], [.. differing.Select(static check => check.Site)], first.Detail, HasCulprit: false) { Other = _site }
-            : null;
+        var checks = (await _checks.CompareAsync(own.Record, withData: false, isUnlimited: false, _context.Closing))
+            .RemoveAll(check => check.State == ReplicaState.Same || Array.TrueForAll(comparable, look => look.Site != check.Site));
+        if (checks.IsEmpty) return null;
+        var fields = checks.FirstOrDefault(static check => check.State == ReplicaState.Differs)?.Detail ?? "its entity tag";
+        var sites = checks.Select(static check => check.Site).Where(site => site != _site).DefaultIfEmpty(_site);
+        return new([], [.. sites], fields, HasCulprit: false) { Other = _site };
     }
 
     // A site that was removed, and is in the mesh again, has missed changes whatever its baseline says. A new machine has no records.

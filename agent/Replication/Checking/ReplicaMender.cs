@@ -83,7 +83,7 @@ internal sealed class ReplicaMender(
             };
             var lacking = await outcomes.FinishAsync(request, await outcomes.RunAsync(request, cancellation), cancellation);
             if (lacking.Find(one => one.Site == site || one.Site == context.Site) is { } shortfall)
-                return shortfall.IsFinal ? Refused(shortfall, finding, key) : new(MendState.Postponed, shortfall.Reason);
+                return shortfall.IsFinal ? Refused(shortfall, finding, record) : new(MendState.Postponed, shortfall.Reason);
         }
         catch (CommandException e)
         {
@@ -94,11 +94,14 @@ internal sealed class ReplicaMender(
         return await ConcludeAsync(record, site, finding);
     }
 
-    private MendResult Refused(Shortfall shortfall, Finding finding, ReplicantKey key) => new(
-        MendState.Unmended,
-        finding.Missing.IsEmpty
-            ? $"{shortfall.Reason}. Have a client write it again, or say {key.Advice("repair", "--from", context.Site, "--recreate")}"
-            : shortfall.Reason);
+    private MendResult Refused(Shortfall shortfall, Finding finding, ReplicantRecord record)
+    {
+        if (!finding.Missing.IsEmpty) return new(MendState.Unmended, shortfall.Reason);
+        var mayRecreate = !index.Notes.Of(record).Has(NoteMarks.OtherForm)
+            && context.ResourceOf(record) is var kind and not { WhyNeverCopied: not "" } && !ReplicaOverwriter.HoldsMore(kind);
+        var recreation = mayRecreate ? $", or say {record.Key.Advice("repair", "--from", context.Site, "--recreate")}" : "";
+        return new(MendState.Unmended, $"{shortfall.Reason}. Have a client write it again{recreation}");
+    }
 
     // Null when the site is known to be wrong.
     private MendResult? WhyNot(Judgement judgement, ReplicantRecord record, string site)

@@ -29,7 +29,7 @@ internal sealed class RepairOutcomes(ReplicationContext context, ResourceIndex i
         await ReadmitAsync(request, cancellation);
         var others = string.Join(" or ", request.Record?.LocalIds.Keys.Where(site => site != _site) ?? []);
         var advice = others.Length > 0
-            ? $"run it at {others}, whose state the others are to get"
+            ? $"run it at {others}, whose state the others are to get, or name that site with --from"
             : context.AdviseCopy(
                 request.Key, request.Resource, "make it anew, or say 'cheops replicants add-site' where it is to be taken from");
         if (request.Record is { } record && !record.LocalIds.ContainsKey(_site))

@@ -208,6 +208,9 @@ internal sealed class ReplicaChecks(ReplicationContext context, GroupRegistry gr
                 ? new(observed.Site, ReplicaState.Unconfirmed)
                 : FromObservation(observed);
 
+            if (check.IsGone && context.ResourceOf(record) is { ExpiresIf.IsEmpty: false })
+                check = check with { Detail = $"{check.Detail}. It may have expired after its run, which a repair would repeat" };
+
             // Without this site's content, the others can say only that they have a replica.
             recorded[observed.Site] = check.State == ReplicaState.Same && unread is not null
                 ? new(observed.Site, ReplicaState.Unknown, unread)

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Cheops.Agent.Profiles;
 using Cheops.Agent.Progress;
 using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Index;
@@ -28,10 +29,12 @@ internal sealed class ReplicaOverwriter(ReplicationContext context, BlobStore bl
     /// <summary>Why a repair may not delete a replica to create it anew; empty when it may.</summary>
     public string WhyNotRecreated(Original original) =>
         instance.Copier.WhyNotCopyable(original) is { Length: > 0 } reason ? reason
-        : context.ResourceOf(original.Record) is { } kind
-            && (kind.Copy.HoldsData is true || kind.IsContainer() || kind.Copy.Parts.Any(part => part.Resource.Length > 0))
-            ? "deleting it would delete what it holds"
-            : "";
+        : HoldsMore(context.ResourceOf(original.Record)) ? "deleting it would delete what it holds"
+        : "";
+
+    /// <summary>Whether a resource of a kind has data or other resources, which its copy would lack.</summary>
+    public static bool HoldsMore(ResourceProfile? kind) =>
+        kind is not null && (kind.Copy.HoldsData is true || kind.IsContainer() || kind.Copy.Parts.Any(part => part.Resource.Length > 0));
 
     /// <summary>
     /// Reads an adopted resource again, and repairs the replicas if it has changed since <paramref name="copied"/>. A change between the

@@ -28,7 +28,7 @@ internal sealed class EffectCheck(
     // A service may show a change a moment after it has accepted it.
     private static readonly int[] PausesMs = [30, 120];
 
-    private static readonly string[] StoredHeaders = ["Content-Disposition", "Content-Language", "Expires"];
+    private static readonly string[] StoredHeaders = ["Cache-Control", "Content-Disposition", "Content-Language", "Expires"];
 
     private readonly string _site = context.Site;
     private readonly ResultReader _results = new(context, instance, viewer);
@@ -326,12 +326,12 @@ internal sealed class EffectCheck(
         if (result.IsSuspect || note.Finding is not null) Suspect(key);
     }
 
-    // An object store keeps an object's metadata as headers.
+    // An object store keeps an object's metadata as headers. Many clients and services say "no-cache" by themselves.
     private static bool ShowsHeadersOf(DecodedOperation put, BufferedResponse? read) => read is not null && HeaderLines.Where(
         put.Headers.Span,
         name =>
             (name.Contains("-meta-", StringComparison.OrdinalIgnoreCase) || StoredHeaders.Contains(name, StringComparer.OrdinalIgnoreCase))
-            && read.Header(name) == put.Header(name)).Length > 0;
+            && read.Header(name) == put.Header(name) && put.Header(name) != "no-cache").Length > 0;
 
     // A repair gives its sites the state of its source. One that names its fields leaves the others as they are.
     private async Task RenewRepairedAsync(ExecutionJob job, ReplicantRecord record)

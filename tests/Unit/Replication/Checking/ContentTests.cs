@@ -117,6 +117,24 @@ public sealed class ContentTests : CheckedShops
     }
 
     [Fact]
+    public async Task Large_files_whose_tags_have_all_changed_differ_until_their_data_can_be_compared()
+    {
+        ServeTexts("application/octet-stream");
+        await PutAsync("&", "application/octet-stream", new string('a', Bounds.BodyMemorySizeMax + 1));
+        var serve = Sites["Site2"].Services["shop"];
+        Sites["Site2"].Services["shop"] = asked => asked.FirstLine.StartsWith("GET", StringComparison.Ordinal)
+            ? Task.FromResult<string?>(SimulatedSites.Answer(500, ""))
+            : serve(asked);
+        foreach (var site in Names) _versions[site]++;
+        await Sites.PassAsync(2 * RoundMs);
+        Assert.All(Names, site => Assert.Contains("differs /items/tea its entity tag", FindingsAt(site), StringComparison.Ordinal));
+
+        Sites["Site2"].Services["shop"] = serve;
+        await Sites.PassAsync(2 * RoundMs);
+        AssertFindings("");
+    }
+
+    [Fact]
     public async Task A_small_file_that_is_replaced_by_a_large_one_is_wrong()
     {
         ServeTexts("text/plain");
