@@ -94,7 +94,8 @@ internal sealed class SiteReplication : IAsyncDisposable
         var waits = new RunWaits(context, groups, Index, new RunWatch(context, groups, Index.Store.Runs, instance));
         var containers = new UnconfirmedContainer(context, Index, groups);
         var (viewer, activity) = (new ReplicaViewer(context, instance, variants, parts.Seal), new ReplicaActivity());
-        var effects = new EffectCheck(context, groups, Index.Notes, instance, requests, viewer, activity);
+        var creates = new RunningCreates(context, Index);
+        var effects = new EffectCheck(context, groups, Index.Notes, instance, requests, viewer, activity, creates);
         var shared = new ProtocolParts
         {
             Context = context,
@@ -129,7 +130,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         var retrier = new FailedReplicaRetrier(context, groups, Index, changes, reconciler, instance.Origins);
         var outcomes = new RepairOutcomes(context, Index, reconciler);
         var looks = new ReplicaLooks(context, groups, Index, viewer, activity, probe);
-        Checking = new SiteChecking(context, groups, Index, instance, looks, checks, changes, outcomes, parts.DriftOf);
+        Checking = new SiteChecking(context, groups, Index, instance, looks, checks, changes, outcomes, creates, parts.DriftOf);
 
         // Operators and reads.
         var divider = new ShareDivider(context, groups, instance.Operations);
@@ -144,7 +145,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         var loans = new LoanExchange(context, parts.Loans, parts.Lent);
         _locator = new RemoteReplicantLocator(context, groups, Index);
         _reports = parts.NoteReported is { } noteReported ? new ReportCollector(context, groups, noteReported) : null;
-        Replicants = new KnownReplicants(context, groups, Index, deletions) { Hold = _reports?.Hold };
+        Replicants = new KnownReplicants(context, groups, Index, deletions, creates) { Hold = _reports?.Hold };
         Services =
         [
             parts.Blobs, _locator, preflight, probe, waits, loans, driver.Calls, differenceCalls, .. Protocol.Services, .. Merging.Services,

@@ -26,6 +26,12 @@ internal interface IReplicants
     /// <summary>Whether a path names what this site may have created for a group that has not decided on it yet.</summary>
     bool IsUndecided(string service, ReadOnlySpan<byte> path) => false;
 
+    /// <summary>Whether a service here may have a new replica whose path the index lacks; false is certain. It never blocks.</summary>
+    bool AreBeingCreated => false;
+
+    /// <summary>Waits, for a moment at most, until the index knows whether a path is that of such a replica.</summary>
+    Task AwaitCreatedAsync(string service, byte[] path) => Task.CompletedTask;
+
     /// <summary>Whether all is known that was known before the start: asked first, since it costs nothing.</summary>
     bool AreKnown { get; }
 

@@ -12,6 +12,17 @@ internal interface IPassingRequests
     /// </returns>
     (PlannedRequest Request, Func<ValueTask> Look) Examine(in PlannedRequest request);
 
+    /// <summary>A number that grows with each replica that is made here.</summary>
+    long Created { get; }
+
+    /// <summary>Whether a replica may have been made while the service had a write. Never blocks, and allocates nothing.</summary>
+    /// <param name="request">The request, which the service has accepted.</param>
+    /// <param name="created"><see cref="Created"/> from before it was sent.</param>
+    bool MayHaveMetCreate(in PlannedRequest request, long created);
+
+    /// <summary>Warns the client if such a write has reached the new replica, and so this site alone.</summary>
+    Task SeeMetCreateAsync(PlannedRequest request, long created);
+
     /// <summary>Sees that the service has no resource at a request's path. Never blocks.</summary>
     void SeeNotFound(in PlannedRequest request);
 }

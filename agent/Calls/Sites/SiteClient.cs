@@ -108,10 +108,22 @@ internal sealed class SiteClient(
     private ValueTask<Call> SendAsync(in PlannedRequest request, string at) =>
         at != site ? TryThereAsync(request, at) : Passing?.MayTouch(request) == true ? TryExaminedAsync(request) : TryHereAsync(request);
 
-    private void SeeStatus(in PlannedRequest request, int status)
+    private ValueTask SeeAnsweredAsync(in PlannedRequest request, int status, long created)
     {
         if (status is 404 or 410) Passing?.SeeNotFound(request);
+        return status < 300 && Passing?.MayHaveMetCreate(request, created) == true
+            ? SeeMetCreateAsync(request, status, created)
+            : ShowAsync(request, status);
     }
+
+    private async ValueTask SeeMetCreateAsync(PlannedRequest request, int status, long created)
+    {
+        await Passing!.SeeMetCreateAsync(request, created);
+        await ShowAsync(request, status);
+    }
+
+    private ValueTask ShowAsync(in PlannedRequest request, int status) =>
+        Sees is not null && request.Question is null && Sees.Concerns(request, status) ? Sees.SeeAsync(this, request, status) : default;
 
     private async ValueTask<Call> TryExaminedAsync(PlannedRequest request)
     {
@@ -157,7 +169,7 @@ internal sealed class SiteClient(
     [AsyncMethodBuilder(typeof(ReusedMethodBuilder<>))]
     private async ValueTask<Call> TryHereAsync(PlannedRequest request)
     {
-        var exchange = request.Exchange;
+        var (exchange, created) = (request.Exchange, Passing?.Created ?? 0);
         if (!services.TryGetValue(request.Service, out var service))
             return new Call(exchange, CallProblems.UnknownService(site, request.Service));
         using var visit = request.Workflow is null ? default : workflows.Visit(request.Workflow, service.Name);
@@ -210,9 +222,7 @@ internal sealed class SiteClient(
                 sent.End(begun, exchange, AttemptKind.Answered, connection.Answer.Status);
                 NoteInWorkflow(request, connection.Answer);
                 call.Answered(AttemptOutcome.Answered(connection.Answer.Status));
-                SeeStatus(request, call.Outcome.Status);
-                if (Sees is not null && request.Question is null && Sees.Concerns(request, call.Outcome.Status))
-                    await Sees.SeeAsync(this, request, call.Outcome.Status);
+                await SeeAnsweredAsync(request, call.Outcome.Status, created);
                 return call;
             }
 

@@ -67,9 +67,12 @@ internal sealed class ReplicantCommands(
         var lacking = await outcomes.FinishAsync(command, first, deadline.Token);
         string[] sites = [.. lacking.Select(site => site.Site)];
         checks.Forget(key, but: sites);
-        await checking.SettleAsync(record);
+        var left = await checking.SettleAsync(record);
         if (lacking.Count == 0)
         {
+            // The checks watch some values that a comparison takes for a site's own.
+            if (left is not null)
+                throw new CommandException(409, $"{key} still {left.Describe()}. No repair changes that: have a client replace it");
             var response = new RepairResponse
             {
                 Service = key.Service,

@@ -54,6 +54,9 @@ internal enum NoteMarks
 
     /// <summary>An operation below the replica, which no profile describes, may have been an action that has changed it.</summary>
     MaybeActedOn = 16384,
+
+    /// <summary>The service shows the JSON of the last PUT byte for byte, as an object store does.</summary>
+    AsWritten = 32768,
 }
 
 /// <summary>A site's baseline of its replica, and its finding on the replicant. It lies in the record, and no other site gets it.</summary>

@@ -51,6 +51,9 @@ internal enum LookMarks : byte
 
     /// <summary>An operation has failed there, or was skipped.</summary>
     Incomplete = 64,
+
+    /// <summary>A read without any credential has shown the replica; or, where that is unreadable, has got a 404.</summary>
+    Anonymous = 128,
 }
 
 /// <summary>One site's part of a verdict. Its values are hashes under a key that was made for that verdict.</summary>

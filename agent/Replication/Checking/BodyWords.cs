@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Net;
 using System.Text;
 using System.Text.Json;
 using Cheops.Proto;
@@ -11,7 +12,8 @@ namespace Cheops.Agent.Replication.Checking;
 /// <remarks>It validates nothing, since the service judges the body. Its memory does not grow with the body.</remarks>
 internal sealed class BodyWords(Action<string> found)
 {
-    private static readonly SearchValues<byte> AroundText = SearchValues.Create("<>\"'&=\r\n"u8);
+    private static readonly SearchValues<byte> AroundText = SearchValues.Create("\"'&=\r\n"u8);
+    private static readonly SearchValues<byte> AroundMarkup = SearchValues.Create("<>\"\r\n"u8);
     private static readonly SearchValues<byte> AroundNumbers = SearchValues.Create("\"{}[],: \t\r\n"u8);
     private static readonly SearchValues<byte> InStrings = SearchValues.Create("\"\\"u8);
 
@@ -23,6 +25,7 @@ internal sealed class BodyWords(Action<string> found)
     {
         Start,
         Text,
+        Markup,
         Json,
         String,
         Escape,
@@ -31,14 +34,14 @@ internal sealed class BodyWords(Action<string> found)
     public void Add(ReadOnlySpan<byte> piece)
     {
         if (_place == Place.Start && (piece = piece.TrimStart(" \t\r\n\uFEFF"u8)) is [var first, ..])
-            _place = first is (byte)'{' or (byte)'[' ? Place.Json : Place.Text;
+            _place = first is (byte)'{' or (byte)'[' ? Place.Json : first == '<' ? Place.Markup : Place.Text;
         while (!piece.IsEmpty) piece = piece[Step(piece)..];
     }
 
     /// <summary>Ends the word that has begun, as the end of the body does.</summary>
     public void EndWord()
     {
-        if (_word.WrittenCount > 0 && !_isTooLong) found(_place == Place.String ? Unescaped(_word.WrittenSpan) : TextOf(_word.WrittenSpan));
+        if (_word.WrittenCount > 0 && !_isTooLong) found(Decoded(_word.WrittenSpan));
         _word.ResetWrittenCount();
         _isTooLong = false;
     }
@@ -53,7 +56,8 @@ internal sealed class BodyWords(Action<string> found)
             return 1;
         }
 
-        var end = rest.IndexOfAny(_place == Place.Text ? AroundText : _place == Place.Json ? AroundNumbers : InStrings);
+        var end = rest.IndexOfAny(
+            _place switch { Place.Text => AroundText, Place.Markup => AroundMarkup, Place.Json => AroundNumbers, _ => InStrings });
         Append(end < 0 ? rest : rest[..end]);
         if (end < 0) return rest.Length;
         if (rest[end] != '\\') EndWord();
@@ -72,6 +76,14 @@ internal sealed class BodyWords(Action<string> found)
         _isTooLong |= _word.WrittenCount + part.Length > Bounds.LocalIdSizeMax;
         if (!_isTooLong) _word.Write(part);
     }
+
+    private string Decoded(ReadOnlySpan<byte> word) => _place switch
+    {
+        Place.String => Unescaped(word),
+        Place.Markup => WebUtility.HtmlDecode(TextOf(word)),
+        Place.Text => WebUtility.UrlDecode(TextOf(word)),
+        _ => TextOf(word),
+    };
 
     private static string TextOf(ReadOnlySpan<byte> word) => Encoding.UTF8.GetString(word);
 

@@ -50,14 +50,14 @@ internal sealed class NamedIds
         }
     }
 
-    // A PUT of anything but JSON stores its body at its own path.
+    // A PUT of anything but JSON stores its body at its own path. curl declares any body as a form.
     private static long SearchedSizeOf(RequestHead head)
     {
         var type = head.TryGet(KnownField.ContentType, out var field) ? head.Value(field) : default;
         if (head.Framing == BodyFraming.None) return 0;
-        if (type.IndexOf("json"u8) >= 0) return long.MaxValue;
+        if (type.IndexOf("json"u8) >= 0 || type.IndexOf("urlencoded"u8) >= 0) return long.MaxValue;
         if (head.Method != HttpMethod.Post) return 0;
-        var isText = type.IsEmpty || type.StartsWith("text/"u8) || type.IndexOf("xml"u8) >= 0 || type.IndexOf("urlencoded"u8) >= 0;
+        var isText = type.IsEmpty || type.StartsWith("text/"u8) || type.IndexOf("xml"u8) >= 0;
         return isText ? long.MaxValue : UploadSearchedMax;
     }
 

@@ -7,6 +7,7 @@ using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Instance.Credentials;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Watching;
 using Cheops.Agent.Requests;
 using Cheops.Agent.Support;
 using Cheops.Proto.Operations;
@@ -19,7 +20,8 @@ namespace Cheops.Agent.Replication.Checking;
 /// changed the replica by a second path, at this site alone.
 /// </summary>
 internal sealed class PassingRequests(
-    ReplicationContext context, ResourceIndex index, LocalInstance instance, ReplicaLooks looks, Suspicions suspicions) : IPassingRequests
+    ReplicationContext context, ResourceIndex index, LocalInstance instance, ReplicaLooks looks, Suspicions suspicions,
+    RunningCreates creates) : IPassingRequests
 {
     /// <summary>Most replicas that are looked at for one write.</summary>
     private const int NamedMax = 8;
@@ -41,6 +43,24 @@ internal sealed class PassingRequests(
             named.All() is var ids && (ids.Count > 0 || DeletesCollection(examined))
                 ? new(LookAsync(examined, ids, named.InPath))
                 : default);
+    }
+
+    /// <inheritdoc/>
+    public long Created => creates.Ended;
+
+    /// <inheritdoc/>
+    public bool MayHaveMetCreate(in PlannedRequest request, long created) => (creates.AreRunning || creates.Ended != created)
+        && request is { MayBeElsewhere: true, Question: null, Workflow: null } && !RequestPlanner.IsRead(request.Exchange, request.Profile);
+
+    /// <inheritdoc/>
+    public async Task SeeMetCreateAsync(PlannedRequest request, long created)
+    {
+        if (await creates.FindMadeSinceAsync(request.Service, request.Exchange.ResourcePath.ToArray(), created) is not { } key) return;
+        await Scheduling.Yield();
+        index.Notes.MarkNew(key, NoteMarks.MaybeTouched);
+        suspicions.Raise(key);
+        var text = $"this request has reached {context.Site} alone, just as {key.DisplayPath()} was replicated here. Send it again";
+        request.Exchange.ForAdmitted.Add("Warning"u8, WarningHeader.Of(context.Site, text));
     }
 
     /// <inheritdoc/>

@@ -127,6 +127,7 @@ internal sealed class ReplicaJudge
 
         var looks = await Task.WhenAll(group.Sites.Select(async site =>
             site == _site ? _looks.Describe(own, verdictKey) : AsSeenHere(await _calls.AskAsync(site, key, verdictKey), group, key)));
+        looks = WithoutHiding(looks);
         var comparable = Array.FindAll(looks, static look => look.IsComparable);
         var verdict = comparable.Length > 1 ? new Verdict(comparable) : null;
         var finding = verdict is null ? null : verdict.Finding ?? await CompareDataAsync(own, comparable);
@@ -139,6 +140,13 @@ internal sealed class ReplicaJudge
             Right = finding is { HasCulprit: false } ? [] : verdict?.Right ?? [],
         });
     }
+
+    // A service hides from strangers at no site what it shows them at another. A new machine has not seen its replica to know that.
+    private static SiteLook[] WithoutHiding(SiteLook[] looks) =>
+        !Array.Exists(looks, static look => look.State == LookState.Present && look.Has(LookMarks.Anonymous))
+            ? looks
+            : Array.ConvertAll(looks, static look =>
+                look.State == LookState.Unreadable && look.Has(LookMarks.Anonymous) ? look with { State = LookState.Gone } : look);
 
     // Where each site's entity tag has changed, only the data say whether they have changed alike. Without a finding the tag would be
     // given up, so data that cannot be compared count as different until they can.

@@ -19,6 +19,9 @@ internal sealed record Look(LookState State, ReplicantRecord Record, ReplicaNote
     /// <summary>The names of the fields that have left the baseline.</summary>
     public HashSet<uint> Moved { get; init; } = [];
 
+    /// <inheritdoc cref="LookMarks.Anonymous"/>
+    public bool IsAnonymous { get; init; }
+
     /// <summary>Whether the replica may have been changed or lost past the agent, or may lack an effect.</summary>
     public bool IsSuspect => State switch
     {
@@ -76,7 +79,8 @@ internal sealed class ReplicaLooks(
         var (record, note) = (look.Record, look.Note);
         var marks = (IsTrusted(look) ? LookMarks.Trusted : 0) | (IsIncomplete(record) ? LookMarks.Incomplete : 0)
             | (note.Has(NoteMarks.Leads) ? LookMarks.Leads : 0) | (note.IsOfClient ? LookMarks.Touched : 0)
-            | (note.Has(NoteMarks.Written) ? LookMarks.Written : 0) | (note.Finding is null ? 0 : LookMarks.HasFinding);
+            | (note.Has(NoteMarks.Written) ? LookMarks.Written : 0) | (note.Finding is null ? 0 : LookMarks.HasFinding)
+            | (look.IsAnonymous ? LookMarks.Anonymous : 0);
         var described = new SiteLook(_site, look.State) { Marks = marks };
         return look.Fields is { } fields
             ? described.With(fields, viewer.BaselineOf(record.Key, note), verdictKey)
@@ -102,9 +106,10 @@ internal sealed class ReplicaLooks(
 
     // A resource that expires, such as a job, ends at each site in its own time.
     private Look Ending(Look look) =>
-        look.State == LookState.Gone && context.ResourceOf(look.Record) is { ExpiresIf.IsEmpty: false }
+        (look.State == LookState.Gone || look is { State: LookState.Unreadable, IsAnonymous: true })
+            && context.ResourceOf(look.Record) is { ExpiresIf.IsEmpty: false }
             && look.Record.LocalIds.ContainsKey(_site)
-            ? look with { State = LookState.Unreadable }
+            ? look with { State = LookState.Unreadable, IsAnonymous = false }
             : look;
 
     private Look Judge(Look look, DecodedOperation reader, Sight sight)
@@ -115,6 +120,7 @@ internal sealed class ReplicaLooks(
         {
             State = isHidden ? LookState.Unreadable : sight.State,
             Fields = sight.State == LookState.Present ? sight.Fields : null,
+            IsAnonymous = (isHidden || sight.State == LookState.Present) && viewer.IsAnonymous(reader),
         };
         if (look.Fields is { } fields) look = look with { Moved = viewer.BaselineOf(key, look.Note).MovedIn(fields) };
         if (look.State == LookState.Busy || (look.State == LookState.Unknown && status is null)) return look;
@@ -130,7 +136,7 @@ internal sealed class ReplicaLooks(
             note = note.With(NoteMarks.Unchecked, !isRead || isUncompared)
                 .With(NoteMarks.NeedsCredential, isHidden || status is 401 or 403);
             if (look.State != LookState.Present) return note;
-            var isOpen = look.Moved.Count == 0 && viewer.IsAnonymous(reader);
+            var isOpen = look.Moved.Count == 0 && look.IsAnonymous;
             var isBulky = sight.IsBulky && look.Moved.Count == 0;
             return note.Without(NoteMarks.Ended | (look.Moved.Count == 0 ? ReplicaNote.Doubts : 0))
                 .With((isOpen ? NoteMarks.Open : 0) | (isBulky ? NoteMarks.Bulky : 0));

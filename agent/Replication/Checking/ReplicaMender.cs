@@ -71,6 +71,7 @@ internal sealed class ReplicaMender(
         if (!judgement.Right.Contains(context.Site))
             return new(MendState.Postponed, $"the replica at {context.Site} is not right") { Source = judgement.Right.FirstOrDefault("") };
 
+        var own = index.Differences.NamesAt(record, site);
         try
         {
             var request = new RepairRequest(mode == MendMode.Automatic ? RepairTrigger.Drift : RepairTrigger.SiteCommand, group, record)
@@ -91,7 +92,7 @@ internal sealed class ReplicaMender(
         }
 
         checks.Forget(key, but: []);
-        return await ConcludeAsync(record, site, finding);
+        return await ConcludeAsync(record, site, finding, own);
     }
 
     private MendResult Refused(Shortfall shortfall, Finding finding, ReplicantRecord record)
@@ -138,7 +139,7 @@ internal sealed class ReplicaMender(
             : LooseValues.WholeOf(path);
     }
 
-    private async Task<MendResult> ConcludeAsync(ReplicantRecord record, string site, Finding found)
+    private async Task<MendResult> ConcludeAsync(ReplicantRecord record, string site, Finding found, string[] own)
     {
         var after = await judge.JudgeSettledAsync(record.Key);
         if (after is { IsPostponed: false, Finding: { } left } && left.Sites.Contains(site))
@@ -146,8 +147,10 @@ internal sealed class ReplicaMender(
                 MendState.Unmended, $"it still {left.Describe()}. No request of the agent changes that: have a client write it again");
         var note = index.Notes.Of(record);
         var uncopied = note.Has(NoteMarks.WithHeaders) ? "the headers that a client wrote with it, such as its metadata: put it again"
-            : found.Missing.IsEmpty ? ""
+            : found.Missing.IsEmpty ? (note.Has(NoteMarks.AsWritten) ? "the spacing of its JSON, so its checksum may differ: put it again"
+            : "")
             : context.ResourceOf(record) is { Copy.HoldsData: true } ? "the data that it holds"
+            : own.Length > 0 ? $"that site's own {string.Join(", ", own)}: set that again, with only({site})"
             : note.Has(NoteMarks.WriteOnly) ? "its password or secret, which no read shows: set that again"
             : "";
         return uncopied.Length > 0 ? new(MendState.Incomplete, $"it is copied without {uncopied}")

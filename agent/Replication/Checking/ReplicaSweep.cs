@@ -184,6 +184,10 @@ internal sealed class ReplicaSweep
     {
         var look = await _looks.LookAsync(key, isForVerdict: false);
         if (look is { State: not (LookState.Busy or LookState.Unknown) }) Suspect(look, isSample, isHourly);
+
+        // Another site may show that the 404 hides nothing. That is asked once, since the answer may be no.
+        if (look is { State: LookState.Unreadable, IsAnonymous: true, Note.HasBaseline: false } && _services[key.Service].IsFast)
+            _suspicions.Raise(key);
         return look?.State != LookState.Unknown || look.Note.Has(NoteMarks.Unchecked);
     }
 

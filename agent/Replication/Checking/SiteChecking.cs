@@ -5,6 +5,7 @@ using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Reconciliation;
+using Cheops.Agent.Replication.Watching;
 using Cheops.Agent.Settings;
 using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Documents;
@@ -22,7 +23,7 @@ internal sealed class SiteChecking
 
     public SiteChecking(
         ReplicationContext context, GroupRegistry groups, ResourceIndex index, LocalInstance instance, ReplicaLooks looks,
-        ReplicaChecks checks, RecentChanges recent, RepairOutcomes outcomes, Func<string, DriftMode> modeOf)
+        ReplicaChecks checks, RecentChanges recent, RepairOutcomes outcomes, RunningCreates creates, Func<string, DriftMode> modeOf)
     {
         (_context, _notes) = (context, index.Notes);
         Looks = new(context, groups, index, looks);
@@ -33,7 +34,7 @@ internal sealed class SiteChecking
         Reports = new(context, groups, index.Notes);
         Mends = new(context, groups, index, new(context, groups, index, Judge, outcomes, checks));
         SelfRepair = new(context, index.Notes, Mends, modeOf);
-        Passing = new(context, index, instance, looks, _suspicions);
+        Passing = new(context, index, instance, looks, _suspicions, creates);
 
         // Whoever compares all fields may see a difference first, or its end.
         checks.Checked = (key, found) =>
@@ -59,11 +60,13 @@ internal sealed class SiteChecking
     public ImmutableArray<IAgentService> Services => [Looks, Reports, Mends];
 
     /// <summary>Has the status show at once what a command has made of a replicant that had a finding.</summary>
-    public async Task SettleAsync(ReplicantRecord record)
+    /// <returns>The finding that a new verdict has left; null for none.</returns>
+    public async Task<Finding?> SettleAsync(ReplicantRecord record)
     {
-        if (_notes.FindingOn(record) is null) return;
-        await Judge.JudgeSettledAsync(record.Key);
+        if (_notes.FindingOn(record) is null) return null;
+        var judgement = await Judge.JudgeSettledAsync(record.Key);
         await Reports.RefreshAsync();
+        return judgement is { IsPostponed: false, Verdict.Finding: { Differing.IsEmpty: false } left } ? left : null;
     }
 
     /// <summary>Each site's values in the fields that differ; null when the sites cannot be compared in time.</summary>

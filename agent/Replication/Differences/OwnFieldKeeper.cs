@@ -51,7 +51,7 @@ internal sealed class OwnFieldKeeper(DifferenceParts parts) : IOwnFields, IRepli
         List<string> paths =
         [
             .. own.OwnPaths, .. wanted.OwnPaths,
-            .. FieldValues.OfControllers(shape, replica), .. FieldValues.OfControllers(shape, wanted.Item),
+            .. Uncompared(shape, replica), .. Uncompared(shape, wanted.Item),
         ];
         paths.RemoveAll(path => !path.StartsWith('/') || !FieldValues.HasPlaceFor(replica, path));
         if (paths.Count == 0) return wanted;
@@ -61,6 +61,16 @@ internal sealed class OwnFieldKeeper(DifferenceParts parts) : IOwnFields, IRepli
         FieldValues.PutAll(aligned, fields.FindAll(static field => field.Position >= 0), own: false);
         FieldValues.PutAll(aligned, fields, own: true);
         return wanted.With(aligned);
+    }
+
+    // A change leaves alone what a controller may have set. But a value that the checks compare must also be repaired.
+    private static List<string> Uncompared(DocumentShape shape, JsonObject item)
+    {
+        List<string> paths = [.. FieldValues.OfControllers(shape, item)];
+        if (paths.Count == 0) return paths;
+        var whole = JsonTree.BytesOf(item);
+        var compared = JsonTree.TryParse(shape.Kind.Rules.Resources.WithoutControllerFields(whole, whole).Span) as JsonObject ?? [];
+        return paths.FindAll(path => !path.StartsWith('/') || DocumentEditor.At(compared, path) is not JsonValue);
     }
 
     /// <inheritdoc/>

@@ -72,6 +72,8 @@ internal sealed class StoredRecords(string site, IReplicantTable table)
         Changes++;
     }
 
+    public ReplicaNote? AwaitedNoteOf(ReplicantKey key) => _waiting.GetValueOrDefault(key);
+
     /// <summary>Keeps the note of a new replica until its record has that replica.</summary>
     public void Await(ReplicantKey key, ReplicaNote note)
     {

@@ -3,6 +3,7 @@ using Cheops.Agent.Planning;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Reconciliation;
+using Cheops.Agent.Replication.Watching;
 using Cheops.Agent.Requests;
 using Cheops.Agent.Translation.Changes;
 using Cheops.Proto;
@@ -12,7 +13,8 @@ namespace Cheops.Agent.Replication.Reads;
 
 /// <summary>What the handling of any request must know of replicants before the request is planned.</summary>
 internal sealed class KnownReplicants(
-    ReplicationContext context, GroupRegistry groups, ResourceIndex index, PendingDeletions deletions) : IReplicants
+    ReplicationContext context, GroupRegistry groups, ResourceIndex index, PendingDeletions deletions, RunningCreates creates)
+    : IReplicants
 {
     private readonly long _startedAt = context.Time.GetTimestamp();
 
@@ -42,6 +44,12 @@ internal sealed class KnownReplicants(
         if (reason is null) await deletions.CheckPathAsync(service, path);
         return reason;
     }
+
+    /// <inheritdoc/>
+    public bool AreBeingCreated => creates.MayBeUnindexed;
+
+    /// <inheritdoc/>
+    public Task AwaitCreatedAsync(string service, byte[] path) => creates.AwaitIndexedAsync(service, path);
 
     /// <inheritdoc/>
     public async ValueTask RecoveredAsync()

@@ -29,7 +29,8 @@ internal sealed class RepairOutcomes(ReplicationContext context, ResourceIndex i
         await ReadmitAsync(request, cancellation);
         var others = string.Join(" or ", request.Record?.LocalIds.Keys.Where(site => site != _site) ?? []);
         var advice = others.Length > 0
-            ? $"run it at {others}, whose state the others are to get, or name that site with --from"
+            ? $"run it at {others}, whose state the others are to get, or name that site with --from. "
+                + "To accept a deletion, repeat it through an agent, at the resource's own path"
             : context.AdviseCopy(
                 request.Key, request.Resource, "make it anew, or say 'cheops replicants add-site' where it is to be taken from");
         if (request.Record is { } record && !record.LocalIds.ContainsKey(_site))

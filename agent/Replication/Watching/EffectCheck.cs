@@ -20,7 +20,7 @@ namespace Cheops.Agent.Replication.Watching;
 /// <remarks>A read that fails never fails the operation: the baseline is then unsure, and a verdict follows.</remarks>
 internal sealed class EffectCheck(
     ReplicationContext context, GroupRegistry groups, ReplicaNotes notes, LocalInstance instance, RequestBuilder requests,
-    ReplicaViewer viewer, ReplicaActivity activity) : IEffectCheck
+    ReplicaViewer viewer, ReplicaActivity activity, RunningCreates creates) : IEffectCheck
 {
     /// <summary>Most kinds of resources whose own values the log has told of.</summary>
     private const int ToldKindsMax = 256;
@@ -28,7 +28,9 @@ internal sealed class EffectCheck(
     // A service may show a change a moment after it has accepted it.
     private static readonly int[] PausesMs = [30, 120];
 
-    private static readonly string[] StoredHeaders = ["Cache-Control", "Content-Disposition", "Content-Language", "Expires"];
+    private static readonly string[] StoredHeaders =
+        ["Cache-Control", "Content-Disposition", "Content-Encoding", "Content-Language", "Expires"];
+    private static readonly string[] UnshownHeaders = ["-tagging", "-acl"];
 
     private readonly string _site = context.Site;
     private readonly ResultReader _results = new(context, instance, viewer);
@@ -78,6 +80,7 @@ internal sealed class EffectCheck(
         var (job, operation) = (attempt.Job, attempt.Operation);
         if (operation.ResourceProfile is not { HasNoItems: false, Upload: null } || job.View.Sites.Length < 2) return await run(attempt);
         using var change = activity.Change(job.View.Key);
+        using var create = operation.Kind == OperationKind.Create ? creates.Begin(operation) : null;
         var before = await ReadBeforeAsync(attempt);
         var result = await run(attempt with { Job = job with { Before = before?.Read } });
         if (result.Outcome is not { Kind: OutcomeKind.Done } done)
@@ -88,6 +91,7 @@ internal sealed class EffectCheck(
 
         NoteParent(operation);
         if (ReplicaOf(job, done) is not { } record) return result;
+        create?.Record = record;
         if (operation.Kind == OperationKind.Delete) return await _deletions.CheckAsync(attempt, record, done);
         if (!operation.IsRepair()) return new(await CheckAsync(job, done, record, before));
         await RenewRepairedAsync(job, record);
@@ -308,7 +312,7 @@ internal sealed class EffectCheck(
                 .With(result.Written.HasWriteOnly ? NoteMarks.WriteOnly : 0);
         }
 
-        if (IsPutOfItem(operation)) note = note.With(NoteMarks.WithHeaders, ShowsHeadersOf(operation, result.After.Reply.Response));
+        note = IsPutOfItem(operation) ? WithStored(note, result) : note.Without(isOfItem ? NoteMarks.AsWritten : 0);
 
         // A service that takes a stranger's write hides nothing from one.
         var isOpen = viewer.IsAnonymous(operation) && result.After.Reply.Response is not { Status: 401 or 403 };
@@ -326,12 +330,21 @@ internal sealed class EffectCheck(
         if (result.IsSuspect || note.Finding is not null) Suspect(key);
     }
 
-    // An object store keeps an object's metadata as headers. Many clients and services say "no-cache" by themselves.
-    private static bool ShowsHeadersOf(DecodedOperation put, BufferedResponse? read) => read is not null && HeaderLines.Where(
-        put.Headers.Span,
-        name =>
-            (name.Contains("-meta-", StringComparison.OrdinalIgnoreCase) || StoredHeaders.Contains(name, StringComparer.OrdinalIgnoreCase))
-            && read.Header(name) == put.Header(name) && put.Header(name) != "no-cache").Length > 0;
+    // Only an object store shows a document's bytes with an entity tag. A service that parses JSON may show the same bytes by chance.
+    private static ReplicaNote WithStored(ReplicaNote note, Result put)
+    {
+        var read = put.After.Reply.Response;
+        var isAsWritten = read is { Body.IsEmpty: false } && put.Sent is not null && read.Header("ETag") is [not 'W', ..]
+            && read.Body.Span.SequenceEqual(put.Body.Span);
+        return note.With(NoteMarks.AsWritten, isAsWritten)
+            .With(NoteMarks.WithHeaders, read is not null && HeaderLines.Where(put.Operation.Headers.Span, IsStored).Length > 0);
+
+        // No read shows tags and rights. Many clients and services say "no-cache" by themselves.
+        bool IsStored(string name) => Array.Exists(UnshownHeaders, end => name.EndsWith(end, StringComparison.OrdinalIgnoreCase))
+            || ((name.Contains("-meta-", StringComparison.OrdinalIgnoreCase)
+                    || StoredHeaders.Contains(name, StringComparer.OrdinalIgnoreCase))
+                && put.Operation.Header(name) is not "no-cache" and var value && read!.Header(name) == value);
+    }
 
     // A repair gives its sites the state of its source. One that names its fields leaves the others as they are.
     private async Task RenewRepairedAsync(ExecutionJob job, ReplicantRecord record)

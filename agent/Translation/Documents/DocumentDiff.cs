@@ -19,6 +19,11 @@ internal sealed record DocumentDiff
     /// </summary>
     public static DocumentDiff Lenient { get; } = new() { IsLenient = true };
 
+    /// <summary>
+    /// Compares two sites' reads as <see cref="Lenient"/> does. But an empty selector matches all, and an absent one does not.
+    /// </summary>
+    public static DocumentDiff OfReads { get; } = Lenient with { HasSelectors = true };
+
     /// <summary>The fields that are no difference, as the edit that would remove them; null for none.</summary>
     public BodyChanges? Ignored { get; init; }
 
@@ -26,6 +31,8 @@ internal sealed record DocumentDiff
     public bool IgnoresRemovals { get; init; }
 
     private bool IsLenient { get; init; }
+
+    private bool HasSelectors { get; init; }
 
     /// <summary>The innermost places at which two documents differ.</summary>
     public IEnumerable<Difference> Between(JsonNode? before, JsonNode? after) => Walk(new(before, after), Ignored?.Root);
@@ -81,6 +88,8 @@ internal sealed record DocumentDiff
     private bool AreObjects(Difference place) => (place.Before, place.After) switch
     {
         (JsonObject, JsonObject) => true,
+        (JsonObject { Count: 0 }, null) or (null, JsonObject { Count: 0 })
+            when HasSelectors && place.Name.EndsWith("selector", StringComparison.OrdinalIgnoreCase) => false,
         (JsonObject, null) or (null, JsonObject) => IsLenient,
         _ => false,
     };

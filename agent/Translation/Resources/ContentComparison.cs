@@ -38,13 +38,13 @@ internal sealed class ContentComparison
         new ContentComparison(resource, isNamed, ignored, content, content)._ownFields;
 
     /// <summary>Whether a field differs that a request for the item itself could change.</summary>
-    public bool ItemDiffers => DocumentDiff.Lenient.Between(_wantedFields, _ownFields).Any();
+    public bool ItemDiffers => DocumentDiff.OfReads.Between(_wantedFields, _ownFields).Any();
 
     /// <summary>The first fields, parts and data that differ, by name; empty when the two are equal.</summary>
     public ImmutableArray<string> Differences()
     {
         var copy = _resource.Copy;
-        var found = DocumentDiff.Lenient.Between(_wantedFields, _ownFields)
+        var found = DocumentDiff.OfReads.Between(_wantedFields, _ownFields)
             .Take(ResourceDiff.ReportedMax).Select(field => field.Display())
             .Concat(copy.States.Select(state => state.Value).Concat(copy.RefusedWith)
                 .Where(value => _own.Has(value) != _wanted.Has(value)).Select(value => value.Field.Text))
@@ -114,7 +114,7 @@ internal sealed class ContentComparison
 
     // The compared fields say where to edit, and the representations have the values.
     private static IEnumerable<Difference> EditsIn(Difference compared, JsonObject own, JsonObject? wanted) =>
-        DocumentDiff.Lenient.ByMember(compared).SelectMany(member => EditsOf(member, own, wanted));
+        DocumentDiff.OfReads.ByMember(compared).SelectMany(member => EditsOf(member, own, wanted));
 
     private static IEnumerable<Difference> EditsOf(Difference member, JsonObject own, JsonObject? wanted)
     {

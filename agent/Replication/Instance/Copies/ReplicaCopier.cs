@@ -184,7 +184,7 @@ internal sealed class ReplicaCopier(
         var (served, resource) = (original.Read!.Key, context.ResourceOf(original.Record));
         var byPut = original.Record.Method == "PUT";
         var isFindable = resource is { IdChosenBy: IdChooser.Client } or { NaturalKey.IsEmpty: false };
-        var file = FileOf(original);
+        var file = FileOf(original) ?? StoredJsonOf(original);
         var create = Derive(original.Template, 0, file is null ? "application/json" : MediaTypeOf(file)) with
         {
             Kind = OperationKind.Create,
@@ -244,6 +244,15 @@ internal sealed class ReplicaCopier(
     private BufferedResponse? FileOf(Original original) =>
         original is { IsNew: false, Record.Method: "PUT", Content.IsJson: false, Read.Reply.Response: { } read }
         && ReplicaContents.IsBytes(read) && context.ResourceOf(original.Record) is not { IsVerbatim: true }
+            ? read
+            : null;
+
+    // A service that has shown the very bytes of a PUT has added nothing of its own, and clients may check those bytes.
+    private BufferedResponse? StoredJsonOf(Original original) =>
+        original is { IsNew: false, Record: { Method: "PUT", Operator: not Operation.Divided } record, Read.Reply.Response: { } read }
+        && Notes?.Of(record.Key).Has(NoteMarks.AsWritten) == true && !original.Content.OwnPaths.Any()
+        && JsonNode.DeepEquals(JsonTree.TryParse(read.Body.Span), original.Content.Item)
+        && context.ResourceOf(record) is null or { SiteSpecific.IsEmpty: true, Copy.Fields.IsEmpty: true, Revision: null }
             ? read
             : null;
 

@@ -145,11 +145,47 @@ public sealed class ContentTests : CheckedShops
     }
 
     [Fact]
-    public async Task A_repair_says_that_it_has_not_brought_the_metadata_of_an_object()
+    public async Task A_stored_JSON_file_is_copied_byte_for_byte_and_a_repair_of_its_fields_says_that_it_is_not()
     {
-        const string WithOwner = "text/plain\r\nX-Amz-Meta-Owner: ann";
-        ServeTexts(WithOwner);
-        await PutAsync("&", WithOwner, "small");
+        const string File = """{ "id": "tea",  "price": 7, "note": "gr\u00fcn" }""";
+        ServeTexts("application/json");
+        await PutAsync("&", "application/json", File);
+        _texts["Site2"] = "";
+        await SucceedsAsync(CommandAsync("mend", "site=Site2"));
+        Assert.Equal(File, _texts["Site2"]);
+
+        _texts["Site2"] = File.Replace('7', '9');
+        Assert.Contains("its checksum may differ", (await CommandAsync("mend", "site=Site2")).Told, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_repair_ends_an_empty_selector_that_was_added()
+    {
+        await SendAsync("PUT", Tea, "{'from':[{'podSelector':{'a':'b'}}]}", "Scope: Site1 & Site2 & Site3\r\n");
+        At("Site2").Items["tea"]["from"]![0]!["zoneSelector"] = new JsonObject();
+        await SucceedsAsync(RepairAsync(Tea));
+        Assert.Equal(At("Site1").Items["tea"].ToJsonString(), At("Site2").Items["tea"].ToJsonString());
+    }
+
+    [Fact]
+    public async Task A_repair_that_leaves_a_finding_fails()
+    {
+        await SendAsync("PUT", Tea, "{'price':7,'rules':[{'allow':'a'}]}", "Scope: Site1 & Site2 & Site3\r\n");
+        At("Site2").Items["tea"]["rules"]![0]!["all"] = new JsonObject();
+        await Sites.PassAsync(RoundMs);
+        AssertFindings("Site2 wrong /items/tea rules");
+        Assert.Contains(
+            "No repair changes that", (await RepairAsync(Tea)).Told, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("X-Amz-Meta-Owner: ann", true)]
+    [InlineData("Content-Language: de", true)]
+    [InlineData("X-Amz-Tagging: a=b", false)]
+    public async Task A_repair_says_that_it_has_not_brought_the_metadata_of_an_object(string header, bool isShown)
+    {
+        ServeTexts(isShown ? $"text/plain\r\n{header}" : "text/plain");
+        await PutAsync("&", $"text/plain\r\n{header}", "small");
         _texts["Site2"] = "";
         Assert.Contains("without the headers", (await CommandAsync("mend", "site=Site2")).Told, StringComparison.Ordinal);
         Assert.Equal("small", _texts["Site2"]);

@@ -27,6 +27,35 @@ public sealed class SiteRepairTests : CheckedShops
     }
 
     [Fact]
+    public async Task A_new_machine_is_refilled_where_other_sites_show_their_replicas_to_strangers()
+    {
+        await CreateAsync();
+        await CrashAsync("Site2");
+        Sites.Groups!.Lose("Site2");
+        (Sites["Site2"].Table, At("Site2").Demands) = (new(), "X-Set-Up");
+        At("Site2").Items.Clear();
+        await StartAsync("Site2");
+        await Sites.PassAsync(RoundMs);
+        At("Site2").Demands = "";
+
+        await SucceedsAsync(CommandAsync("mend", "site=Site2"));
+        Assert.Equal("7 7 7", Prices());
+        await Sites.PassAsync(RoundMs);
+        AssertFindings("");
+    }
+
+    [Fact]
+    public async Task A_copy_says_that_it_lacks_the_own_fields_of_its_site()
+    {
+        await CreateAsync();
+        await SendAsync("PATCH", Tea, "{'note':'own'}", "Scope: only(Site2)\r\n");
+        await Sites.PassAsync(2_000);
+        At("Site2").Items.Clear();
+        Assert.Contains("own note", (await CommandAsync("mend", "site=Site2")).Told, StringComparison.Ordinal);
+        Assert.Equal("7 7 7", Prices());
+    }
+
+    [Fact]
     public async Task A_site_that_is_right_is_not_written_to_from_a_wrong_one()
     {
         await CreateAsync();
