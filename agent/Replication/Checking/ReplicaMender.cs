@@ -155,6 +155,8 @@ internal sealed class ReplicaMender(
             : "";
         return uncopied.Length > 0 ? new(MendState.Incomplete, $"it is copied without {uncopied}")
             : after.IsPostponed ? new(MendState.Postponed, "it is written, but cannot be compared now: repeat the command")
+            : !found.Missing.IsEmpty && context.ResourceOf(record) is { SucceededIf.IsEmpty: false }
+                ? new(MendState.Mended, "it was missing, and runs again there")
             : new(MendState.Mended, found.Missing.IsEmpty ? $"it was wrong in {found.Fields}" : "it was missing");
     }
 }

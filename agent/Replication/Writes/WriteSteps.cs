@@ -148,7 +148,9 @@ internal sealed class WriteSteps(WriteParts parts, VerbatimParts verbatim, Func<
 
     public WarnOfContainer WarnOfContainer => new(Index);
 
-    public LookBesideDeletion LookBesideDeletion => new(parts.Passing);
+    public ExamineUnnamed ExamineUnnamed => new(parts.Passing);
+
+    public LookBesideWrite LookBesideWrite { get; } = new();
 
     public WarnOfFinding WarnOfFinding => new(Index.Notes);
 

@@ -176,7 +176,7 @@ internal sealed class OperationCapture(ReplicationContext context, SealedCredent
         await exchange.ContinueAsync();
 
         // A version in the body is judged by this site's service, so a joint version becomes this site's own.
-        var source = request.OpenBody();
+        var source = (write.Examined?.Request ?? request).OpenBody();
         if (OwnVersionsBody.EditFor(context.Site, request.Profile) is { } edit) source = edit(source);
         if (translator is not null) source = new TranslatedBody(source, translator);
 

@@ -78,6 +78,9 @@ internal sealed class WriteContext(
     /// <summary>Whether a planned write's path names one resource, which may be a replicant or become one.</summary>
     public bool NamesItem => IsPlanned && Shape is { MetaId.Length: > 0, Resource: { IsVerbatim: false, HasNoItems: false } };
 
+    /// <summary>The request whose body is searched for replicas, and the look at those; null for a write that is not searched.</summary>
+    public (PlannedRequest Request, Func<ValueTask> Look)? Examined { get; set; }
+
     // ---- the sites ----
 
     public AllPlan Plan { get; private set; } = plan;

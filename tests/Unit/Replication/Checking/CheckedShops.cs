@@ -15,14 +15,12 @@ public abstract class CheckedShops : CommandedSites
     /// <summary>Long enough for a batch of the sweep, a verdict and a report.</summary>
     protected const int RoundMs = Bounds.SamplePauseMs + 15_000;
 
-    private const string Profile = """
-        { "profile": "p", "services": { "shop": { "resources": { "resources": { "collection": "/{path+}", "item": "/{path+}/{id}" } } } } }
-        """;
+    private const string Convention = """{ "collection": "/{path+}", "item": "/{path+}/{id}" }""";
 
     private readonly Dictionary<string, QuirkyShop> _shops = Names.ToDictionary(name => name, name => new QuirkyShop(name));
 
-    protected CheckedShops()
-        : base(new SimulatedSites(ProfileReaderTests.Read(Profile), new MemoryBodyStore(), Names))
+    protected CheckedShops(string kind = Convention)
+        : base(new SimulatedSites(ProfileReaderTests.Read(ProfileWith(kind)), new MemoryBodyStore(), Names))
     {
         foreach (var name in Names) Sites[name].Services["shop"] = At(name).RespondAsync;
     }
@@ -52,6 +50,9 @@ public abstract class CheckedShops : CommandedSites
         .Order(StringComparer.Ordinal));
 
     protected void AssertFindings(string expected) => Assert.Equal(Names.Select(_ => expected), Names.Select(FindingsAt));
+
+    private static string ProfileWith(string kind) =>
+        $$"""{ "profile": "p", "services": { "shop": { "resources": { "resources": {{kind}} } } } }""";
 
     private protected static string WarningsOf(Asked response) =>
         string.Join('\n', response.Head.Split("\r\n").Where(line => line.StartsWith("Warning:", StringComparison.Ordinal)));

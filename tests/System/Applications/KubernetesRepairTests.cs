@@ -1,0 +1,46 @@
+namespace Cheops.Tests.System.Applications;
+
+/// <summary>What a person changes past the agent is mended, also where it looks like a site's own value.</summary>
+public sealed partial class KubernetesReplicationTests
+{
+    [Theory]
+    [InlineData("ordered", Both)]
+    [InlineData("merged", "/@Site1&~Site2")]
+    public async Task ARepairEndsAScaleToZero(string name, string scope)
+    {
+        name = $"stopped-{name}";
+        var path = $"/apis/apps/v1/namespaces/default/deployments/{name}";
+        (await sites.RunWithAsync(Deployment(name, 1), 1, "user", scope, "apply", "-f", "-")).Succeeded();
+        await ComesToAsync(2, "deployment", name, "{.spec.replicas}", "1");
+        foreach (var how in (string[][])[["--site", "Site2"], ["--from", "Site1"]])
+        {
+            await QuietAsync();
+            (await sites.RunAsync(2, "admin", "direct", "scale", "deployment", name, "--replicas=0")).Succeeded();
+            (await sites.RunAsync(1, "user", "", "label", "deployment", name, $"before={how[1]}", "--overwrite")).Succeeded();
+            await QuietAsync();
+            (await sites.Mesh[1].CheopsAsync(["replicants", "repair", path, .. how])).Succeeded();
+            Assert.Equal("1", await FieldAsync(2, "deployment", name, "{.spec.replicas}"));
+        }
+
+        (await sites.RunAsync(1, "user", "", "delete", "deployment", name)).Succeeded();
+        await QuietAsync();
+    }
+
+    [Fact]
+    public async Task ARepairEndsASelectorThatAdmitsAll()
+    {
+        const string Policy = """
+            {"apiVersion":"networking.k8s.io/v1","kind":"NetworkPolicy","metadata":{"name":"near"},
+             "spec":{"podSelector":{},"ingress":[{"from":[{"podSelector":{"matchLabels":{"a":"b"}}}]}]}}
+            """;
+        const string Opening = """[{"op":"add","path":"/spec/ingress/0/from/0/namespaceSelector","value":{}}]""";
+        (await sites.RunWithAsync(Policy, 1, "admin", Both, "create", "-f", "-")).Succeeded();
+        await QuietAsync();
+        (await sites.RunAsync(2, "admin", "direct", "patch", "networkpolicy", "near", "--type=json", "-p", Opening)).Succeeded();
+        (await sites.Mesh[1].CheopsAsync("replicants", "repair", "/apis/networking.k8s.io/v1/namespaces/default/networkpolicies/near"))
+            .Succeeded();
+        Assert.DoesNotContain("namespaceSelector", await FieldAsync(2, "networkpolicy", "near", "{.spec}"), StringComparison.Ordinal);
+        (await sites.RunAsync(1, "admin", "", "delete", "networkpolicy", "near")).Succeeded();
+        await QuietAsync();
+    }
+}
