@@ -78,6 +78,9 @@ internal static class ManagedFields
     {
         var (named, whole) = (new HashSet<string>(StringComparer.Ordinal), new HashSet<string>(StringComparer.Ordinal));
         foreach (var entry in AllEntries(resource)) Add(entry["fieldsV1"] as JsonObject);
+
+        // A person's scale to 0 leaves no manager.
+        if (UnownedIn(resource, Replicas) is { } replicas && JsonTree.NumberIn(replicas) == 0) named.Add($"f:{Replicas}");
         return named.Count == 0 ? null : path => FieldPointer.Segments(path).Where(static one => one is not ['~', 'k' or 'o' or 'e', ..])
             .Select(static one => $"f:{FieldPointer.Unescape(one)}").ToList() is [.., var last] names
             && (named.Contains(last) || names.Exists(whole.Contains));

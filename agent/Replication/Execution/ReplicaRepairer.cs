@@ -128,8 +128,13 @@ internal sealed class ReplicaRepairer(ReplicationContext context, LocalInstance 
         var (own, wanted) = (repair.Own.Content!, repair.Wanted);
         if (repair.Attempt.Operation.RepairedFields() is not { } named || !own.IsJson || !wanted.IsJson) return wanted;
         var values = new FieldSet(wanted.Item, repair.Resource.Keys).Since(new(own.Item, repair.Resource.Keys)).Where(field =>
-            FieldNames.Covering(field.Path + (field.Kind == FieldKind.Element ? FieldPointer.Empty : ""), named.Contains) is not null);
+            FieldNames.Covering(field.Path + (field.Kind == FieldKind.Element ? FieldPointer.Empty : ""), named.Contains) is not null
+            || SaysWhoseValuesAre(field));
         return wanted.With(DocumentEditor.With(own.Item, values));
+
+        // A site's own fields are never written. But by this site's record of writers, a wanted value could pass for a controller's.
+        bool SaysWhoseValuesAre(Field field) => repair.Resource.Traits.RecordsWriters && !FieldPointer.IsInElement(field.Path)
+            && FieldPointer.IsAmong(field.Path, repair.Resource.SiteSpecific);
     }
 
     private async Task<AttemptResult?> RepairItemAsync(Repair repair)

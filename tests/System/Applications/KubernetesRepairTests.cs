@@ -12,17 +12,49 @@ public sealed partial class KubernetesReplicationTests
         var path = $"/apis/apps/v1/namespaces/default/deployments/{name}";
         (await sites.RunWithAsync(Deployment(name, 1), 1, "user", scope, "apply", "-f", "-")).Succeeded();
         await ComesToAsync(2, "deployment", name, "{.spec.replicas}", "1");
-        foreach (var how in (string[][])[["--site", "Site2"], ["--from", "Site1"]])
+        await StopAndRepairAsync("1", "--site", "Site2");
+        await StopAndRepairAsync("1", "--from", "Site1");
+
+        // A scale from 0 leaves the number without a manager at that site.
+        (await sites.RunAsync(2, "admin", "direct", "scale", "deployment", name, "--replicas=0")).Succeeded();
+        (await sites.RunAsync(1, "user", "", "scale", "deployment", name, "--replicas=2")).Succeeded();
+        await ComesToAsync(2, "deployment", name, "{.spec.replicas}", "2");
+        await StopAndRepairAsync("2", "--site", "Site2");
+        (await sites.RunAsync(1, "user", "", "delete", "deployment", name)).Succeeded();
+        await QuietAsync();
+
+        async Task StopAndRepairAsync(string expected, params string[] how)
         {
             await QuietAsync();
             (await sites.RunAsync(2, "admin", "direct", "scale", "deployment", name, "--replicas=0")).Succeeded();
-            (await sites.RunAsync(1, "user", "", "label", "deployment", name, $"before={how[1]}", "--overwrite")).Succeeded();
+            (await sites.RunAsync(1, "user", "", "label", "deployment", name, $"before={how[1]}-{expected}", "--overwrite")).Succeeded();
             await QuietAsync();
             (await sites.Mesh[1].CheopsAsync(["replicants", "repair", path, .. how])).Succeeded();
-            Assert.Equal("1", await FieldAsync(2, "deployment", name, "{.spec.replicas}"));
+            Assert.Equal(expected, await FieldAsync(2, "deployment", name, "{.spec.replicas}"));
         }
+    }
 
-        (await sites.RunAsync(1, "user", "", "delete", "deployment", name)).Succeeded();
+    [Theory]
+    [InlineData("ordered", Both)]
+    [InlineData("merged", "/@Site1&~Site2")]
+    public async Task ACopyNamesItsOwnSitesReplicaOfItsOwner(string name, string scope)
+    {
+        var (owner, child) = ($"keeper-{name}", $"kept-{name}");
+        (await sites.RunAsync(1, "user", scope, "create", "configmap", owner)).Succeeded();
+        var uid = await FieldAsync(1, "configmap", owner, "{.metadata.uid}");
+        var manifest = $$"""
+            {"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"{{child}}",
+             "ownerReferences":[{"apiVersion":"v1","kind":"ConfigMap","name":"{{owner}}","uid":"{{uid}}"}]} }
+            """;
+        (await sites.RunWithAsync(manifest, 1, "user", scope, "create", "-f", "-")).Succeeded();
+        await QuietAsync();
+        (await sites.RunAsync(2, "admin", "direct", "delete", "configmap", child)).Succeeded();
+        (await sites.Mesh[1].CheopsAsync("replicants", "repair", $"/api/v1/namespaces/default/configmaps/{child}", "--site", "Site2"))
+            .Succeeded();
+        Assert.Equal(
+            await FieldAsync(2, "configmap", owner, "{.metadata.uid}"),
+            await FieldAsync(2, "configmap", child, "{.metadata.ownerReferences[*].uid}"));
+        (await sites.RunAsync(1, "user", "", "delete", "configmap", child, owner)).Succeeded();
         await QuietAsync();
     }
 

@@ -199,7 +199,7 @@ internal sealed class ReplicaCopier(
 
             // A share is put in the place of the number that the copy has.
             if (original.Record.Operator != Operation.Divided) whole = create.Rules.Resources.WithoutSiteWritten(whole);
-            return create.WithBody(resource is null ? whole : RequestBodies.WithoutSiteSpecific(resource, "application/json", whole));
+            return create.WithBody(resource is null ? whole : WithoutSiteSpecific(resource, whole));
         }
 
         // The service takes the project from the credential, and would refuse it in the body.
@@ -238,6 +238,20 @@ internal sealed class ReplicaCopier(
         return recorded is null
             ? throw new CommandException(409, $"{copy.Replicant} refers to more resources by number than other sites can compare")
             : copy with { Headers = recorded.Headers };
+    }
+
+    // Owners stay, as in a client's create: each site puts in its own replicas of them, and leaves out the others.
+    private static ReadOnlyMemory<byte> WithoutSiteSpecific(ResourceProfile resource, ReadOnlyMemory<byte> whole)
+    {
+        var body = RequestBodies.WithoutSiteSpecific(resource, "application/json", whole);
+        if (resource.Owners is not { } field || JsonTree.At(JsonTree.TryParse(whole.Span), field.Segments) is not { } owners
+            || JsonTree.TryParse(body.Span) is not JsonObject root)
+        {
+            return body;
+        }
+
+        DocumentEditor.Put(root, FieldPointer.Of(field), owners.DeepClone());
+        return JsonTree.BytesOf(root);
     }
 
     // What a PUT has made, and is not read as JSON, is put again byte for byte. Null for anything else.
