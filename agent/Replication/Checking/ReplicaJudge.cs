@@ -141,7 +141,7 @@ internal sealed class ReplicaJudge
         });
     }
 
-    // A service hides from strangers at no site what it shows them at another. A new machine has not seen its replica to know that.
+    // A 404 hides nothing where another site shows its replica to strangers. A new machine has no note of its own that says so.
     private static SiteLook[] WithoutHiding(SiteLook[] looks) =>
         !Array.Exists(looks, static look => look.State == LookState.Present && look.Has(LookMarks.Anonymous))
             ? looks

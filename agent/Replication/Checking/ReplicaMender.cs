@@ -145,18 +145,22 @@ internal sealed class ReplicaMender(
         if (after is { IsPostponed: false, Finding: { } left } && left.Sites.Contains(site))
             return new(
                 MendState.Unmended, $"it still {left.Describe()}. No request of the agent changes that: have a client write it again");
+        var isCopied = !found.Missing.IsEmpty;
+        if (Uncopied(record, site, isCopied, own) is { } uncopied) return new(MendState.Incomplete, $"it is copied without {uncopied}");
+        if (after.IsPostponed) return new(MendState.Postponed, "it is written, but cannot be compared now: repeat the command");
+        var runs = context.ResourceOf(record) is { SucceededIf.IsEmpty: false } ? ", and runs again there" : "";
+        return new(MendState.Mended, isCopied ? $"it was missing{runs}" : $"it was wrong in {found.Fields}");
+    }
+
+    // What a repaired replica lacks although it is equal; null for nothing.
+    private string? Uncopied(ReplicantRecord record, string site, bool isCopied, string[] own)
+    {
         var note = index.Notes.Of(record);
-        var uncopied = note.Has(NoteMarks.WithHeaders) ? "the headers that a client wrote with it, such as its metadata: put it again"
-            : found.Missing.IsEmpty ? (note.Has(NoteMarks.AsWritten) ? "the spacing of its JSON, so its checksum may differ: put it again"
-            : "")
-            : context.ResourceOf(record) is { Copy.HoldsData: true } ? "the data that it holds"
+        if (note.Has(NoteMarks.WithHeaders)) return "the headers that a client wrote with it, such as its metadata: put it again";
+        if (!isCopied) return note.Has(NoteMarks.AsWritten) ? "the spacing of its JSON, so its checksum may differ: put it again" : null;
+        return context.ResourceOf(record) is { Copy.HoldsData: true } ? "the data that it holds"
             : own.Length > 0 ? $"that site's own {string.Join(", ", own)}: set that again, with only({site})"
             : note.Has(NoteMarks.WriteOnly) ? "its password or secret, which no read shows: set that again"
-            : "";
-        return uncopied.Length > 0 ? new(MendState.Incomplete, $"it is copied without {uncopied}")
-            : after.IsPostponed ? new(MendState.Postponed, "it is written, but cannot be compared now: repeat the command")
-            : !found.Missing.IsEmpty && context.ResourceOf(record) is { SucceededIf.IsEmpty: false }
-                ? new(MendState.Mended, "it was missing, and runs again there")
-            : new(MendState.Mended, found.Missing.IsEmpty ? $"it was wrong in {found.Fields}" : "it was missing");
+            : null;
     }
 }

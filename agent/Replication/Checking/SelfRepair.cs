@@ -79,7 +79,7 @@ internal sealed class SelfRepair
 
             // What a copy lacks, no later look can see.
             if (result.State == MendState.Incomplete)
-                _context.Events.Publish(new DataDamaged($"{key} was lost at {_context.Site}, and {result.Detail}"));
+                _context.Events.Publish(new DataDamaged($"{key} was repaired at {_context.Site}, but {result.Detail}"));
         }
 
         return WorkResult.Done;
