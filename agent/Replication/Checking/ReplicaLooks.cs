@@ -112,17 +112,24 @@ internal sealed class ReplicaLooks(
             ? look with { State = LookState.Unreadable, IsAnonymous = false }
             : look;
 
+    // The look with what a read has shown.
+    private Look With(Look look, DecodedOperation reader, Sight sight, bool isHidden)
+    {
+        var fields = sight.State == LookState.Present ? sight.Fields : null;
+        return look with
+        {
+            State = isHidden ? LookState.Unreadable : sight.State,
+            Fields = fields,
+            Moved = fields is null ? [] : viewer.BaselineOf(look.Record.Key, look.Note).MovedIn(fields),
+            IsAnonymous = (isHidden || sight.State == LookState.Present) && viewer.IsAnonymous(reader),
+        };
+    }
+
     private Look Judge(Look look, DecodedOperation reader, Sight sight)
     {
         var (key, status) = (look.Record.Key, sight.Reply.Response?.Status);
         var isHidden = sight.State == LookState.Gone && status != 200 && !probe.WouldShow(look.Record, reader, sight.Reply);
-        look = look with
-        {
-            State = isHidden ? LookState.Unreadable : sight.State,
-            Fields = sight.State == LookState.Present ? sight.Fields : null,
-            IsAnonymous = (isHidden || sight.State == LookState.Present) && viewer.IsAnonymous(reader),
-        };
-        if (look.Fields is { } fields) look = look with { Moved = viewer.BaselineOf(key, look.Note).MovedIn(fields) };
+        look = With(look, reader, sight, isHidden);
         if (look.State == LookState.Busy || (look.State == LookState.Unknown && status is null)) return look;
 
         var isRead = look.State is LookState.Present or LookState.Gone;

@@ -312,7 +312,7 @@ internal sealed class EffectCheck(
                 .With(result.Written.HasWriteOnly ? NoteMarks.WriteOnly : 0);
         }
 
-        note = IsPutOfItem(operation) ? WithStored(note, result) : note.Without(isOfItem ? NoteMarks.AsWritten : 0);
+        if (isOfItem) note = WithStored(note, result);
 
         // A service that takes a stranger's write hides nothing from one.
         var isOpen = viewer.IsAnonymous(operation) && result.After.Reply.Response is not { Status: 401 or 403 };
@@ -333,6 +333,7 @@ internal sealed class EffectCheck(
     // Only an object store shows a document's bytes with an entity tag. A service that parses JSON may show the same bytes by chance.
     private static ReplicaNote WithStored(ReplicaNote note, Result put)
     {
+        if (put.Operation.Method != "PUT") return note.Without(NoteMarks.AsWritten);
         var read = put.After.Reply.Response;
         var isAsWritten = read is { Body.IsEmpty: false } && put.Sent is not null && read.Header("ETag") is [not 'W', ..]
             && read.Body.Span.SequenceEqual(put.Body.Span);
