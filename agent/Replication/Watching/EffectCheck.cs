@@ -92,7 +92,12 @@ internal sealed class EffectCheck(
         NoteParent(operation);
         if (ReplicaOf(job, done) is not { } record) return result;
         create?.Record = record;
-        if (operation.Kind == OperationKind.Delete) return await _deletions.CheckAsync(attempt, record, done);
+        if (operation.Kind == OperationKind.Delete)
+        {
+            creates.NoteDeleted(record);
+            return await _deletions.CheckAsync(attempt, record, done);
+        }
+
         if (!operation.IsRepair()) return new(await CheckAsync(job, done, record, before));
         await RenewRepairedAsync(job, record);
         return result;

@@ -75,6 +75,12 @@ internal sealed class RunningCreates(ReplicationContext context, ResourceIndex i
         return running;
     }
 
+    /// <summary>A new replica is deleted already, so the index will not have it.</summary>
+    public void NoteDeleted(ReplicantRecord record)
+    {
+        if (_made.MayHaveAny) _made.Remove(NameOf(record));
+    }
+
     /// <summary>Waits until the index knows of a replica that is being made at a path, or until none is.</summary>
     public async Task AwaitIndexedAsync(string service, byte[] path)
     {
@@ -87,6 +93,9 @@ internal sealed class RunningCreates(ReplicationContext context, ResourceIndex i
         await FindAsync(service, path) is { } made && made.Number > ended ? made.Key : null;
 
     private static string NameOf(string service, ReadOnlySpan<byte> path) => service + Encoding.Latin1.GetString(path.TrimEnd((byte)'/'));
+
+    private string NameOf(ReplicantRecord record) =>
+        NameOf(record.Key.Service, IndexKeys.ItemPath(record.Key, record.LocalIds[context.Site]));
 
     private bool IsRecent(long at) => context.Time.GetElapsedTime(at).TotalMilliseconds < IndexedWithinMs;
 
@@ -109,10 +118,10 @@ internal sealed class RunningCreates(ReplicationContext context, ResourceIndex i
     {
         lock (_gate)
         {
-            if (running.Record is { Key: var key } record)
+            if (running.Record is { } record)
             {
                 Volatile.Write(ref _endedAt, context.Time.GetTimestamp());
-                _made.Set(NameOf(key.Service, IndexKeys.ItemPath(key, record.LocalIds[context.Site])), new(key, _ended + 1, _endedAt));
+                _made.Set(NameOf(record), new(record.Key, _ended + 1, _endedAt));
                 Volatile.Write(ref _ended, _ended + 1);
             }
 
