@@ -55,12 +55,22 @@ internal sealed class PassingRequests(
     /// <inheritdoc/>
     public async Task SeeMetCreateAsync(PlannedRequest request, long created)
     {
-        if (await creates.FindMadeSinceAsync(request.Service, request.Exchange.ResourcePath.ToArray(), created) is not { } key) return;
-        await Scheduling.Yield();
-        index.Notes.MarkNew(key, NoteMarks.MaybeTouched);
-        suspicions.Raise(key);
-        var text = $"this request has reached {context.Site} alone, just as {key.DisplayPath()} was replicated here. Send it again";
-        request.Exchange.ForAdmitted.Add("Warning"u8, WarningHeader.Of(context.Site, text));
+        var path = request.Exchange.ResourcePath.ToArray();
+        if (await creates.FindMadeSinceAsync(request.Service, path, created) is { } key)
+        {
+            await Scheduling.Yield();
+            index.Notes.MarkNew(key, NoteMarks.MaybeTouched);
+            suspicions.Raise(key);
+            Warn($"just as {key.DisplayPath()} was replicated here. Send it again");
+        }
+        else if (creates.MayBeMaking(request.Service, path))
+        {
+            Warn("while a replicated create with that name has no response yet. "
+                + "Send it again when 'cheops operations' no longer lists that");
+        }
+
+        void Warn(string when) => request.Exchange.ForAdmitted.Add(
+            "Warning"u8, WarningHeader.Of(context.Site, $"this request has reached {context.Site} alone, {when}"));
     }
 
     /// <inheritdoc/>

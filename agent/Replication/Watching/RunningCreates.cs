@@ -92,6 +92,9 @@ internal sealed class RunningCreates(ReplicationContext context, ResourceIndex i
     public async Task<ReplicantKey?> FindMadeSinceAsync(string service, byte[] path, long ended) =>
         await FindAsync(service, path) is { } made && made.Number > ended ? made.Key : null;
 
+    /// <summary>Whether a create is still running that may make the resource at a path.</summary>
+    public bool MayBeMaking(string service, byte[] path) => RunningFor(service, path).Count > 0;
+
     private static string NameOf(string service, ReadOnlySpan<byte> path) => service + Encoding.Latin1.GetString(path.TrimEnd((byte)'/'));
 
     private string NameOf(ReplicantRecord record) =>
@@ -101,17 +104,24 @@ internal sealed class RunningCreates(ReplicationContext context, ResourceIndex i
 
     private async Task<Made?> FindAsync(string service, byte[] path)
     {
-        var name = NameOf(service, path);
-        var id = Uri.UnescapeDataString(name[(name.LastIndexOf('/') + 1)..]);
-        List<Task> awaited;
-        lock (_gate) awaited = _running.FindAll(one => one.MayMake(service, id)).ConvertAll(static one => one.Over);
-        if (awaited.Count > 0)
+        if (RunningFor(service, path) is [_, ..] awaited)
         {
             using var deadline = context.DeadlineIn(Bounds.RecoveryTimeMaxMs, context.Closing);
-            await Task.WhenAll(awaited).OrCancelled(deadline.Token).IgnoringErrors();
+            await Task.WhenAll(awaited.ConvertAll(static one => one.Over)).OrCancelled(deadline.Token).IgnoringErrors();
         }
 
-        return _made.Find(name);
+        return _made.Find(NameOf(service, path));
+    }
+
+    // The bodies are searched outside the lock, which every create takes.
+    private List<Running> RunningFor(string service, byte[] path)
+    {
+        if (!AreRunning) return [];
+        var name = NameOf(service, path);
+        var id = Uri.UnescapeDataString(name[(name.LastIndexOf('/') + 1)..]);
+        List<Running> all;
+        lock (_gate) all = [.. _running];
+        return all.FindAll(one => one.MayMake(service, id));
     }
 
     private void End(Running running)

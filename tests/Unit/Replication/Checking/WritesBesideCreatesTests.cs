@@ -54,6 +54,17 @@ public sealed class WritesBesideCreatesTests : CheckedShops
         Assert.Equal("7 9 7", Prices());
     }
 
+    [Fact]
+    public async Task A_write_that_stops_waiting_for_a_slow_create_warns()
+    {
+        foreach (var site in Names) Sites[site].Services["shop"] = asked => RespondAsync(site, asked);
+        var create = Sites["Site1"].AskAsync("shop", "POST", "/items", Json + "Scope: Site1 & Site2\r\n", """{"name":"tea","price":7}""");
+        await Sites.PassAsync(1_000);
+        Assert.Contains("has no response yet", WarningsOf(await SendAsync("PATCH", Tea, "{'price':9}")), StringComparison.Ordinal);
+        _released.SetResult();
+        await Sites.WithTimeAsync(create);
+    }
+
     // The shop takes a POST, and Site1's responds only when it is released.
     private async Task<string?> RespondAsync(string site, Asked asked)
     {
