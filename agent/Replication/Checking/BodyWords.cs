@@ -13,7 +13,8 @@ namespace Cheops.Agent.Replication.Checking;
 internal sealed class BodyWords(Action<string> found)
 {
     private static readonly SearchValues<byte> AroundText = SearchValues.Create("\"'&=\r\n"u8);
-    private static readonly SearchValues<byte> AroundMarkup = SearchValues.Create("<>\"\r\n"u8);
+    private static readonly SearchValues<byte> AroundMarkup = SearchValues.Create("<\"\r\n"u8);
+    private static readonly SearchValues<byte> InTags = SearchValues.Create(">\"'"u8);
     private static readonly SearchValues<byte> AroundNumbers = SearchValues.Create("\"{}[],: \t\r\n"u8);
     private static readonly SearchValues<byte> InStrings = SearchValues.Create("\"\\"u8);
 
@@ -26,10 +27,20 @@ internal sealed class BodyWords(Action<string> found)
         Start,
         Text,
         Markup,
+        Tag,
         Json,
         String,
         Escape,
     }
+
+    private SearchValues<byte> Separators => _place switch
+    {
+        Place.Text => AroundText,
+        Place.Markup => AroundMarkup,
+        Place.Tag => InTags,
+        Place.Json => AroundNumbers,
+        _ => InStrings,
+    };
 
     public void Add(ReadOnlySpan<byte> piece)
     {
@@ -56,8 +67,7 @@ internal sealed class BodyWords(Action<string> found)
             return 1;
         }
 
-        var end = rest.IndexOfAny(
-            _place switch { Place.Text => AroundText, Place.Markup => AroundMarkup, Place.Json => AroundNumbers, _ => InStrings });
+        var end = rest.IndexOfAny(Separators);
         Append(end < 0 ? rest : rest[..end]);
         if (end < 0) return rest.Length;
         if (rest[end] != '\\') EndWord();
@@ -66,6 +76,8 @@ internal sealed class BodyWords(Action<string> found)
             (Place.Json, '"') => Place.String,
             (Place.String, '"') => Place.Json,
             (Place.String, _) => Place.Escape,
+            (Place.Markup, '<') => Place.Tag,
+            (Place.Tag, '>') => Place.Markup,
             _ => _place,
         };
         return end + 1;
@@ -80,7 +92,7 @@ internal sealed class BodyWords(Action<string> found)
     private string Decoded(ReadOnlySpan<byte> word) => _place switch
     {
         Place.String => Unescaped(word),
-        Place.Markup => WebUtility.HtmlDecode(TextOf(word)),
+        Place.Markup or Place.Tag => WebUtility.HtmlDecode(TextOf(word)),
         Place.Text => WebUtility.UrlDecode(TextOf(word)),
         _ => TextOf(word),
     };

@@ -12,6 +12,7 @@ public sealed class BodyWordsTests
     [InlineData("\uFEFF {\"ids\": [7, \"a b:c\", \"x\\\"y\\\\\"]}", "ids|7|a b:c|x\"y\\")]
     [InlineData("[\"bad \\q\", \"cut", "bad \\q|cut")]
     [InlineData("<Key id=\"a\">b &amp; c&apos;s</Key>", "Key id=|a|b & c's|/Key")]
+    [InlineData("<Key id='a'>it's</Key>", "Key id=|a|it's|/Key")]
     [InlineData("a=1&b=two+%26+3", "a|1|b|two & 3")]
     public void Words_end_where_their_format_says(string body, string words) =>
         Assert.Equal(words, string.Join('|', WordsOf(body, new Random(1))));
