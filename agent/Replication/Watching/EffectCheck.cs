@@ -345,11 +345,12 @@ internal sealed class EffectCheck(
         return note.With(NoteMarks.AsWritten, isAsWritten)
             .With(NoteMarks.WithHeaders, read is not null && HeaderLines.Where(put.Operation.Headers.Span, IsStored).Length > 0);
 
-        // No read shows tags and rights. Many clients and services say "no-cache" by themselves.
+        // Clients send "private" and "no-cache" by themselves. No read shows tags or an access control list.
         bool IsStored(string name) => Array.Exists(UnshownHeaders, end => name.EndsWith(end, StringComparison.OrdinalIgnoreCase))
-            || ((name.Contains("-meta-", StringComparison.OrdinalIgnoreCase)
+            ? put.Operation.Header(name) != "private"
+            : (name.Contains("-meta-", StringComparison.OrdinalIgnoreCase)
                     || StoredHeaders.Contains(name, StringComparer.OrdinalIgnoreCase))
-                && put.Operation.Header(name) is not "no-cache" and var value && read!.Header(name) == value);
+                && put.Operation.Header(name) is not "no-cache" and var value && read!.Header(name) == value;
     }
 
     // A repair gives its sites the state of its source. One that names its fields leaves the others as they are.

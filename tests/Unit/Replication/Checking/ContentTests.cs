@@ -144,12 +144,14 @@ public sealed class ContentTests : CheckedShops
         AssertFindings("Site2 wrong /items/tea its content");
     }
 
-    [Fact]
-    public async Task A_stored_JSON_file_is_copied_byte_for_byte_and_a_repair_of_its_fields_says_that_it_is_not()
+    [Theory]
+    [InlineData("application/json")]
+    [InlineData("text/plain\r\nX-Amz-Acl: private")]
+    public async Task A_stored_JSON_file_is_copied_byte_for_byte_and_a_repair_of_its_fields_says_that_it_is_not(string type)
     {
         const string File = """{ "id": "tea",  "price": 7, "note": "gr\u00fcn" }""";
-        ServeTexts("application/json");
-        await PutAsync("&", "application/json", File);
+        ServeTexts(type.Split('\r')[0]);
+        await PutAsync("&", type, File);
         _texts["Site2"] = "";
         await SucceedsAsync(CommandAsync("mend", "site=Site2"));
         Assert.Equal(File, _texts["Site2"]);
@@ -168,14 +170,21 @@ public sealed class ContentTests : CheckedShops
     }
 
     [Fact]
+    public async Task A_check_finds_an_empty_selector_that_was_removed()
+    {
+        await SendAsync("PUT", Tea, "{'price':7,'selector':{}}", "Scope: Site1 & Site2 & Site3\r\n");
+        At("Site2").Items["tea"].Remove("selector");
+        Assert.Contains("selector", (await CommandAsync("check")).Told, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_repair_that_leaves_a_finding_fails()
     {
         await SendAsync("PUT", Tea, "{'price':7,'rules':[{'allow':'a'}]}", "Scope: Site1 & Site2 & Site3\r\n");
         At("Site2").Items["tea"]["rules"]![0]!["all"] = new JsonObject();
         await Sites.PassAsync(RoundMs);
         AssertFindings("Site2 wrong /items/tea rules");
-        Assert.Contains(
-            "No repair changes that", (await RepairAsync(Tea)).Told, StringComparison.Ordinal);
+        Assert.Contains("No repair changes that", (await RepairAsync(Tea)).Told, StringComparison.Ordinal);
     }
 
     [Theory]
