@@ -77,6 +77,7 @@ internal static class CommandTable
             "Describe applications",
             ProfileCommands.Infer,
             ProfileCommands.Check,
+            TryCommand.Command,
             ProfileCommands.Show),
         new(
             "Other",

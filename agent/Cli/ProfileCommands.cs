@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Hosting;
@@ -14,6 +15,9 @@ internal static class ProfileCommands
 {
     private static readonly Option Name = new("--name", "NAME", "the profile's name (default: the service's, else the file's)");
     private static readonly Option Service = new("--service", "SERVICE", "the service's name, as in CHEOPS_SERVICES (default: the profile's name)") { Short = "-s" };
+
+    private static readonly Option OpenApi =
+        new("--openapi", "FILE", "list the paths of this OpenAPI document that the profile leaves out") { IsFile = true };
 
     public static readonly Command Infer = new()
     {
@@ -35,8 +39,9 @@ internal static class ProfileCommands
     {
         Name = "profile check",
         Summary = "check a profile, with all mistakes at once",
-        Positionals = [new("PROFILE.JSON", "the file") { IsFile = true }],
-        Examples = ["cheops profile check /etc/cheops/shop.json"],
+        Positionals = [new("PROFILE.JSON", "the file, or the name of a built-in profile") { IsFile = true }],
+        Options = [OpenApi],
+        Examples = ["cheops profile check /etc/cheops/shop.json", "cheops profile check /etc/cheops/shop.json --openapi shop-openapi.yaml"],
         Run = invocation => Task.FromResult(RunCheck(invocation)),
     };
 
@@ -85,16 +90,39 @@ internal static class ProfileCommands
     private static string NotDivisible(ServiceProfile service) => string.Join(", ", service.Resources.Values
         .Where(static kind => kind is { Divisible.IsEmpty: true, HoldsOthers: false, ListsOf: null, Visibility: Visibility.Global }).Select(static kind => kind.Name).Order(StringComparer.Ordinal));
 
+    private static int PrintCoverage(Invocation invocation, Profile profile, string file)
+    {
+        try
+        {
+            var (count, prefix, changing, reading) = ProfileCoverage.Of(profile.Services.Values, Read(file));
+            var below = prefix.Length > 0 ? $", taken to be below {prefix}" : "";
+            invocation.Out.WriteLine($"{file}: the profile leaves out {changing.Length + reading.Length} of its {count} paths{below}");
+            Print("changes at these paths cannot be replicated:", changing);
+            Print("these paths are only read, and conventions decide how the sites' responses are joined:", reading);
+            return ExitCode.Ok;
+        }
+        catch (FormatException e)
+        {
+            return invocation.Fail(ExitCode.Mistake, $"{file}: {e.Message}");
+        }
+
+        void Print(string heading, ImmutableArray<string> paths)
+        {
+            if (!paths.IsEmpty) invocation.Out.WriteLine($"{heading}\n  {string.Join("\n  ", paths)}");
+        }
+    }
+
     private static int RunCheck(Invocation invocation)
     {
         var file = invocation.Positionals[0];
-        if (ProfileLoader.TryRead(WrittenFile.Read(file, Bounds.ProfileSizeMax), out var profile, out var mistakes))
+        var isBuiltIn = BuiltInProfiles.Names.Contains(file) && !File.Exists(file);
+        if (ProfileLoader.TryRead(isBuiltIn ? BuiltInProfiles.Json(file) : WrittenFile.Read(file, Bounds.ProfileSizeMax), out var profile, out var mistakes))
         {
             invocation.Out.WriteLine($"{profile.Name}: the profile is right; services: {string.Join(", ", profile.Services.Keys.Order(StringComparer.Ordinal))}");
             var whole = profile.Services.Values.Select(service => (service.Name, Kinds: NotDivisible(service))).Where(static one => one.Kinds.Length > 0).OrderBy(static one => one.Name, StringComparer.Ordinal).ToArray();
             if (whole.Length > 0) invocation.Out.WriteLine("not divided between sites, since no number in them says how much there is ('divisible'): 'Site1 % Site2' makes them at Site1");
             foreach (var (service, kinds) in whole) invocation.Out.WriteLine($"  {service}: {kinds}");
-            return ExitCode.Ok;
+            return invocation.Value(OpenApi) is { } document ? PrintCoverage(invocation, profile, document) : ExitCode.Ok;
         }
 
         foreach (var mistake in mistakes) invocation.Error.WriteLine($"{file}: {mistake}");

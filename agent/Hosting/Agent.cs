@@ -18,6 +18,7 @@ using Cheops.Agent.Requests;
 using Cheops.Agent.Settings;
 using Cheops.Agent.Spread.Mirrors;
 using Cheops.Agent.Transport;
+using Cheops.Agent.Trying;
 using Cheops.Agent.Workflows;
 using Cheops.Proto;
 using Cheops.Store;
@@ -141,6 +142,8 @@ public sealed partial class Agent : IAgent, IAgentStatus
         _health.Load(_settings);
     }
 
+    private Tries Tries => field ??= new(_context.Time);
+
     private RequestHandler MakeHandler() => RequestComposition.Compose(new RequestParts
     {
         Site = _settings.Site,
@@ -157,6 +160,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
         Owner = new SocketOwners(_settings.Services.Select(SocketOf), _context.Time).Find,
         DefaultScopes = service => _settings.DefaultScopesOf(service),
         Replication = _replication.Opened,
+        Observer = Tries,
         Offered = [_members.Answers, new Echoes(_mesh.Node)],
     });
 
@@ -167,7 +171,9 @@ public sealed partial class Agent : IAgent, IAgentStatus
         var members = new MembersApi(_settings.Site, _members, commands, _settings.Mesh.NatsUrl is not null, _context.Time);
         var ping = new PingApi(this, new LinkMeter(_mesh.Node, _deadlines, _context.Time), _membership.DialingOf);
         var incidents = new IncidentsApi(_settings.Site, _replication.Incidents);
-        var api = new AgentApi(this, _context.Time, AgentHealth.SilentAfter, status, incidents, _replication, members, ping, commands);
+        var tries = new TriesApi(_settings.Site, Tries, _context.Time);
+        var api = new AgentApi(
+            this, _context.Time, AgentHealth.SilentAfter, status, incidents, tries, _replication, members, ping, commands);
         return new DashboardHandler(_settings.Site, new ApiHandler(api, new ChangeGuard(_settings.Site, _settings.ApiGroup)));
     }
 

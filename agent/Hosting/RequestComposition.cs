@@ -58,6 +58,9 @@ internal sealed record RequestParts
     /// <summary>What sites know of each other's resources; null at an agent that does not keep it.</summary>
     public Mirroring? Mirroring { get; init; }
 
+    /// <inheritdoc cref="RequestSteps.Observer"/>
+    public IRequestObserver? Observer { get; init; }
+
     /// <summary>Null at an agent that does not replicate.</summary>
     public SiteReplication? Replication { get; init; }
 }
@@ -127,6 +130,7 @@ internal static class RequestComposition
             Lending = lending,
             Users = users,
             Collaborations = collaborations,
+            Observer = parts.Observer,
             OfSites = new SiteRequests(
                 parts.Site, parts.Mesh, parts.Profiles, scopes, parts.Workflows, replicants, planner, collaborations,
                 [.. parts.Offered, .. receivers, .. parts.Replication?.Services ?? []]),

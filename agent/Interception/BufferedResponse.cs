@@ -24,6 +24,10 @@ internal sealed record BufferedResponse(int Status, ReadOnlyMemory<byte> Headers
     /// <summary>Whether the agent has read it with its own rights, after the service had refused the user. No client may see it.</summary>
     public bool IsAgents { get; init; }
 
+    /// <summary>The response as the service has sent it, where a profile has given it another status or body; else null.</summary>
+    /// <remarks>A client gets that one.</remarks>
+    public BufferedResponse? AsSent { get; init; }
+
     /// <summary>The value of a header; empty when it is absent.</summary>
     public string Header(string name) => HeaderLines.ValueOf(Headers.Span, name);
 

@@ -4,6 +4,7 @@ using System.Globalization;
 using System.IO.Pipelines;
 using Cheops.Agent.Applications;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Profiles.Observed;
 using Cheops.Agent.Tracing;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
@@ -86,6 +87,9 @@ public sealed class Exchange : ITimed, IInputOwner
     /// <summary>Puts the request's prefix into the links of its answer; null for a request without a prefix.</summary>
     internal IResponseLinks? Links { get; set; }
 
+    /// <summary>What <c>cheops profile try</c> sees of the request; null unless that command watches it.</summary>
+    internal Observation? Observation { get; set; }
+
     /// <summary>The request's span; null while tracing is off.</summary>
     internal TraceSpan? Trace { get; set; }
 
@@ -98,8 +102,11 @@ public sealed class Exchange : ITimed, IInputOwner
     /// <summary>The path of the item that the request is about, if its profile names another than its own; else null.</summary>
     public byte[]? About { get; set; }
 
-    /// <summary>The path by which the request's resource is found: <see cref="About"/>, else <see cref="Path"/>.</summary>
-    public ReadOnlySpan<byte> ResourcePath => About is { } about ? about : Path;
+    /// <summary>The path that the request's own stands for: the collection that its query lists, or an id's usual spelling; else null.</summary>
+    public byte[]? StandsFor { get; set; }
+
+    /// <summary>The path by which the request's resource is found: <see cref="About"/>, <see cref="StandsFor"/> or <see cref="Path"/>.</summary>
+    public ReadOnlySpan<byte> ResourcePath => (About ?? StandsFor) is { } other ? other : Path;
 
     /// <summary>Whether the client has asked for JSON by a suffix that <see cref="ReplacePath"/> has taken off.</summary>
     public bool AsksForJson { get; private set; }
@@ -163,7 +170,7 @@ public sealed class Exchange : ITimed, IInputOwner
         _rootedTarget = [];
         _targetStart = 0;
         _match = default;
-        (About, AsksForJson) = (null, false);
+        (About, StandsFor, AsksForJson) = (null, null, false);
         _underWay = null;
         _beside = [];
         AnswerStarted = false;
@@ -173,7 +180,7 @@ public sealed class Exchange : ITimed, IInputOwner
         _aborted = false;
         Pump = null;
         OnClientGone = null;
-        Links = null;
+        (Links, Observation) = (null, null);
         if (Request.SignsIn) SignedIn ??= new SignedInClient();
         _closeAfter = !Request.KeepAlive;
         RequestBody.Begin(Request.Framing, Request.ContentLength);
@@ -201,7 +208,8 @@ public sealed class Exchange : ITimed, IInputOwner
     public PathMatch MatchIn(ServiceProfile profile) => _match.Of(profile.Paths, Path);
 
     /// <summary>What <see cref="ResourcePath"/> names in its service's profile.</summary>
-    public PathMatch ResourceMatchIn(ServiceProfile profile) => About is { } about ? profile.Paths.Match(about) : MatchIn(profile);
+    public PathMatch ResourceMatchIn(ServiceProfile profile) =>
+        (About ?? StandsFor) is { } other ? profile.Paths.Match(other) : MatchIn(profile);
 
     /// <summary>Takes a prefix off the target.</summary>
     /// <param name="restStart">Where the rest begins; when there is no <c>/</c> there, one is put before it.</param>
@@ -257,6 +265,7 @@ public sealed class Exchange : ITimed, IInputOwner
         var isRead = method is Proto.Http.HttpMethod.Get or Proto.Http.HttpMethod.Head;
         if (method != Proto.Http.HttpMethod.Options && (Status is < 300 or 304 || (Status is 302 or 303 && !isRead))) Admit();
         _forAdmitted?.Clear();
+        Observation?.Headers = ResponseEdits.Added.Written.ToArray();
     }
 
     /// <summary>Relays an interim answer (1xx) to a client that understands it.</summary>

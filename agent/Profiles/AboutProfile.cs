@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Translation.Json;
 
@@ -15,6 +16,12 @@ public sealed record AboutProfile(PathTemplate Item, string Suffix, string Failu
     /// <summary>A field without which a POST is a create although it names an id, such as the revision; null for none.</summary>
     public FieldPath? OnlyWith { get; init; }
 
+    /// <summary>The methods by which a request to this path deletes the item.</summary>
+    public ImmutableArray<string> Deletes { get; init; } = [];
+
+    /// <summary>Whether a request names earlier revisions by their numbers, which holds only where a replica has the same revision.</summary>
+    public bool NeedsSameRevision { get; init; }
+
     /// <summary>Reads the member <c>about</c>; null when there is none.</summary>
     internal static AboutProfile? Read(ProfileObject resource)
     {
@@ -22,10 +29,21 @@ public sealed record AboutProfile(PathTemplate Item, string Suffix, string Failu
         var (text, suffix, failure) = (document.Text("item", required: true), document.Text("suffix"), document.Text("failure"));
         var id = document.Each("id", FieldPath.Parse, ResourceReader.AField).FirstOrDefault();
         var onlyWith = document.Each("onlyWith", FieldPath.Parse, ResourceReader.AField).FirstOrDefault();
+        var deletes = document.Each("deletes", ReadMethod, "a method in capital letters, such as DELETE");
+        var sameRevision = document.Flag("sameRevision");
         document.Done();
         if (text is null) return null;
-        if (PathTemplate.Parse(text, out _) is { ManyAt: < 0 } item)
-            return new(item, suffix ?? "", failure ?? "") { Id = id, OnlyWith = onlyWith };
+        if (PathTemplate.Parse(text, out _) is { IsConvention: false } item)
+        {
+            return new(item, suffix ?? "", failure ?? "")
+            {
+                Id = id,
+                OnlyWith = onlyWith,
+                Deletes = deletes,
+                NeedsSameRevision = sameRevision,
+            };
+        }
+
         document.Mistake(document.PathOf("item"), $"'{text}' is not the path of an item, such as /v1/orders/{{id}}");
         return null;
     }
@@ -58,6 +76,8 @@ public sealed record AboutProfile(PathTemplate Item, string Suffix, string Failu
 
     /// <summary>How many failed parts a response reports.</summary>
     public int FailuresIn(ReadOnlySpan<byte> response) => Failure.Length == 0 ? 0 : response.Count(Encoding.UTF8.GetBytes(Failure));
+
+    private static string? ReadMethod(string text) => text.Length > 0 && text.All(char.IsAsciiLetterUpper) ? text : null;
 
     private string ValueOf(string variable, in PathMatch request, ReadOnlySpan<byte> body)
     {

@@ -61,6 +61,9 @@ public sealed record PartProfile(
 
     /// <summary>The kind of which the elements are resources themselves; empty for none.</summary>
     public string Resource { get; init; } = "";
+
+    /// <summary>The orders that the part stands for; null for a part of <c>copy</c>. An order replaces the element with its key.</summary>
+    public OrdersProfile? Orders { get; init; }
 }
 
 /// <summary>A value that only an action sets, with the requests that set it and that end it.</summary>

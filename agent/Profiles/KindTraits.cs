@@ -2,7 +2,8 @@ namespace Cheops.Agent.Profiles;
 
 /// <summary>What a service does with one kind of resource beyond the conventions of REST. The default value has no trait.</summary>
 /// <remarks>
-/// No profile states a trait. A kind with a <c>guard</c> or a <c>deletionGuard</c> is taken to behave like Kubernetes' kinds, and
+/// A profile states only <see cref="NamesAllSiteFields"/>.
+/// A kind with a <c>guard</c> or a <c>deletionGuard</c> is taken to behave like Kubernetes' kinds, and
 /// <see cref="Of"/> alone draws that conclusion.
 /// </remarks>
 public readonly struct KindTraits
@@ -41,9 +42,9 @@ public readonly struct KindTraits
     public bool DeletesWithBodies { get; init; }
 
     /// <summary>The traits that a kind's preconditions imply.</summary>
-    public static KindTraits Of(bool hasGuard, bool hasDeletionGuard) => new()
+    public static KindTraits Of(bool hasGuard, bool hasDeletionGuard, bool listsAllSiteFields = false) => new()
     {
-        NamesAllSiteFields = hasGuard,
+        NamesAllSiteFields = hasGuard || listsAllSiteFields,
         EchoesWrites = hasGuard,
         RecordsWriters = hasGuard,
         HasVersionInBody = hasGuard,

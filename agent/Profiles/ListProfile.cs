@@ -17,7 +17,7 @@ public sealed record ListProfile
         Page = ["page", "page_number", "pageNumber", "page[number]", "pageNo", "pageNum", "pageIndex", "currentPage"],
     };
 
-    /// <summary>The members under which the elements come; empty for the conventions: the one list in the answer, or the answer itself.</summary>
+    /// <summary>The members, or nested members such as <c>data.keys</c>, under which the elements come; empty for the conventions: the one list in the answer, or the answer itself.</summary>
     public ImmutableArray<string> Elements { get; init; } = [];
 
     /// <summary>Paths below a collection that list it as well, such as <c>/detail</c>, where else an item has its id.</summary>
@@ -56,6 +56,9 @@ public sealed record ListProfile
 
     /// <summary>Fields of the answer, beside the elements, that speak of one site and are left out.</summary>
     public ImmutableArray<FieldPath> OfOneSite { get; init; } = [];
+
+    /// <summary>The query by which a GET asks for what the method LIST gives; empty where LIST is not joined.</summary>
+    public string ListQuery { get; init; } = "";
 
     /// <summary>Parameters that mean something at one site only, and are not passed on.</summary>
     public ImmutableArray<string> Without { get; init; } = [];

@@ -12,7 +12,7 @@ namespace Cheops.Agent.Profiles;
 ///           "links"?: ending, "url"?: "absolute" | "path" }, "order"?: [field], "sort"?: { "key"?, "direction"?, "both"?, "default"?: [key],
 ///           "fields"?: { key: field } }, "counts"?: [field], "ofOneSite"?: [field], "without"?: [parameter], "watch"?: [parameter], "events"?: "kubernetes",
 ///           "table"?: { "rows", "columns", "cells", "object", "siteColumn": { … } },
-///           "offset"?: [parameter], "page"?: [parameter], "firstPage"?: 0 | 1, "after"?: parameter }
+///           "offset"?: [parameter], "page"?: [parameter], "firstPage"?: 0 | 1, "after"?: parameter, "listAs"?: mark }
 /// </code>
 /// </remarks>
 internal static class ListReader
@@ -38,6 +38,7 @@ internal static class ListReader
             Sort = ReadSort(document),
             Counts = document.Has("counts") || next is not null ? Fields(document, "counts") : conventions.Counts,
             OfOneSite = Fields(document, "ofOneSite"),
+            ListQuery = ReadListQuery(document),
             Without = document.Texts("without"),
             Watch = document.Texts("watch"),
             Events = document.Choice("events", null, applications.WatchFormats.AsSpan()),
@@ -48,6 +49,11 @@ internal static class ListReader
         document.Done();
         return read;
     }
+
+    private static string ReadListQuery(ProfileObject document) => document.Each(
+        "listAs",
+        static text => RequestMark.Parse(text) is { Field: null } && text.All(static c => c is > ' ' and <= '~' and not '#') ? text[1..] : null,
+        "a parameter with a value, such as ?list=true").FirstOrDefault("");
 
     private static int? ReadFirstPage(ProfileObject document)
     {

@@ -9,6 +9,9 @@ namespace Cheops.Agent.Profiles;
 /// <param name="Idempotent">Whether carrying it out twice is as once.</param>
 public sealed record RequestOperation(string Kind, bool Idempotent)
 {
+    /// <inheritdoc cref="OperationProfile.Keeps"/>
+    public bool Keeps { get; init; }
+
     /// <summary>Makes a resource.</summary>
     public const string Create = "create";
 
@@ -125,7 +128,7 @@ public static class OperationRules
     }
 
     private static bool IsSafe(ReadOnlySpan<byte> method) =>
-        method.SequenceEqual("GET"u8) || method.SequenceEqual("HEAD"u8) || method.SequenceEqual("OPTIONS"u8) || method.SequenceEqual("TRACE"u8) || method.SequenceEqual("CONNECT"u8);
+        method.SequenceEqual("GET"u8) || method.SequenceEqual("HEAD"u8) || method.SequenceEqual("OPTIONS"u8) || method.SequenceEqual("TRACE"u8) || method.SequenceEqual("CONNECT"u8) || method.SequenceEqual("LIST"u8);
 
     private static RequestOperation? Marked(ResourceProfile resource, ReadOnlySpan<byte> method, string action, ReadOnlySpan<byte> contentType)
     {
@@ -133,7 +136,7 @@ public static class OperationRules
         {
             if (operation.Action != action || !Ascii.Equals(method, operation.Method) || !IsOf(operation, contentType)) continue;
             var idempotent = operation.Idempotent || method.SequenceEqual("PUT"u8) || method.SequenceEqual("DELETE"u8);
-            return new RequestOperation(operation.Kind, idempotent);
+            return new RequestOperation(operation.Kind, idempotent) { Keeps = operation.Keeps };
         }
 
         return null;

@@ -23,4 +23,10 @@ internal enum PathFeatures
 
     /// <summary>A kind has paths of its own, and is no convention.</summary>
     Templates = 32,
+
+    /// <summary>A request's path may stand for another: a query makes a list of an item's path, or ids have slashes.</summary>
+    StandIns = 64,
+
+    /// <inheritdoc cref="ResourceProfile.View"/>
+    Views = 128,
 }

@@ -63,8 +63,8 @@ public sealed class PathMatcher
 
     private ResourceProfile? Add(ResourceProfile resource, PathTemplate collectionPath, PathTemplate itemPath)
     {
-        var collection = Reach(collectionPath.Segments.AsSpan(), manyAt: collectionPath.ManyAt);
-        var item = resource.HasNoItems ? new Node() : Reach(itemPath.Segments.AsSpan(), manyAt: itemPath.ManyAt);
+        var collection = Reach(collectionPath);
+        var item = resource.HasNoItems ? new Node() : Reach(itemPath);
         if ((collection.Terminal ?? item.Terminal) is { } taken)
             return taken.Resource;
         collection.Terminal = new Terminal(PathKind.Collection, resource, collectionPath);
@@ -117,6 +117,8 @@ public sealed class PathMatcher
             | (resource.HasSeveralPaths ? PathFeatures.SeveralPaths : PathFeatures.None)
             | (endsInSlash ? PathFeatures.TrailingSlash : PathFeatures.None)
             | (resource.ReadAt is not null ? PathFeatures.ReadAt : PathFeatures.None)
+            | (resource.HasSlashes || resource.Collection.EndsInMany || !resource.ListsIf.IsEmpty ? PathFeatures.StandIns : PathFeatures.None)
+            | (resource.View is not null ? PathFeatures.Views : PathFeatures.None)
             | (resource.RecordedAs.Length > 0 ? PathFeatures.RecordedAs : PathFeatures.None);
     }
 
@@ -151,6 +153,10 @@ public sealed class PathMatcher
         return new PathMatch(path, PathKind.Convention, _convention!, _convention!.Item, variables, path.Length);
     }
 
+    private Node Reach(PathTemplate path) => path.EndsInMany
+        ? Reach(path.Segments.AsSpan()[..^1], manyAt: path.ManyAt).Rest ??= new Node()
+        : Reach(path.Segments.AsSpan(), manyAt: path.ManyAt);
+
     private Node Reach(ReadOnlySpan<string> segments, Node? from = null, int manyAt = -1)
     {
         var node = from ?? _root;
@@ -174,6 +180,9 @@ public sealed class PathMatcher
 
         /// <summary>What follows a variable of one or more segments.</summary>
         public Node? Many { get; set; }
+
+        /// <summary>The end of a template whose last variable takes all further segments.</summary>
+        public Node? Rest { get; set; }
 
         public Terminal? Terminal { get; set; }
 
@@ -246,7 +255,12 @@ public sealed class PathMatcher
                     return true;
             }
 
-            // The shortest value that fits counts, so that an id may be a word which the templates have too.
+            return DescendByMany(node, start, next, variableCount, itemEnd);
+        }
+
+        // The shortest value that fits counts, so that an id may be a word which the templates have too.
+        private bool DescendByMany(Node node, int start, int next, int variableCount, int itemEnd)
+        {
             while (node.Many is { } many && next < _path.Length)
             {
                 _variables[variableCount] = (start + 1, next - start - 1);
@@ -255,7 +269,9 @@ public sealed class PathMatcher
                 next = _path[(next + 1)..].IndexOf((byte)'/') is >= 0 and var further ? next + 1 + further : _path.Length;
             }
 
-            return false;
+            if (node.Rest is not { } rest) return false;
+            _variables[variableCount] = (start + 1, _path.Length - start - 1);
+            return Descend(rest, _path.Length, variableCount + 1, itemEnd);
         }
     }
 }

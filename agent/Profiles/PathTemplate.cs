@@ -4,7 +4,7 @@ namespace Cheops.Agent.Profiles;
 
 /// <summary>
 /// A path with variables, such as <c>/api/v1/namespaces/{namespace}/pods/{id}</c>. A variable stands for exactly one
-/// segment that is not empty; <c>{name+}</c>, allowed once, for one or more.
+/// segment that is not empty; <c>{name+}</c> for one or more. That is allowed once before a literal, and once at the end.
 /// </summary>
 public sealed record PathTemplate
 {
@@ -28,6 +28,9 @@ public sealed record PathTemplate
     /// <summary>The index of the segment that stands for one or more; -1 for none.</summary>
     public int ManyAt { get; private init; } = -1;
 
+    /// <summary>Whether its last variable takes the rest of a path, slashes included.</summary>
+    public bool EndsInMany { get; private init; }
+
     /// <summary>What a variable is in <see cref="Segments"/>.</summary>
     public const string VariableSegment = "{}";
 
@@ -41,19 +44,23 @@ public sealed record PathTemplate
             mistake = $"a path starts with '/' and has 2 to {LengthMax} characters";
         var segments = ImmutableArray.CreateBuilder<string>();
         var variables = ImmutableArray.CreateBuilder<string>();
-        var manyAt = -1;
-        foreach (var segment in mistake is null ? text[1..].TrimEnd('/').Split('/') : [])
+        var (manyAt, endsInMany) = (-1, false);
+        var written = mistake is null ? text[1..].TrimEnd('/').Split('/') : [];
+        foreach (var segment in written)
         {
-            mistake ??= CheckSegment(segment, mayBeMany: manyAt < 0, variables);
-            if (segment.EndsWith("+}", StringComparison.Ordinal)) manyAt = segments.Count;
+            var isLast = segments.Count > 0 && segments.Count == written.Length - 1;
+            mistake ??= CheckSegment(segment, mayBeMany: manyAt < 0 || isLast, variables);
+            if (segment.EndsWith("+}", StringComparison.Ordinal)) (manyAt, endsInMany) = isLast ? (manyAt, true) : (segments.Count, false);
             segments.Add(segment.StartsWith('{') ? VariableSegment : segment);
         }
 
-        if (manyAt > 0 && (manyAt == segments.Count - 1 || segments[manyAt + 1] == VariableSegment))
+        if (manyAt > 0 && segments[manyAt + 1] == VariableSegment)
             mistake ??= $"'{text.Split('/')[manyAt + 1]}' is not a variable that may stand there: a literal must show where it ends";
         if (variables.Count > PathMatch.VariableCountMax)
             mistake ??= $"at most {PathMatch.VariableCountMax} variables";
-        return mistake is null ? new PathTemplate(text, segments.ToImmutable(), variables.ToImmutable()) { ManyAt = manyAt } : null;
+        return mistake is null
+            ? new PathTemplate(text, segments.ToImmutable(), variables.ToImmutable()) { ManyAt = manyAt, EndsInMany = endsInMany }
+            : null;
     }
 
     /// <inheritdoc/>

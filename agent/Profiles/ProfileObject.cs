@@ -49,6 +49,17 @@ internal sealed class ProfileObject
         return _members.ContainsKey(member);
     }
 
+    public bool IsText(string member) => Find(member) is { ValueKind: JsonValueKind.String };
+
+    /// <summary>A whole number of at least 1; null when the member is absent or wrong.</summary>
+    public int? Count(string member)
+    {
+        if (Find(member) is not { } element) return null;
+        if (element.ValueKind == JsonValueKind.Number && element.TryGetInt32(out var number) && number > 0) return number;
+        Mistake(PathOf(member), "a whole number from 1 on is expected");
+        return null;
+    }
+
     public ProfileObject? Object(string member) =>
         Find(member) is { } element ? new ProfileObject(element, PathOf(member), _mistakes) : null;
 

@@ -70,7 +70,7 @@ public static class ResourcePaths
     public static string? CollectionOf(PathMatcher paths, string aboveItem)
     {
         var item = paths.Match(Encoding.UTF8.GetBytes($"{aboveItem}/-"));
-        if (item is not { Kind: PathKind.Item, Resource: { IsItemBeside: true } kind }) return aboveItem;
+        if (item is not { Kind: PathKind.Item, Resource: { } kind } || !(kind.IsItemBeside || kind.HasSlashes)) return aboveItem;
         foreach (var collection in kind.AlsoAt.Insert(0, kind.Collection))
         {
             if (Fill(collection, collection.Segments.Length, item, null) is { } path) return path;
@@ -78,6 +78,10 @@ public static class ResourcePaths
 
         return null;
     }
+
+    /// <summary>The collection of a matched item; null when the item's path lacks one of its variables.</summary>
+    public static string? CollectionOf(in PathMatch item) =>
+        Fill(item.Resource!.Collection, item.Resource.Collection.Segments.Length, item, null);
 
     /// <summary>The path by which an item is read; null when that is its own, or the match is no item's.</summary>
     public static string? ReadPathOf(in PathMatch item) =>

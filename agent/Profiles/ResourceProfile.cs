@@ -53,6 +53,39 @@ public sealed record ResourceProfile
     /// <summary>Whether an item's path is another than its collection's with the id.</summary>
     public bool IsItemBeside => !Item.Segments.AsSpan()[..^1].SequenceEqual(Collection.Segments.AsSpan());
 
+    /// <summary>Whether ids may have slashes. A replicant's key then has the last segment as its id, and the others in its path.</summary>
+    public bool HasSlashes => Item.EndsInMany && !HasNoItems;
+
+    /// <summary>Parameters by which a request to an item's path means all items whose ids begin so.</summary>
+    public ImmutableArray<RequestMark> ListsIf { get; init; } = [];
+
+    /// <summary>Where a read has the resource, and how a write takes it; null where both have it as it is.</summary>
+    public ResourceView? View { get; init; }
+
+    /// <summary>Whether what a read shows cannot be written back.</summary>
+    public bool IsReadOnlyForm => View is { IsWritable: false };
+
+    /// <summary>Conditions under which a successful response to a change is a refusal.</summary>
+    public ImmutableArray<RequestMark> RefusedIf { get; init; } = [];
+
+    /// <summary>The task that the response to a change names; null where the service is done when it has responded.</summary>
+    public TaskProfile? Task { get; init; }
+
+    /// <summary>The list whose elements a PATCH sets and removes by orders; null where a PATCH has the resource's fields.</summary>
+    public OrdersProfile? Orders { get; init; }
+
+    /// <summary>Whether the order of its collection matters, so that all sites execute its creates in one order.</summary>
+    public bool KeepsOrder { get; init; }
+
+    /// <summary>Whether <see cref="SiteSpecific"/> is complete, so that no other field is guessed to be a site's.</summary>
+    public bool ListsAllSiteFields { get; init; }
+
+    /// <summary>Requests that cannot be replicated, each with the reason and what to do instead.</summary>
+    public ImmutableArray<(RequestMark Mark, string Reason)> Refuses { get; init; } = [];
+
+    /// <summary>Whether a POST to an item's path creates or replaces it, as a PUT does.</summary>
+    public bool PutsByPost => Operations.Any(static operation => operation is { Method: "POST", Action: "", Creates: true });
+
     /// <summary>Whether items have parents in their paths, so that an id that is not unique means something only with them.</summary>
     public bool HasParents
     {
@@ -130,7 +163,7 @@ public sealed record ResourceProfile
     public FieldPath? DeletionGuard { get; init; }
 
     /// <summary>How its service treats it. Code that adds no precondition asks for a trait, and not for <see cref="Guard"/>.</summary>
-    public KindTraits Traits => KindTraits.Of(Guard is not null, DeletionGuard is not null);
+    public KindTraits Traits => KindTraits.Of(Guard is not null, DeletionGuard is not null, ListsAllSiteFields);
 
     /// <summary>Where a change names the revision that it replaces; null where the profile does not say.</summary>
     public RevisionProfile? Revision { get; init; }
@@ -225,6 +258,7 @@ public sealed record ResourceProfile
     public string WhyNeverCopied =>
         Copy.Refused.Length > 0 ? Copy.Refused
         : IsVerbatim ? "it is stored byte for byte. Send it again, with a scope"
+        : IsReadOnlyForm ? "what a read shows of it cannot be written back. Send it again, with a scope"
         : Visibility == Visibility.Local ? $"{Name} belong to their site (the profile says visibility: local)"
         : Instead;
 
@@ -369,6 +403,10 @@ public sealed record RequestMark(string Name, FieldPath? Field, string? Value)
         if (name[0] == '?') return name.Length > 1 ? new RequestMark(name[1..], null, value) : null;
         return FieldPath.Parse(name) is { } field ? new RequestMark("", field, value) : null;
     }
+
+    /// <summary>The same, and <c>?parameter</c> with any value.</summary>
+    public static RequestMark? ParseAny(string text) =>
+        text is ['?', _, ..] && !text.Contains('=', StringComparison.Ordinal) ? new RequestMark(text[1..], null, null) : Parse(text);
 }
 
 /// <summary>A field that refers to another resource.</summary>
@@ -420,6 +458,9 @@ public sealed record OperationProfile(string Kind, string Method, string Action,
 {
     /// <summary>Whether it makes what is not there.</summary>
     public bool Creates { get; init; }
+
+    /// <summary>Whether the resource still exists after this DELETE, and can be brought back.</summary>
+    public bool Keeps { get; init; }
 
     /// <summary>The name of the value that it sets, shared by actions that replace each other; empty for none.</summary>
     public string Sets { get; init; } = "";

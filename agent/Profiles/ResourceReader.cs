@@ -39,16 +39,20 @@ internal sealed class ResourceReader
             collection = null;
         }
 
-        var item = collection is null ? null : ReadPath(document, "item", document.Text("item") ?? $"{collection.Text.TrimEnd('/')}/{{id}}");
+        var item = collection is null or { EndsInMany: true }
+            ? collection
+            : ReadPath(document, "item", document.Text("item") ?? $"{collection.Text.TrimEnd('/')}/{{id}}");
         document.Has("item");
         document.Done();
         if (collection is null || item is null)
             return null;
-        CheckPaths(document, resource, collection, item);
+        if (collection.EndsInMany) resource = resource with { HasNoItems = true };
+        else CheckPaths(document, resource, collection, item);
+        CheckSlashes(document, resource, collection, item);
         CheckOthers(document, resource, collection, item);
         CheckLookup(document, resource, collection);
         _references.Remember(resource);
-        return RevisionProfile.AddTo(resource) with { Collection = collection, Item = item };
+        return OrdersProfile.AddTo(RevisionProfile.AddTo(resource)) with { Collection = collection, Item = item };
     }
 
     private ResourceProfile ReadMembers(ResourceProfile otherwise, ProfileObject document)
@@ -140,7 +144,50 @@ internal sealed class ResourceReader
             Operations = operations ?? otherwise.Operations,
         };
         CheckResolution(document, kinds);
-        return resource;
+        return ReadForms(resource, document);
+    }
+
+    // The members that say in which forms a service shows a resource, and takes or declines its changes.
+    private static ResourceProfile ReadForms(ResourceProfile otherwise, ProfileObject document) => otherwise with
+    {
+        ListsIf = document.Has("listsIf")
+            ? document.Each("listsIf", ReadParameter, "a parameter, such as ?recurse or ?list=true")
+            : otherwise.ListsIf,
+        View = ResourceView.Read(document, otherwise.View),
+        RefusedIf = ReadMarks(document, "refusedIf", otherwise.RefusedIf),
+        Task = TaskProfile.Read(document) ?? otherwise.Task,
+        Orders = OrdersProfile.Read(document),
+        KeepsOrder = document.Choice("order", otherwise.KeepsOrder, ("any", false), ("kept", true)),
+        ListsAllSiteFields = document.Choice("siteFields", otherwise.ListsAllSiteFields, ("guessed", false), ("listed", true)),
+        Refuses = document.Object("refuses") is { } refuses ? [.. ReadRefusals(refuses)] : otherwise.Refuses,
+    };
+
+    private static IEnumerable<(RequestMark, string)> ReadRefusals(ProfileObject all)
+    {
+        foreach (var (name, element, path) in all.Members)
+        {
+            if (RequestMark.ParseAny(name) is not { } mark) all.Mistake(path, $"'{name}' is not a condition, such as ?lock or signed=true");
+            else if (all.TextOf(element, path) is { } reason) yield return (mark, reason);
+        }
+    }
+
+    private static RequestMark? ReadParameter(string text) => RequestMark.ParseAny(text) is { Field: null } mark ? mark : null;
+
+    // An id with slashes takes the rest of the path, so nothing can follow it.
+    private static void CheckSlashes(ProfileObject document, ResourceProfile resource, PathTemplate collection, PathTemplate item)
+    {
+        if (collection.EndsInMany && resource.About is null)
+        {
+            document.Mistake(
+                document.PathOf("collection"),
+                $"'{collection}' ends in a variable with slashes, which needs 'about'; for ids with slashes, end 'item' in {{id+}}");
+        }
+
+        if (collection.EndsInMany || !item.EndsInMany) return;
+        if (resource.IdChosenBy != IdChooser.Client)
+            document.Mistake(document.PathOf("item"), "ids with slashes need \"idChosenBy\": \"client\"");
+        if (resource.Actions.Count > 0 || !resource.AlsoAt.IsEmpty || !resource.Interchangeable.IsEmpty)
+            document.Mistake(document.PathOf("item"), "ids with slashes allow no 'actions', 'alsoAt' or 'interchangeable'; use 'about'");
     }
 
     private static ImmutableArray<FieldPath> ReadFields(ProfileObject document, string member, ImmutableArray<FieldPath> otherwise) =>
@@ -324,6 +371,7 @@ internal sealed class ResourceReader
                 [.. operation.Texts("contentType").Select(type => type.ToLowerInvariant())], operation.Flag("idempotent"))
             {
                 Creates = operation.Flag("creates"),
+                Keeps = operation.Flag("keeps"),
                 Sets = operation.Text("sets") ?? "",
                 Elsewhere = elsewhere.TrimStart('?'),
             });

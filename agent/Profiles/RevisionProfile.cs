@@ -9,6 +9,9 @@ namespace Cheops.Agent.Profiles;
 /// <param name="Headers">Headers, such as <c>If-Match</c>.</param>
 public sealed record RevisionProfile(ImmutableArray<FieldPath> Fields, ImmutableArray<string> Parameters, ImmutableArray<string> Headers)
 {
+    /// <summary>The field of a read's whole response that has the revision, where that is none of <see cref="Fields"/>; else null.</summary>
+    public FieldPath? Shown { get; init; }
+
     /// <summary>Reads the member <c>revision</c>; null when there is none.</summary>
     internal static RevisionProfile? Read(ProfileObject document)
     {
@@ -16,7 +19,10 @@ public sealed record RevisionProfile(ImmutableArray<FieldPath> Fields, Immutable
         var read = new RevisionProfile(
             revision.Each("field", ReadField, "a field by names alone, such as _rev or meta.version"),
             revision.Each("parameter", ReadName, "the name of a parameter, such as rev"),
-            revision.Each("header", ReadName, "the name of a header, such as If-Match"));
+            revision.Each("header", ReadName, "the name of a header, such as If-Match"))
+        {
+            Shown = revision.Each("read", ReadField, "a field by names alone, such as data.metadata.version").FirstOrDefault(),
+        };
         if (!revision.Has("field") && !revision.Has("parameter") && !revision.Has("header"))
             revision.Mistake(revision.Path, "it names no 'field', 'parameter' or 'header'");
         revision.Done();
@@ -25,15 +31,21 @@ public sealed record RevisionProfile(ImmutableArray<FieldPath> Fields, Immutable
 
     /// <summary>The kind with its revision among the site-specific fields, so that no copy has it and no comparison sees it.</summary>
     /// <remarks>It counts as choosable too: a patch keeps the field, so that each site can put its own value there.</remarks>
-    internal static ResourceProfile AddTo(ResourceProfile resource) => resource.Revision is { Fields: var fields }
-        ? resource with { SiteSpecific = [.. resource.SiteSpecific.Union(fields)], Choosable = [.. resource.Choosable.Union(fields)] }
-        : resource;
+    internal static ResourceProfile AddTo(ResourceProfile resource) => resource.Revision switch
+    {
+        { Shown: { } shown } => resource.View is null ? resource with { SiteSpecific = [.. resource.SiteSpecific.Union([shown])] } : resource,
+        { Fields: var fields } =>
+            resource with { SiteSpecific = [.. resource.SiteSpecific.Union(fields)], Choosable = [.. resource.Choosable.Union(fields)] },
+        null => resource,
+    };
 
-    private static FieldPath? ReadField(string text) =>
+    /// <summary>A field that names one value; null for any other text.</summary>
+    internal static FieldPath? ReadField(string text) =>
         FieldPath.Parse(text) is { } field && !field.Segments.Any(static name => name == FieldPath.Each || FieldPath.IsFamily(name))
             ? field
             : null;
 
-    private static string? ReadName(string text) =>
+    /// <summary>The name of a parameter or header; null for any other text.</summary>
+    internal static string? ReadName(string text) =>
         text.Length > 0 && text.All(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.' or '$') ? text : null;
 }

@@ -13,7 +13,9 @@ public sealed record SitePath(PathTemplate Template, bool IsTree)
     public static SitePath? Parse(string text)
     {
         var isTree = text.EndsWith(Below, StringComparison.Ordinal);
-        return PathTemplate.Parse(isTree ? text[..^Below.Length] : text, out _) is { ManyAt: < 0 } template ? new SitePath(template, isTree) : null;
+        return PathTemplate.Parse(isTree ? text[..^Below.Length] : text, out _) is { ManyAt: < 0, EndsInMany: false } template
+            ? new SitePath(template, isTree)
+            : null;
     }
 
     /// <summary>Whether a path, without its query, is one of these.</summary>

@@ -1,5 +1,7 @@
+using System.Text;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Translation.Changes;
 using Cheops.Proto;
 using Cheops.Proto.Http;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
@@ -12,13 +14,20 @@ namespace Cheops.Agent.Requests;
 /// </summary>
 internal static class AboutFinder
 {
-    /// <summary>Sets <see cref="Exchange.About"/>, if the request's head is enough for that.</summary>
+    /// <summary>Whether any request to a service may have another path than its resource.</summary>
+    public static bool MayApply(ServiceProfile profile) => profile.HasAbout || profile.Paths.Has(PathFeatures.StandIns);
+
+    /// <summary>Sets <see cref="Exchange.About"/> or <see cref="Exchange.StandsFor"/>, if the request's head is enough for that.</summary>
     /// <returns>False when <see cref="ReadAsync"/> has to look at the body.</returns>
     public static bool TryFind(Exchange exchange, ServiceProfile profile)
     {
-        if (exchange.MatchIn(profile) is not { Kind: PathKind.Collection, Resource.About: { } about } match) return true;
-        if (about.NeedsBody(match)) return exchange.Request.Method != HttpMethod.Post || exchange.Request.Framing == BodyFraming.None;
-        exchange.About = about.ItemOf(match, default);
+        if (exchange.MatchIn(profile) is { Kind: PathKind.Collection, Resource.About: { } about } match)
+        {
+            if (about.NeedsBody(match)) return exchange.Request.Method != HttpMethod.Post || exchange.Request.Framing == BodyFraming.None;
+            exchange.About = about.ItemOf(match, default);
+        }
+
+        if (profile.Paths.Has(PathFeatures.StandIns)) FindStandIn(exchange, profile);
         return true;
     }
 
@@ -47,6 +56,30 @@ internal static class AboutFinder
         if (exchange.About is not null || body.Length <= Bounds.BodyMemorySizeMax) return true;
         await exchange.RespondAsync(RequestProblems.ItemNotFoundInBody());
         return false;
+    }
+
+    // A query may make a list of an item's path. A service whose ids have slashes reads an encoded one as any other.
+    private static void FindStandIn(Exchange exchange, ServiceProfile profile)
+    {
+        if (exchange.ResourceMatchIn(profile) is not { Kind: PathKind.Item, Resource: { } kind } item) return;
+        var marks = exchange.MatchIn(profile).Resource!.ListsIf;
+        if (RequestMarks.AnyIn(marks, Encoding.ASCII.GetString(TargetParts.QueryOf(exchange.Target)))
+            || (!marks.IsEmpty && RequestPlanner.IsList(exchange.Request)))
+        {
+            if (ResourcePaths.CollectionOf(item) is { } collection)
+                (exchange.About, exchange.StandsFor) = (null, Encoding.UTF8.GetBytes(collection));
+        }
+        else if (kind.HasSlashes && item.Id.Contains((byte)'%'))
+        {
+            var (path, id) = (Encoding.ASCII.GetString(exchange.ResourcePath).TrimEnd('/'), Encoding.ASCII.GetString(item.Id));
+
+            // A slash at the end stays encoded, since a path's last slash does not count.
+            var spelled = id[..^1].Replace("%2F", "/", StringComparison.OrdinalIgnoreCase) + id[^1];
+            if (spelled == id || exchange.ResourcePath[^1] == '/') return;
+            var usual = Encoding.ASCII.GetBytes(path[..^id.Length] + spelled);
+            if (exchange.About is null) exchange.StandsFor = usual;
+            else exchange.About = usual;
+        }
     }
 
     /// <summary>Whether a request changes nothing of the item that it is about, whatever its method.</summary>

@@ -34,6 +34,9 @@ internal sealed class RequestSteps
     public required Collaborations Collaborations { get; init; }
 
     public required SiteRequests OfSites { get; init; }
+
+    /// <summary>Null at an agent without an API.</summary>
+    public IRequestObserver? Observer { get; init; }
 }
 
 /// <summary>
@@ -71,8 +74,16 @@ internal sealed class RequestHandler(RequestSteps steps) : IExchangeHandler
         var found = steps.Scopes.Find(exchange, profile);
         if (found.Problem is { } problem) return exchange.RespondAsync(problem);
         if (found.Prefix is { } prefix) exchange.Links = new ResponseLinks(exchange, profile, prefix);
-        return _hold is { } hold ? HoldAsync(hold, exchange, profile, found) : FindResourceAsync(exchange, profile, found);
+        return found is { Scope: not null, Workflow: null } && steps.Observer is { IsActive: true }
+            ? ObserveAsync(exchange, profile, found)
+            : BeginAsync(exchange, profile, found);
     }
+
+    private ValueTask ObserveAsync(Exchange exchange, ServiceProfile profile, FoundScope found) =>
+        steps.Observer!.RunAsync(exchange, profile, found.Scope!, () => BeginAsync(exchange, profile, found));
+
+    private ValueTask BeginAsync(Exchange exchange, ServiceProfile profile, in FoundScope found) =>
+        _hold is { } hold ? HoldAsync(hold, exchange, profile, found) : FindResourceAsync(exchange, profile, found);
 
     private async ValueTask HoldAsync(StartHold hold, Exchange exchange, ServiceProfile profile, FoundScope found)
     {
@@ -90,7 +101,7 @@ internal sealed class RequestHandler(RequestSteps steps) : IExchangeHandler
     }
 
     private ValueTask FindResourceAsync(Exchange exchange, ServiceProfile profile, in FoundScope found) =>
-        profile.HasAbout && !AboutFinder.TryFind(exchange, profile)
+        AboutFinder.MayApply(profile) && !AboutFinder.TryFind(exchange, profile)
             ? LookUpByBodyAsync(exchange, profile, found)
             : LookUpAsync(exchange, profile, found);
 
@@ -190,6 +201,7 @@ internal sealed class RequestHandler(RequestSteps steps) : IExchangeHandler
     private async ValueTask CarryOutInWorkflowAsync(PlannedRequest request, FoundScope found, Plan plan)
     {
         var (workflow, fields) = steps.Workflows.Enter(request.Exchange, request.Profile, found);
+        request.Exchange.Observation?.Sites = plan.ToString();
         try
         {
             await CarryOutForUserAsync(request with { Workflow = workflow, Fields = fields }, plan);

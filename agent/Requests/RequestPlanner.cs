@@ -51,7 +51,10 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
     /// <summary>Whether a request's method reads what its body selects, as those of WebDAV do.</summary>
     public static bool IsQuery(RequestHead head) => head.MethodBytes is var method
         && (method.SequenceEqual("PROPFIND"u8) || method.SequenceEqual("REPORT"u8) || method.SequenceEqual("SEARCH"u8)
-            || method.SequenceEqual("QUERY"u8));
+            || method.SequenceEqual("QUERY"u8) || IsList(head));
+
+    /// <summary>Whether a request has the method LIST, which some services offer beside a GET with a parameter.</summary>
+    public static bool IsList(RequestHead head) => head.MethodBytes.SequenceEqual("LIST"u8);
 
     /// <summary>Whether a request only reads, by its method or by what the profile says of its path.</summary>
     public static bool IsRead(Exchange exchange, ServiceProfile profile) =>
@@ -130,7 +133,7 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
             || (match.Resource is { StaysHere.IsEmpty: false } && exchange.Request.Method == HttpMethod.Delete);
         return mayBeTheirs && NamesOne() && !MayCreate(exchange, match) && profile.Apply?.IsBy(exchange.Request) != true ? plan : null;
 
-        bool NamesOne() => profile.KindOf(exchange.Path) == ReadKind.One;
+        bool NamesOne() => profile.KindOf(exchange.StandsFor is { } other ? other : exchange.Path) == ReadKind.One;
     }
 
     /// <summary>Whether a request may ask for content in order to skip its upload. Then it matters what all sites have.</summary>
@@ -201,8 +204,16 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
         }
 
         var placed = mode == ScopeMode.Deep && mayReplicate ? AsPlaced(planned, exchange, profile) : planned;
-        return AsDivided(Narrowed(placed, exchange, profile), exchange, profile);
+        return AsDivided(Narrowed(AsDeletionOfList(placed, exchange, profile), exchange, profile), exchange, profile);
     }
+
+    // With '&' a list shows what any of the sites has, and its deletion means the same.
+    private static Planned AsDeletionOfList(in Planned planned, Exchange exchange, ServiceProfile profile) =>
+        planned is { Replicant: null, Plan: AllPlan all } && exchange.Request.Method == HttpMethod.Delete
+        && exchange.MatchIn(profile).Resource is { ListsIf.IsEmpty: false } kind
+        && RequestMarks.AnyIn(kind.ListsIf, Encoding.ASCII.GetString(TargetParts.QueryOf(exchange.Target)))
+            ? planned with { Plan = new SpreadPlan(all.Replicas) }
+            : planned;
 
     /// <summary>Whether a request says how a resource is to be, or reads it for that: finding no difference, it sends nothing.</summary>
     public static bool SetsState(Exchange exchange, ServiceProfile profile) => exchange.Request.Method is HttpMethod.Put or HttpMethod.Patch

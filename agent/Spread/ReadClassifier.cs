@@ -64,7 +64,10 @@ internal readonly ref struct ReadRequest
 
     public required ReadOnlySpan<byte> Target { get; init; }
 
-    /// <summary>The path of the item that the request is about, if that is not its own; else null.</summary>
+    /// <summary>Whether its method is LIST.</summary>
+    public bool IsListMethod { get; init; }
+
+    /// <summary>The path of the item or collection that the request is about, if that is not its own; else null.</summary>
     public byte[]? About { get; init; }
 
     /// <summary>Whether it only reads, by its method or by the profile.</summary>
@@ -88,7 +91,8 @@ internal readonly ref struct ReadRequest
         Profile = request.Profile,
         Method = request.Exchange.Request.Method,
         Target = request.Exchange.Target,
-        About = request.Exchange.About,
+        About = request.Exchange.About ?? request.Exchange.StandsFor,
+        IsListMethod = RequestPlanner.IsList(request.Exchange.Request),
         IsRead = RequestPlanner.IsRead(request.Exchange, request.Profile),
         IsUpgrade = request.Exchange.Request.IsUpgrade,
         IsFromSite = request.Exchange.Origin.Link is not null,
@@ -136,6 +140,7 @@ internal static class ReadClassifier
     {
         ReadKind.One => new(ReadWay.Item),
         ReadKind.OfEverySite => OfEverySite(request),
+        _ when request.IsListMethod && request.Profile.Lists.ListQuery.Length > 0 => OfList(request),
         _ when request.Method == HttpMethod.Get => OfList(request) with { MayBeItem = kind == ReadKind.Unknown },
         _ => new(ReadWay.Unjoined),
     };

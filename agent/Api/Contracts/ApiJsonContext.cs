@@ -50,6 +50,7 @@ namespace Cheops.Agent.Api.Contracts;
 [JsonSerializable(typeof(SiteRemovalResponse))]
 [JsonSerializable(typeof(SitesResponse))]
 [JsonSerializable(typeof(StatusResponse))]
+[JsonSerializable(typeof(TryResponse))]
 [JsonSerializable(typeof(UnknownSiteResponse))]
 [JsonSerializable(typeof(VersionOutput))]
 [JsonSerializable(typeof(WithdrawResponse))]

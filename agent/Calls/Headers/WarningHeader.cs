@@ -3,7 +3,7 @@ using Cheops.Proto;
 
 namespace Cheops.Agent.Calls.Headers;
 
-/// <summary>Writes the value of a <c>Warning</c> header with code 299 (RFC 7234 5.5). kubectl and others show its text.</summary>
+/// <summary>Writes and reads the value of a <c>Warning</c> header with code 299 (RFC 7234 5.5). kubectl and others show its text.</summary>
 internal static class WarningHeader
 {
     /// <summary>Most characters of one warning to a client, as they are written.</summary>
@@ -15,6 +15,31 @@ internal static class WarningHeader
 
     /// <summary>A warning about replicas, which may quote any site's service: it names no site, and is one line of UTF-8.</summary>
     public static byte[] Unattributed(string text) => Encoding.UTF8.GetBytes(Write("-", OneLine(text), cutMark: ""));
+
+    /// <summary>The texts with code 299 in the value of a <c>Warning</c> header (RFC 7234 5.5), fit for a terminal.</summary>
+    public static List<string> TextsIn(string value)
+    {
+        var (texts, text, start) = (new List<string>(), new StringBuilder(), 0);
+        for (var at = 0; at < value.Length; at++)
+        {
+            if (value[at] == ',') start = at + 1;
+            if (value[at] != '"') continue;
+
+            // A second quoted string is the warning's date.
+            var isText = start >= 0 && value.AsSpan(start).TrimStart().StartsWith("299 ");
+            for (at++; at < value.Length && value[at] != '"'; at++)
+            {
+                if (value[at] == '\\' && at + 1 < value.Length) at++;
+                text.Append(Printable.IsControl(value[at]) ? ' ' : value[at]);
+            }
+
+            if (isText && text.ToString().Trim() is { Length: > 0 } said) texts.Add(said);
+            text.Clear();
+            start = -1;
+        }
+
+        return texts;
+    }
 
     // A long text is cut between characters, never inside an escape or a surrogate pair.
     private static string Write(string agent, string text, string cutMark)

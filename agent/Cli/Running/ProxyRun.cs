@@ -15,7 +15,8 @@ internal static class ProxyRun
 
     private static readonly string[] ProxyVariables = ["http_proxy", "HTTP_PROXY", "https_proxy", "HTTPS_PROXY", "all_proxy", "ALL_PROXY"];
 
-    public static async Task<int> RunAsync(Invocation invocation, string scope)
+    /// <summary>With <paramref name="isWatched"/>, the agent says whether any request has had the scope.</summary>
+    public static async Task<int> RunAsync(Invocation invocation, string scope, bool isWatched = false)
     {
         await using var proxy = new ScopeProxy(scope, invocation.Error.WriteLine, invocation.Context.Time)
         {
@@ -29,12 +30,20 @@ internal static class ProxyRun
         // What is not to go through a proxy would go without the scope.
         start.Environment.Remove("no_proxy");
         start.Environment.Remove("NO_PROXY");
+        var exitCode = await AwaitAsync(invocation, start);
+        var hasRun = exitCode is not (ExitCode.NotFound or ExitCode.CannotExecute);
+        if (hasRun && !isWatched && !proxy.WasUsed && LooksLikeClient(invocation)) await invocation.Error.WriteLineAsync(Unused);
+        return exitCode;
+    }
+
+    /// <summary>Starts a process that gets this one's signals, and returns its exit code.</summary>
+    public static async Task<int> AwaitAsync(Invocation invocation, ProcessStartInfo start)
+    {
         try
         {
             using var signals = new PassedSignals();
             using var process = signals.Start(start);
             await process.WaitForExitAsync();
-            if (!proxy.WasUsed && LooksLikeClient(invocation)) await invocation.Error.WriteLineAsync(Unused);
             return process.ExitCode;
         }
         catch (Win32Exception e)

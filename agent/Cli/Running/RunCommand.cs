@@ -56,6 +56,12 @@ internal static class RunCommand
         };
     }
 
+    /// <summary>Runs the command with a scope, and returns its exit code. This process stays.</summary>
+    internal static Task<int> RunAsChildAsync(Invocation invocation, string scope) =>
+        Path.GetFileName(invocation.Rest[0]) is "openstack" or "kubectl"
+            ? ProxyRun.AwaitAsync(invocation, new(Environment.ProcessPath!, ["run", ScopeOption.Name, scope, "--", .. invocation.Rest]))
+            : ProxyRun.RunAsync(invocation, scope, isWatched: true);
+
     /// <summary>Becomes the command: its signals, output and exit code need nobody between.</summary>
     internal static int Become(Invocation invocation, ImmutableArray<string> line, IReadOnlyDictionary<string, string> environment)
     {

@@ -14,8 +14,6 @@ namespace Cheops.Agent.Profiles.Inference;
 /// </summary>
 public static class ProfileInference
 {
-    private static readonly JsonDocumentOptions Reading = new() { MaxDepth = 512, CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true };
-
     private static readonly JsonWriterOptions Options = new() { Indented = true, Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <summary>Infers a profile of one service.</summary>
@@ -29,15 +27,8 @@ public static class ProfileInference
     public static string Infer(
         ApplicationCatalog applications, ReadOnlyMemory<byte> openApi, string name, string service, out ImmutableArray<string> leftOut)
     {
-        if (openApi.Length > Bounds.OpenApiSizeMax) throw new FormatException($"the document is too large; at most {Bounds.OpenApiSizeMax} bytes are read");
-        openApi = WrittenText.ToUtf8(openApi);
-        if (WrittenText.FirstUnreadableLine(openApi.Span) is > 0 and var line) throw new FormatException($"line {line} is not UTF-8; save the file as UTF-8");
-        if (!IsJson(openApi.Span)) openApi = YamlJson.Convert(openApi);
-        string json;
-        try
+        (var json, leftOut) = OpenApiText.Read(openApi, document =>
         {
-            using var parsed = JsonDocument.Parse(openApi, Reading);
-            var document = new OpenApiDocument(parsed.RootElement);
             var paths = new OpenApiPaths(document);
             string[] usual = [.. applications.RulesFor(name).Fields.Ids.Select(static field => field.Segments[0])];
             var kinds = paths.Kinds.ConvertAll(kind => new InferredKind(document, paths, kind, usual));
@@ -45,23 +36,14 @@ public static class ProfileInference
             if (kinds.Count == 0)
                 throw new FormatException("the document describes no collection: no path /things beside a path /things/{id}");
             var placed = kinds.SelectMany(static kind => kind.Placed).ToHashSet();
-            leftOut = [.. document.Paths.Where(path => !placed.Contains(path.Shape)).Select(static path => path.Text)];
-            json = Write(name, service, kinds);
-        }
-        catch (Exception e) when (e is JsonException or InvalidOperationException)
-        {
-            // An InvalidOperationException is a text with half of a surrogate pair.
-            var place = e is JsonException { LineNumber: { } number } ? $" at line {number + 1}" : "";
-            throw new FormatException($"the document is no JSON{place}: {e.Message.Split(" LineNumber:")[0]}", e);
-        }
+            var others = document.Paths.Where(path => !placed.Contains(path.Shape)).Select(static path => path.Text);
+            return (Write(name, service, kinds), others.ToImmutableArray());
+        });
 
         return ProfileReader.TryRead(Encoding.UTF8.GetBytes(json), applications, out _, out var mistakes)
             ? json
             : throw new FormatException($"the document's paths make no profile: {string.Join("; ", mistakes.Take(3))}");
     }
-
-    // Everything but YAML begins so, be it with a comment: a mapping in YAML begins with a name, and a comment with #.
-    private static bool IsJson(ReadOnlySpan<byte> document) => document.TrimStart(" \t\r\n"u8) is [(byte)'{' or (byte)'[' or (byte)'/', ..];
 
     private static string Write(string name, string service, List<InferredKind> kinds)
     {

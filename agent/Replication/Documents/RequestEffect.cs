@@ -38,6 +38,14 @@ internal sealed record RequestEffect(List<Field> Values, List<string> Touched, b
     /// <param name="isDeferred">Whether the service has said that it makes the change later.</param>
     public static RequestEffect? Of(RequestForm form, Document? before, Document? after, Func<string, Field?> recorded, bool isDeferred)
     {
+        if (form.Request.Instruction is not null)
+            return before is null || after is null ? new([], [], IsAction: true) : new ObservedChange(form, before, after).AsInstruction();
+        return OfRequest(form, before, after, recorded, isDeferred);
+    }
+
+    private static RequestEffect? OfRequest(
+        RequestForm form, Document? before, Document? after, Func<string, Field?> recorded, bool isDeferred)
+    {
         var isSetter = form.Rule is { Sets.Length: > 0 } || form.ReplacesByPost;
         if (!isSetter && form is { Rule: { Method: "PUT", Action.Length: > 0 }, Body: null }) return new([form.AsOpaque()], []);
         if (before is null || after is null) return isSetter ? new([form.AsOpaque()], []) : Unseen(form);

@@ -71,6 +71,7 @@ internal sealed class RequestForm
     public static string BelowOf(ServiceProfile profile, DecodedOperation request)
     {
         if (request.Kind == OperationKind.Create) return "";
+        if (request.Instruction is { } instruction) return $"/{instruction}";
 
         var (path, item) = (request.Path.TrimEnd('/'), request.Replicant.ItemPath());
         return FieldPointer.IsWithin(path, item)

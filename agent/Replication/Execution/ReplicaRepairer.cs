@@ -139,9 +139,10 @@ internal sealed class ReplicaRepairer(ReplicationContext context, LocalInstance 
 
     private async Task<AttemptResult?> RepairItemAsync(Repair repair)
     {
+        if (repair.Resource.IsReadOnlyForm) return Failed(repair.Attempt, repair.Resource.WhyNeverCopied);
         if (repair.Wanted.File is var (mediaType, bytes))
         {
-            var put = await SendAsync(repair, new MadeRequest("PUT", repair.Path, bytes, mediaType));
+            var put = await SendAsync(repair, new MadeRequest("PUT", repair.Path + repair.Wanted.FileQuery, bytes, mediaType));
             repair.NoteRefusal(put);
             return IsInconclusive(put) ? Wait(repair.Attempt, put) : await ReadAsync(repair);
         }

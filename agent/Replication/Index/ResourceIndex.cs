@@ -150,7 +150,7 @@ internal sealed class ResourceIndex : IReplicantIndex
         var paths = _profiles.For(service).Paths;
         while (!(path = path[..Math.Max(0, path.LastIndexOf((byte)'/'))]).IsEmpty)
         {
-            if (paths.KindOfItemAt(path) is { Contains: "", HoldsOthers: false }) break;
+            if (paths.KindOfItemAt(path) is { Contains: "", HoldsOthers: false, HasSlashes: false }) break;
         }
 
         return path;
@@ -234,6 +234,8 @@ internal sealed class ResourceIndex : IReplicantIndex
         var match = _profiles.For(service).Paths.Match(path);
         return match.Kind switch
         {
+            // With its last slash, such a path names another resource.
+            PathKind.Item when match.Resource!.HasSlashes && path[^1] == '/' => default,
             PathKind.Item or PathKind.Convention => path.Length > 1 && path[^1] == '/' ? path[..^1] : path,
             PathKind.Action => path[..(path.Length - match.Action.Length - (path[^1] == '/' && match.Action[^1] != '/' ? 1 : 0))],
             _ => default,

@@ -6,6 +6,7 @@ using Cheops.Agent.Replication.Instance.Credentials;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Admit;
 using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Agent.Replication.Writes.Enter;
 using Cheops.Agent.Replication.Writes.Report;
 using Cheops.Agent.Replication.Writes.Route;
 using Cheops.Proto.Scopes;
@@ -27,6 +28,7 @@ internal sealed class MergePolicy(ReplicationContext context, MergeProtocol prot
     public override WritePhases PhasesFrom(WritePhases common) => common
         .Before<ForwardToMember>(new RefuseVerbatim())
         .Before<ForwardToMember>(_controllers)
+        .Before<RefuseByProfile>(new RefuseOrdered())
         .Without<BlockedSiteRouting>()
         .Without<LookUpNeeds>()
         .Without<ChooseOptimism>()

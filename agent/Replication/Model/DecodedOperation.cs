@@ -59,8 +59,21 @@ internal sealed record DecodedOperation : Operation
     public PathMatch Match => MatchedPath.Match;
 
     /// <summary>Whether the operation sets the resource itself to what its body says, however often it is executed.</summary>
-    public bool IsDeclarative() => this is { RetrySafety: RetrySafety.Idempotent, Method: "PUT" or "PATCH" }
+    public bool IsDeclarative() => this is { RetrySafety: RetrySafety.Idempotent, Method: "PUT" or "PATCH", Instruction: null }
         && Path.EndsWith($"/{Replicant.MetaId}", StringComparison.Ordinal);
+
+    /// <summary>
+    /// The name of what a change does that only looks like an edit of the item: one at a further path of it, a deletion that keeps it, or
+    /// a list of orders. Null for any other request.
+    /// </summary>
+    public string? Instruction => Kind != OperationKind.Update || ResourceProfile is not { } kind ? null : Method switch
+    {
+        "POST" or "GET" => null,
+        _ when Profile.HasAbout && Match is { Kind: PathKind.Collection, Resource: { About: not null } other } && other.Name != kind.Name => other.Name,
+        "DELETE" when Match.Kind == PathKind.Item => "deleted",
+        "PATCH" when kind.Orders is { } orders && Match.Kind == PathKind.Item => orders.List,
+        _ => null,
+    };
 
     // ---- the headers ----
 
@@ -99,6 +112,7 @@ internal sealed record DecodedOperation : Operation
             var resource = ResourceProfile;
             if (resource is null or { Traits.ActionsHaveItemFields: true } || Kind == OperationKind.Create) return resource;
 
+            if (Instruction is not null) return null;
             return Match.Kind != PathKind.Action || OperationRules.HasItemFields(Match) || CurrentFields.HasOwnId ? resource : null;
         }
     }

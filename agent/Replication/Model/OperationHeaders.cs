@@ -40,6 +40,7 @@ internal static class OperationHeaders
     private const string Scope = "Cheops-Scope";
     private const string Effect = "Cheops-Effect";
     private const string Fields = "Cheops-Fields";
+    private const string Revision = "Cheops-Revision";
 
     /// <summary>The status of an optimistic operation that was not executed, since a site has objected.</summary>
     public const int Objected = 424;
@@ -75,6 +76,13 @@ internal static class OperationHeaders
 
     /// <summary>What <see cref="Replacing"/> has recorded; empty when that site had no such resource.</summary>
     public static string ReplacedBy(Operation operation) => operation.Header(Replaces);
+
+    /// <summary>Records the revision of the origin's replica, for a request that names earlier ones by their numbers.</summary>
+    public static T AtRevision<T>(this T operation, string revision) where T : Operation =>
+        operation.WithHeader(Revision, Uri.EscapeDataString(revision));
+
+    /// <summary>What <see cref="AtRevision"/> has recorded; empty for nothing.</summary>
+    public static string RevisionOf(Operation operation) => Uri.UnescapeDataString(operation.Header(Revision));
 
     /// <summary>Records that a site has executed a request already: as a part of a collection's deletion, or to have it judged.</summary>
     public static T DoneAt<T>(this T operation, string site) where T : Operation =>

@@ -66,6 +66,8 @@ internal sealed class EffectCheck(
 
         public bool IsSuspect { get; set; }
 
+        public bool HasOtherForm => Written.HasOtherForm || Operation.ResourceProfile!.IsReadOnlyForm;
+
         public void Take(OperationEffect effect) => Outcome = Outcome with { Result = Outcome.Result with { Effect = effect.Encode() } };
 
         public void See(Sight after) => (After, Written) = (after, new(Sent, Body, after.Fields ?? ReplicaFields.None));
@@ -313,7 +315,7 @@ internal sealed class EffectCheck(
         if (result.After.Fields is not null) note = note.With(NoteMarks.Bulky, result.After.IsBulky);
         if (result.After is { Fields: not null, IsBulky: false })
         {
-            note = note.With(isOfItem && result.Written.HasOtherForm ? NoteMarks.OtherForm : 0)
+            note = note.With(isOfItem && result.HasOtherForm ? NoteMarks.OtherForm : 0)
                 .With(result.Written.HasWriteOnly ? NoteMarks.WriteOnly : 0);
         }
 

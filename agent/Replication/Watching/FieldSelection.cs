@@ -39,11 +39,11 @@ internal static class FieldSelection
         try
         {
             // A store of values may show one entry in a list.
-            if (!content.IsJson && JsonTree.TryParse(body.Span) is JsonArray and [JsonObject only])
+            if (!content.IsJson && kind.View is null && JsonTree.TryParse(body.Span) is JsonArray and [JsonObject only])
                 content = ResourceContent.Of(JsonTree.BytesOf(only));
 
             // HTML, XML and lists may have the service's own ids and counters, and so count as a whole only where they are as written.
-            var isMarkup = body.Span.TrimStart(" \t\r\n"u8) is [(byte)'<' or (byte)'[', ..];
+            var isMarkup = kind.View is not { IsBase64: true } && body.Span.TrimStart(" \t\r\n"u8) is [(byte)'<' or (byte)'[', ..];
             if (!content.IsJson)
             {
                 var whole = new Leaf(FieldPointer.Opaque(""), WrittenFields.ContentOf(body.Span), LooksOwn: isMarkup);

@@ -1,8 +1,10 @@
+using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Bodies;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Requests;
 using Cheops.Agent.Support;
@@ -37,12 +39,12 @@ internal sealed class CollectionRequests(
     private bool MayConcernReplicants(in PlannedRequest request)
     {
         if (!parts.Index.Any && !parts.Deletions.MayHaveAny) return false;
-        var path = request.Exchange.Path;
+        var path = request.Exchange.ResourcePath;
         var match = request.Profile.Paths.Match(path);
         return match.Resource is { Visibility: Visibility.Global } resource && request.Exchange.Request.Method switch
         {
             HttpMethod.Delete => match.Kind == PathKind.Collection,
-            HttpMethod.Post => match.Kind == PathKind.Collection
+            HttpMethod.Post when !RequestShape.IsPutByPost(request) => match.Kind == PathKind.Collection
                 && (resource.IsPart || (resource.IsOfParent && parts.Index.MayBeNested(request.Service, path))
                     || parts.Deletions.AnyIn(request.Service, path)),
             _ => match.Kind == PathKind.Item && parts.Deletions.Has(request.Service, path),
@@ -54,7 +56,7 @@ internal sealed class CollectionRequests(
         await Scheduling.Yield();
         var exchange = request.Exchange;
         var isDeletion = exchange.Request.Method == HttpMethod.Delete;
-        var members = isDeletion ? parts.Index.ListCollection(request.Service, exchange.Path) : [];
+        var members = isDeletion ? MembersOf(request) : [];
         if ((isDeletion && members.IsEmpty) || ShapeOf(request) is not { } shape)
         {
             await next.RunAsync(request with { Replicate = !members.IsEmpty }, plan);
@@ -82,6 +84,15 @@ internal sealed class CollectionRequests(
         await pipeline.HandleAsync(write);
     }
 
+    // A deletion at an item's path that stands for the collection means only the ids that begin so.
+    private ImmutableArray<Replicant> MembersOf(in PlannedRequest request)
+    {
+        var all = parts.Index.ListCollection(request.Service, request.Exchange.ResourcePath);
+        if (request.Exchange.StandsFor is null || request.Match.Kind != PathKind.Item) return all;
+        var start = Uri.UnescapeDataString(Encoding.ASCII.GetString(request.Exchange.Path));
+        return all.RemoveAll(member => !Uri.UnescapeDataString(member.Record!.Key.ItemPath()).StartsWith(start, StringComparison.Ordinal));
+    }
+
     // Null for a request that is never replicated, such as a dry run.
     private static RequestShape? ShapeOf(in PlannedRequest request)
     {
@@ -89,7 +100,7 @@ internal sealed class CollectionRequests(
         var resource = request.Match.Resource!;
         if (RequestMarks.AnyIn(resource, Encoding.ASCII.GetString(TargetParts.QueryOf(exchange.Target)))) return null;
         if (exchange.Request.Method == HttpMethod.Delete)
-            return new(resource, Encoding.ASCII.GetString(exchange.Path).TrimEnd('/'), "", OperationKind.Delete, IsIdempotent: true);
+            return new(resource, Encoding.ASCII.GetString(exchange.ResourcePath).TrimEnd('/'), "", OperationKind.Delete, IsIdempotent: true);
         return RequestShape.Of(request, null).Shape is { Kind: not null } shape ? shape : null;
     }
 }

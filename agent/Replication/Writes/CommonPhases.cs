@@ -72,6 +72,7 @@ internal static class CommonPhases
             Phase.Enter,
             steps.AwaitHandover,
             steps.RefuseSiteToken,
+            steps.RefuseByProfile,
             steps.DeleteCollection)
 
         // Everything that can refuse the operation before it is proposed, and what must precede it.
@@ -91,6 +92,7 @@ internal static class CommonPhases
             steps.PreflightReferences,
             steps.AdoptExisting,
             steps.CheckReplica,
+            steps.RecordRevision,
             steps.SpareOwnFields,
             steps.WarnOfContainersAbove,
             steps.NoOpWriteFilter,

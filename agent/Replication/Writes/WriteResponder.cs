@@ -139,13 +139,13 @@ internal sealed class WriteResponder(
 
         return ProblemOf(operation, hasResponse: submission.Response is not null) is { } problem
             ? RejectAsync(write, problem)
-            : RelayAsync(write, decided.Policy.Present(submission.Response!, submission), operation.Key);
+            : RelayAsync(write, decided.Policy.Present(submission.Response!.AsSent ?? submission.Response, submission), operation.Key);
     }
 
     private ValueTask RelayAsync(WriteContext write, BufferedResponse response, ReplicantKey key)
     {
         var (exchange, operation, profile) = (write.Request.Exchange, write.Operation with { Replicant = key }, write.Request.Profile);
-        response = translation.ToMeta(response, operation, profile);
+        response = translation.ToMeta(response.AsSent ?? response, operation, profile);
         if (!response.IsOutline) return exchange.RespondAsync(response);
         if (response.Whole is not { } whole || write.Spools?.Open(whole) is not { } body)
             return exchange.RespondAsync(ReplicationProblems.ResponseNotKept(_site, key.Service, response.Status));

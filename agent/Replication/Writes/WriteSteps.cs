@@ -78,6 +78,8 @@ internal sealed class WriteSteps(WriteParts parts, VerbatimParts verbatim, Func<
 
     public RefuseSiteToken RefuseSiteToken { get; } = new();
 
+    public RefuseByProfile RefuseByProfile { get; } = new();
+
     public DeleteCollection DeleteCollection =>
         new(Context, Groups, Instance, parts.Sender, parts.DryRuns, parts.Policies, OperationCapture, AwaitReplicas, decide);
 
@@ -108,6 +110,8 @@ internal sealed class WriteSteps(WriteParts parts, VerbatimParts verbatim, Func<
     public AdoptExisting AdoptExisting => new(Context, Repair, Instance, parts.DryRuns, parts.Sender);
 
     public CheckReplica CheckReplica => new(Site, Index, Own);
+
+    public RecordRevision RecordRevision => new(parts.Context, parts.Instance);
 
     public IWriteStep SpareOwnFields => parts.SpareOwnFields;
 

@@ -63,7 +63,8 @@ internal sealed class CollectionDeletions(string site, SiteClient siteClient, IB
 
     private async ValueTask<SiteObservations> ObserveAsync(PlannedRequest request, TargetSites sites)
     {
-        var firstElement = new ListQuery(Encoding.UTF8.GetString(request.Exchange.Path), request.Profile.Lists).TargetFor("", 1);
+        var list = request.Match.Resource is { ListsIf.IsEmpty: false } ? request.Exchange.Target : request.Exchange.Path;
+        var firstElement = new ListQuery(Encoding.UTF8.GetString(list), request.Profile.Lists).TargetFor("", 1);
         var question = new Question(Encoding.ASCII.GetBytes(firstElement));
         using var asked = await AskedSites.AskAsync(
             siteClient, request, sites.Names, sites.Known, _ => question, mayBeNone: sites.Shown is not null);

@@ -3,8 +3,10 @@ using System.Globalization;
 using System.Text;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Sites;
+using Cheops.Agent.Interception;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Requests;
 using Cheops.Agent.Spread.Asking;
 using Cheops.Agent.Spread.Pages;
 using Cheops.Agent.Spread.Responding;
@@ -25,7 +27,7 @@ internal sealed class JoinedLists(string site, SiteClient siteClient, IReplicant
     public async ValueTask<bool> TryAsync(PlannedRequest request, TargetSites sites, ListQuery? query = null)
     {
         var (exchange, lists) = (request.Exchange, request.Profile.Lists);
-        query ??= new ListQuery(Encoding.UTF8.GetString(exchange.Target), lists);
+        query ??= new ListQuery(TargetOf(exchange, lists), lists);
         var problem = ReadPlaces(sites, query, lists, out var begun);
         var page = ListPage.Of(sites.Names, begun, lists, query);
 
@@ -41,6 +43,14 @@ internal sealed class JoinedLists(string site, SiteClient siteClient, IReplicant
         if (outcome.ForwardTo is not { } to) return outcome.HasResponded;
         await ReadResponder.ForwardAsync(siteClient, request, to);
         return true;
+    }
+
+    // The sites are asked by GET.
+    private static string TargetOf(Exchange exchange, ListProfile lists)
+    {
+        var target = Encoding.UTF8.GetString(exchange.Target);
+        if (!RequestPlanner.IsList(exchange.Request)) return target;
+        return $"{target}{(target.Contains('?', StringComparison.Ordinal) ? '&' : '?')}{lists.ListQuery}";
     }
 
     private async ValueTask<ListOutcome> JoinAsync(PlannedRequest request, TargetSites sites, ListQuery query, ListPage page)

@@ -47,8 +47,8 @@ internal static class ListChoice
             return SpreadProblems.Broken($"{list.Place.Site} has a list, and {other.Place.Site} something else");
         if ((Find(ListVerdict.Unclear) is not { } unclear) || surveys.All(survey => survey == nearest || survey.IsSameAs(nearest)))
             return null;
-        var advice = unclear.Name.Length == 0 ? "" : $", or give a profile the path as a 'collection' with \"lists\": {{\"elements\": "
-            + $"\"{unclear.Name}\"}}, or as an 'item'";
+        var advice = unclear.Candidate.Length == 0 ? "" : $", or give a profile the path as a 'collection' with \"lists\": {{\"elements\": "
+            + $"\"{unclear.Candidate}\"}}, or as an 'item'";
         return SpreadProblems.NotJoined(
             $"the sites' responses differ, and {unclear.Place.Site}'s cannot be joined: {unclear.Why}. "
             + $"Name one site in the scope{advice}");

@@ -121,6 +121,7 @@ internal sealed class ListOfSites(string site, SiteClient siteClient, IReplicant
     {
         var nearest = Asked.Nearest(one => one.Has && !IsEmpty(SurveyOf(one))) ?? Nearest;
         var shown = SurveyOf(nearest);
+        request.Exchange.Observation?.ListElements = shown.Candidate;
         if (ListChoice.ProblemOfUnjoined(_surveys, shown) is { } problem)
         {
             await ReadResponder.RefuseAsync(request.Exchange, problem);
@@ -211,6 +212,7 @@ internal sealed class ListOfSites(string site, SiteClient siteClient, IReplicant
         // After an id that no site has, the client gets what a single site responds to that.
         if (merger.LacksMarker) return new ListOutcome { ForwardTo = Nearest.Site };
         if (merger.IsEmpty && Query.PagesBefore > 0 && await TryRefusePastEndAsync(Nearest.Site)) return ListOutcome.Responded;
+        request.Exchange.Observation?.IsJoined = true;
         var (exchange, headers) = (request.Exchange, ListHeaders.Of(request, [.. _joined.Select(static survey => survey.Body)], page));
         await (exchange.Request.Method == HttpMethod.Head
             ? ReadResponder.SendAsync(exchange, "", body.Held, headers)

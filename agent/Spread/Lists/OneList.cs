@@ -14,7 +14,7 @@ internal sealed record OneList(ListMerger Merger, MergedBody Body)
     /// <exception cref="IOException">It broke off.</exception>
     public static Task<ListSurvey> SurveyAsync(in PlannedRequest request, AskedSite site) => ListSurvey.OfAsync(
         new ListPlace(site.Site), HeldBody.Of(site.Call), request.Profile.Lists,
-        request.Profile.Paths.Match(request.Exchange.Path).Resource, new ListSigns(request.Profile, request.Exchange.Path),
+        request.Profile.Paths.Match(request.Exchange.Path).Resource, new ListSigns(request.Profile, request.Exchange.ResourcePath),
         Bounds.ListFrameSizeMax);
 
     /// <summary>Opens a response. Reading it throws an <see cref="IOException"/> if it is no list.</summary>

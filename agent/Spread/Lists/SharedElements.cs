@@ -145,7 +145,7 @@ internal sealed class SharedElements(
         {
             var name = resource.Item.Variables[i];
             var inPath = match.Variable(name);
-            var value = name == "id" ? Encode(id)
+            var value = name == "id" ? [.. FoldersOf(resource, list), .. Encode(id)]
                 : !inPath.IsEmpty ? inPath.ToArray()
                 : (ValueOf(name, match.Resource!, list) ?? ValueOf(name, resource, list)) is { } found ? Encode(found) : null;
             if (value is null) return null;
@@ -154,6 +154,12 @@ internal sealed class SharedElements(
 
         return values;
     }
+
+    // What an id with slashes has before its last segment.
+    private static IEnumerable<byte> FoldersOf(ResourceProfile resource, IListed list) =>
+        resource is { HasSlashes: true, Id: { } field } && list.Value(field.Segments, out _) is { } whole
+            ? whole.Split('/')[..^1].SelectMany(static folder => Encode(folder).Append((byte)'/'))
+            : [];
 
     // A variable that the list's path lacks is a field of the natural key, or what a create takes it from: 'owner.login' for {owner}.
     private static string? ValueOf(string variable, ResourceProfile resource, IListed list)

@@ -19,6 +19,9 @@ public sealed class AnswerReader(ImmutableArray<string> names)
     private readonly JsonTokenizer _tokens = new();
     private readonly ArrayBufferWriter<byte> _frame = new(512);
     private readonly ArrayBufferWriter<byte> _element = new(1024);
+    private readonly List<string> _above = [];
+    private readonly bool _mayNest = names.Any(static name => name.Contains('.', StringComparison.Ordinal));
+    private int _memberDepth = 1;
     private int _listDepth;
     private bool _inElement;
     private bool _isGiven;
@@ -33,7 +36,7 @@ public sealed class AnswerReader(ImmutableArray<string> names)
     /// <summary>Whether the answer, understood by conventions alone, has an id and is one resource.</summary>
     public bool IsResource { get; private set; }
 
-    /// <summary>The member that has the elements; empty before it came, and when the answer is the list itself.</summary>
+    /// <summary>The member that has the elements, after those around it and dots; empty before it came, and when the answer is the list itself.</summary>
     public string Name { get; private set; } = "";
 
     /// <summary>Whether the whole answer was read.</summary>
@@ -50,7 +53,7 @@ public sealed class AnswerReader(ImmutableArray<string> names)
 
     /// <summary>What was read of the answer without its elements, made whole where it is not yet: a JSON text with an empty list.</summary>
     public byte[] Frame => IsComplete
-        ? _frame.WrittenSpan.ToArray() : [.. _frame.WrittenSpan, .. _listDepth > 0 ? "]"u8 : default, .. IsBare ? default : "}"u8];
+        ? _frame.WrittenSpan.ToArray() : [.. _frame.WrittenSpan, .. _listDepth > 0 ? "]"u8 : default, .. Enumerable.Repeat((byte)'}', IsBare ? 0 : _memberDepth)];
 
     /// <summary>Reads on.</summary>
     /// <param name="input">The next piece of the answer.</param>
@@ -100,7 +103,7 @@ public sealed class AnswerReader(ImmutableArray<string> names)
 
     private bool FollowOutside(ReadOnlySpan<byte> input, in JsonToken token, ref int copied)
     {
-        if (token.Kind == JsonTokenKind.Literal && !IsList && _tokens.Depth == 1 && _isMember && !names.IsEmpty && token.Bytes[0] == 'n')
+        if (token.Kind == JsonTokenKind.Literal && !IsList && _tokens.Depth == _memberDepth && _isMember && !names.IsEmpty && token.Bytes[0] == 'n')
         {
             // A list of nothing may be written as null.
             if (!token.IsHeld) Keep(input[copied..token.Start]);
@@ -112,10 +115,10 @@ public sealed class AnswerReader(ImmutableArray<string> names)
         KeepHeld(token, ref copied);
         switch (token.Kind)
         {
-            case JsonTokenKind.Name when _tokens.Depth == 1 && !IsList:
-                _isMember = TryName(token.Bytes);
+            case JsonTokenKind.Name when !IsList:
+                TakeName(token.Bytes);
                 break;
-            case JsonTokenKind.StartArray when !IsList && (_tokens.Depth == 1 || (_tokens.Depth == 2 && _isMember)):
+            case JsonTokenKind.StartArray when !IsList && (_tokens.Depth == 1 || (_tokens.Depth == _memberDepth + 1 && _isMember)):
                 Keep(input[copied..token.End]);
                 copied = token.End;
                 (IsList, IsBare, _listDepth) = (true, _tokens.Depth == 1, _tokens.Depth);
@@ -135,6 +138,21 @@ public sealed class AnswerReader(ImmutableArray<string> names)
         }
 
         return false;
+    }
+
+    private void TakeName(ReadOnlySpan<byte> quoted)
+    {
+        var depth = _tokens.Depth;
+        if (depth == 1) (_isMember, _memberDepth) = (TryName(quoted), 1);
+
+        // A member within an array has no name for each level above it.
+        if (!_mayNest || _above.Count < depth - 1) return;
+        _above.RemoveRange(depth - 1, _above.Count - depth + 1);
+        _above.Add(Unquoted(quoted));
+        if (depth == 1) return;
+        var nested = string.Join('.', _above);
+        _isMember = names.Contains(nested);
+        (Name, _memberDepth) = _isMember ? (nested, depth) : (_above[0], 1);
     }
 
     // Links of a list are a list, too.

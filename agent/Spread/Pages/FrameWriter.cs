@@ -25,6 +25,9 @@ internal sealed class FrameWriter(ListProfile lists, bool isByConvention)
     private string _name = "";
     private bool _isBare;
 
+    // The members that lead to the elements, the outermost first.
+    private string[] _place = [];
+
     /// <summary>Writes all up to the first element.</summary>
     /// <param name="frame">The answer without its elements, as far as it was read (<see cref="AnswerReader.Frame"/>).</param>
     /// <param name="name">The member with the elements; empty when the answer is the list itself.</param>
@@ -40,8 +43,10 @@ internal sealed class FrameWriter(ListProfile lists, bool isByConvention)
 
         output.Write("{"u8);
         using var document = Parse(frame);
+        _place = document.RootElement.TryGetProperty(name, out _) ? [name] : name.Split('.');
+        _written.Add(_place[0]);
         foreach (var member in document.RootElement.EnumerateObject()
-            .Where(member => member.Name != name && !IsLate(member.Name) && _written.Add(member.Name)))
+            .Where(member => !IsLate(member.Name) && _written.Add(member.Name)))
         {
             WriteName(member.Name, output);
             if (columns is not null && lists.Table is { SiteColumn.Length: > 0 } table && member.Name == table.Columns)
@@ -50,8 +55,11 @@ internal sealed class FrameWriter(ListProfile lists, bool isByConvention)
             output.Write(","u8);
         }
 
-        WriteName(name, output);
-        output.Write("["u8);
+        foreach (var (depth, member) in _place.Index())
+        {
+            WriteName(member, output);
+            output.Write(depth == _place.Length - 1 ? "["u8 : "{"u8);
+        }
     }
 
     /// <summary>Writes all after the last element.</summary>
@@ -64,12 +72,44 @@ internal sealed class FrameWriter(ListProfile lists, bool isByConvention)
         using var document = Parse(frame);
         edits.AddRange(lists.OfOneSite.Where(field => !edits.Exists(edit => edit.Path.SequenceEqual(field.Segments)))
             .Select(static field => new FrameEdit(field.Segments, null)).ToArray());
-        foreach (var member in document.RootElement.EnumerateObject().Where(member => member.Name != _name && _written.Add(member.Name)))
+        if (isByConvention) edits.AddRange(RevisionsIn(document.RootElement, []).Where(edit => !edits.Exists(edit.IsAt)).ToArray());
+        for (var depth = _place.Length - 1; depth > 0; depth--) EndInner(document.RootElement, depth, edits, output);
+        foreach (var member in document.RootElement.EnumerateObject().Where(member => _written.Add(member.Name)))
             WriteLate(member.Name, member.Value, edits, output);
         foreach (var name in edits.Where(edit => edit.Json is not null).Select(edit => edit.Path[0]).Where(_written.Add))
             WriteLate(name, default, edits, output);
         output.Write("}"u8);
     }
+
+    /// <summary>Whether a member or a header is named like the revision of a whole store. Each site counts its own.</summary>
+    public static bool IsRevision(string name) => ListSigns.Plain(name) is var plain
+        && (plain is "rev" or "etag" or "updateseq" or "lastseq" or "resourceversion" || plain.EndsWith("revision", StringComparison.Ordinal));
+
+    // Writes the members that stand beside the elements, or beside an object around them, and ends their object.
+    private void EndInner(JsonElement frame, int depth, List<FrameEdit> edits, IBufferWriter<byte> output)
+    {
+        var above = _place[..depth];
+        var own = edits.Where(edit => edit.Path.Length > depth && edit.Path.Take(depth).SequenceEqual(above))
+            .Select(edit => edit with { Path = edit.Path[depth..] }).ToList();
+        var written = new HashSet<string> { _place[depth] };
+        foreach (var member in above.Aggregate(frame, static (holder, name) => holder.GetProperty(name)).EnumerateObject())
+        {
+            if (written.Add(member.Name)) WriteLate(member.Name, member.Value, own, output);
+        }
+
+        foreach (var name in own.Where(static edit => edit.Json is not null).Select(static edit => edit.Path[0]).Where(written.Add))
+            WriteLate(name, default, own, output);
+        output.Write("}"u8);
+    }
+
+    private IEnumerable<FrameEdit> RevisionsIn(JsonElement members, ImmutableArray<string> at) => members.EnumerateObject().SelectMany(
+        member => member.Value.ValueKind switch
+        {
+            JsonValueKind.String or JsonValueKind.Number when IsRevision(member.Name) => [new(at.Add(member.Name), null)],
+            JsonValueKind.Object when PageNumbers.IsContainer(member.Name) || _place.AsSpan().StartsWith(at.Add(member.Name).AsSpan()) =>
+                RevisionsIn(member.Value, at.Add(member.Name)),
+            _ => [],
+        });
 
     /// <summary>Whether an answer says that its list goes on, and what it says of where; the value is empty for a URL.</summary>
     /// <param name="frame">The answer without its elements.</param>
@@ -93,7 +133,8 @@ internal sealed class FrameWriter(ListProfile lists, bool isByConvention)
         Utf8.IsValid(frame) ? JsonDocument.Parse(frame, Deep) : throw new IOException("a site's answer is not UTF-8");
 
     private bool IsLate(string name) =>
-        (isByConvention && JoinedPage.MayEdit(name)) || lists.OfOneSite.Concat(lists.Counts).Any(field => field.Segments[0] == name)
+        (isByConvention && (JoinedPage.MayEdit(name) || IsRevision(name)))
+        || lists.OfOneSite.Concat(lists.Counts).Any(field => field.Segments[0] == name)
         || (lists.Next is { } next && name == (next.Field?.Segments[0] ?? _name + next.Links));
 
     /// <summary>What the frame says of a page that continues as the profile says.</summary>
@@ -187,4 +228,7 @@ internal sealed class FrameWriter(ListProfile lists, bool isByConvention)
 
 /// <summary>What becomes of a field of a frame.</summary>
 /// <param name="Json">Its value; null to leave it out.</param>
-internal sealed record FrameEdit(ImmutableArray<string> Path, string? Json);
+internal sealed record FrameEdit(ImmutableArray<string> Path, string? Json)
+{
+    public bool IsAt(FrameEdit other) => Path.SequenceEqual(other.Path);
+}

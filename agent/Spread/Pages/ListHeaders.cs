@@ -22,7 +22,7 @@ internal static class ListHeaders
         var headers = bodies[0].Headers.Span;
         var fields = new FieldLines().AddEncoded(
             HeaderLines.Where(headers, static name =>
-                !OfOneResponse.Contains(name.ToLowerInvariant()) && NumberOf(name) == PageNumber.None));
+                !OfOneResponse.Contains(name.ToLowerInvariant()) && NumberOf(name) == PageNumber.None && !IsRevision(name)));
         if (page is null) return fields;
         foreach (var name in HeaderLines.Names(headers).Distinct())
         {
@@ -48,6 +48,10 @@ internal static class ListHeaders
 
         string Told(string name) => HeaderLines.ValueOf(address.Written, name).Split(',')[0].Trim();
     }
+
+    // A client would wait for changes after that revision, at sites that count others.
+    private static bool IsRevision(string header) => FrameWriter.IsRevision(header)
+        || (header.EndsWith("-Index", StringComparison.OrdinalIgnoreCase) && !header.Contains("Page", StringComparison.OrdinalIgnoreCase));
 
     private static PageNumber NumberOf(string header) =>
         header.StartsWith("x-", StringComparison.OrdinalIgnoreCase) ? PageNumbers.Of(header[2..]) : PageNumber.None;

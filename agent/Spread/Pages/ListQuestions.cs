@@ -15,7 +15,7 @@ internal sealed class ListQuestions(SiteClient siteClient, PlannedRequest reques
     private const int ListFollowsMax = 1000;
 
     private readonly string _accept = AcceptedTypes.JsonOf(request.Exchange.Request);
-    private readonly ListSigns _signs = new(request.Profile, request.Exchange.Path);
+    private readonly ListSigns _signs = new(request.Profile, request.Exchange.ResourcePath);
     private readonly Dictionary<string, AskedSite> _followed = [];
     private readonly Dictionary<string, int> _counts = [];
 

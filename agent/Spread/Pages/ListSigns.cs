@@ -125,16 +125,25 @@ internal sealed class ListSigns
     {
         if (NamesItself(frame) || EndsInId) return ListVerdict.One;
         var members = frame.EnumerateObject().ToArray();
-        if (members.Select(static member => member.Value).Prepend(frame).Any(HasList)) return ListVerdict.Unclear;
+        if (HasList(frame) || NestedIn(frame).Length > 0) return ListVerdict.Unclear;
         if (members.All(static member => Plain(member.Name) is var name && (IsOfPages(name) || IsCount(name)))) return ListVerdict.Empty;
 
         // Some services list resources as an object, by their ids.
         return LooksLikeCollection && members.All(static member => HasId(member.Value)) ? ListVerdict.Unclear : ListVerdict.One;
-
-        bool HasList(JsonElement inner) => inner.ValueKind == JsonValueKind.Object && !NamesItself(inner) && inner.EnumerateObject().Any(
-            member => member.Value.ValueKind == JsonValueKind.Array && (_common.Contains(member.Name) || IsNamedAfter(_last, member.Name)
-                || (LooksLikeCollection && member.Value.GetArrayLength() > 0 && HasId(member.Value[0]))));
     }
+
+    /// <summary>The nested member that looks like the elements of a list, as a profile names it; empty for none.</summary>
+    public string NestedIn(JsonElement frame) => frame.EnumerateObject()
+        .Select(outer => ListIn(outer.Value) is { } inner ? $"{outer.Name}.{inner}" : "").FirstOrDefault(static name => name.Length > 0, "");
+
+    private bool HasList(JsonElement frame) => ListIn(frame) is not null;
+
+    private string? ListIn(JsonElement holder) => holder.ValueKind != JsonValueKind.Object || NamesItself(holder) ? null : holder
+        .EnumerateObject()
+        .Where(member => member.Value.ValueKind == JsonValueKind.Array
+            && (_common.Contains(member.Name) || member.Name == "keys" || IsNamedAfter(_last, member.Name)
+                || (LooksLikeCollection && member.Value.GetArrayLength() > 0 && HasId(member.Value[0]))))
+        .Select(static member => member.Name).FirstOrDefault();
 
     // One such member alone may be a book's 'pages' or a plan's 'limit'.
     private bool DescribePage(string[] members, bool isEnvelope) => members.Any(IsOfPages)

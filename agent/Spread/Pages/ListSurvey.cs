@@ -29,6 +29,9 @@ internal sealed class ListSurvey(ListPlace place, HeldBody body)
     /// <summary>The member with the elements; empty when the response is the array itself.</summary>
     public string Name { get; private set; } = "";
 
+    /// <summary>The member that a profile would name for the elements, where the response is no clear list; else empty.</summary>
+    public string Candidate { get; private set; } = "";
+
     /// <summary>The response without its elements, as far as it was read.</summary>
     public byte[] Frame { get; private set; } = "[]"u8.ToArray();
 
@@ -130,6 +133,7 @@ internal sealed class ListSurvey(ListPlace place, HeldBody body)
         {
             using var frame = JsonDocument.Parse(Frame, Deep);
             Verdict = reader.IsList ? signs.OfObjectWith(Name, frame.RootElement, FirstId is not null) : signs.OfObject(frame.RootElement);
+            if (Verdict == ListVerdict.Unclear) Candidate = reader.IsList ? Name : signs.NestedIn(frame.RootElement);
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {

@@ -44,12 +44,15 @@ public static class RequestMarks
     }
 
     /// <summary>Whether a query, without its question mark, has a mark that says that the request changes nothing.</summary>
-    public static bool AnyIn(ResourceProfile resource, string query) =>
-        query.Length > 0 && !resource.Never.IsEmpty && query.Split('&').Any(parameter =>
+    public static bool AnyIn(ResourceProfile resource, string query) => AnyIn(resource.Never, query);
+
+    /// <summary>Whether a query, without its question mark, has one of the marks.</summary>
+    public static bool AnyIn(ImmutableArray<RequestMark> marks, string query) =>
+        query.Length > 0 && !marks.IsEmpty && query.Split('&').Any(parameter =>
         {
             var at = parameter.IndexOf('=', StringComparison.Ordinal);
             var (name, value) = at >= 0 ? (parameter[..at], parameter[(at + 1)..]) : (parameter, "");
-            return resource.Never.Any(mark => mark.Field is null && mark.Name == Decoded(name) && mark.Value == Decoded(value));
+            return marks.Any(mark => mark.Field is null && mark.Name == Decoded(name) && (mark.Value ?? Decoded(value)) == Decoded(value));
         });
 
     private static string Decoded(string text)

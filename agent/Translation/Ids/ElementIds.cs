@@ -11,6 +11,10 @@ public static class ElementIds
     /// </summary>
     public static string? Of(ReadOnlySpan<byte> element, ResourceProfile? resource, ListProfile lists)
     {
+        // A replicant's key has all but the last segment of such an id in its path.
+        if (resource is { HasSlashes: true, Id: { } whole })
+            return ElementFields.Read(element, whole.Segments.AsSpan(), out _)?.Split('/') is [.., [_, ..] last] ? last : null;
+
         if (resource?.Id is { } id)
         {
             // Elements mostly lack the member that wraps a single resource.

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
@@ -55,6 +56,14 @@ internal static class JsonTree
     /// <summary>The value at a path of member names; null when it is absent.</summary>
     public static JsonNode? At(JsonNode? node, IEnumerable<string> names) =>
         names.Aggregate(node, static (holder, name) => (holder as JsonObject)?[name]);
+
+    /// <summary>The values at a path that may have <see cref="FieldPath.Each"/>. A null is none.</summary>
+    public static IEnumerable<JsonNode> AllAt(JsonNode? node, ImmutableArray<string> path) => path switch
+    {
+        [] => node is null ? [] : [node],
+        [FieldPath.Each, ..] => (node as JsonArray ?? []).SelectMany(element => AllAt(element, path[1..])),
+        [var name, ..] => AllAt((node as JsonObject)?[name], path[1..]),
+    };
 
     /// <summary>A string's text, or any other value as it is written; empty for none.</summary>
     public static string TextOf(JsonNode? value) =>

@@ -51,8 +51,10 @@ internal sealed class RepairRequests(ResourceProfile resource, string path, stri
         var requests = new List<MadeRequest>();
         foreach (var part in resource.Copy.Parts)
         {
-            foreach (var element in own.ElementsBeyond(wanted, part)) requests.AddRange(Fill(part.Remove, element));
-            foreach (var element in wanted.ElementsBeyond(own, part)) requests.AddRange(Fill(part.Add, element));
+            var (removed, added) = (own.ElementsBeyond(wanted, part), wanted.ElementsBeyond(own, part));
+            if (part.Orders is { } orders) added = added.ConvertAll(element => Replacing(orders, element, removed));
+            foreach (var element in removed) requests.AddRange(Fill(part.Remove, element));
+            foreach (var element in added) requests.AddRange(Fill(part.Add, element));
         }
 
         foreach (var state in resource.Copy.States.Where(state => own.Has(state.Value) != wanted.Has(state.Value)))
@@ -65,6 +67,14 @@ internal sealed class RepairRequests(ResourceProfile resource, string path, stri
         template.Target.StartsWith(RequestTemplate.Item, StringComparison.Ordinal)
             ? path + FillText(template.Target[RequestTemplate.Item.Length..], element, Uri.EscapeDataString)
             : FillText(template.Target, element, Uri.EscapeDataString);
+
+    // An order replaces the element with its key, which so is never missing in between.
+    private static JsonObject Replacing(OrdersProfile orders, JsonObject element, List<JsonObject> removed)
+    {
+        var replaced = removed.Find(own => orders.AreSame(own, element));
+        if (replaced is not null) removed.Remove(replaced);
+        return orders.SiteWord?.Reveal(element, replaced) ?? element;
+    }
 
     private IEnumerable<MadeRequest> Fill(IEnumerable<RequestTemplate> templates, JsonObject element) =>
         from template in templates

@@ -42,7 +42,7 @@ internal sealed class ResourceContent
         Item = item;
     }
 
-    /// <summary>The representation; empty when it is no JSON object.</summary>
+    /// <summary>The representation. Where that is no JSON object, it has only the parameters with which the bytes are written.</summary>
     public JsonObject Item { get; }
 
     /// <summary>The representation of a file, where <see cref="Encode"/> was given one.</summary>
@@ -50,6 +50,11 @@ internal sealed class ResourceContent
 
     /// <summary>Whether the representation is a JSON object.</summary>
     public bool IsJson => !_hashes.ContainsKey(Itself);
+
+    /// <summary>The query with which a file is written, with its question mark; empty for none.</summary>
+    public string FileQuery => IsJson || Item.Count == 0
+        ? ""
+        : "?" + string.Join('&', Item.Select(static one => $"{Uri.EscapeDataString(one.Key)}={Uri.EscapeDataString(JsonTree.TextOf(one.Value))}"));
 
     /// <summary>Whether the data below the item were read.</summary>
     public bool HasData => _hashes.Count > (IsJson ? 0 : 1);
@@ -96,7 +101,11 @@ internal sealed class ResourceContent
         foreach (var (key, value) in found as JsonObject ?? [])
             elements.Add((JsonNode)new JsonObject { ["key"] = key, ["value"] = value?.DeepClone() });
         foreach (var element in found as JsonArray ?? [])
-            elements.Add(element is JsonObject ? element.DeepClone() : new JsonObject { ["value"] = element?.DeepClone() });
+        {
+            elements.Add(element is JsonObject members
+                ? part.Orders?.Common(members) ?? members.DeepClone()
+                : new JsonObject { ["value"] = element?.DeepClone() });
+        }
     }
 
     public List<JsonObject> ElementsOf(PartProfile part) => [.. (_parts[part.Name] as JsonArray ?? []).OfType<JsonObject>()];

@@ -23,13 +23,13 @@ public sealed class ArchitectureTests
         "Mesh", "Mesh/Protocol", "Mesh/Relaying", "Mesh/Node", "Mesh/Nats", "Membership/State", "Settings", "Redirection",
 
         // What is known of applications, and the pure code that uses it.
-        "Applications", "Profiles", "Translation/Documents", "Profiles/Inference", "Translation/Ids", "Translation/Changes",
-        "Translation/Resources", "Translation/Shares", "Workflows", "Tracing", "Planning",
+        "Applications", "Profiles", "Translation/Documents", "Profiles/Inference", "Profiles/Observed", "Translation/Ids",
+        "Translation/Changes", "Translation/Resources", "Translation/Shares", "Workflows", "Tracing", "Planning",
 
         // One request at one site.
         "Interception", "Logging", "Calls/Bodies", "Calls", "Calls/Headers", "Calls/Rewrites", "Calls/Agents", "Calls/Sites",
         "Identity", "Requests/Links", "Requests", "Api",
-        "Health", "Dashboard", "Membership", "Pinging",
+        "Health", "Dashboard", "Membership", "Pinging", "Trying",
         "Tracing/Export",
 
         // One request at several sites.

@@ -28,7 +28,7 @@ public sealed class PrintableTests
         [
             ProblemDocument.MessageOf(Refusal),
             Encoding.UTF8.GetString(WarningHeader.Unattributed(Said)),
-            ResponseWarnings.TextsIn($"299 - \"{Said}\"")[0],
+            WarningHeader.TextsIn($"299 - \"{Said}\"")[0],
             TextTable.Format(["SAID"], [[Said]]).Split('\n')[1],
             new LineFormat(forJournal: true).Format(default, LogLevel.Warning, "", "", Said, null, null)[..^1],
         ];

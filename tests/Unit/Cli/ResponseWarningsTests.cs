@@ -15,7 +15,7 @@ public sealed class ResponseWarningsTests
     [InlineData("299 - \"\"", "")]
     [InlineData("no warning", "")]
     public void Texts_are_unquoted_and_have_no_control_characters(string value, string expected) =>
-        Assert.Equal(expected, string.Join('|', ResponseWarnings.TextsIn(value)));
+        Assert.Equal(expected, string.Join('|', WarningHeader.TextsIn(value)));
 
     [Fact]
     public void Any_split_gives_the_warnings_of_the_head_and_none_of_the_body()

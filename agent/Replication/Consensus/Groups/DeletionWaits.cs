@@ -31,7 +31,7 @@ internal sealed class DeletionWaits(GroupRunnerParts parts, GuardedState group, 
         {
             var isLate = patience.Token.IsCancellationRequested;
             if (mayRefuse && (isLate || parts.Limiters.Of(state.Key.Service).WhyUnreachable is not null))
-                return DeletionOrder.Refusal(earlier, parts.Site);
+                return DeletionOrder.Refusal(earlier, parts.Site, state.Kind == OperationKind.Create);
 
             // The usual wait is a round trip, and no trouble: reads and other clients are not to be turned away for it.
             using var pause = context.GroupDeadlineIn(isLate ? Bounds.FollowPauseMaxMs : Bounds.RunPauseMaxMs, parts.Closing);
@@ -48,13 +48,15 @@ internal sealed class DeletionWaits(GroupRunnerParts parts, GuardedState group, 
         order.PredecessorsAmong(Candidates(now, state), earlier => (earlier.View, payloads.Find(earlier.Id)))
             .FirstOrDefault(earlier => !IsBehind(now, earlier, state.Index))?.View;
 
-    private static IEnumerable<OperationState> Candidates(GroupState now, OperationState state)
+    private IEnumerable<OperationState> Candidates(GroupState now, OperationState state)
     {
         var deletions = now.OpenBefore(state.Index, state.Key.Service, areDeletions: true);
-        return state.Kind == OperationKind.Delete
+        return state.Kind == OperationKind.Delete || (state.Kind == OperationKind.Create && KeepsOrder(state))
             ? now.OpenBefore(state.Index, state.Key.Service, areDeletions: false).Concat(deletions)
             : deletions;
     }
+
+    private bool KeepsOrder(OperationState state) => parts.Shared.Context.ResourceOf(state.Key, state.View.Resource) is { KeepsOrder: true };
 
     // A retried operation is queued behind later ones, which may be waiting for the one at that index.
     private bool IsBehind(GroupState now, OperationState earlier, long index) => now.QueueOf(earlier.Key)

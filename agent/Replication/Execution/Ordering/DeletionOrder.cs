@@ -14,7 +14,8 @@ namespace Cheops.Agent.Replication.Execution.Ordering;
 /// </summary>
 /// <remarks>
 /// A deletion follows the earlier changes that it may concern, and a change follows the earlier deletions of what it names. A protocol asks
-/// only about changes that come first in its own order, so no two wait for each other. For one thread.
+/// only about changes that come first in its own order, so no two wait for each other.
+/// A create follows the earlier creates of its collection, if the profile says that their order matters. For one thread.
 /// </remarks>
 internal sealed class DeletionOrder(DecodedOperation operation)
 {
@@ -28,10 +29,11 @@ internal sealed class DeletionOrder(DecodedOperation operation)
         $"operation {earlier.Id} ({earlier.Method} {earlier.Target.Split('?')[0]}) comes first";
 
     /// <summary>The outcome for a client that has waited in vain. It names no resource, since no service has let the user in.</summary>
-    public static ExecutionOutcome Refusal(OperationView earlier, string site) => ExecutionOutcome.Without(
+    public static ExecutionOutcome Refusal(OperationView earlier, string site, bool isCreate = false) => ExecutionOutcome.Without(
         OutcomeKind.NotExecuted,
         503,
-        $"{site} has not finished the earlier operation {earlier.Id}, and a deletion keeps its place in the order. "
+        $"{site} has not finished the earlier operation {earlier.Id}, and "
+        + $"{(earlier.Kind == OperationKind.Create && isCreate ? "a create in this collection" : "a deletion")} keeps its place in the order. "
         + $"Repeat this later or at another site; 'cheops operations' at {site} tells why");
 
     /// <summary>Those of a protocol's unfinished earlier operations that come first, in their order.</summary>
@@ -45,7 +47,9 @@ internal sealed class DeletionOrder(DecodedOperation operation)
     /// <param name="request">Its request; null when that is not at hand.</param>
     public bool Follows(OperationView earlier, Operation? request)
     {
-        if (earlier.Key.Service != _key.Service || earlier.Key == _key) return false;
+        if (earlier.Key.Service != _key.Service) return false;
+        if (IsCreateInOrder(earlier)) return true;
+        if (earlier.Key == _key) return false;
         if (operation.Kind != OperationKind.Delete) return earlier.Kind == OperationKind.Delete && Names(earlier);
 
         // Deleting a run, or its container, is how a user ends the wait for it.
@@ -57,6 +61,9 @@ internal sealed class DeletionOrder(DecodedOperation operation)
 
         return Dependencies.Holds(earlier.Key) || (earlier.Kind != OperationKind.Delete && MayChangeReference(earlier, request));
     }
+
+    private bool IsCreateInOrder(OperationView earlier) => operation is { Kind: OperationKind.Create, ResourceProfile.KeepsOrder: true }
+        && earlier.Kind == OperationKind.Create && earlier.Key.Collection == _key.Collection;
 
     private bool Names(OperationView deletion) =>
         (Dependencies.Needs(deletion.Key, deletion.Resource) && Dependencies.MayShareContainers(deletion.Key))

@@ -102,7 +102,9 @@ internal sealed class OutcomeResolver(
     {
         var operation = job.Operation;
         if (operation.RetrySafety == RetrySafety.VerifyByLookup) return await creates.FindAsync(job, cancellation);
-        if (operation.RetrySafety != RetrySafety.Idempotent) return default;
+
+        // No read looks like an instruction.
+        if (operation is not { RetrySafety: RetrySafety.Idempotent, Instruction: null }) return default;
 
         var path = ids.LocalPath(operation);
         if (operation is { Method: "PUT", BodySize: > 0 } && !operation.IsJson()) return await CompareBytesAsync(job, path, cancellation);
@@ -113,6 +115,7 @@ internal sealed class OutcomeResolver(
 
         // The desired body lacks the resource's version, which every write changes. With it, no executed change would match.
         var desired = requests.Desired(operation);
+        desired = operation.ResourceProfile?.View?.WithoutOptions(desired) ?? desired;
         if (desired.IsEmpty) return default;
         if (read.IsOutline) return default;
         return operation.IsCoveredBy(read.Body, desired) is { } covers ? new(covers, covers ? read : null) : default;

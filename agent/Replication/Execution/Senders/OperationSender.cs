@@ -18,6 +18,27 @@ internal sealed class OperationSender(LocalInstance instance, RequestBuilder req
     /// <exception cref="OperationCanceledException">The operation is not due any more. Nothing was sent.</exception>
     public async Task<ServiceReply> SendAsync(ExecutionJob job, IExecutionContext execution, CancellationToken cancellation)
     {
+        if (!job.Decides && await FindOtherRevisionAsync(job, cancellation) is { } other) return other;
+        return await SendFittedAsync(job, execution, cancellation);
+    }
+
+    // Null unless the request names revisions by numbers that this site's replica counts otherwise.
+    private async ValueTask<ServiceReply?> FindOtherRevisionAsync(ExecutionJob job, CancellationToken cancellation)
+    {
+        if (job.Operation.ResourceProfile?.Revision is not { } profile || OperationHeaders.RevisionOf(job.Operation) is not [_, ..] meant)
+            return null;
+        var read = await replicas.ReadItemAsync(job, cancellation);
+        if (read.Response is not { } item || ServiceStatus.IsTransient(item.Status))
+            return new(ReplyKind.Unreachable, null, $"the replica's revision cannot be read: {read.Describe()}");
+        if (item.Status != 200) return read;
+        if (OwnRevision.Of(profile, item)?.Text is var own && own == meant) return null;
+        var reason = $"its replica has revision {own}, and that of {job.Operation.Origin} had {meant}, so the numbers in the request mean "
+            + "other contents here. Send the request to this site's service with its own numbers, and skip the operation";
+        return new(ReplyKind.Responded, new BufferedResponse(422, default, Encoding.UTF8.GetBytes(reason)), "");
+    }
+
+    private async Task<ServiceReply> SendFittedAsync(ExecutionJob job, IExecutionContext execution, CancellationToken cancellation)
+    {
         var operation = job.Operation;
         ReadOnlyMemory<byte> replica = default;
         if (!job.Decides && RequestBuilder.NeedsReplica(operation))
@@ -75,7 +96,7 @@ internal sealed class OperationSender(LocalInstance instance, RequestBuilder req
 
     // A part below the item may have an entity tag of its own. A field of the profile is the item's.
     private async Task<ServiceReply> ReadRevisionAsync(ExecutionJob job, CancellationToken cancellation) =>
-        job.Operation.Method != "POST" && job.Operation.NamedRevision() is null or { Fields.IsEmpty: true }
+        job.Operation is { Method: not "POST", Instruction: null } && job.Operation.NamedRevision() is null or { Fields.IsEmpty: true }
         && await replicas.ReadTargetAsync(job.Operation, cancellation) is { Response.Status: not (404 or 405) } ofTarget
             ? ofTarget
             : await replicas.ReadItemAsync(job, cancellation);

@@ -99,8 +99,8 @@ internal sealed class ReplicaContents(ReplicationContext context, ReplicaReader 
     {
         if (reply.Response is not { Status: 200 } item) return new(reply, key);
         var (resource, path) = (query.OnBehalfOf.ResourceProfile, key.ItemPath(query.LocalId));
-        var content = resource is { IsVerbatim: true }
-            ? ResourceContent.OfBytes(item.Body.Span)
+        var content = resource is { IsVerbatim: true } or { View.IsBase64: true }
+            ? OfBytes(resource, item)
             : ResourceContent.Of(ids.ToMeta(key, path, item.Body).Span);
         foreach (var part in resource?.Copy.Parts ?? [])
         {
@@ -150,6 +150,13 @@ internal sealed class ReplicaContents(ReplicationContext context, ReplicaReader 
         let owner = FieldOwnership.Of(resource, FieldPointer.Member("", member.Key), FieldContent.Of(member.Value))
         where owner.IsAny(FieldOwner.RevisionNumber)
         select new FieldPath(member.Key, [member.Key]);
+
+    private static ResourceContent OfBytes(ResourceProfile resource, BufferedResponse item)
+    {
+        var content = ResourceContent.OfBytes(item.Body.Span);
+        foreach (var (name, value) in resource.View?.ParametersIn((item.AsSent ?? item).Body) ?? []) content.Item[name] = value;
+        return content;
+    }
 
     // A field that ends the path at both sites is an id as well, although no profile names it. Where the id itself ends all paths,
     // an equal amount may be chance, so only a name for a running number counts.

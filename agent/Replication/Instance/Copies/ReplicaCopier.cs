@@ -192,7 +192,7 @@ internal sealed class ReplicaCopier(
             Method = byPut ? "PUT" : "POST",
             Target = byPut ? served.ItemPath() : context.CollectionOf(served) ?? served.Collection,
         };
-        if (file is not null) return create.WithBody(file.Body);
+        if (file is not null) return create.WithBody(file.Body) with { Target = create.Target + original.Content.FileQuery };
         if (resource is not { Copy.Fields.IsEmpty: false })
         {
             ReadOnlyMemory<byte> whole = WithoutId(original, resource, byPut ? served.MetaId : null);
@@ -256,8 +256,8 @@ internal sealed class ReplicaCopier(
 
     // What a PUT has made, and is not read as JSON, is put again byte for byte. Null for anything else.
     private BufferedResponse? FileOf(Original original) =>
-        original is { IsNew: false, Record.Method: "PUT", Content.IsJson: false, Read.Reply.Response: { } read }
-        && ReplicaContents.IsBytes(read) && context.ResourceOf(original.Record) is not { IsVerbatim: true }
+        original is { Record.Method: "PUT", Content.IsJson: false, Read.Reply.Response: { } read } && ReplicaContents.IsBytes(read)
+        && context.ResourceOf(original.Record) is var kind and not { IsVerbatim: true } && (!original.IsNew || kind is { View.IsBase64: true })
             ? read
             : null;
 

@@ -70,8 +70,38 @@ internal sealed class ReplicaReader(ReplicationContext context, InstanceClient c
         Func<ReadOnlyMemory<byte>, ValueTask>? receive = null,
         Transfer? transfer = null)
     {
-        var profile = onBehalfOf.Profile;
         target = WithLocalParents(onBehalfOf.Replicant, target);
+        return ViewedReads.ViewOf(onBehalfOf, target) is { } view
+            ? GetViewedAsync(onBehalfOf, target, view, options, receive, cancellation)
+            : SendAsync(onBehalfOf, target, options, receive, transfer, cancellation);
+    }
+
+    // A wrapper can be taken off only a whole response.
+    private async Task<ServiceReply> GetViewedAsync(
+        DecodedOperation onBehalfOf,
+        string target,
+        ResourceView view,
+        ReadOptions options,
+        Func<ReadOnlyMemory<byte>, ValueTask>? receive,
+        CancellationToken cancellation)
+    {
+        options &= ~(ReadOptions.HeadOnly | (receive is null ? 0 : ReadOptions.Outline));
+        var reply = ViewedReads.Apply(view, await SendAsync(onBehalfOf, target, options, null, null, cancellation), IsReplica);
+        if (receive is not null && reply.Response is { Status: 200 } item) await receive(item.Body);
+        return reply;
+
+        bool IsReplica() => onBehalfOf.Kind != OperationKind.Create && translation.IsReplicaAt(onBehalfOf.Replicant.Service, target);
+    }
+
+    private Task<ServiceReply> SendAsync(
+        DecodedOperation onBehalfOf,
+        string target,
+        ReadOptions options,
+        Func<ReadOnlyMemory<byte>, ValueTask>? receive,
+        Transfer? transfer,
+        CancellationToken cancellation)
+    {
+        var profile = onBehalfOf.Profile;
         if (profile.Paths.Has(PathFeatures.ReadAt))
             target = ResourcePaths.ReadPathOf(onBehalfOf.MatchedPath.MatchOf(Encoding.UTF8.GetBytes(target))) ?? target;
 

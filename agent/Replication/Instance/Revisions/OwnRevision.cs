@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Collections.Immutable;
 using System.Text;
+using System.Text.Json.Nodes;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Instance.Sending;
@@ -30,9 +31,19 @@ internal sealed class OwnRevision
     /// <summary>What HTTP itself says, without a profile: <c>If-Match</c> takes the <c>ETag</c>.</summary>
     public static RevisionProfile ByTag { get; } = new([], [], [IfMatch]);
 
+    /// <summary>The revision bare.</summary>
+    public string Text => _text;
+
     /// <summary>The revision in the response to a read; null when it shows none.</summary>
     public static OwnRevision? Of(RevisionProfile profile, BufferedResponse replica)
     {
+        if (profile.Shown is { } shown)
+        {
+            return JsonTree.At(ResourceView.DocumentIn((replica.AsSent ?? replica).Body.Span), shown.Segments) is JsonValue number
+                ? new(profile, JsonTree.TextOf(number), JsonTree.BytesOf(number), "")
+                : null;
+        }
+
         var body = replica.Body.Span;
         foreach (var field in profile.Fields)
         {

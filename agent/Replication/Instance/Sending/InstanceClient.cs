@@ -38,6 +38,8 @@ internal sealed class InstanceClient(
 
     private readonly CredentialFallback _fallback = new(context.Site, credentials, context.Profiles, context.Time);
 
+    private readonly DeclaredResults _results = new(context.Time);
+
     /// <summary>Makes the spans of operations; null while tracing is off.</summary>
     public OperationSpans? Spans { get; } = context.Tracer is { } tracer ? new(tracer) : null;
 
@@ -177,6 +179,7 @@ internal sealed class InstanceClient(
     {
         ServiceReply reply;
         var (request, body) = await build(caller);
+        request = PutByPost.Fit(operation, request);
 
         // A change is executed whatever the size of its response, so that response must never count as lost.
         if (request.Method != "GET")
@@ -200,7 +203,23 @@ internal sealed class InstanceClient(
 
         return TrailingSlash.IsAskedFor(reply.Response, request.Target.Span)
             ? await SendAsAsync(operation, caller, build, receive, cancellation, needsSlash: true)
-            : reply;
+            : await AsDeclaredAsync(operation, caller, request, reply, cancellation);
+    }
+
+    private ValueTask<ServiceReply> AsDeclaredAsync(
+        DecodedOperation operation, Caller caller, InstanceRequest request, ServiceReply reply, CancellationToken cancellation)
+    {
+        if (request is { Method: "GET" or "HEAD" } or { IsDryRun: true } || !DeclaredResults.Apply(operation.ResourceProfile)) return new(reply);
+        return new(_results.JudgeAsync(operation.ResourceProfile!, reply, ReadAsync, cancellation));
+
+        // The request's own headers may have a credential whose name does not say so.
+        Task<ServiceReply> ReadAsync(string target)
+        {
+            var headers = HeaderLines.Where(request.Headers.Span, static name => !name.StartsWith("Content-", StringComparison.OrdinalIgnoreCase)
+                && !name.StartsWith("If-", StringComparison.OrdinalIgnoreCase) && !name.Contains("Method", StringComparison.OrdinalIgnoreCase));
+            var read = new InstanceRequest(request.Service, "GET", Encoding.ASCII.GetBytes(QueryCredentials.Add(target, caller.Query)), headers);
+            return service.SendAsync(read with { AsFrontProxy = request.AsFrontProxy, TakesOutline = true }, cancellation);
+        }
     }
 
     // The client's own workflow may have the same trace, so both headers say which workflow the request is of, if any.

@@ -58,7 +58,7 @@ internal sealed class OperationCapture(ReplicationContext context, SealedCredent
         var id = instance.Operations.NewId();
         var sealedCredentials = await SealAsync(write, write.Sites, id);
         var headers = HeadersOf(request);
-        var (method, sentTarget) = (Encoding.ASCII.GetString(exchange.Request.MethodBytes), Encoding.ASCII.GetString(exchange.Target));
+        var (method, sentTarget) = (MethodOf(request), Encoding.ASCII.GetString(exchange.Target));
         var isJson = RequestBodies.IsJson(HeaderLines.MediaType(HeaderLines.ValueOf(headers.Span, "Content-Type")));
         var (hasBody, name) = (exchange.Body.Framing != BodyFraming.None, new BodyIdReader(shape.Resource));
         var (body, hash, size) = await ExamineBodyAsync(write, name, hasBody, isJson);
@@ -134,6 +134,9 @@ internal sealed class OperationCapture(ReplicationContext context, SealedCredent
         name.NamePrefix.Length > 0 ? IdShape.MakeName(name.NamePrefix, instance.Operations.Random())
         : resource.Id?.Segments[^1] is "id" or "uuid" ? IdShape.Make(IdKind.Uuid, instance.Operations.Random())
         : null;
+
+    private static string MethodOf(in PlannedRequest request) =>
+        RequestShape.IsPutByPost(request) ? "PUT" : Encoding.ASCII.GetString(request.Exchange.Request.MethodBytes);
 
     private static ReadOnlyMemory<byte> HeadersOf(PlannedRequest request)
     {

@@ -51,7 +51,7 @@ internal sealed record RequestShape(ResourceProfile Resource, string Collection,
         if (match.Kind == PathKind.Collection || (match.Kind == PathKind.Convention && head.Method == HttpMethod.Post))
             return (new RequestShape(match.Resource!, text, "", OperationKind.Create, false), null);
 
-        return OfItem(request, match, text, known, rule.Idempotent);
+        return OfItem(request, match, text, known, rule);
     }
 
     /// <summary>Whether a request's query says that it changes nothing.</summary>
@@ -61,7 +61,7 @@ internal sealed record RequestShape(ResourceProfile Resource, string Collection,
 
     // The path names an item, or something below one.
     private static (RequestShape?, Problem?) OfItem(
-        in PlannedRequest request, in PathMatch match, string path, Replicant? known, bool isIdempotent)
+        in PlannedRequest request, in PathMatch match, string path, Replicant? known, RequestOperation rule)
     {
         var head = request.Exchange.Request;
         var action = Encoding.ASCII.GetString(match.Action).TrimEnd('/');
@@ -70,11 +70,31 @@ internal sealed record RequestShape(ResourceProfile Resource, string Collection,
         if ((known?.MetaId ?? DecodeId(item[(slash + 1)..])) is not { } id)
             return NotReplicable(head, item, "its id has bytes that are no UTF-8, or control characters; a replicant's id is text");
 
-        var operation = action.Length > 0 || request.Exchange.About is not null ? OperationKind.Update
-            : head.Method == HttpMethod.Delete ? OperationKind.Delete
-            : known is null && MayCreateAtPath(head) ? OperationKind.Create
-            : OperationKind.Update;
-        return (new RequestShape(match.Resource!, known?.Record?.Key.Collection ?? item[..slash], id, operation, isIdempotent), null);
+        if (match.Resource!.HasSlashes && request.Exchange.ResourcePath[^1] == '/')
+            return NotReplicable(head, $"{item}/", "to replicate a name that ends in a slash, write that slash as %2F");
+
+        var isPut = IsPutByPost(request);
+        var operation = action.Length > 0 ? OperationKind.Update : KindAtItem(request, known, rule, isPut);
+        var collection = known?.Record?.Key.Collection ?? item[..slash];
+        return (new RequestShape(match.Resource, collection, id, operation, rule.Idempotent || isPut), null);
+    }
+
+    /// <summary>Whether a request is a POST that puts the item at its path. Its operation is recorded as a PUT.</summary>
+    public static bool IsPutByPost(in PlannedRequest request) =>
+        request.Exchange.Request.Method == HttpMethod.Post && request.Match is { Kind: PathKind.Item, Resource.PutsByPost: true };
+
+    // A deletion that keeps the resource does not end its replicant, and does not make one either.
+    private static OperationKind KindAtItem(in PlannedRequest request, Replicant? known, RequestOperation rule, bool isPut)
+    {
+        var head = request.Exchange.Request;
+        if (request.Exchange.About is not null)
+        {
+            var deletes = request.Match.Resource!.About!.Deletes.Contains(Encoding.ASCII.GetString(head.MethodBytes));
+            return deletes ? OperationKind.Delete : OperationKind.Update;
+        }
+
+        if (head.Method == HttpMethod.Delete) return rule.Keeps && known is not null ? OperationKind.Update : OperationKind.Delete;
+        return known is null && (isPut || MayCreateAtPath(head)) ? OperationKind.Create : OperationKind.Update;
     }
 
     // The last two are WebDAV's, and make a collection.

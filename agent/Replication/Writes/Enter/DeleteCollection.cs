@@ -9,6 +9,7 @@ using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Replication.Writes.Capture;
 using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Ids;
 using Cheops.Proto.Operations;
 using Cheops.Proto.Problems;
@@ -65,7 +66,8 @@ internal sealed class DeleteCollection(
             if (result is WriteOutcome.Relay { Response.Status: >= 300 and < 500 }) return result;
         }
 
-        var query = operation.Query;
+        // With the query that makes a list of it, an item's path would name other sites' own resources too.
+        var query = QueryOfMembers(write);
         var accepted = new List<WriteContext>();
         foreach (var replicant in candidates)
         {
@@ -94,6 +96,9 @@ internal sealed class DeleteCollection(
         await WarnOfRemainingAsync(write, accepted);
         return result;
     }
+
+    private static string QueryOfMembers(WriteContext write) =>
+        write.Operation.Query is ['?', .. var query] && RequestMarks.AnyIn(write.Shape.Resource.ListsIf, query) ? "" : write.Operation.Query;
 
     // Nothing is deleted here while the other sites could not follow.
     private async Task<Problem?> WhyNotNowAsync(WriteContext write)

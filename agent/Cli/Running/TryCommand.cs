@@ -1,0 +1,101 @@
+using System.Text;
+using Cheops.Agent.Api.Contracts;
+using Cheops.Agent.Cli.Core;
+using Cheops.Agent.Hosting;
+using Cheops.Agent.Profiles.Observed;
+using Cheops.Agent.Settings;
+using Cheops.Agent.Trying;
+using Cheops.Proto;
+using Cheops.Proto.Scopes;
+
+namespace Cheops.Agent.Cli.Running;
+
+/// <summary><c>cheops profile try</c>: runs a client as <c>cheops run</c> does, while the agent watches the requests of its scope.</summary>
+internal static class TryCommand
+{
+    private const int AskEveryMs = 500;
+
+    private const string NoRequest =
+        "the agent has seen no request with this scope. Give the client the agent's listener as its address. Go programs ignore "
+        + "http_proxy for 127.x.x.x, and no header can be added to https: give those a listener with this scope, or the prefix /@SCOPE";
+
+    private static readonly Option Scope = new("--scope", "SCOPE", "the scope that the command's requests carry");
+    private static readonly Option Save = new("--save", "FILE", "add the lines to this profile, or write it anew") { IsFile = true };
+
+    public static readonly Command Command = new()
+    {
+        Name = "profile try",
+        Summary = "run a client once, and learn which profile lines its application needs",
+        Details = """
+            The command runs as under 'cheops run', at a site of the scope. Each request gets a line: its kind, what each
+            site has done, and whether the replicas have ended equal. Then come the profile lines that these requests
+            support, and what a person must add. The client's changes are real; the agent itself only reads.
+            Requests that have the scope from a listener are watched too, also those of other users.
+            The exit code is the command's; after a success it is 1 unless the run is clean.
+            """,
+        Options = [Scope, Save, CommonOptions.Api, CommonOptions.EnvFile],
+        Rest = "COMMAND [ARGUMENT…]",
+        Examples =
+        [
+            "cheops profile try --scope 'Site1 & Site2' -- ./smoke-test.sh",
+            "cheops profile try --scope 'Site1 & Site2' --save /etc/cheops/shop.json -- ./smoke-test.sh",
+        ],
+        Run = RunAsync,
+    };
+
+    private static async Task<int> RunAsync(Invocation invocation)
+    {
+        if (invocation.Rest.IsEmpty || invocation.Value(Scope) is not { } given)
+            return invocation.Fail(ExitCode.Mistake, "say the scope and the command: cheops profile try --scope 'SCOPE' -- COMMAND");
+        if (!ScopeParser.TryParse(given, out var scope, out var error))
+            return invocation.Fail(ExitCode.Mistake, $"{error.Message}\n{error.Caret(given)}");
+        if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
+        var reply = await client.PostAsync($"{TriesApi.Path}?scope={Uri.EscapeDataString(scope.ToString())}");
+        if (reply.Status == 404) return invocation.Fail(ExitCode.Failed, "the agent is older than this command; restart it after an upgrade");
+        if (reply.Status != 200) return invocation.Fail(ExitCode.Failed, reply.Reason());
+
+        var (path, report) = ($"{TriesApi.Path}/{reply.Read<TryResponse>().Id}", new TryReport(invocation.Out));
+        var running = RunCommand.RunAsChildAsync(invocation, scope.ToString());
+        try
+        {
+            while (await Task.WhenAny(running, Task.Delay(TimeSpan.FromMilliseconds(AskEveryMs), invocation.Context.Time)) != running)
+            {
+                if (await client.PostAsync(path) is { Status: 200 } news) report.Print(news.Read<TryResponse>().Requests);
+            }
+        }
+        finally
+        {
+            // The command's requests pass this process, so it must not end first.
+            await running;
+        }
+
+        reply = await client.PostAsync($"{path}/end");
+        return reply.Status == 200 ? Conclude(invocation, report, reply.Read<TryResponse>(), await running)
+            : invocation.Fail(ExitCode.Failed, reply.Reason());
+    }
+
+    private static int Conclude(Invocation invocation, TryReport report, TryResponse end, int exitCode)
+    {
+        report.Print(end.Requests);
+        if (report.Count == 0) return exitCode is ExitCode.NotFound or ExitCode.CannotExecute ? exitCode : invocation.Fail(ExitCode.Failed, NoRequest);
+        var isClean = report.Conclude(end, exitCode);
+        if (end.Profile is { } lines && invocation.Value(Save) is { } file && WhyNotSaved(invocation, file, lines) is { } reason)
+            return invocation.Fail(ExitCode.Failed, $"{file} is unchanged: {reason}");
+        return exitCode != 0 ? exitCode : isClean ? ExitCode.Ok : ExitCode.Failed;
+    }
+
+    private static string? WhyNotSaved(Invocation invocation, string file, string lines)
+    {
+        var text = File.Exists(file) ? ProfileLines.AddTo(WrittenFile.Read(file, Bounds.ProfileSizeMax), lines) : ProfileLines.Format(lines);
+        if (text is null) return "it has comments or is no plain JSON, so add the lines by hand";
+        if (!ProfileLoader.TryRead(Encoding.UTF8.GetBytes(text), out _, out var mistakes))
+        {
+            return $"the lines make no whole profile with it ({mistakes[0]}). Name the file that the agent uses; "
+                + "'cheops profile show NAME' prints a built-in profile";
+        }
+
+        File.WriteAllText(file, text);
+        invocation.Out.WriteLine($"{file} has these lines now. Copy it to each site, name it in CHEOPS_PROFILES, and restart the agents");
+        return null;
+    }
+}

@@ -1,0 +1,48 @@
+using Cheops.Agent.Api.Contracts;
+using Cheops.Agent.Profiles.Observed;
+
+namespace Cheops.Agent.Cli.Running;
+
+/// <summary>Prints what <c>cheops profile try</c> has seen: a line for each request, and the conclusion.</summary>
+internal sealed class TryReport(TextWriter output)
+{
+    private int _unclean;
+
+    /// <summary>The number of requests so far.</summary>
+    public int Count { get; private set; }
+
+    public void Print(TriedRequestInfo[] requests)
+    {
+        foreach (var request in requests)
+        {
+            var kind = request.Kind.Length > 0 ? request.Kind : "no kind";
+            var ending = request.Replicas switch
+            {
+                "equal" => "equal",
+                "different" => $"DIFFERENT: {request.Detail}",
+                "unknown" => $"NOT COMPARED: {request.Detail}",
+                _ => request.Detail.Length > 0 ? $"REFUSED: {request.Detail}" : "",
+            };
+            string[] columns = [$"{request.Method} {request.Target}", $"{request.Status}", $"{request.Service}: {kind}", request.Sites, ending];
+            output.WriteLine(string.Join(" | ", columns.Where(static column => column.Length > 0).Concat(request.Warnings)));
+            (Count, _unclean) = (Count + 1, _unclean + (request.Clean ? 0 : 1));
+        }
+
+        output.Flush();
+    }
+
+    /// <summary>Prints the profile lines and the notes, and returns whether the run is clean.</summary>
+    public bool Conclude(TryResponse end, int exitCode)
+    {
+        var notes = end.Notes ?? [];
+        if (end.Profile is { } lines) output.Write($"\nThese requests support the following profile lines:\n{ProfileLines.Format(lines)}");
+        if (notes.Length > 0) output.Write($"\nA person must decide:\n{string.Concat(notes.Select(static note => $"- {note}\n"))}");
+        var isClean = _unclean == 0 && end.Profile is null && notes.Length == 0;
+        var requests = Count == 1 ? "1 request" : $"{Count} requests";
+        output.WriteLine("\n" + (isClean ? $"clean: {requests}, and the profile needs no more lines for them"
+            : end.Profile is not null ? $"not clean: {requests}, {_unclean} with a finding. Add the lines at each site, and run this again"
+            : $"not clean: {requests}, {_unclean} with a finding that no observed line mends. A person must add what is named above"));
+        if (exitCode != 0) output.WriteLine($"the command has ended with {exitCode}, so it may have left requests out");
+        return isClean;
+    }
+}

@@ -1,0 +1,76 @@
+using System.Collections.Immutable;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Cheops.Agent.Translation.Json;
+
+namespace Cheops.Agent.Profiles.Observed;
+
+/// <summary>Sorts the fields of one kind that have differed between sites or between two reads.</summary>
+internal sealed class ObservedFields
+{
+    /// <summary>Most differing members of an item that are listed. With more, the item is mostly its service's own report.</summary>
+    private const int OwnMembersMax = 5;
+
+    private const int GeneratedLengthMin = 16;
+
+    private static readonly string[] SecretWords = ["token", "secret", "passw", "credential", "privatekey", "private_key", "apikey", "api_key"];
+
+    private readonly List<Observation> _writes;
+    private readonly ResourceView? _view;
+    private readonly List<ImmutableArray<string>> _differing;
+    private readonly HashSet<string> _sent;
+
+    /// <param name="writes">The writes of the kind's items.</param>
+    /// <param name="view">The form in which they are compared.</param>
+    /// <param name="ignored">Members that are accounted for already.</param>
+    public ObservedFields(List<Observation> writes, ResourceView? view, string?[] ignored)
+    {
+        (_writes, _view) = (writes, view);
+        _sent = [.. writes.SelectMany(static write => Leaves.Of(JsonTree.TryParse(write.Sent.Span))).Select(static leaf => Leaves.TextOf(leaf.Path))];
+        _differing =
+        [
+            .. writes.Where(static write => write.Kind is null || write.Ending == Ending.Different)
+                .SelectMany(write => Leaves.Differing(Viewed(write.Here), write.Others.Select(Viewed).Where(static other => other is not null)))
+                .Where(path => !ignored.Contains(path[0]) && !_sent.Contains(Leaves.TextOf(path))).DistinctBy(Leaves.TextOf),
+        ];
+    }
+
+    /// <summary>Secrets that the response to a create has shown, and that each site has made up by itself.</summary>
+    public List<string> Generated => [.. _differing.Where(IsGenerated).Select(Leaves.TextOf)];
+
+    /// <summary>Other secrets that differ, such as a password's salted hash. A client may send one, so no request may lose it.</summary>
+    public List<string> Derived => [.. _differing.Where(path => IsSecret(path[^1]) && !IsGenerated(path)).Select(Leaves.TextOf)];
+
+    /// <summary>The other fields that differ. Beside a generated secret they may follow from that, which the next run shows.</summary>
+    public List<string> Own => Generated.Count > 0 ? [] : [.. _differing.Where(static path => !IsSecret(path[^1])).Select(Leaves.TextOf)];
+
+    /// <summary>Whether so many members differ that a list of the users' fields is the shorter one.</summary>
+    public bool IsMostlyOwn => Generated.Count == 0 && _differing.DistinctBy(static path => path[0]).Count() > OwnMembersMax;
+
+    /// <summary>The members that writes have sent and that reads show.</summary>
+    public List<string> Written =>
+    [
+        .. _writes.SelectMany(write => (JsonTree.TryParse(write.Sent.Span) as JsonObject ?? []).Select(static member => member.Key)
+            .Where(name => Viewed(write.Here)?.ContainsKey(name) == true)).Distinct(),
+    ];
+
+    /// <summary>The secrets that writes have sent and that no read shows.</summary>
+    public List<string> WriteOnly =>
+    [
+        .. (from write in _writes
+            let shown = Viewed(write.Here)
+            where shown is not null
+            from leaf in Leaves.Of(JsonTree.TryParse(write.Sent.Span))
+            where IsSecret(leaf.Path[^1]) && JsonTree.At(shown, leaf.Path) is null
+            select Leaves.TextOf(leaf.Path)).Distinct(),
+    ];
+
+    private static bool IsSecret(string name) =>
+        name == "key" || Array.Exists(SecretWords, word => name.Contains(word, StringComparison.OrdinalIgnoreCase));
+
+    private bool IsGenerated(ImmutableArray<string> path) => IsSecret(path[^1]) && _writes.Exists(write => write.IsCreate
+        && JsonTree.At(JsonTree.TryParse(write.Response.Span), path) is { } made && made.GetValueKind() == JsonValueKind.String
+        && JsonTree.TextOf(made).Length >= GeneratedLengthMin);
+
+    private JsonObject? Viewed(ObservedRead read) => ObservedForm.Viewed(read, _view);
+}

@@ -1,0 +1,164 @@
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Cheops.Agent.Translation.Json;
+
+namespace Cheops.Agent.Profiles.Observed;
+
+/// <summary>The members of one kind that its observed writes support, and that its profile lacks.</summary>
+internal sealed class ObservedKind
+{
+    private static readonly string[] RevisionWords = ["cas", "rev", "version", "index", "etag", "generation"];
+    private static readonly string[] Verdicts = ["ok", "success", "succeeded"];
+
+    private readonly List<Observation> _writes;
+    private readonly ResourceProfile? _known;
+    private readonly ResourceView? _view;
+
+    /// <param name="name">The kind's name.</param>
+    /// <param name="item">The template of its items.</param>
+    /// <param name="writes">The accepted writes of its items.</param>
+    public ObservedKind(string name, string item, List<Observation> writes)
+    {
+        (Name, _writes, _known) = (name, writes, writes[0].Kind);
+        var found = _known is { View: not null } or { Traits.EchoesWrites: true } or { Id.Segments.Length: > 1 } ? null : ObservedForm.ViewOf(writes);
+        _view = _known?.View ?? found;
+        if (_known is null) AddPaths(item);
+        if (found is not null) AddView(found);
+        if (_known is not { Revision: not null } and not { Traits.HasVersionInBody: true }) AddRevision();
+        if (_known is not { RefusedIf.IsEmpty: false }) AddRefusals();
+        if (_known is not { Orders: not null } and not { Traits.EchoesWrites: true }) AddOrders();
+        AddFields(new(writes, _view, [JsonTree.TextOf(Members["orders"]?["list"]), _known?.Orders?.List]));
+    }
+
+    public string Name { get; }
+
+    /// <summary>The members to add. A list has the profile's elements too.</summary>
+    public JsonObject Members { get; } = [];
+
+    /// <summary>What a person must decide.</summary>
+    public List<string> Notes { get; } = [];
+
+    public static JsonArray ListOf(IEnumerable<string> texts) => [.. texts.Distinct().Select(static text => (JsonNode)text)];
+
+    private void AddPaths(string item)
+    {
+        var isSlashed = item.EndsWith("+}", StringComparison.Ordinal);
+        Members["collection"] = item[..item.LastIndexOf('/')];
+        if (isSlashed) Members["item"] = item;
+        var create = _writes.Find(static write => write.IsCreate) ?? _writes[0];
+        var (id, isAtItem) = (IdOf(create, item), create.Item == create.Path.TrimEnd('/'));
+        if (id is not null) Members["id"] = id;
+        var sent = JsonTree.TryParse(create.Sent.Span) as JsonObject;
+        if (isAtItem || (id is not null && JsonNode.DeepEquals(sent?[id], create.Here.Document![id]))) Members["idChosenBy"] = "client";
+        else if (sent?["name"] is JsonValue) Members["naturalKey"] = "name";
+        if (isAtItem) AddCreates();
+        else if (item.Contains("{parent}", StringComparison.Ordinal)) Members["belongsTo"] = "parent";
+    }
+
+    private void AddCreates()
+    {
+        var methods = _writes.Where(static write => write.Method == "PUT" || (write.Method == "POST" && write.Item == write.Path.TrimEnd('/')));
+        var operations = new JsonObject();
+        foreach (var method in methods.Select(static write => write.Method).Distinct())
+            operations[method.ToLowerInvariant()] = new JsonObject { ["method"] = method, ["creates"] = true };
+        if (operations.Count > 0) Members["operations"] = operations;
+    }
+
+    // The field that has what the item's path ends in. Of several, a conventional one is likeliest.
+    private static string? IdOf(Observation create, string item)
+    {
+        var segments = ObservedPaths.SegmentsOf(create.Item)[(ObservedPaths.SegmentsOf(item).Length - 1)..];
+        var id = string.Join('/', segments.Select(Uri.UnescapeDataString));
+        return (create.Here.Document ?? []).Where(member => member.Value is JsonValue && JsonTree.TextOf(member.Value) == id)
+            .Select(static member => member.Key).OrderBy(static name => name switch { "id" => 0, "name" => 1, _ => 2 }).FirstOrDefault();
+    }
+
+    private void AddView(ResourceView view)
+    {
+        var read = new JsonObject { ["field"] = view.Field!.Text };
+        if (view.IsBase64) read["encoding"] = "base64";
+        Members["read"] = read;
+        if (view.Wrapper is { } wrapper) Members["write"] = new JsonObject { ["field"] = wrapper.Text };
+        var parameters = new JsonObject();
+        foreach (var write in view.IsBase64 ? _writes : [])
+        {
+            foreach (var (name, value) in write.Query)
+            {
+                var shown = (write.Here.Document ?? []).FirstOrDefault(member => member.Key.Equals(name, StringComparison.OrdinalIgnoreCase));
+                if (JsonTree.TextOf(shown.Value) == value && value.Length > 0) parameters[name] = shown.Key;
+            }
+        }
+
+        if (parameters.Count > 0) Members["write"] = new JsonObject { ["parameters"] = parameters };
+    }
+
+    // A change has named a value that a field had before it, and that the change has moved on.
+    private void AddRevision()
+    {
+        var found = from write in _writes
+                    from named in write.Query.Select(static one => (Member: "parameter", one.Name, one.Value)).Concat(
+                        Leaves.Of(JsonTree.TryParse(write.Sent.Span)).Select(static leaf => ("field", Leaves.TextOf(leaf.Path), JsonTree.TextOf(leaf.Value))))
+                    where Array.Exists(RevisionWords, word => named.Item2.EndsWith(word, StringComparison.OrdinalIgnoreCase))
+                    from shown in Leaves.Of(write.Before.Document)
+                    where JsonTree.TextOf(shown.Value) == named.Item3 && JsonTree.At(write.Here.Document, shown.Path) is { } after
+                        && !JsonNode.DeepEquals(after, shown.Value)
+                    select (Member: named.Item1, Name: named.Item2, Shown: Leaves.TextOf(shown.Path));
+        if (found.FirstOrDefault() is not { Member: not null } first) return;
+        var revision = new JsonObject { [first.Member] = first.Name };
+        if (_view is not null || first.Member != "field" || first.Shown != first.Name) revision["read"] = first.Shown;
+        Members["revision"] = revision;
+    }
+
+    private void AddRefusals()
+    {
+        var marks = _writes.SelectMany(static write => Encoding.UTF8.GetString(write.Response.Span).Trim() is "false" or "true"
+            ? ["$=false"]
+            : Verdicts.Where(name => (JsonTree.TryParse(write.Response.Span) as JsonObject)?[name]?.GetValueKind() == JsonValueKind.False)
+                .Select(static name => $"{name}=false"));
+        if (ListOf(marks) is { Count: > 0 } list) Members["refusedIf"] = list;
+        if (_known is not { Task: not null } and not { Rest: not null } && _writes.Exists(static write => write.Status == 202))
+            Notes.Add($"{Name}: the service answers 202. Add \"task\" or \"rest\", so that the other sites wait for its end");
+    }
+
+    private void AddOrders()
+    {
+        if (ObservedForm.OrdersOf(_writes) is not { } orders) return;
+        if (orders["remove"] is null)
+        {
+            orders["remove"] = "DELETE";
+            Notes.Add($"{Name}: no PATCH has removed an element. Check that \"remove\" in \"orders\" is the service's word for that");
+        }
+
+        Members["orders"] = orders;
+    }
+
+    private void AddFields(ObservedFields fields)
+    {
+        if (fields.IsMostlyOwn && _known is not { Copy.Fields.IsEmpty: false } && fields.Written is [_, ..] written)
+        {
+            Members["copy"] = new JsonObject { ["fields"] = ListOf(written) };
+            Notes.Add($"{Name}: reads show many values of the site's own. Add to \"fields\" in \"copy\" all others that users may set");
+        }
+        else
+        {
+            AddTo("siteSpecific", _known?.SiteSpecific, fields.Own);
+        }
+
+        AddTo("bookkeeping", _known?.Bookkeeping, fields.Derived);
+        AddTo("sameness", _known?.Sameness, fields.Generated);
+        AddTo("handedOn", _known?.HandedOn, fields.Generated);
+        if (_known is null && fields.WriteOnly is [var hidden, ..] && !Members.ContainsKey("write"))
+        {
+            Members["write"] = "none";
+            Notes.Add($"{Name}: no read shows '{hidden}', so they are neither copied nor repaired. Remove \"write\" if a copy can do without it");
+        }
+    }
+
+    private void AddTo(string member, IEnumerable<FieldPath>? known, List<string> found)
+    {
+        var had = known?.Select(static field => field.Text).ToList() ?? [];
+        if (found.Except(had).Where(static text => FieldPath.Parse(text) is not null).ToList() is [_, ..] added)
+            Members[member] = ListOf(had.Concat(added));
+    }
+}

@@ -1,0 +1,132 @@
+using System.Collections.Immutable;
+using System.Text;
+using Cheops.Agent.Replication.Instance.Sending;
+using Cheops.Agent.Calls;
+using Cheops.Agent.Profiles.Observed;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance.Copies;
+using Cheops.Agent.Replication.Instance.Reading;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Probing;
+using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Agent.Spread.Asking;
+using Cheops.Agent.Translation.Json;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Writes;
+
+/// <summary>
+/// Looks at an accepted write for <c>cheops profile try</c>, before its client gets the response and sends the next one. The replicas are
+/// compared as by <c>cheops replicants check</c>. All its requests are reads, as the write's user.
+/// </summary>
+internal sealed class WriteObserver(WriteParts parts, WriteContext write, Observation seen)
+{
+    /// <summary>How long the other sites may take to execute an observed write.</summary>
+    private const int ExecutionWaitMs = 5_000;
+
+    /// <summary>Most items at similar paths that are read again after a write.</summary>
+    private const int SimilarMax = 4;
+
+    private const int ReadTimeMaxMs = 10_000;
+
+    private readonly string _site = parts.Context.Site;
+
+    public async Task RunAsync(WriteOutcome outcome)
+    {
+        if (write.Source == SiteSource.Collection) return;
+        using var documents = parts.Context.Documents.Open();
+        var operation = write.Operation;
+        var response = (outcome as WriteOutcome.Unchanged)?.Response;
+        if (outcome is WriteOutcome.Decided { Submission: var submission })
+        {
+            using var deadline = parts.Context.DeadlineIn(ExecutionWaitMs);
+            var view = await submission.Group.WaitAsync(
+                submission.Operation, static now => !now.Steps.Contains(SiteStep.Pending), deadline.Token);
+            (operation, response, seen.Sites) = (operation with { Replicant = view.Key }, submission.Response, view.AsReported().Describe());
+        }
+
+        (seen.Sent, seen.Response) = (operation.Body, Kept((response?.AsSent ?? response)?.Body ?? default));
+        seen.IsCreate = operation.Kind == OperationKind.Create;
+        if (write.Shape.Resource.HasNoItems) return;
+        try
+        {
+            await ObserveAsync(operation);
+        }
+        catch (IOException e)
+        {
+            (seen.Ending, seen.Difference) = (Ending.Unknown, e.Message);
+        }
+    }
+
+    private async Task ObserveAsync(DecodedOperation operation)
+    {
+        var record = parts.Index.Find(operation.Replicant);
+        var localId = record?.LocalIds.GetValueOrDefault(_site) ?? operation.Replicant.MetaId;
+
+        // A POST whose result has no known path may have put an item at its own.
+        var hasPath = localId.Length > 0 && ReplicaContents.WhyNoPath(localId) is null;
+        seen.Item = hasPath ? operation.Replicant.ItemPath() : operation.Path.TrimEnd('/');
+        seen.Here = await ReadAsync(_site, seen.Item);
+        if (!hasPath && !ObservedForm.ShowsSent(seen, ObservedForm.ViewOf([seen]))) seen.Here = new(404, default);
+        if (seen.Here.Status == 200) seen.Others = [.. await Task.WhenAll(write.Sites.Select(site => ReadAsync(site, seen.Item)))];
+        if (seen.Kind is null) seen.Affected = await FindAffectedAsync();
+        if (hasPath) await CompareAsync(operation, localId);
+        else (seen.Ending, seen.Difference) = (Ending.Unknown, "the path of what it has made is not known");
+    }
+
+    private async Task CompareAsync(DecodedOperation operation, string localId)
+    {
+        var reader = operation with { Kind = OperationKind.Update, Method = "GET", Target = operation.Replicant.ItemPath() };
+        var own = await parts.Instance.Contents.ReadAsync(new(reader, localId, ReadOptions.None), parts.Context.Closing);
+        if (own.Content is null && (!own.IsGone || operation.Kind != OperationKind.Delete))
+        {
+            (seen.Ending, seen.Difference) = (Ending.Unknown, $"it cannot be read at {_site}: {own.Reply.Describe()}");
+            return;
+        }
+
+        var probe = new ContentProbe(reader.WithBody(JsonTree.BytesOf(own.Content?.Item ?? [])), Comparison.Whole, own.Content);
+        var sites = await parts.Probe.ObserveAsync(probe with { IsPatient = true }, write.Sites.Remove(_site));
+        var wanted = own.Content is null ? ReplicaCondition.Missing : ReplicaCondition.Same;
+        var others = sites.Where(site => site.Condition != wanted && site.Detail != ReplicaObservation.BeingDeleted).ToList();
+        seen.Ending = others.Count == 0 ? Ending.Equal
+            : others.Exists(static site => site.Condition is ReplicaCondition.Unknown or ReplicaCondition.Refused) ? Ending.Unknown
+            : Ending.Different;
+        seen.Difference = string.Join("; ", others.Select(Describe));
+    }
+
+    private static string Describe(ReplicaObservation site) => site.Condition switch
+    {
+        ReplicaCondition.Missing => $"{site.Site} lacks it",
+        ReplicaCondition.Same => $"{site.Site} still has it",
+        ReplicaCondition.Differs => $"{site.Site} differs in {site.Detail}",
+        _ => $"{site.Site} cannot be read: {site.Detail}",
+    };
+
+    private async Task<ImmutableArray<(string, bool)>> FindAffectedAsync()
+    {
+        var affected = ImmutableArray.CreateBuilder<(string, bool)>();
+        var similar = seen.Earlier.Reverse().DistinctBy(static earlier => earlier.Item)
+            .Where(earlier => earlier.Here.Status == 200 && ObservedPaths.DifferingSegment(seen.Path, earlier.Item) > 0);
+        foreach (var earlier in similar.Take(SimilarMax))
+        {
+            var now = await ReadAsync(_site, earlier.Item);
+            if (now.Status is 404 or 410) affected.Add((earlier.Item, true));
+            else if (now.Status == 200 && ObservedForm.HasLostSent(earlier, now)) affected.Add((earlier.Item, false));
+        }
+
+        return affected.ToImmutable();
+    }
+
+    private async Task<ObservedRead> ReadAsync(string site, string path)
+    {
+        var question = new Question(Encoding.ASCII.GetBytes(path)) { TimeMaxMs = ReadTimeMaxMs };
+        using var asked = new AskedSite(site, await write.SiteClient!.AskAsync(write.Request, site, question));
+        if (asked.Status != 200) return new(asked.Status, default);
+        var body = HeldBody.Of(asked.Call);
+        await body.FillAsync(Bounds.BodyMemorySizeMax);
+        return new(200, body.HasEnded ? body.Held.ToArray() : default);
+    }
+
+    private static ReadOnlyMemory<byte> Kept(ReadOnlyMemory<byte> body) => body.Length <= Bounds.BodyMemorySizeMax ? body : default;
+}

@@ -1,0 +1,119 @@
+using System.Collections.Immutable;
+using System.Text;
+using System.Text.Json.Nodes;
+using Cheops.Agent.Api.Contracts;
+using Cheops.Agent.Calls.Headers;
+using Cheops.Agent.Profiles.Observed;
+using Cheops.Proto.Problems;
+
+namespace Cheops.Agent.Trying;
+
+/// <summary>What one run of <c>cheops profile try</c> has seen. Safe from any thread.</summary>
+internal sealed class TryRun(string id, string scope, TimeProvider time)
+{
+    /// <summary>Most requests of a run from which profile lines are derived. Later ones still get their line.</summary>
+    private const int KeptMax = 1_000;
+
+    /// <summary>Most bytes of the bodies that a run keeps.</summary>
+    private const int KeptSizeMax = 16 * 1024 * 1024;
+
+    /// <summary>Most lines that wait for the command to ask.</summary>
+    private const int UntoldMax = 10_000;
+
+    private readonly Lock _gate = new();
+    private readonly List<Observation> _kept = [];
+    private readonly List<TriedRequestInfo> _untold = [];
+    private long _askedAt = time.GetTimestamp();
+    private long _keptSize;
+    private int _left;
+    private int _running;
+
+    public string Id => id;
+
+    /// <summary>The scope, in its usual spelling.</summary>
+    public string Scope => scope;
+
+    public double SilentMs => time.GetElapsedTime(Volatile.Read(ref _askedAt)).TotalMilliseconds;
+
+    /// <summary>Whether a request has not ended yet. Its client may have its response already.</summary>
+    public bool IsBusy => Volatile.Read(ref _running) > 0;
+
+    public ImmutableArray<Observation> WritesTo(string service)
+    {
+        lock (_gate) return [.. _kept.Where(seen => seen.Item.Length > 0 && seen.Profile.Name == service)];
+    }
+
+    public void NoteBegun() => Interlocked.Increment(ref _running);
+
+    /// <param name="seen">A request that has ended.</param>
+    /// <param name="failure">The agent's own error; null where a service has responded.</param>
+    public void Add(Observation seen, Problem? failure)
+    {
+        var size = seen.Sent.Length + seen.Response.Length + seen.Others.Add(seen.Here).Sum(static read => read.Body.Length);
+        var line = LineOf(seen, failure);
+        lock (_gate)
+        {
+            var fits = _kept.Count < KeptMax && _keptSize + size <= KeptSizeMax;
+            if (fits) _kept.Add(seen);
+            (_keptSize, _left) = fits ? (_keptSize + size, _left) : (_keptSize, _left + 1);
+            if (_untold.Count < UntoldMax) _untold.Add(line);
+        }
+
+        Interlocked.Decrement(ref _running);
+    }
+
+    /// <summary>The requests since the last call.</summary>
+    public TryResponse Take()
+    {
+        lock (_gate)
+        {
+            var response = new TryResponse { Id = id, Requests = [.. _untold] };
+            _untold.Clear();
+            Volatile.Write(ref _askedAt, time.GetTimestamp());
+            return response;
+        }
+    }
+
+    /// <summary>The same, with the profile lines of the whole run.</summary>
+    public TryResponse Conclude()
+    {
+        lock (_gate)
+        {
+            var (response, services, notes) = (Take(), new JsonObject(), new List<string>());
+            foreach (var requests in _kept.GroupBy(static seen => seen.Profile.Name))
+            {
+                var observed = new ObservedService([.. requests]);
+                if (observed.Members.Count > 0) services[requests.Key] = observed.Members;
+                notes.AddRange(observed.Notes);
+            }
+
+            if (_left > 0) notes.Add($"the last {_left} requests did not fit into memory, and no line stands for them. Try them in another run");
+            response.Notes = [.. notes.Distinct()];
+            if (services.Count > 0) response.Profile = new JsonObject { ["profile"] = services.First().Key, ["services"] = services }.ToJsonString();
+            return response;
+        }
+    }
+
+    // A parameter's value may be a credential.
+    private static TriedRequestInfo LineOf(Observation seen, Problem? failure)
+    {
+        var headers = Encoding.UTF8.GetString(seen.Headers.Span).Split("\r\n").Select(static line => line.Split(": ", 2)).ToList();
+        string[] warnings = [.. headers.Where(static header => header is ["Warning", _]).SelectMany(static header => WarningHeader.TextsIn(header[1]))];
+        var sites = seen.Item.Length > 0 && seen.Sites.Contains('=', StringComparison.Ordinal) ? seen.Sites
+            : headers.Find(static header => header is ["Cheops-Replicas", _])?[1] ?? headers.Find(static header => header is ["Cheops-Plan", _])?[1];
+        var isIncomplete = seen.Item.Length > 0 && sites?.Split("; ").Any(static site => !site.EndsWith("=applied", StringComparison.Ordinal)) == true;
+        return new()
+        {
+            Service = seen.Profile.Name,
+            Method = seen.Method,
+            Target = seen.Path + (seen.Query.IsEmpty ? "" : $"?{string.Join('&', seen.Query.Select(static one => one.Name))}"),
+            Status = seen.Status,
+            Kind = seen.Kind?.Name ?? "",
+            Sites = sites ?? seen.Sites,
+            Replicas = seen.Ending == Ending.None ? "" : seen.Ending.ToString().ToLowerInvariant(),
+            Detail = failure?.Detail ?? seen.Difference,
+            Warnings = warnings,
+            Clean = failure is null && !isIncomplete && seen.Ending is Ending.None or Ending.Equal,
+        };
+    }
+}
