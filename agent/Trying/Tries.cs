@@ -70,6 +70,7 @@ internal sealed class Tries(TimeProvider time) : IRequestObserver
         finally
         {
             (seen.Status, seen.Kind) = (exchange.Status, KindOf(exchange.ResourceMatchIn(profile)));
+            seen.IsRefused = exchange.Failure is not null;
             watching.Add(seen, exchange.Failure);
         }
     }

@@ -94,14 +94,19 @@ internal sealed class TryRun(string id, string scope, TimeProvider time)
         }
     }
 
+    // The observer of a write has waited longer for the sites than the response's headers have.
+    private static string SitesOf(Observation seen, Func<string, string?> header) =>
+        seen.Sites.Contains('=', StringComparison.Ordinal) ? seen.Sites
+        : header("Cheops-Replicas") ?? header("Cheops-Plan")?.Replace(";outcome=answered;status=", "=", StringComparison.Ordinal)
+            ?? (seen.IsRefused ? "" : seen.Sites);
+
     // A parameter's value may be a credential.
     private static TriedRequestInfo LineOf(Observation seen, Problem? failure)
     {
         var headers = Encoding.UTF8.GetString(seen.Headers.Span).Split("\r\n").Select(static line => line.Split(": ", 2)).ToList();
         string[] warnings = [.. headers.Where(static header => header is ["Warning", _]).SelectMany(static header => WarningHeader.TextsIn(header[1]))];
-        var sites = seen.Item.Length > 0 && seen.Sites.Contains('=', StringComparison.Ordinal) ? seen.Sites
-            : headers.Find(static header => header is ["Cheops-Replicas", _])?[1] ?? headers.Find(static header => header is ["Cheops-Plan", _])?[1];
-        var isIncomplete = seen.Item.Length > 0 && sites?.Split("; ").Any(static site => !site.EndsWith("=applied", StringComparison.Ordinal)) == true;
+        var sites = SitesOf(seen, name => headers.Find(header => header.Length == 2 && header[0] == name)?[1]);
+        var isIncomplete = seen.Item.Length > 0 && sites.Split("; ").Any(static site => !site.EndsWith("=applied", StringComparison.Ordinal));
         return new()
         {
             Service = seen.Profile.Name,
@@ -109,7 +114,7 @@ internal sealed class TryRun(string id, string scope, TimeProvider time)
             Target = seen.Path + (seen.Query.IsEmpty ? "" : $"?{string.Join('&', seen.Query.Select(static one => one.Name))}"),
             Status = seen.Status,
             Kind = seen.Kind?.Name ?? "",
-            Sites = sites ?? seen.Sites,
+            Sites = sites,
             Replicas = seen.Ending == Ending.None ? "" : seen.Ending.ToString().ToLowerInvariant(),
             Detail = failure?.Detail ?? seen.Difference,
             Warnings = warnings,

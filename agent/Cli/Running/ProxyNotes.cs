@@ -10,8 +10,13 @@ internal sealed class ProxyNotes(Action<string> print)
     private readonly HashSet<string> _told = [];
     private int _hasTunnel;
 
+    public bool PrintsWarnings { get; set; } = true;
+
     /// <summary>A response has a warning, which most clients do not show.</summary>
-    public void Warn(string text) => Once($"Warning: {text}");
+    public void Warn(string text)
+    {
+        if (PrintsWarnings) Once($"Warning: {text}");
+    }
 
     /// <summary>The proxy has failed a request.</summary>
     public void Fail(string why) => Once($"cheops run: {why}");

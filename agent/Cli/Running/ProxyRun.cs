@@ -15,11 +15,12 @@ internal static class ProxyRun
 
     private static readonly string[] ProxyVariables = ["http_proxy", "HTTP_PROXY", "https_proxy", "HTTPS_PROXY", "all_proxy", "ALL_PROXY"];
 
-    /// <summary>With <paramref name="isWatched"/>, the agent says whether any request has had the scope.</summary>
+    /// <summary>With <paramref name="isWatched"/>, the agent tells the warnings, and whether any request has had the scope.</summary>
     public static async Task<int> RunAsync(Invocation invocation, string scope, bool isWatched = false)
     {
         await using var proxy = new ScopeProxy(scope, invocation.Error.WriteLine, invocation.Context.Time)
         {
+            PrintsWarnings = !isWatched,
             ErrorsOf = (port, request) => ProxyErrors.FormOf(invocation.Context.Environment, port, request),
         };
         proxy.Start();

@@ -33,6 +33,9 @@ internal sealed class ScopeProxy : IAsyncDisposable
     /// <summary>Gives the form of the proxy's own errors for a port and a request; null for plain text.</summary>
     public Func<int, RequestHead, IErrorFormat?> ErrorsOf { get; init; } = static (_, _) => null;
 
+    /// <summary>Whether the warnings of responses are printed.</summary>
+    public bool PrintsWarnings { get => _notes.PrintsWarnings; init => _notes.PrintsWarnings = value; }
+
     /// <summary>Whether any client has connected.</summary>
     public bool WasUsed => _wasUsed;
 

@@ -12,12 +12,14 @@ internal static class Leaves
 
     public static List<(ImmutableArray<string> Path, JsonNode? Value)> Of(JsonNode? document) => [.. Below(document, []).Take(CountMax)];
 
-    /// <summary>The fields in which any of the other documents differs from one.</summary>
+    /// <summary>The fields in which any of the other documents differs from one. An inner object with other members counts whole.</summary>
     public static List<ImmutableArray<string>> Differing(JsonNode? one, IEnumerable<JsonNode?> others) =>
     [
-        .. others.SelectMany(other => Of(one).Concat(Of(other)).Select(static leaf => leaf.Path)
-                .Where(path => !JsonNode.DeepEquals(JsonTree.At(one, path), JsonTree.At(other, path))))
-            .DistinctBy(TextOf),
+        .. (from other in others
+            from leaf in Of(one).Concat(Of(other))
+            let values = (Here: JsonTree.At(one, leaf.Path), There: JsonTree.At(other, leaf.Path))
+            where !JsonNode.DeepEquals(values.Here, values.There)
+            select leaf.Path.Length > 1 && (values.Here is null || values.There is null) ? leaf.Path[..^1] : leaf.Path).DistinctBy(TextOf),
     ];
 
     public static string TextOf(ImmutableArray<string> path) =>

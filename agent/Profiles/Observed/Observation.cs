@@ -54,6 +54,9 @@ internal sealed class Observation
     /// <summary>What each site has done with it, for a person.</summary>
     public string Sites { get; set; } = "";
 
+    /// <summary>Whether the agent has refused the request itself.</summary>
+    public bool IsRefused { get; set; }
+
     /// <summary>Whether the sites' responses were joined as a list.</summary>
     public bool IsJoined { get; set; }
 

@@ -31,7 +31,7 @@ internal sealed class ObservedFields
         [
             .. writes.Where(static write => write.Kind is null || write.Ending == Ending.Different)
                 .SelectMany(write => Leaves.Differing(Viewed(write.Here), write.Others.Select(Viewed).Where(static other => other is not null)))
-                .Where(path => !ignored.Contains(path[0]) && !_sent.Contains(Leaves.TextOf(path))).DistinctBy(Leaves.TextOf),
+                .Where(path => !ignored.Contains(path[0]) && !IsSent(Leaves.TextOf(path))).DistinctBy(Leaves.TextOf),
         ];
     }
 
@@ -67,6 +67,8 @@ internal sealed class ObservedFields
 
     private static bool IsSecret(string name) =>
         name == "key" || Array.Exists(SecretWords, word => name.Contains(word, StringComparison.OrdinalIgnoreCase));
+
+    private bool IsSent(string field) => _sent.Contains(field) || _sent.Any(sent => sent.StartsWith($"{field}.", StringComparison.Ordinal));
 
     private bool IsGenerated(ImmutableArray<string> path) => IsSecret(path[^1]) && _writes.Exists(write => write.IsCreate
         && JsonTree.At(JsonTree.TryParse(write.Response.Span), path) is { } made && made.GetValueKind() == JsonValueKind.String

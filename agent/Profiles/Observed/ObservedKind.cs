@@ -65,19 +65,22 @@ internal sealed class ObservedKind
         if (operations.Count > 0) Members["operations"] = operations;
     }
 
-    // The field that has what the item's path ends in. Of several, a conventional one is likeliest.
+    // The field that has what the item's path ends in. Of several, a conventional one is likeliest, and then one that the service has set.
     private static string? IdOf(Observation create, string item)
     {
         var segments = ObservedPaths.SegmentsOf(create.Item)[(ObservedPaths.SegmentsOf(item).Length - 1)..];
         var id = string.Join('/', segments.Select(Uri.UnescapeDataString));
         return (create.Here.Document ?? []).Where(member => member.Value is JsonValue && JsonTree.TextOf(member.Value) == id)
-            .Select(static member => member.Key).OrderBy(static name => name switch { "id" => 0, "name" => 1, _ => 2 }).FirstOrDefault();
+            .Select(static member => member.Key).OrderBy(Rank).FirstOrDefault();
+
+        int Rank(string name) => name == "id" ? 0 : name == "name" ? 1 : JsonTree.At(JsonTree.TryParse(create.Sent.Span), [name]) is null ? 2 : 3;
     }
 
     private void AddView(ResourceView view)
     {
         var read = new JsonObject { ["field"] = view.Field!.Text };
         if (view.IsBase64) read["encoding"] = "base64";
+        AddKeepingDeletion(read);
         Members["read"] = read;
         if (view.Wrapper is { } wrapper) Members["write"] = new JsonObject { ["field"] = wrapper.Text };
         var parameters = new JsonObject();
@@ -91,6 +94,19 @@ internal sealed class ObservedKind
         }
 
         if (parameters.Count > 0) Members["write"] = new JsonObject { ["parameters"] = parameters };
+    }
+
+    // The 404 after a deletion still has a number that the item had, such as its version.
+    private void AddKeepingDeletion(JsonObject read)
+    {
+        var kept = from write in _writes
+                   where write is { Method: "DELETE", Here.Status: 404 }
+                   from leaf in Leaves.Of(JsonTree.TryParse(write.Here.Body.Span))
+                   where JsonTree.NumberIn(leaf.Value) > 0 && JsonNode.DeepEquals(leaf.Value, JsonTree.At(write.Before.Document, leaf.Path))
+                   select Leaves.TextOf(leaf.Path);
+        if (kept.FirstOrDefault() is not { } field) return;
+        read["existsIf"] = field;
+        (Members["operations"] ??= new JsonObject())["hide"] = new JsonObject { ["method"] = "DELETE", ["keeps"] = true };
     }
 
     // A change has named a value that a field had before it, and that the change has moved on.

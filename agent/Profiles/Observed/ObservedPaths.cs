@@ -12,9 +12,10 @@ internal sealed class ObservedPaths
     private readonly Dictionary<string, int> _idStarts = new(StringComparer.Ordinal);
 
     /// <param name="writes">The accepted writes, oldest first.</param>
-    public ObservedPaths(List<Observation> writes)
+    /// <param name="refused">The writes that the agent has refused.</param>
+    public ObservedPaths(List<Observation> writes, IEnumerable<Observation> refused)
     {
-        var second = writes.Select(write => (Write: write, Of: FirstPathOf(write))).Where(static one => one.Of is not null).ToList();
+        var second = writes.Concat(refused).Select(write => (Write: write, Of: FirstPathOf(write))).Where(static one => one.Of is not null).ToList();
         var places = second.ConvertAll(static one => PlaceOf(one.Write.Path, DifferingSegment(one.Write.Path, one.Of!.Item)));
         _items = writes.FindAll(write => write.Here.Status == 200 && !places.Exists(place => write.Item.StartsWith(place, StringComparison.Ordinal)));
         foreach (var item in _items)
@@ -46,11 +47,12 @@ internal sealed class ObservedPaths
     /// <summary>The template of an item's path.</summary>
     public string ItemOf(Observation item)
     {
+        if (item.Kind is { } kind) return kind.Item.Text;
         var segments = SegmentsOf(item.Item);
         var starts = _idStarts.Where(place => item.Item.StartsWith(place.Key, StringComparison.Ordinal)).Select(static place => place.Value);
         var start = starts.DefaultIfEmpty(segments.Length - 1).Min();
         var above = segments[..start];
-        for (var at = 1; at < above.Length; at++)
+        for (var at = above.Length - 1; at > 0; at--)
         {
             if (VariableAt(item, segments, at) is { } name && !above.Contains($"{{{name}}}")) above[at] = $"{{{name}}}";
         }
@@ -63,7 +65,7 @@ internal sealed class ObservedPaths
     {
         var item = ItemOf(of).Replace("{id", "{name", StringComparison.Ordinal);
         var (segments, at) = (SegmentsOf(item), DifferingSegment(write.Path, of.Item));
-        segments[at] = SegmentsOf(write.Path)[at];
+        if (at < segments.Length) segments[at] = SegmentsOf(write.Path)[at];
         return ($"/{string.Join('/', segments)}", item);
     }
 
@@ -71,10 +73,10 @@ internal sealed class ObservedPaths
     public bool IsBelowItem(string path) => _items.Exists(
         item => path.StartsWith($"{item.Item}/", StringComparison.Ordinal) && !ItemOf(item).EndsWith(Slashed, StringComparison.Ordinal));
 
-    // A path that differs from an item's in one word is a further one if a write there changes that item, or if it cannot be read.
+    // A path that differs from an item's in one word is a further one if a write there changes that item, or if it is no item.
     private static Observation? FirstPathOf(Observation write) => write.Kind is not null ? null : write.Earlier.LastOrDefault(
         earlier => earlier.Here.Status == 200 && DifferingSegment(write.Path, earlier.Item) > 0
-            && (write.Affected.Any(one => one.Item == earlier.Item) || (write.Method != "DELETE" && write.Here.Status is 404 or 405)));
+            && (write.Affected.Any(one => one.Item == earlier.Item) || write is { IsRefused: true } or { Method: not "DELETE", Here.Status: 404 or 405 }));
 
     // The path up to and including a segment, with a slash at its end.
     private static string PlaceOf(string path, int segment) => $"/{string.Join('/', SegmentsOf(path)[..(segment + 1)])}/";

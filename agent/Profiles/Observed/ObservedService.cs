@@ -13,7 +13,8 @@ internal sealed class ObservedService
     public ObservedService(List<Observation> requests)
     {
         var writes = requests.FindAll(static request => request.Item.Length > 0);
-        _paths = new(writes);
+        var refused = requests.FindAll(static request => request is { IsRefused: true, Kind: null, Method: not ("GET" or "HEAD") });
+        _paths = new(writes, refused);
         foreach (var kind in _paths.Items.GroupBy(item => item.Kind?.Name ?? _paths.ItemOf(item)))
         {
             var (first, items) = (kind.First(), kind.Select(static item => item.Item).ToHashSet());
@@ -25,8 +26,7 @@ internal sealed class ObservedService
         foreach (var (write, of) in _paths.SecondPaths) AddSecondPath(write, of);
         foreach (var request in requests) AddList(request);
         foreach (var write in writes.Where(IsUnexplained)) AddWithoutItems(write);
-        foreach (var request in requests.Where(static request => request is { Status: 422, Kind: null, Item: "", ListElements: "" }))
-            NoteUndescribed(request);
+        foreach (var request in refused.Except(_paths.SecondPaths.Select(static second => second.Write))) NoteUndescribed(request);
         if (_resources.Count > 0) Members["resources"] = _resources;
     }
 
@@ -41,7 +41,12 @@ internal sealed class ObservedService
         var (path, item) = _paths.TemplatesOf(write, of);
         if (Find(path) is not { } kind)
             _resources[NameOf(path)] = kind = new JsonObject { ["collection"] = path, ["about"] = new JsonObject { ["item"] = item } };
-        if (write.Method == "DELETE" && write.Affected.Contains((of.Item, true)) && kind["about"] is { } about) about["deletes"] = "DELETE";
+        if (kind["about"] is not { } about) return;
+        if (write.Method == "DELETE" && write.Affected.Contains((of.Item, true))) about["deletes"] = "DELETE";
+        if (write.IsRefused)
+            Notes.Add($"{path}: the request was not executed. If it deletes the item, add \"deletes\" to \"about\"");
+        if (Leaves.Of(JsonTree.TryParse(write.Sent.Span)).Exists(static leaf => leaf.Path[^1] is "versions" or "revisions"))
+            about["sameRevision"] = true;
     }
 
     private void AddList(Observation request)
@@ -90,7 +95,7 @@ internal sealed class ObservedService
 
     private void NoteUndescribed(Observation request)
     {
-        if (request.Method == "GET" || request.Profile.Paths.Has(PathFeatures.Convention)) return;
+        if (request.Status != 422 || request.Profile.Paths.Has(PathFeatures.Convention)) return;
         Notes.Add($"{request.Method} {request.Path}: the profile has no resource there. Add one, or run this without the profile to see its lines");
     }
 

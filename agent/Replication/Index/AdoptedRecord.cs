@@ -22,7 +22,7 @@ internal static class AdoptedRecord
         Operator = request.Operator,
         CreatedBy = request.Id,
         CreatedUnixMs = request.AtUnixMs,
-        Method = IsCreatedByPut(resource, localId) ? "PUT" : "POST",
+        Method = MethodOfCreate(resource, localId),
         User = request.User,
         UserGroups = request.UserGroups,
         LocalIds = ImmutableSortedDictionary<string, string>.Empty.WithComparers(StringComparer.Ordinal).Add(site, localId),
@@ -32,6 +32,13 @@ internal static class AdoptedRecord
     /// <summary>Whether clients choose the ids of a kind, so that the same id at two sites means the same resource.</summary>
     public static bool IsNamedByClients(ResourceProfile? resource, string id) =>
         resource is { IdChosenBy: IdChooser.Client } || IsCreatedByPut(resource, id);
+
+    // A kind that names the id in a create's response, and a key by which to find it, is posted to its collection.
+    private static string MethodOfCreate(ResourceProfile? resource, string id) =>
+        resource?.Operations.Any(static one => one is { Creates: true, Action: "", Method: "PUT" or "POST" }) == true
+        || (IsCreatedByPut(resource, id) && resource is not { Id: not null, NaturalKey.IsEmpty: false })
+            ? "PUT"
+            : "POST";
 
     // By REST convention, a resource whose id is a name and not a number was created by a PUT.
     private static bool IsCreatedByPut(ResourceProfile? resource, string id) =>

@@ -1,11 +1,12 @@
 using System.Collections.Immutable;
 using System.Text;
-using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles.Observed;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance.Copies;
 using Cheops.Agent.Replication.Instance.Reading;
+using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Replication.Writes.Context;
@@ -17,7 +18,7 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Writes;
 
 /// <summary>
-/// Looks at an accepted write for <c>cheops profile try</c>, before its client gets the response and sends the next one. The replicas are
+/// Looks at a write for <c>cheops profile try</c>, before its client gets the response and sends the next one. The replicas are
 /// compared as by <c>cheops replicants check</c>. All its requests are reads, as the write's user.
 /// </summary>
 internal sealed class WriteObserver(WriteParts parts, WriteContext write, Observation seen)
@@ -34,7 +35,10 @@ internal sealed class WriteObserver(WriteParts parts, WriteContext write, Observ
 
     public async Task RunAsync(WriteOutcome outcome)
     {
-        if (write.Source == SiteSource.Collection) return;
+        if (write.Source == SiteSource.Collection || write.LastOperationId == default) return;
+        seen.Sent = write.Operation.Body;
+        if (outcome is WriteOutcome.Decided decided) seen.Sites = decided.Submission.Operation.AsReported().Describe();
+        if (outcome is not (WriteOutcome.Unchanged or WriteOutcome.Decided { Submission.Operation.Decision: Decision.Accepted })) return;
         using var documents = parts.Context.Documents.Open();
         var operation = write.Operation;
         var response = (outcome as WriteOutcome.Unchanged)?.Response;
@@ -46,7 +50,7 @@ internal sealed class WriteObserver(WriteParts parts, WriteContext write, Observ
             (operation, response, seen.Sites) = (operation with { Replicant = view.Key }, submission.Response, view.AsReported().Describe());
         }
 
-        (seen.Sent, seen.Response) = (operation.Body, Kept((response?.AsSent ?? response)?.Body ?? default));
+        seen.Response = Kept(response);
         seen.IsCreate = operation.Kind == OperationKind.Create;
         if (write.Shape.Resource.HasNoItems) return;
         try
@@ -122,11 +126,12 @@ internal sealed class WriteObserver(WriteParts parts, WriteContext write, Observ
     {
         var question = new Question(Encoding.ASCII.GetBytes(path)) { TimeMaxMs = ReadTimeMaxMs };
         using var asked = new AskedSite(site, await write.SiteClient!.AskAsync(write.Request, site, question));
-        if (asked.Status != 200) return new(asked.Status, default);
+        if (asked.Status is not (200 or 404)) return new(asked.Status, default);
         var body = HeldBody.Of(asked.Call);
         await body.FillAsync(Bounds.BodyMemorySizeMax);
-        return new(200, body.HasEnded ? body.Held.ToArray() : default);
+        return new(asked.Status, body.HasEnded ? body.Held.ToArray() : default);
     }
 
-    private static ReadOnlyMemory<byte> Kept(ReadOnlyMemory<byte> body) => body.Length <= Bounds.BodyMemorySizeMax ? body : default;
+    private static ReadOnlyMemory<byte> Kept(BufferedResponse? response) =>
+        (response?.AsSent ?? response) is { Body: { Length: <= Bounds.BodyMemorySizeMax } body } ? body : default;
 }

@@ -90,9 +90,9 @@ internal sealed class WritePipeline
             if (outcome is WriteOutcome.Unchanged or WriteOutcome.Decided { Submission.Operation.Decision: Decision.Accepted })
             {
                 foreach (var lack in await write.Needs.FindLacksAsync()) write.Warn(lack);
-                if (write.Request.Exchange.Observation is { } seen) await new WriteObserver(_parts, write, seen).RunAsync(outcome);
             }
 
+            if (write.Request.Exchange.Observation is { } seen) await new WriteObserver(_parts, write, seen).RunAsync(outcome);
             return outcome;
         }
         finally

@@ -120,6 +120,10 @@ internal sealed class CollectionDeletions(string site, SiteClient siteClient, IB
     // A collaboration responds to its exchange, and the client's response must wait for the other sites.
     private sealed class Within(PlannedRequest outer, Func<PlannedRequest, ValueTask> run) : IExchangeHandler
     {
-        public ValueTask HandleAsync(Exchange exchange) => run(outer with { Exchange = exchange, Kept = null, Edit = null });
+        public ValueTask HandleAsync(Exchange exchange)
+        {
+            exchange.StandsFor = outer.Exchange.StandsFor;
+            return run(outer with { Exchange = exchange, Kept = null, Edit = null });
+        }
     }
 }

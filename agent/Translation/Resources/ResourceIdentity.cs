@@ -84,7 +84,8 @@ public static class ResourceIdentity
     /// </summary>
     public static string ValueOf(ResourceProfile resource, FieldPath field, string identity)
     {
-        var values = identity.Length == Bounds.IdentitySizeMax / 3 ? [] : identity.Split('\n');
+        // The last value may have line breaks, as a private key has.
+        var values = identity.Length == Bounds.IdentitySizeMax / 3 ? [] : WithoutAdoption(identity).Split('\n', resource.Sameness.Length);
         return resource.Sameness.IndexOf(field) is >= 0 and var at && at < values.Length ? values[at] : "";
     }
 

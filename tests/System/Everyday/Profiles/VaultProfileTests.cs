@@ -1,0 +1,92 @@
+using Cheops.Tests.System.Harness;
+
+namespace Cheops.Tests.System.Everyday.Profiles;
+
+/// <summary>The profile <c>vault</c>, with the real server and its command.</summary>
+[Collection(WithVault.Name)]
+[Trait("Needs", "everyday")]
+public sealed class VaultProfileTests(VaultServers servers) : BuiltInProfileTests(servers, "vault")
+{
+    [Theory]
+    [InlineData("&")]
+    [InlineData("&~")]
+    public async Task ASecretLivesAndEndsAtBothSites(string by)
+    {
+        await StartAsync();
+        await MountedAsync();
+        var (scope, secret, path) = ($"Site1 {by} Site2", $"secret/{Name}/app/db", $"/v1/secret/data/{Name}/app/db");
+        await VaultAsync(scope, "put", "-cas=0", secret, "user=ann", "id=7");
+        await VaultAsync(scope, "put", $"secret/{Name}/app", "above=it");
+        await VaultAsync(null, "patch", secret, "user=bob");
+        await ShowsAsync(path, """{"id":"7","user":"bob"}""");
+
+        // A deletion only hides the version, so the secret is still one at both sites.
+        await VaultAsync(null, "delete", secret);
+        await ShowsAsync(path, "nothing");
+        await VaultAsync(null, "undelete", "-versions=2", secret);
+        await ShowsAsync(path, """{"id":"7","user":"bob"}""");
+
+        // A repair writes no wrapper, and leaves Site2 with other numbers of versions.
+        await AllIsWellAsync();
+        await DirectAsync(2, "PUT", path, new { data = new { id = "8", user = "bob" } });
+        await IsRepairedAsync("data.id", path);
+        await VaultAsync(null, "put", "-cas=2", secret, "user=eve");
+        await ShowsAsync(path, """{"user":"eve"}""");
+        await SendAsync(1, null, "PUT", $"/v1/secret/destroy/{Name}/app/db", """{"versions":[1]}""");
+        await Wait.UntilAsync("Site2 has declined the numbers", async () =>
+            (await Sites.Mesh[1].CheopsAsync(by == "&" ? "operations" : "conflicts")).Output.Contains("422", StringComparison.Ordinal));
+        var versions = (await DirectAsync(2, "GET", $"/v1/secret/metadata/{Name}/app/db")).Json.GetProperty("data").GetProperty("versions");
+        Assert.False(versions.GetProperty("1").GetProperty("destroyed").GetBoolean());
+
+        await DirectAsync(2, "PUT", $"/v1/secret/data/{Name}/own", new { data = new { a = "1" } });
+        Assert.Equal("Keys ---- app app/ own", string.Join(' ', (await VaultAsync(scope, "list", $"secret/{Name}")).Split('\n')).Trim());
+        Assert.Contains("\"own\"", (await SendAsync(1, scope, "LIST", $"/v1/secret/metadata/{Name}/")).Body, StringComparison.Ordinal);
+
+        await SendAsync(1, null, "DELETE", $"/v1/secret/metadata/{Name}/app");
+        await BothShowAsync($"/v1/secret/metadata/{Name}/app", static _ => "its metadata", "nothing");
+        await ShowsAsync(path, """{"user":"eve"}""");
+
+        // A secret of one site is copied when a POST names both.
+        await SendAsync(2, scope, "POST", $"/v1/secret/data/{Name}/own", new { data = new { a = "2" } });
+        await ShowsAsync($"/v1/secret/data/{Name}/own", """{"a":"2"}""");
+    }
+
+    [Fact]
+    public async Task KeysThatWereChangedApartMerge()
+    {
+        await StartAsync();
+        await MountedAsync();
+        var path = $"/v1/secret/data/{Name}/db";
+        await SendAsync(1, "Site1 &~ Site2", "PUT", path, new { data = new { user = "ann", password = "one" } });
+        await ShowsAsync(path, """{"password":"one","user":"ann"}""");
+        await ApartAsync(
+            () => SendAsync(1, null, "PUT", path, new { data = new { user = "bob", password = "one" }, options = new { cas = 1 } }),
+            () => SendAsync(2, null, "PUT", path, new { data = new { user = "ann", password = "two" }, options = new { cas = 1 } }));
+        await ShowsAsync(path, """{"password":"two","user":"bob"}""");
+        Assert.Equal("no conflicts\n", (await Sites.Mesh[1].CheopsAsync("conflicts")).Output);
+    }
+
+    [Fact]
+    public async Task ATryFindsItsWrapperAndItsFurtherPaths()
+    {
+        var profile = await SecondTryIsCleanAsync($$"""
+            export VAULT_ADDR=$A VAULT_TOKEN=root-secret VAULT_PROXY_ADDR=$http_proxy; v() { {{Program("vault")}} kv "$@" >/dev/null; }
+            for try in $(seq 50); do curl -sf --noproxy '*' -o /dev/null -H "X-Vault-Token: $VAULT_TOKEN" $A/v1/secret/config && break; sleep .2; done
+            v put secret/$N/app/db user=ann; v put secret/$N/top a=b; v put -cas=1 secret/$N/app/db user=bob; v list secret/$N
+            v destroy -versions=1 secret/$N/app/db; v delete secret/$N/app/db; v metadata delete secret/$N/top; true
+            """);
+        Assert.Contains("\"read\": { \"field\": \"data.data\"", profile, StringComparison.Ordinal);
+        Assert.Contains("\"deletes\": \"DELETE\"", profile, StringComparison.Ordinal);
+    }
+
+    private Task ShowsAsync(string path, string secret) =>
+        BothShowAsync(path, static read => read.Json.GetProperty("data").GetProperty("data").GetRawText(), secret);
+
+    private Task MountedAsync() => BothShowAsync("/v1/secret/config", static _ => "mounted", "mounted");
+
+    private async Task<string> VaultAsync(string? scope, string verb, params string[] arguments) => (await Sites.RunAsync(
+    [
+        $"VAULT_ADDR=http://{Sites.Agent(1).Authority}", "VAULT_TOKEN=root-secret", Program("vault"), "kv", verb,
+        .. scope is null ? [] : new[] { $"-header=Scope={scope}" }, .. arguments,
+    ])).Succeeded().Output;
+}
