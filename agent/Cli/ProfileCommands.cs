@@ -116,7 +116,8 @@ internal static class ProfileCommands
     {
         var file = invocation.Positionals[0];
         var isBuiltIn = BuiltInProfiles.Names.Contains(file) && !File.Exists(file);
-        if (ProfileLoader.TryRead(isBuiltIn ? BuiltInProfiles.Json(file) : WrittenFile.Read(file, Bounds.ProfileSizeMax), out var profile, out var mistakes))
+        if (ProfileLoader.TryRead(
+            isBuiltIn ? BuiltInProfiles.Json(file) : WrittenFile.Read(file, Bounds.ProfileSizeMax), out var profile, out var mistakes))
         {
             invocation.Out.WriteLine($"{profile.Name}: the profile is right; services: {string.Join(", ", profile.Services.Keys.Order(StringComparer.Ordinal))}");
             var whole = profile.Services.Values.Select(service => (service.Name, Kinds: NotDivisible(service))).Where(static one => one.Kinds.Length > 0).OrderBy(static one => one.Name, StringComparer.Ordinal).ToArray();

@@ -102,10 +102,14 @@ public sealed class Exchange : ITimed, IInputOwner
     /// <summary>The path of the item that the request is about, if its profile names another than its own; else null.</summary>
     public byte[]? About { get; set; }
 
-    /// <summary>The path that the request's own stands for: the collection that its query lists, or an id's usual spelling; else null.</summary>
+    /// <summary>
+    /// The path that the request's own stands for: the collection that its query lists, or an id's usual spelling; else null.
+    /// </summary>
     public byte[]? StandsFor { get; set; }
 
-    /// <summary>The path by which the request's resource is found: <see cref="About"/>, <see cref="StandsFor"/> or <see cref="Path"/>.</summary>
+    /// <summary>
+    /// The path by which the request's resource is found: <see cref="About"/>, <see cref="StandsFor"/> or <see cref="Path"/>.
+    /// </summary>
     public ReadOnlySpan<byte> ResourcePath => (About ?? StandsFor) is { } other ? other : Path;
 
     /// <summary>Whether the client has asked for JSON by a suffix that <see cref="ReplacePath"/> has taken off.</summary>

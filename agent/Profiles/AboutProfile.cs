@@ -19,7 +19,9 @@ public sealed record AboutProfile(PathTemplate Item, string Suffix, string Failu
     /// <summary>The methods by which a request to this path deletes the item.</summary>
     public ImmutableArray<string> Deletes { get; init; } = [];
 
-    /// <summary>Whether a request names earlier revisions by their numbers, which holds only where a replica has the same revision.</summary>
+    /// <summary>
+    /// Whether a request names earlier revisions by their numbers, which holds only where a replica has the same revision.
+    /// </summary>
     public bool NeedsSameRevision { get; init; }
 
     /// <summary>Reads the member <c>about</c>; null when there is none.</summary>

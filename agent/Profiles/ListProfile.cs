@@ -17,7 +17,10 @@ public sealed record ListProfile
         Page = ["page", "page_number", "pageNumber", "page[number]", "pageNo", "pageNum", "pageIndex", "currentPage"],
     };
 
-    /// <summary>The members, or nested members such as <c>data.keys</c>, under which the elements come; empty for the conventions: the one list in the answer, or the answer itself.</summary>
+    /// <summary>
+    /// The members, or nested members such as <c>data.keys</c>, under which the elements come; empty for the conventions: the one list in
+    /// the answer, or the answer itself.
+    /// </summary>
     public ImmutableArray<string> Elements { get; init; } = [];
 
     /// <summary>Paths below a collection that list it as well, such as <c>/detail</c>, where else an item has its id.</summary>

@@ -52,7 +52,8 @@ internal static class ListReader
 
     private static string ReadListQuery(ProfileObject document) => document.Each(
         "listAs",
-        static text => RequestMark.Parse(text) is { Field: null } && text.All(static c => c is > ' ' and <= '~' and not '#') ? text[1..] : null,
+        static text =>
+            RequestMark.Parse(text) is { Field: null } && text.All(static c => c is > ' ' and <= '~' and not '#') ? text[1..] : null,
         "a parameter with a value, such as ?list=true").FirstOrDefault("");
 
     private static int? ReadFirstPage(ProfileObject document)

@@ -128,7 +128,8 @@ public static class OperationRules
     }
 
     private static bool IsSafe(ReadOnlySpan<byte> method) =>
-        method.SequenceEqual("GET"u8) || method.SequenceEqual("HEAD"u8) || method.SequenceEqual("OPTIONS"u8) || method.SequenceEqual("TRACE"u8) || method.SequenceEqual("CONNECT"u8) || method.SequenceEqual("LIST"u8);
+        method.SequenceEqual("GET"u8) || method.SequenceEqual("HEAD"u8) || method.SequenceEqual("OPTIONS"u8)
+            || method.SequenceEqual("TRACE"u8) || method.SequenceEqual("CONNECT"u8) || method.SequenceEqual("LIST"u8);
 
     private static RequestOperation? Marked(ResourceProfile resource, ReadOnlySpan<byte> method, string action, ReadOnlySpan<byte> contentType)
     {

@@ -5,7 +5,9 @@ using Cheops.Agent.Translation.Json;
 
 namespace Cheops.Agent.Profiles;
 
-/// <summary>A list in a resource whose elements a PATCH sets and removes by orders. It is compared, merged and repaired as a part.</summary>
+/// <summary>
+/// A list in a resource whose elements a PATCH sets and removes by orders. It is compared, merged and repaired as a part.
+/// </summary>
 /// <param name="List">The member that has the elements in a read, and the orders in a PATCH.</param>
 /// <param name="Key">The members that identify an element together.</param>
 /// <param name="Fields">The other members that an order sets.</param>

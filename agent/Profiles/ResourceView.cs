@@ -65,15 +65,15 @@ public sealed record ResourceView
     public byte[]? Of(ReadOnlySpan<byte> response)
     {
         if (Field is null && Wrapper is null && !IsWritable) return response.ToArray();
-        if (DocumentIn(response) is not JsonObject document) return null;
-        JsonNode? resource = document;
-        if (Field is { Segments: [.. var above, var name] }
-            && (JsonTree.At(document, [.. above]) as JsonObject)?.TryGetPropertyValue(name, out resource) != true)
+        try
         {
+            return DocumentIn(response) is JsonObject document ? Of(document) : null;
+        }
+        catch (InvalidOperationException)
+        {
+            // A string has half of a surrogate pair.
             return null;
         }
-
-        return IsBase64 ? Decode(resource) : JsonTree.BytesOf(Wrap(resource) ?? new JsonObject());
     }
 
     /// <summary>The values that a read shows of the <see cref="Parameters"/>, by their names.</summary>
@@ -91,6 +91,18 @@ public sealed record ResourceView
         Wrapper is not null && JsonTree.At(JsonTree.TryParse(body.Span), Wrapper.Segments) is { } resource
             ? JsonTree.BytesOf(Wrap(resource)!)
             : body;
+
+    private byte[]? Of(JsonObject document)
+    {
+        JsonNode? resource = document;
+        if (Field is { Segments: [.. var above, var name] }
+            && (JsonTree.At(document, [.. above]) as JsonObject)?.TryGetPropertyValue(name, out resource) != true)
+        {
+            return null;
+        }
+
+        return IsBase64 ? Decode(resource) : JsonTree.BytesOf(Wrap(resource) ?? new JsonObject());
+    }
 
     private JsonNode? Wrap(JsonNode? resource)
     {

@@ -9,7 +9,9 @@ namespace Cheops.Agent.Profiles;
 /// <param name="Headers">Headers, such as <c>If-Match</c>.</param>
 public sealed record RevisionProfile(ImmutableArray<FieldPath> Fields, ImmutableArray<string> Parameters, ImmutableArray<string> Headers)
 {
-    /// <summary>The field of a read's whole response that has the revision, where that is none of <see cref="Fields"/>; else null.</summary>
+    /// <summary>
+    /// The field of a read's whole response that has the revision, where that is none of <see cref="Fields"/>; else null.
+    /// </summary>
     public FieldPath? Shown { get; init; }
 
     /// <summary>Reads the member <c>revision</c>; null when there is none.</summary>
@@ -33,7 +35,8 @@ public sealed record RevisionProfile(ImmutableArray<FieldPath> Fields, Immutable
     /// <remarks>It counts as choosable too: a patch keeps the field, so that each site can put its own value there.</remarks>
     internal static ResourceProfile AddTo(ResourceProfile resource) => resource.Revision switch
     {
-        { Shown: { } shown } => resource.View is null ? resource with { SiteSpecific = [.. resource.SiteSpecific.Union([shown])] } : resource,
+        { Shown: { } shown } =>
+            resource.View is null ? resource with { SiteSpecific = [.. resource.SiteSpecific.Union([shown])] } : resource,
         { Fields: var fields } =>
             resource with { SiteSpecific = [.. resource.SiteSpecific.Union(fields)], Choosable = [.. resource.Choosable.Union(fields)] },
         null => resource,

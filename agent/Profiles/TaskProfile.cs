@@ -30,7 +30,9 @@ public sealed record TaskProfile(
         FieldPath? FieldIn(string member) => task.Each(member, FieldPath.Parse, ResourceReader.AField).FirstOrDefault();
     }
 
-    /// <summary>The target of the task that a response names; null when it names none. Of a URL only the path and the query count.</summary>
+    /// <summary>
+    /// The target of the task that a response names; null when it names none. Of a URL only the path and the query count.
+    /// </summary>
     public string? TargetIn(int status, string location, ReadOnlySpan<byte> response)
     {
         var target = status == 202 ? location : "";

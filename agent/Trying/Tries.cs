@@ -8,7 +8,9 @@ using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Trying;
 
-/// <summary>The runs of <c>cheops profile try</c> at this agent. A run watches the requests that have its scope, however they have got it.</summary>
+/// <summary>
+/// The runs of <c>cheops profile try</c> at this agent. A run watches the requests that have its scope, however they have got it.
+/// </summary>
 internal sealed class Tries(TimeProvider time) : IRequestObserver
 {
     /// <summary>How long a run lasts after its command has last asked. A command may be killed.</summary>

@@ -40,7 +40,8 @@ internal sealed class TriesApi(string site, Tries tries, TimeProvider time) : IA
             ? ApiAnswer.Json(200, run.Take())
             : ApiAnswer.Failure(
                 site, 409, "try-running", "Another run is under way",
-                $"another 'cheops profile try' watches this scope, or too many run; one that was killed ends after {Tries.SilenceMaxMs / 1000} s");
+                "another 'cheops profile try' watches this scope, or too many run; "
+                + $"one that was killed ends after {Tries.SilenceMaxMs / 1000} s");
     }
 
     private async Task<ApiAnswer> EndAsync(TryRun run)

@@ -82,14 +82,24 @@ internal sealed class TryRun(string id, string scope, TimeProvider time)
             var (response, services, notes) = (Take(), new JsonObject(), new List<string>());
             foreach (var requests in _kept.GroupBy(static seen => seen.Profile.Name))
             {
-                var observed = new ObservedService([.. requests]);
-                if (observed.Members.Count > 0) services[requests.Key] = observed.Members;
-                notes.AddRange(observed.Notes);
+                try
+                {
+                    var observed = new ObservedService([.. requests]);
+                    if (observed.Members.Count > 0) services[requests.Key] = observed.Members;
+                    notes.AddRange(observed.Notes);
+                }
+                catch (InvalidOperationException)
+                {
+                    notes.Add(
+                        $"{requests.Key}: a body has a string that is no Unicode text, so no lines are derived. Leave that request out");
+                }
             }
 
-            if (_left > 0) notes.Add($"the last {_left} requests did not fit into memory, and no line stands for them. Try them in another run");
+            if (_left > 0)
+                notes.Add($"the last {_left} requests did not fit into memory, and no line stands for them. Try them in another run");
             response.Notes = [.. notes.Distinct()];
-            if (services.Count > 0) response.Profile = new JsonObject { ["profile"] = services.First().Key, ["services"] = services }.ToJsonString();
+            if (services.Count > 0)
+                response.Profile = new JsonObject { ["profile"] = services.First().Key, ["services"] = services }.ToJsonString();
             return response;
         }
     }
@@ -104,9 +114,11 @@ internal sealed class TryRun(string id, string scope, TimeProvider time)
     private static TriedRequestInfo LineOf(Observation seen, Problem? failure)
     {
         var headers = Encoding.UTF8.GetString(seen.Headers.Span).Split("\r\n").Select(static line => line.Split(": ", 2)).ToList();
-        string[] warnings = [.. headers.Where(static header => header is ["Warning", _]).SelectMany(static header => WarningHeader.TextsIn(header[1]))];
+        string[] warnings =
+            [.. headers.Where(static header => header is ["Warning", _]).SelectMany(static header => WarningHeader.TextsIn(header[1]))];
         var sites = SitesOf(seen, name => headers.Find(header => header.Length == 2 && header[0] == name)?[1]);
-        var isIncomplete = seen.Item.Length > 0 && sites.Split("; ").Any(static site => !site.EndsWith("=applied", StringComparison.Ordinal));
+        var isIncomplete = seen.Item.Length > 0
+            && sites.Split("; ").Any(static site => !site.EndsWith("=applied", StringComparison.Ordinal));
         return new()
         {
             Service = seen.Profile.Name,

@@ -32,7 +32,8 @@ internal sealed class ResponseWarnings(Action<string> warn)
     {
         foreach (ref readonly var line in _head.Fields)
         {
-            if (Ascii.EqualsIgnoreCase(_head.Name(line), "warning"u8)) WarningHeader.TextsIn(Encoding.UTF8.GetString(_head.Value(line))).ForEach(warn);
+            if (Ascii.EqualsIgnoreCase(_head.Name(line), "warning"u8))
+                WarningHeader.TextsIn(Encoding.UTF8.GetString(_head.Value(line))).ForEach(warn);
         }
     }
 }

@@ -10,7 +10,9 @@ using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Cli.Running;
 
-/// <summary><c>cheops profile try</c>: runs a client as <c>cheops run</c> does, while the agent watches the requests of its scope.</summary>
+/// <summary>
+/// <c>cheops profile try</c>: runs a client as <c>cheops run</c> does, while the agent watches the requests of its scope.
+/// </summary>
 internal static class TryCommand
 {
     private const int AskEveryMs = 500;
@@ -51,7 +53,8 @@ internal static class TryCommand
             return invocation.Fail(ExitCode.Mistake, $"{error.Message}\n{error.Caret(given)}");
         if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
         var reply = await client.PostAsync($"{TriesApi.Path}?scope={Uri.EscapeDataString(scope.ToString())}");
-        if (reply.Status == 404) return invocation.Fail(ExitCode.Failed, "the agent is older than this command; restart it after an upgrade");
+        if (reply.Status == 404)
+            return invocation.Fail(ExitCode.Failed, "the agent is older than this command; restart it after an upgrade");
         if (reply.Status != 200) return invocation.Fail(ExitCode.Failed, reply.Reason());
 
         var (path, report) = ($"{TriesApi.Path}/{reply.Read<TryResponse>().Id}", new TryReport(invocation.Out));
@@ -77,7 +80,8 @@ internal static class TryCommand
     private static int Conclude(Invocation invocation, TryReport report, TryResponse end, int exitCode)
     {
         report.Print(end.Requests);
-        if (report.Count == 0) return exitCode is ExitCode.NotFound or ExitCode.CannotExecute ? exitCode : invocation.Fail(ExitCode.Failed, NoRequest);
+        if (report.Count == 0)
+            return exitCode is ExitCode.NotFound or ExitCode.CannotExecute ? exitCode : invocation.Fail(ExitCode.Failed, NoRequest);
         var isClean = report.Conclude(end, exitCode);
         if (end.Profile is { } lines && invocation.Value(Save) is { } file && WhyNotSaved(invocation, file, lines) is { } reason)
             return invocation.Fail(ExitCode.Failed, $"{file} is unchanged: {reason}");
@@ -86,7 +90,9 @@ internal static class TryCommand
 
     private static string? WhyNotSaved(Invocation invocation, string file, string lines)
     {
-        var text = File.Exists(file) ? ProfileLines.AddTo(WrittenFile.Read(file, Bounds.ProfileSizeMax), lines) : ProfileLines.Format(lines);
+        var text = File.Exists(file)
+            ? ProfileLines.AddTo(WrittenFile.Read(file, Bounds.ProfileSizeMax), lines)
+            : ProfileLines.Format(lines);
         if (text is null) return "it has comments or is no plain JSON, so add the lines by hand";
         if (!ProfileLoader.TryRead(Encoding.UTF8.GetBytes(text), out _, out var mistakes))
         {

@@ -23,7 +23,8 @@ internal sealed class TryReport(TextWriter output)
                 "unknown" => $"NOT COMPARED: {request.Detail}",
                 _ => request.Detail.Length > 0 ? $"REFUSED: {request.Detail}" : "",
             };
-            string[] columns = [$"{request.Method} {request.Target}", $"{request.Status}", $"{request.Service}: {kind}", request.Sites, ending];
+            string[] columns =
+                [$"{request.Method} {request.Target}", $"{request.Status}", $"{request.Service}: {kind}", request.Sites, ending];
             output.WriteLine(string.Join(" | ", columns.Where(static column => column.Length > 0).Concat(request.Warnings)));
             (Count, _unclean) = (Count + 1, _unclean + (request.Clean ? 0 : 1));
         }

@@ -11,7 +11,9 @@ namespace Cheops.Agent.Profiles.Inference;
 public sealed record ProfileCoverage(int Count, string Prefix, ImmutableArray<string> Changing, ImmutableArray<string> Reading)
 {
     /// <summary>Holds a document against the services of a profile.</summary>
-    /// <remarks>Some documents lack the first segments of their paths, such as <c>/v1</c>. The prefix that leaves the fewest out counts.</remarks>
+    /// <remarks>
+    /// Some documents lack the first segments of their paths, such as <c>/v1</c>. The prefix that leaves the fewest out counts.
+    /// </remarks>
     /// <exception cref="FormatException">The document is too large, neither JSON nor YAML, or no OpenAPI.</exception>
     public static ProfileCoverage Of(IReadOnlyCollection<ServiceProfile> services, ReadOnlyMemory<byte> openApi) =>
         OpenApiText.Read(openApi, document =>
@@ -22,7 +24,8 @@ public sealed record ProfileCoverage(int Count, string Prefix, ImmutableArray<st
                            from length in Enumerable.Range(1, words.Count())
                            select "/" + string.Join('/', words.Take(length));
             var (prefix, left) = prefixes.Distinct().Order(StringComparer.Ordinal).Prepend("")
-                .Select(prefix => (prefix, Left: document.Paths.FindAll(path => !services.Any(service => Describes(service, prefix, path)))))
+                .Select(
+                    prefix => (prefix, Left: document.Paths.FindAll(path => !services.Any(service => Describes(service, prefix, path)))))
                 .MinBy(static one => one.Left.Count);
             return new ProfileCoverage(
                 document.Paths.Count,

@@ -23,7 +23,8 @@ internal static class Leaves
     ];
 
     public static string TextOf(ImmutableArray<string> path) =>
-        string.Concat(path.Select(static (name, at) => FieldPath.Parse(name) is { Segments: [_] } ? $"{(at > 0 ? "." : "")}{name}" : $"['{name}']"));
+        string.Concat(
+            path.Select(static (name, at) => FieldPath.Parse(name) is { Segments: [_] } ? $"{(at > 0 ? "." : "")}{name}" : $"['{name}']"));
 
     private static IEnumerable<(ImmutableArray<string>, JsonNode?)> Below(JsonNode? node, ImmutableArray<string> path) =>
         node is JsonObject members ? members.SelectMany(member => Below(member.Value, path.Add(member.Key)))

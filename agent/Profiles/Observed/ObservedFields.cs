@@ -13,7 +13,8 @@ internal sealed class ObservedFields
 
     private const int GeneratedLengthMin = 16;
 
-    private static readonly string[] SecretWords = ["token", "secret", "passw", "credential", "privatekey", "private_key", "apikey", "api_key"];
+    private static readonly string[] SecretWords =
+        ["token", "secret", "passw", "credential", "privatekey", "private_key", "apikey", "api_key"];
 
     private readonly List<Observation> _writes;
     private readonly ResourceView? _view;
@@ -26,11 +27,13 @@ internal sealed class ObservedFields
     public ObservedFields(List<Observation> writes, ResourceView? view, string?[] ignored)
     {
         (_writes, _view) = (writes, view);
-        _sent = [.. writes.SelectMany(static write => Leaves.Of(JsonTree.TryParse(write.Sent.Span))).Select(static leaf => Leaves.TextOf(leaf.Path))];
+        _sent = [.. writes.SelectMany(static write => Leaves.Of(JsonTree.TryParse(write.Sent.Span)))
+            .Select(static leaf => Leaves.TextOf(leaf.Path))];
         _differing =
         [
             .. writes.Where(static write => write.Kind is null || write.Ending == Ending.Different)
-                .SelectMany(write => Leaves.Differing(Viewed(write.Here), write.Others.Select(Viewed).Where(static other => other is not null)))
+                .SelectMany(
+                    write => Leaves.Differing(Viewed(write.Here), write.Others.Select(Viewed).Where(static other => other is not null)))
                 .Where(path => !ignored.Contains(path[0]) && !IsSent(Leaves.TextOf(path))).DistinctBy(Leaves.TextOf),
         ];
     }

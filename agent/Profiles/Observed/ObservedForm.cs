@@ -36,7 +36,8 @@ internal static class ObservedForm
                       where write.Here.Document?[member.Key] is JsonArray
                       from order in (member.Value as JsonArray ?? []).OfType<JsonObject>()
                       select new Order(member.Key, order, [.. write.Here.Document![member.Key]!.AsArray().OfType<JsonObject>()])).ToList();
-        if (orders is not [var first, ..] || VerbOf(orders = orders.FindAll(order => order.List == first.List)) is not { } verb) return null;
+        if (orders is not [var first, ..] || VerbOf(orders = orders.FindAll(order => order.List == first.List)) is not { } verb)
+            return null;
 
         var key = KeyOf(orders, verb);
         var (set, removed) = (orders.Find(order => order.IsShown(key)), orders.Find(order => !order.IsShown(key)));
@@ -78,7 +79,8 @@ internal static class ObservedForm
     {
         var (sent, read) = (Sent(write), write.Here.Document);
         var inner = sent.Where(static leaf => leaf.Path.Length > 1).GroupBy(static leaf => leaf.Path[0]).Select(static top => top.Key);
-        var outers = Leaves.Of(read).SelectMany(static leaf => Enumerable.Range(1, leaf.Path.Length - 1).Select(length => leaf.Path[..length]))
+        var outers = Leaves.Of(read).SelectMany(
+            static leaf => Enumerable.Range(1, leaf.Path.Length - 1).Select(length => leaf.Path[..length]))
             .DistinctBy(Leaves.TextOf).ToList();
         var places = from wrapper in inner.Select(static name => ImmutableArray.Create(name)).Append([])
                      from outer in outers
@@ -93,7 +95,8 @@ internal static class ObservedForm
         Leaves.Of(JsonTree.TryParse(write.Sent.Span)).FindAll(static leaf => leaf.Value is not null);
 
     private static int Shown(
-        List<(ImmutableArray<string> Path, JsonNode? Value)> sent, JsonNode? read, ImmutableArray<string> wrapper, ImmutableArray<string> outer) =>
+        List<(ImmutableArray<string> Path, JsonNode? Value)> sent, JsonNode? read, ImmutableArray<string> wrapper,
+        ImmutableArray<string> outer) =>
         sent.Count(leaf => leaf.Path.AsSpan().StartsWith(wrapper.AsSpan())
             && JsonNode.DeepEquals(JsonTree.At(read, outer.AddRange(leaf.Path[wrapper.Length..])), leaf.Value));
 

@@ -21,7 +21,9 @@ internal sealed class ObservedKind
     public ObservedKind(string name, string item, List<Observation> writes)
     {
         (Name, _writes, _known) = (name, writes, writes[0].Kind);
-        var found = _known is { View: not null } or { Traits.EchoesWrites: true } or { Id.Segments.Length: > 1 } ? null : ObservedForm.ViewOf(writes);
+        var found = _known is { View: not null } or { Traits.EchoesWrites: true } or { Id.Segments.Length: > 1 }
+            ? null
+            : ObservedForm.ViewOf(writes);
         _view = _known?.View ?? found;
         if (_known is null) AddPaths(item);
         if (found is not null) AddView(found);
@@ -58,7 +60,8 @@ internal sealed class ObservedKind
 
     private void AddCreates()
     {
-        var methods = _writes.Where(static write => write.Method == "PUT" || (write.Method == "POST" && write.Item == write.Path.TrimEnd('/')));
+        var methods = _writes.Where(
+            static write => write.Method == "PUT" || (write.Method == "POST" && write.Item == write.Path.TrimEnd('/')));
         var operations = new JsonObject();
         foreach (var method in methods.Select(static write => write.Method).Distinct())
             operations[method.ToLowerInvariant()] = new JsonObject { ["method"] = method, ["creates"] = true };
@@ -73,7 +76,8 @@ internal sealed class ObservedKind
         return (create.Here.Document ?? []).Where(member => member.Value is JsonValue && JsonTree.TextOf(member.Value) == id)
             .Select(static member => member.Key).OrderBy(Rank).FirstOrDefault();
 
-        int Rank(string name) => name == "id" ? 0 : name == "name" ? 1 : JsonTree.At(JsonTree.TryParse(create.Sent.Span), [name]) is null ? 2 : 3;
+        int Rank(string name) =>
+            name == "id" ? 0 : name == "name" ? 1 : JsonTree.At(JsonTree.TryParse(create.Sent.Span), [name]) is null ? 2 : 3;
     }
 
     private void AddView(ResourceView view)
@@ -88,7 +92,8 @@ internal sealed class ObservedKind
         {
             foreach (var (name, value) in write.Query)
             {
-                var shown = (write.Here.Document ?? []).FirstOrDefault(member => member.Key.Equals(name, StringComparison.OrdinalIgnoreCase));
+                var shown = (write.Here.Document ?? [])
+                    .FirstOrDefault(member => member.Key.Equals(name, StringComparison.OrdinalIgnoreCase));
                 if (JsonTree.TextOf(shown.Value) == value && value.Length > 0) parameters[name] = shown.Key;
             }
         }
@@ -114,7 +119,8 @@ internal sealed class ObservedKind
     {
         var found = from write in _writes
                     from named in write.Query.Select(static one => (Member: "parameter", one.Name, one.Value)).Concat(
-                        Leaves.Of(JsonTree.TryParse(write.Sent.Span)).Select(static leaf => ("field", Leaves.TextOf(leaf.Path), JsonTree.TextOf(leaf.Value))))
+                        Leaves.Of(JsonTree.TryParse(write.Sent.Span))
+                            .Select(static leaf => ("field", Leaves.TextOf(leaf.Path), JsonTree.TextOf(leaf.Value))))
                     where Array.Exists(RevisionWords, word => named.Item2.EndsWith(word, StringComparison.OrdinalIgnoreCase))
                     from shown in Leaves.Of(write.Before.Document)
                     where JsonTree.TextOf(shown.Value) == named.Item3 && JsonTree.At(write.Here.Document, shown.Path) is { } after
@@ -167,7 +173,8 @@ internal sealed class ObservedKind
         if (_known is null && fields.WriteOnly is [var hidden, ..] && !Members.ContainsKey("write"))
         {
             Members["write"] = "none";
-            Notes.Add($"{Name}: no read shows '{hidden}', so they are neither copied nor repaired. Remove \"write\" if a copy can do without it");
+            Notes.Add(
+                $"{Name}: no read shows '{hidden}', so they are neither copied nor repaired. Remove \"write\" if a copy can do without it");
         }
     }
 

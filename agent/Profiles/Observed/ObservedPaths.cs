@@ -15,9 +15,11 @@ internal sealed class ObservedPaths
     /// <param name="refused">The writes that the agent has refused.</param>
     public ObservedPaths(List<Observation> writes, IEnumerable<Observation> refused)
     {
-        var second = writes.Concat(refused).Select(write => (Write: write, Of: FirstPathOf(write))).Where(static one => one.Of is not null).ToList();
+        var second = writes.Concat(refused).Select(write => (Write: write, Of: FirstPathOf(write))).Where(static one => one.Of is not null)
+            .ToList();
         var places = second.ConvertAll(static one => PlaceOf(one.Write.Path, DifferingSegment(one.Write.Path, one.Of!.Item)));
-        _items = writes.FindAll(write => write.Here.Status == 200 && !places.Exists(place => write.Item.StartsWith(place, StringComparison.Ordinal)));
+        _items = writes.FindAll(
+            write => write.Here.Status == 200 && !places.Exists(place => write.Item.StartsWith(place, StringComparison.Ordinal)));
         foreach (var item in _items)
         {
             var starts = second.Where(one => one.Of!.Item == item.Item).Select(one => DifferingSegment(one.Write.Path, item.Item) + 1)
@@ -49,7 +51,8 @@ internal sealed class ObservedPaths
     {
         if (item.Kind is { } kind) return kind.Item.Text;
         var segments = SegmentsOf(item.Item);
-        var starts = _idStarts.Where(place => item.Item.StartsWith(place.Key, StringComparison.Ordinal)).Select(static place => place.Value);
+        var starts = _idStarts.Where(place => item.Item.StartsWith(place.Key, StringComparison.Ordinal))
+            .Select(static place => place.Value);
         var start = starts.DefaultIfEmpty(segments.Length - 1).Min();
         var above = segments[..start];
         for (var at = above.Length - 1; at > 0; at--)
@@ -76,7 +79,8 @@ internal sealed class ObservedPaths
     // A path that differs from an item's in one word is a further one if a write there changes that item, or if it is no item.
     private static Observation? FirstPathOf(Observation write) => write.Kind is not null ? null : write.Earlier.LastOrDefault(
         earlier => earlier.Here.Status == 200 && DifferingSegment(write.Path, earlier.Item) > 0
-            && (write.Affected.Any(one => one.Item == earlier.Item) || write is { IsRefused: true } or { Method: not "DELETE", Here.Status: 404 or 405 }));
+            && (write.Affected.Any(one => one.Item == earlier.Item)
+                || write is { IsRefused: true } or { Method: not "DELETE", Here.Status: 404 or 405 }));
 
     // The path up to and including a segment, with a slash at its end.
     private static string PlaceOf(string path, int segment) => $"/{string.Join('/', SegmentsOf(path)[..(segment + 1)])}/";

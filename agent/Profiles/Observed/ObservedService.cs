@@ -3,7 +3,9 @@ using Cheops.Agent.Translation.Json;
 
 namespace Cheops.Agent.Profiles.Observed;
 
-/// <summary>The profile lines of one service that a run's observations support, and what a person must add. Nothing is guessed beyond them.</summary>
+/// <summary>
+/// The profile lines of one service that a run's observations support, and what a person must add. Nothing is guessed beyond them.
+/// </summary>
 internal sealed class ObservedService
 {
     private readonly JsonObject _resources = [];
@@ -18,7 +20,8 @@ internal sealed class ObservedService
         foreach (var kind in _paths.Items.GroupBy(item => item.Kind?.Name ?? _paths.ItemOf(item)))
         {
             var (first, items) = (kind.First(), kind.Select(static item => item.Item).ToHashSet());
-            var observed = new ObservedKind(first.Kind?.Name ?? NameOf(kind.Key), kind.Key, [.. kind, .. writes.Where(write => items.Contains(write.Item)).Except(kind)]);
+            var observed = new ObservedKind(first.Kind?.Name
+                ?? NameOf(kind.Key), kind.Key, [.. kind, .. writes.Where(write => items.Contains(write.Item)).Except(kind)]);
             if (observed.Members.Count > 0) _resources[observed.Name] = observed.Members;
             Notes.AddRange(observed.Notes);
         }
@@ -68,7 +71,8 @@ internal sealed class ObservedService
             AddWithoutItems(request.Path);
         }
 
-        static bool IsListedIn(JsonObject kind, string name) => (kind["listsIf"] as JsonArray ?? []).Any(mark => JsonTree.TextOf(mark) == $"?{name}");
+        static bool IsListedIn(JsonObject kind, string name) =>
+            (kind["listsIf"] as JsonArray ?? []).Any(mark => JsonTree.TextOf(mark) == $"?{name}");
     }
 
     // A request below an item is an action, and needs no line.
@@ -82,7 +86,8 @@ internal sealed class ObservedService
         if (Find(path) is not null) return;
         if (write.Method == "POST") AddWithoutItems(path);
         Notes.Add(write.Method == "POST"
-            ? $"POST {path}: no read shows what it makes, so each site merely repeats it. If it makes a resource, name its \"item\" and \"id\". "
+            ? $"POST {path}: no read shows what it makes, so each site merely repeats it. "
+                + "If it makes a resource, name its \"item\" and \"id\". "
                 + "If it signs in or searches, say \"visibility\": \"none\". If it changes many resources, say \"instead\""
             : $"{write.Method} {path}: no read shows what it changes. Describe it as an \"item\" with \"readAt\", or with \"about\"");
     }
@@ -96,7 +101,8 @@ internal sealed class ObservedService
     private void NoteUndescribed(Observation request)
     {
         if (request.Status != 422 || request.Profile.Paths.Has(PathFeatures.Convention)) return;
-        Notes.Add($"{request.Method} {request.Path}: the profile has no resource there. Add one, or run this without the profile to see its lines");
+        Notes.Add($"{request.Method} {request.Path}: the profile has no resource there. "
+            + "Add one, or run this without the profile to see its lines");
     }
 
     private JsonObject? Find(string collection) => _resources.Select(static kind => kind.Value!.AsObject())

@@ -29,7 +29,9 @@ internal sealed class ObservedChange
 
     public RequestEffect AsAction() => new([], Touched(), IsAction: true);
 
-    /// <summary>The effect of a <see cref="Model.DecodedOperation.Instruction"/>. Orders set elements, and all else runs once at each site.</summary>
+    /// <summary>
+    /// The effect of a <see cref="Model.DecodedOperation.Instruction"/>. Orders set elements, and all else runs once at each site.
+    /// </summary>
     public RequestEffect? AsInstruction() => _form.Request.Instruction != _form.Shape.Kind.Orders?.List ? AsAction()
         : _ofUser.FindAll(static field => FieldPointer.IsPart(field.Path)) is [_, ..] elements ? new(elements, [])
         : null;

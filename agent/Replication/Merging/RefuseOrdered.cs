@@ -4,7 +4,9 @@ using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Merging;
 
-/// <summary>Refuses a create in a collection whose order matters. Sites that create while they are apart would end in different orders.</summary>
+/// <summary>
+/// Refuses a create in a collection whose order matters. Sites that create while they are apart would end in different orders.
+/// </summary>
 internal sealed class RefuseOrdered : IWriteStep
 {
     public bool AppliesTo(WriteContext write) => write.Operation is { Kind: OperationKind.Create, ResourceProfile.KeepsOrder: true };

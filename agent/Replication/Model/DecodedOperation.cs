@@ -69,7 +69,8 @@ internal sealed record DecodedOperation : Operation
     public string? Instruction => Kind != OperationKind.Update || ResourceProfile is not { } kind ? null : Method switch
     {
         "POST" or "GET" => null,
-        _ when Profile.HasAbout && Match is { Kind: PathKind.Collection, Resource: { About: not null } other } && other.Name != kind.Name => other.Name,
+        _ when Profile.HasAbout && Match is { Kind: PathKind.Collection, Resource: { About: not null } other } && other.Name != kind.Name =>
+            other.Name,
         "DELETE" when Match.Kind == PathKind.Item => "deleted",
         "PATCH" when kind.Orders is { } orders && Match.Kind == PathKind.Item => orders.List,
         _ => null,

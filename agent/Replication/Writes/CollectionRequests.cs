@@ -100,7 +100,8 @@ internal sealed class CollectionRequests(
         var resource = request.Match.Resource!;
         if (RequestMarks.AnyIn(resource, Encoding.ASCII.GetString(TargetParts.QueryOf(exchange.Target)))) return null;
         if (exchange.Request.Method == HttpMethod.Delete)
-            return new(resource, Encoding.ASCII.GetString(exchange.ResourcePath).TrimEnd('/'), "", OperationKind.Delete, IsIdempotent: true);
+            return new(
+                resource, Encoding.ASCII.GetString(exchange.ResourcePath).TrimEnd('/'), "", OperationKind.Delete, IsIdempotent: true);
         return RequestShape.Of(request, null).Shape is { Kind: not null } shape ? shape : null;
     }
 }

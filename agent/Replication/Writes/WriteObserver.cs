@@ -47,7 +47,8 @@ internal sealed class WriteObserver(WriteParts parts, WriteContext write, Observ
             using var deadline = parts.Context.DeadlineIn(ExecutionWaitMs);
             var view = await submission.Group.WaitAsync(
                 submission.Operation, static now => !now.Steps.Contains(SiteStep.Pending), deadline.Token);
-            (operation, response, seen.Sites) = (operation with { Replicant = view.Key }, submission.Response, view.AsReported().Describe());
+            (operation, response, seen.Sites) =
+                (operation with { Replicant = view.Key }, submission.Response, view.AsReported().Describe());
         }
 
         seen.Response = Kept(response);
@@ -57,9 +58,10 @@ internal sealed class WriteObserver(WriteParts parts, WriteContext write, Observ
         {
             await ObserveAsync(operation);
         }
-        catch (IOException e)
+        catch (Exception e) when (e is IOException or InvalidOperationException)
         {
-            (seen.Ending, seen.Difference) = (Ending.Unknown, e.Message);
+            // The latter is a string with half of a surrogate pair. No profile line is derived from it.
+            (seen.Item, seen.Ending, seen.Difference) = ("", Ending.Unknown, e.Message);
         }
     }
 

@@ -36,7 +36,9 @@ public sealed class AnswerReader(ImmutableArray<string> names)
     /// <summary>Whether the answer, understood by conventions alone, has an id and is one resource.</summary>
     public bool IsResource { get; private set; }
 
-    /// <summary>The member that has the elements, after those around it and dots; empty before it came, and when the answer is the list itself.</summary>
+    /// <summary>
+    /// The member that has the elements, after those around it and dots; empty before it came, and when the answer is the list itself.
+    /// </summary>
     public string Name { get; private set; } = "";
 
     /// <summary>Whether the whole answer was read.</summary>
@@ -53,7 +55,8 @@ public sealed class AnswerReader(ImmutableArray<string> names)
 
     /// <summary>What was read of the answer without its elements, made whole where it is not yet: a JSON text with an empty list.</summary>
     public byte[] Frame => IsComplete
-        ? _frame.WrittenSpan.ToArray() : [.. _frame.WrittenSpan, .. _listDepth > 0 ? "]"u8 : default, .. Enumerable.Repeat((byte)'}', IsBare ? 0 : _memberDepth)];
+        ? _frame.WrittenSpan.ToArray() : [.. _frame.WrittenSpan, .. _listDepth > 0 ? "]"u8
+        : default, .. Enumerable.Repeat((byte)'}', IsBare ? 0 : _memberDepth)];
 
     /// <summary>Reads on.</summary>
     /// <param name="input">The next piece of the answer.</param>
@@ -103,7 +106,8 @@ public sealed class AnswerReader(ImmutableArray<string> names)
 
     private bool FollowOutside(ReadOnlySpan<byte> input, in JsonToken token, ref int copied)
     {
-        if (token.Kind == JsonTokenKind.Literal && !IsList && _tokens.Depth == _memberDepth && _isMember && !names.IsEmpty && token.Bytes[0] == 'n')
+        if (token.Kind == JsonTokenKind.Literal && !IsList && _tokens.Depth == _memberDepth && _isMember && !names.IsEmpty
+            && token.Bytes[0] == 'n')
         {
             // A list of nothing may be written as null.
             if (!token.IsHeld) Keep(input[copied..token.Start]);

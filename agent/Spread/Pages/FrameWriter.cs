@@ -83,7 +83,8 @@ internal sealed class FrameWriter(ListProfile lists, bool isByConvention)
 
     /// <summary>Whether a member or a header is named like the revision of a whole store. Each site counts its own.</summary>
     public static bool IsRevision(string name) => ListSigns.Plain(name) is var plain
-        && (plain is "rev" or "etag" or "updateseq" or "lastseq" or "resourceversion" || plain.EndsWith("revision", StringComparison.Ordinal));
+        && (plain is "rev" or "etag" or "updateseq" or "lastseq" or "resourceversion"
+            || plain.EndsWith("revision", StringComparison.Ordinal));
 
     // Writes the members that stand beside the elements, or beside an object around them, and ends their object.
     private void EndInner(JsonElement frame, int depth, List<FrameEdit> edits, IBufferWriter<byte> output)
@@ -92,7 +93,12 @@ internal sealed class FrameWriter(ListProfile lists, bool isByConvention)
         var own = edits.Where(edit => edit.Path.Length > depth && edit.Path.Take(depth).SequenceEqual(above))
             .Select(edit => edit with { Path = edit.Path[depth..] }).ToList();
         var written = new HashSet<string> { _place[depth] };
-        foreach (var member in above.Aggregate(frame, static (holder, name) => holder.GetProperty(name)).EnumerateObject())
+
+        // Of two members with one name, the elements have come from an object.
+        var holders = above.Aggregate<string, IEnumerable<JsonElement>>([frame], static (outer, name) => outer
+            .SelectMany(static holder => holder.EnumerateObject())
+            .Where(member => member.Name == name && member.Value.ValueKind == JsonValueKind.Object).Select(static member => member.Value));
+        foreach (var member in holders.SelectMany(static holder => holder.EnumerateObject()))
         {
             if (written.Add(member.Name)) WriteLate(member.Name, member.Value, own, output);
         }

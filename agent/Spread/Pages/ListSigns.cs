@@ -134,7 +134,8 @@ internal sealed class ListSigns
 
     /// <summary>The nested member that looks like the elements of a list, as a profile names it; empty for none.</summary>
     public string NestedIn(JsonElement frame) => frame.EnumerateObject()
-        .Select(outer => ListIn(outer.Value) is { } inner ? $"{outer.Name}.{inner}" : "").FirstOrDefault(static name => name.Length > 0, "");
+        .Select(outer => ListIn(outer.Value) is { } inner ? $"{outer.Name}.{inner}" : "")
+        .FirstOrDefault(static name => name.Length > 0, "");
 
     private bool HasList(JsonElement frame) => ListIn(frame) is not null;
 

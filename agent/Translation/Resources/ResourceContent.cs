@@ -54,7 +54,8 @@ internal sealed class ResourceContent
     /// <summary>The query with which a file is written, with its question mark; empty for none.</summary>
     public string FileQuery => IsJson || Item.Count == 0
         ? ""
-        : "?" + string.Join('&', Item.Select(static one => $"{Uri.EscapeDataString(one.Key)}={Uri.EscapeDataString(JsonTree.TextOf(one.Value))}"));
+        : "?" + string.Join(
+            '&', Item.Select(static one => $"{Uri.EscapeDataString(one.Key)}={Uri.EscapeDataString(JsonTree.TextOf(one.Value))}"));
 
     /// <summary>Whether the data below the item were read.</summary>
     public bool HasData => _hashes.Count > (IsJson ? 0 : 1);

@@ -83,7 +83,7 @@ dav() { exec radicale --config "" --server-hosts "$ip:$port" --storage-filesyste
 dns() {
     sqlite3 pdns.db </usr/share/pdns-backend-sqlite3/schema/schema.sqlite3.sql
     exec pdns_server --no-config --launch=gsqlite3 --gsqlite3-database="$PWD/pdns.db" --gsqlite3-pragma-synchronous=0 --socket-dir=. \
-        --guardian=no --daemon=no --disable-syslog --security-poll-suffix= --local-address="$ip" --local-port=5300 \
+        --gsqlite3-dnssec=yes --guardian=no --daemon=no --disable-syslog --security-poll-suffix= --local-address="$ip" --local-port=5300 \
         --api=yes --api-key=dns-secret --webserver-address="$ip" --webserver-port="$port" --webserver-allow-from=127.0.0.0/8
 }
 

@@ -23,6 +23,7 @@ public sealed class ListTarget : IFuzzTarget
         """{"items":null,"metadata":{}}"""u8.ToArray(),
         """ [ {"id":1} , "two" , [ ] ] """u8.ToArray(),
         """{"id":7,"lines":[1,2]}"""u8.ToArray(),
+        """{"a":[{"keys":[0]}],"data":{"x":{"keys":[0]},"keys":["a","b"],"y":1},"z":2}"""u8.ToArray(),
         """{"servers_links":[{"rel":"next"}],"servers":[{"id":"a"}]}"""u8.ToArray(),
     ];
 
@@ -32,6 +33,8 @@ public sealed class ListTarget : IFuzzTarget
     /// <inheritdoc/>
     public int Run(byte[] input)
     {
+        var nested = Read(input, input.Length, ["data.keys"]);
+        FuzzException.Equal(nested.ToString(), Read(input, 1, ["data.keys"]).ToString(), "a nested list, read byte by byte");
         var outcome = Run(input, ["items"]);
         return outcome * 5 + Run(input, []);
     }

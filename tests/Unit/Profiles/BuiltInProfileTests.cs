@@ -9,7 +9,9 @@ public class BuiltInProfileTests
     [Fact]
     public void Are_correct_and_laid_out_in_short_lines()
     {
-        Assert.Equal(["alertmanager", "gitea", "kubernetes", "oci-registry", "openstack", "rest"], BuiltInProfiles.Names.ToArray());
+        Assert.Equal(
+            ["alertmanager", "consul", "gitea", "kubernetes", "oci-registry", "openstack", "powerdns", "rabbitmq", "rest", "vault"],
+            BuiltInProfiles.Names.ToArray());
         foreach (var name in BuiltInProfiles.Names)
         {
             Assert.Equal(name, BuiltInProfiles.Find(name)?.Name);

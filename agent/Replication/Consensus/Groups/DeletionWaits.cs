@@ -56,7 +56,8 @@ internal sealed class DeletionWaits(GroupRunnerParts parts, GuardedState group, 
             : deletions;
     }
 
-    private bool KeepsOrder(OperationState state) => parts.Shared.Context.ResourceOf(state.Key, state.View.Resource) is { KeepsOrder: true };
+    private bool KeepsOrder(OperationState state) =>
+        parts.Shared.Context.ResourceOf(state.Key, state.View.Resource) is { KeepsOrder: true };
 
     // A retried operation is queued behind later ones, which may be waiting for the one at that index.
     private bool IsBehind(GroupState now, OperationState earlier, long index) => now.QueueOf(earlier.Key)

@@ -33,7 +33,7 @@ internal sealed class DeletionOrder(DecodedOperation operation)
         OutcomeKind.NotExecuted,
         503,
         $"{site} has not finished the earlier operation {earlier.Id}, and "
-        + $"{(earlier.Kind == OperationKind.Create && isCreate ? "a create in this collection" : "a deletion")} keeps its place in the order. "
+        + $"{(earlier.Kind == OperationKind.Create && isCreate ? "this create" : "a deletion")} keeps its place in the order. "
         + $"Repeat this later or at another site; 'cheops operations' at {site} tells why");
 
     /// <summary>Those of a protocol's unfinished earlier operations that come first, in their order.</summary>

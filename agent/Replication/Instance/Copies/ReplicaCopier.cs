@@ -257,7 +257,8 @@ internal sealed class ReplicaCopier(
     // What a PUT has made, and is not read as JSON, is put again byte for byte. Null for anything else.
     private BufferedResponse? FileOf(Original original) =>
         original is { Record.Method: "PUT", Content.IsJson: false, Read.Reply.Response: { } read } && ReplicaContents.IsBytes(read)
-        && context.ResourceOf(original.Record) is var kind and not { IsVerbatim: true } && (!original.IsNew || kind is { View.IsBase64: true })
+        && context.ResourceOf(original.Record) is var kind and not { IsVerbatim: true }
+        && (!original.IsNew || kind is { View.IsBase64: true })
             ? read
             : null;
 

@@ -57,15 +57,28 @@ internal sealed class DeclaredResults(TimeProvider time)
     }
 
     /// <summary>Whether the body of a successful response has one of the conditions of <c>refusedIf</c>.</summary>
-    public static bool IsRefusal(ResourceProfile kind, ReadOnlySpan<byte> body)
+    private static bool IsRefusal(ResourceProfile kind, ReadOnlySpan<byte> body)
     {
         if (kind.RefusedIf.IsEmpty) return false;
-        var (document, text) = (JsonTree.TryParse(body), Encoding.UTF8.GetString(body).Trim());
-        return kind.RefusedIf.Any(mark => mark.Field!.Text == Whole
-            ? text == mark.Value
-            : JsonTree.AllAt(document, mark.Field.Segments is [Whole, ..] ? mark.Field.Segments[1..] : mark.Field.Segments)
-                .Any(value => mark.Value is null ? IsSet(value) : JsonTree.TextOf(value) == mark.Value));
+        try
+        {
+            var (document, text) = (JsonTree.TryParse(body), Encoding.UTF8.GetString(body).Trim());
+            return kind.RefusedIf.Any(mark => mark.Field!.Segments switch
+            {
+                [Whole] => text == mark.Value,
+                [Whole, ..] path => Holds(mark, JsonTree.AllAt(document, path[1..])),
+                var path => Holds(mark, JsonTree.AllAt(document, path)),
+            });
+        }
+        catch (InvalidOperationException)
+        {
+            // A string has half of a surrogate pair. The check of the replica still shows what the change has done.
+            return false;
+        }
     }
+
+    private static bool Holds(RequestMark mark, IEnumerable<JsonNode> values) =>
+        values.Any(value => mark.Value is null ? IsSet(value) : JsonTree.TextOf(value) == mark.Value);
 
     // Null while the task runs.
     private static ServiceReply? Ended(TaskProfile task, ServiceReply reply, BufferedResponse shown)
@@ -74,8 +87,11 @@ internal sealed class DeclaredResults(TimeProvider time)
         if (task.Succeeded.Contains(status))
         {
             // Its Location is the task's, and not the resource's.
-            var headers = HeaderLines.Where(accepted.Headers.Span, static name => !name.Equals("Location", StringComparison.OrdinalIgnoreCase));
-            return accepted.Status == 202 ? reply with { Response = accepted with { Status = 200, Headers = headers, AsSent = accepted } } : reply;
+            var headers = HeaderLines.Where(
+                accepted.Headers.Span, static name => !name.Equals("Location", StringComparison.OrdinalIgnoreCase));
+            return accepted.Status == 202
+                ? reply with { Response = accepted with { Status = 200, Headers = headers, AsSent = accepted } }
+                : reply;
         }
 
         if (!task.Failed.Contains(status)) return null;

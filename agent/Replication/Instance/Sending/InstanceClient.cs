@@ -209,15 +209,19 @@ internal sealed class InstanceClient(
     private ValueTask<ServiceReply> AsDeclaredAsync(
         DecodedOperation operation, Caller caller, InstanceRequest request, ServiceReply reply, CancellationToken cancellation)
     {
-        if (request is { Method: "GET" or "HEAD" } or { IsDryRun: true } || !DeclaredResults.Apply(operation.ResourceProfile)) return new(reply);
+        if (request is { Method: "GET" or "HEAD" } or { IsDryRun: true } || !DeclaredResults.Apply(operation.ResourceProfile))
+            return new(reply);
         return new(_results.JudgeAsync(operation.ResourceProfile!, reply, ReadAsync, cancellation));
 
         // The request's own headers may have a credential whose name does not say so.
         Task<ServiceReply> ReadAsync(string target)
         {
-            var headers = HeaderLines.Where(request.Headers.Span, static name => !name.StartsWith("Content-", StringComparison.OrdinalIgnoreCase)
-                && !name.StartsWith("If-", StringComparison.OrdinalIgnoreCase) && !name.Contains("Method", StringComparison.OrdinalIgnoreCase));
-            var read = new InstanceRequest(request.Service, "GET", Encoding.ASCII.GetBytes(QueryCredentials.Add(target, caller.Query)), headers);
+            var headers = HeaderLines.Where(
+                request.Headers.Span, static name => !name.StartsWith("Content-", StringComparison.OrdinalIgnoreCase)
+                && !name.StartsWith("If-", StringComparison.OrdinalIgnoreCase)
+                && !name.Contains("Method", StringComparison.OrdinalIgnoreCase));
+            var read = new InstanceRequest(
+                request.Service, "GET", Encoding.ASCII.GetBytes(QueryCredentials.Add(target, caller.Query)), headers);
             return service.SendAsync(read with { AsFrontProxy = request.AsFrontProxy, TakesOutline = true }, cancellation);
         }
     }

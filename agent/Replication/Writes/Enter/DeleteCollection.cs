@@ -98,7 +98,9 @@ internal sealed class DeleteCollection(
     }
 
     private static string QueryOfMembers(WriteContext write) =>
-        write.Operation.Query is ['?', .. var query] && RequestMarks.AnyIn(write.Shape.Resource.ListsIf, query) ? "" : write.Operation.Query;
+        write.Operation.Query is ['?', .. var query] && RequestMarks.AnyIn(write.Shape.Resource.ListsIf, query)
+            ? ""
+            : write.Operation.Query;
 
     // Nothing is deleted here while the other sites could not follow.
     private async Task<Problem?> WhyNotNowAsync(WriteContext write)

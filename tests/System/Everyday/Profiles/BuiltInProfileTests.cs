@@ -20,12 +20,14 @@ public abstract class BuiltInProfileTests(EverydayServers servers, string servic
             TimeSpan.FromSeconds(30),
             () => $"{last}\n{Sites.Mesh.Logs()}");
 
-        async Task<string> ReadAsync(int site) => await Sites.DirectAsync(site, "GET", path) is { Status: 200 } item ? read(item) : "nothing";
+        async Task<string> ReadAsync(int site) =>
+            await Sites.DirectAsync(site, "GET", path) is { Status: 200 } item ? read(item) : "nothing";
     }
 
     private protected async Task<Answer> SendAsync(int site, string? scope, string method, string path, object? body = null)
     {
-        var answer = await Sites.SendAsync(site, scope, method, path, body is null ? null : body as string ?? JsonSerializer.Serialize(body));
+        var answer = await Sites.SendAsync(
+            site, scope, method, path, body is null ? null : body as string ?? JsonSerializer.Serialize(body));
         Assert.True(answer.Status < 300, $"{method} {path}: {answer.Status}: {answer.Body}");
         return answer;
     }
@@ -33,6 +35,7 @@ public abstract class BuiltInProfileTests(EverydayServers servers, string servic
     /// <summary>Makes a change at each site while the other site's agent is down.</summary>
     private protected async Task ApartAsync(Func<Task> atFirst, Func<Task> atSecond)
     {
+        await AllIsWellAsync();
         await Sites.Mesh[2].EndAsync();
         await atFirst();
         await Sites.Mesh[1].EndAsync();
@@ -49,7 +52,9 @@ public abstract class BuiltInProfileTests(EverydayServers servers, string servic
         await Wait.UntilAsync("no finding", async () => (last = await ReplicantsAsync("check")).ExitCode == 0, more: () => last!.All);
     }
 
-    /// <summary>Tries a script without a profile, and again with the lines of that run. The script has the agent in $A, and a name in $N.</summary>
+    /// <summary>
+    /// Tries a script without a profile, and again with the lines of that run. The script has the agent in $A, and a name in $N.
+    /// </summary>
     /// <returns>The profile of the first run.</returns>
     private protected async Task<string> SecondTryIsCleanAsync(string script)
     {

@@ -36,7 +36,8 @@ public sealed class ConsulProfileTests(ConsulServers servers) : BuiltInProfileTe
         await ShowsAsync(path, "5 won");
 
         var list = await SendAsync(1, scope, "GET", $"/v1/kv/{Name}/?recurse");
-        Assert.Equal(["a", "a/b", "own"], list.Json.EnumerateArray().Select(one => one.GetProperty("Key").GetString()![(Name.Length + 1)..]));
+        Assert.Equal(
+            ["a", "a/b", "own"], list.Json.EnumerateArray().Select(one => one.GetProperty("Key").GetString()![(Name.Length + 1)..]));
         Assert.False(list.Fields.ContainsKey("X-Consul-Index"));
 
         await ConsulAsync("delete", "-recurse", $"{Name}/a/");
@@ -46,7 +47,8 @@ public sealed class ConsulProfileTests(ConsulServers servers) : BuiltInProfileTe
         await ShowsAsync($"/v1/kv/{Name}/own", "0 shared");
         await SendAsync(1, scope, "DELETE", $"/v1/kv/{Name}?recurse");
         await BothShowAsync($"/v1/kv/{Name}?keys", static read => read.Body, "nothing");
-        await Harness.Wait.UntilAsync("no replicant is left", async () => !(await ReplicantsAsync()).Output.Contains(Name, StringComparison.Ordinal));
+        await Harness.Wait.UntilAsync(
+            "no replicant is left", async () => !(await ReplicantsAsync()).Output.Contains(Name, StringComparison.Ordinal));
     }
 
     [Fact]
@@ -63,7 +65,8 @@ public sealed class ConsulProfileTests(ConsulServers servers) : BuiltInProfileTe
     }
 
     private Task ShowsAsync(string path, string expected) => BothShowAsync(
-        path, static read => $"{read.Json[0].GetProperty("Flags")} {Encoding.UTF8.GetString(read.Json[0].GetProperty("Value").GetBytesFromBase64())}",
+        path, static read =>
+            $"{read.Json[0].GetProperty("Flags")} {Encoding.UTF8.GetString(read.Json[0].GetProperty("Value").GetBytesFromBase64())}",
         expected);
 
     private async Task ConsulAsync(params string[] arguments) =>

@@ -28,10 +28,12 @@ public sealed class PowerDnsProfileTests(DnsServers servers) : BuiltInProfileTes
         (await ReplicantsAsync("repair", Zone)).Succeeded();
         await ShowsAsync("www=10.0.0.1");
 
-        var signed = await Sites.SendAsync(1, $"Site1 {by} Site2", "POST", Zones, $$"""{"name":"s{{Name}}.org.","kind":"Native","dnssec":true}""");
-        Assert.Contains("a key of its own", signed.Body, StringComparison.Ordinal);
+        var signed = await Sites.SendAsync(
+            1, $"Site1 {by} Site2", "POST", Zones, $$"""{"name":"s{{Name}}.org.","kind":"Native","dnssec":true}""");
+        Assert.Contains("key of its own", signed.Body, StringComparison.Ordinal);
         var key = await SendAsync(1, null, "POST", $"{Zone}/cryptokeys", new { keytype = "csk", active = true });
-        await BothShowAsync($"{Zone}/cryptokeys", static read => string.Concat(read.Json.EnumerateArray().Select(DnsKey)), DnsKey(key.Json));
+        await BothShowAsync(
+            $"{Zone}/cryptokeys", static read => string.Concat(read.Json.EnumerateArray().Select(DnsKey)), DnsKey(key.Json));
         await AllIsWellAsync();
 
         static string DnsKey(global::System.Text.Json.JsonElement key) => key.GetProperty("dnskey").GetString()!;
@@ -55,7 +57,8 @@ public sealed class PowerDnsProfileTests(DnsServers servers) : BuiltInProfileTes
         Assert.Equal("no conflicts\n", (await Sites.Mesh[1].CheopsAsync("conflicts")).Output);
 
         await ApartAsync(
-            () => SendAsync(1, null, "PATCH", Zone, Order("www", "10.0.0.3")), () => SendAsync(2, null, "PATCH", Zone, Order("www", "10.0.0.4")));
+            () => SendAsync(1, null, "PATCH", Zone, Order("www", "10.0.0.3")), () =>
+                SendAsync(2, null, "PATCH", Zone, Order("www", "10.0.0.4")));
         await ShowsAsync("ftp=10.0.0.2 www=10.0.0.4");
         Assert.Contains("10.0.0.3", (await Sites.Mesh[1].CheopsAsync("conflicts", "-o", "json")).Output, StringComparison.Ordinal);
     }
@@ -64,9 +67,10 @@ public sealed class PowerDnsProfileTests(DnsServers servers) : BuiltInProfileTes
     public async Task ATryFindsItsOrdersAndItsKeys()
     {
         var profile = await SecondTryIsCleanAsync("""
-            c() { curl -s -o /dev/null -H 'X-API-Key: dns-secret' -H 'Content-Type: application/json' -X $1 $A/api/v1/servers/localhost/$2 -d "$3"; }
+            A=$A/api/v1/servers/localhost; R='"records":[{"content":"10.0.0.1"}]'
+            c() { curl -s -o /dev/null -H 'X-API-Key: dns-secret' -H 'Content-Type: application/json' -X $1 $A/$2 -d "$3"; }
             c POST zones '{"name":"'$N'.org.","kind":"Native","nameservers":["ns.example.org."]}'
-            c PATCH zones/$N.org. '{"rrsets":[{"name":"w.'$N'.org.","type":"A","ttl":9,"changetype":"REPLACE","records":[{"content":"10.0.0.1"}]}]}'
+            c PATCH zones/$N.org. '{"rrsets":[{"name":"w.'$N'.org.","type":"A","ttl":9,"changetype":"REPLACE",'$R'}]}'
             c PATCH zones/$N.org. '{"rrsets":[{"name":"w.'$N'.org.","type":"A","changetype":"DELETE"}]}'
             c POST tsigkeys '{"name":"'$N'","algorithm":"hmac-sha256"}'
             """);
@@ -99,7 +103,8 @@ public sealed class PowerDnsProfileTests(DnsServers servers) : BuiltInProfileTes
 
     private Task ShowsAsync(string hosts) => BothShowAsync(
         Zone,
-        static zone => string.Join(' ', zone.Json.GetProperty("rrsets").EnumerateArray().Where(static set => set.GetProperty("type").GetString() == "A")
+        static zone => string.Join(
+            ' ', zone.Json.GetProperty("rrsets").EnumerateArray().Where(static set => set.GetProperty("type").GetString() == "A")
             .Select(static set => $"{set.GetProperty("name").GetString()![..3]}={set.GetProperty("records")[0].GetProperty("content")}")
             .Order(StringComparer.Ordinal)),
         hosts);

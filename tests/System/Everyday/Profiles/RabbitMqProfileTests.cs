@@ -49,7 +49,8 @@ public sealed class RabbitMqProfileTests(BrokerServers servers) : BuiltInProfile
         await ApartAsync(
             () => SendAsync(1, null, "PUT", path, new { password = "first", tags = "monitoring" }),
             () => SendAsync(2, null, "PUT", path, new { password = "second", tags = "management" }));
-        await Wait.UntilAsync("both take the password", async () => await SignsInAsync(1, "second") && await SignsInAsync(2, "second"), more: Sites.Mesh.Logs);
+        await Wait.UntilAsync("both take the password", async () => await SignsInAsync(1, "second")
+            && await SignsInAsync(2, "second"), more: Sites.Mesh.Logs);
         await AllIsWellAsync();
 
         static string Tags(Answer user) => user.Json.GetProperty("tags").GetRawText();
