@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Api;
-using Cheops.Agent.Replication.Admin;
 using Cheops.Proto.Scopes;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
@@ -24,7 +23,7 @@ internal sealed class TriesApi(string site, Tries tries, TimeProvider time) : IA
     {
         (HttpMethod.Post, _) when !request.MayChange => ApiAnswer.Failure(
             site, 403, "not-from-elsewhere", "Changes are made on the machine itself", $"run the command at {site}"),
-        (HttpMethod.Post, [""]) => Begin(request.Parameter("scope")),
+        (HttpMethod.Post, [""]) => Begin(request.Query.GetValueOrDefault("scope", "")),
         (HttpMethod.Post, ["", var id]) when tries.Find(id) is { } run => ApiAnswer.Json(200, run.Take()),
         (HttpMethod.Post, ["", var id, "end"]) when tries.Find(id) is { } run => await EndAsync(run),
         (HttpMethod.Post, ["", _] or ["", _, "end"]) => ApiAnswer.Failure(

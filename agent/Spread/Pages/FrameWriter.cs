@@ -83,7 +83,7 @@ internal sealed class FrameWriter(ListProfile lists, bool isByConvention)
 
     /// <summary>Whether a member or a header is named like the revision of a whole store. Each site counts its own.</summary>
     public static bool IsRevision(string name) => ListSigns.Plain(name) is var plain
-        && (plain is "rev" or "etag" or "updateseq" or "lastseq" or "resourceversion"
+        && (plain is "rev" or "etag" or "updateseq" or "lastseq"
             || plain.EndsWith("revision", StringComparison.Ordinal));
 
     // Writes the members that stand beside the elements, or beside an object around them, and ends their object.

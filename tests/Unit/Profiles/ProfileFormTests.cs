@@ -36,7 +36,7 @@ public class ProfileFormTests
     [InlineData("consul", "keys", """[{"Value":"aGk="}]""", "hi")]
     [InlineData("consul", "keys", """[{"Value":null}]""", "")]
     [InlineData("consul", "keys", """[{"Value":"aGk="},{"Value":"aGk="}]""", null)]
-    [InlineData("consul", "keys", """[{"Value":"no base64"}]""", null)]
+    [InlineData("consul", "keys", """[{"Value":"no!"}]""", null)]
     public void A_read_becomes_the_body_that_writes_it(string service, string kind, string read, string? written)
     {
         var body = BuiltInProfiles.Find(service)!.Services[service].Resources[kind].View!.Of(Encoding.UTF8.GetBytes(read));

@@ -4,6 +4,7 @@ using static Cheops.Tests.Unit.Replication.PairOfSites;
 namespace Cheops.Tests.Unit.Replication;
 
 /// <summary>What a profile says of responses: a failure inside a success, a task, and a collection whose order matters.</summary>
+[InSimulatedTime]
 public class DeclaredResultTests
 {
     private const string WithTask = """
