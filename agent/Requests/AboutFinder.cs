@@ -31,6 +31,11 @@ internal static class AboutFinder
         return true;
     }
 
+    /// <summary>Finds the request's resource, by its body if need be.</summary>
+    /// <returns>False when the request has ended.</returns>
+    public static ValueTask<bool> FindAsync(Exchange exchange, ServiceProfile profile) =>
+        !MayApply(profile) || TryFind(exchange, profile) ? new(true) : ReadAsync(exchange, profile);
+
     /// <summary>Sets <see cref="Exchange.About"/> by the request's body.</summary>
     /// <returns>False when the request has ended.</returns>
     public static async ValueTask<bool> ReadAsync(Exchange exchange, ServiceProfile profile)

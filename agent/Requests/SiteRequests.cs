@@ -64,7 +64,7 @@ internal sealed class SiteRequests(
         try
         {
             if (replicants.Hold is { IsOver: false } hold) await hold.PassAsync(exchange);
-            if (!AboutFinder.TryFind(exchange, profile) && !await AboutFinder.ReadAsync(exchange, profile)) return;
+            if (!await AboutFinder.FindAsync(exchange, profile)) return;
             if (!await replicants.IsKnownAsync(exchange, opening.Service)) return;
             var request = new PlannedRequest
             {
