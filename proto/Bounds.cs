@@ -206,6 +206,9 @@ public static class Bounds
     /// <summary>Most characters of the sites that a request has passed, with their signatures: at least six of them.</summary>
     public const int ViaLengthMax = 1024;
 
+    /// <summary>Characters of a user's name as it travels between sites, with the sites that it has passed and their signatures.</summary>
+    public const int NamedUserLengthMax = 2048;
+
     /// <summary>Pause before nats-server is started again, at first.</summary>
     public const int NatsRestartPauseMinMs = 200;
 

@@ -78,6 +78,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
         _profiles = ProfileLoader.Load(_settings.Profiles, out var mistakes);
         if (!mistakes.IsEmpty) throw new IOException(string.Join("; ", mistakes.Select(mistake => mistake.ToString())));
 
+        var policy = _settings.Policy with { StandIns = StandInSettings.Read(_settings, _profiles) };
         _deadlines = new Deadlines(context.Time);
         _connectors = _settings.Services.ToFrozenDictionary(service => service.Name, service => new ServiceConnector(service));
         _services = _settings.Services.ToFrozenDictionary(
@@ -98,7 +99,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
         _mesh = new NatsMesh(meshOptions with { Peers = _named.Taken }, context.Time, MeshLine);
         _named.Show(_mesh.Node);
         _mesh.Node.IsProven = site => !_named.IsUnproven(site);
-        _mesh.Node.SetPolicy(_settings.Policy);
+        _mesh.Node.SetPolicy(policy);
         _workflows = new WorkflowTable(context.Time, WorkflowIds.Next, _profiles);
         var sweep = TimeSpan.FromMilliseconds(WorkflowSweepMs);
         _workflowSweep = context.Time.CreateTimer(static table => ((WorkflowTable)table!).Sweep(), _workflows, sweep, sweep);
@@ -235,7 +236,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
         _credentials.Files = SiteCredentials.FilesOf(settings);
 
         // A narrowing must not wait for the restart that another change needs.
-        _mesh.Node.SetPolicy(settings.Policy);
+        _mesh.Node.SetPolicy(ReloadPolicy(settings));
         _listeners.EndWhatIsNotAllowed();
         var known = Sites.Select(static site => site.Name).Concat(settings.Mesh.Peers.Select(static peer => peer.Site));
         if (string.Join(", ", settings.Policy.Named.Except(known)) is { Length: > 0 } unknown)
@@ -245,6 +246,20 @@ public sealed partial class Agent : IAgent, IAgentStatus
         await _membership.ChangeMeshAsync(async () =>
             _settings = await ReloadMeshAsync(before, fixedOnes.IsEmpty ? settings : before with { LogLevel = settings.LogLevel }));
         _health.Load(_settings);
+    }
+
+    // The file of stand-ins may have changed since the settings were checked.
+    private SitePolicy ReloadPolicy(AgentSettings settings)
+    {
+        try
+        {
+            return settings.Policy with { StandIns = StandInSettings.Read(settings, _profiles) };
+        }
+        catch (IOException e)
+        {
+            Warn($"{e.Message}; the stand-ins stay as they were");
+            return settings.Policy with { StandIns = _mesh.Node.Policy.StandIns };
+        }
     }
 
     // Where a default scope names a site that is not linked yet, creates must be refused.

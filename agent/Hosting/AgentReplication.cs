@@ -113,6 +113,8 @@ internal sealed class AgentReplication(
             Seal = _seal,
             SiteKeys = new SiteKeys(context.Data.Read("sites.keys"), text => context.Data.Keep("sites.keys", text), warn),
             SiteVersions = new SiteKeys(context.Data.Read("sites.versions"), text => context.Data.Keep("sites.versions", text), warn, "what other sites' agents understand"),
+            SiteUsers = new SiteKeys(
+                context.Data.Read("sites.users"), text => context.Data.Keep("sites.users", text), warn, "which sites have CHEOPS_USERS"),
             Deadlines = deadlines,
             Time = context.Time,
             Random = RandomNumberGenerator.Fill,

@@ -129,7 +129,10 @@ internal static class RequestComposition
             Collaborations = collaborations,
             OfSites = new SiteRequests(
                 parts.Site, parts.Mesh, parts.Profiles, scopes, parts.Workflows, replicants, planner, collaborations,
-                [.. parts.Offered, .. receivers, .. parts.Replication?.Services ?? []]),
+                [.. parts.Offered, .. receivers, .. parts.Replication?.Services ?? []])
+            {
+                Names = siteClient.Names,
+            },
         });
     }
 
@@ -140,6 +143,7 @@ internal static class RequestComposition
             Documents = parts.Replication?.Documents,
             Passing = parts.Replication?.Checking.Passing,
             Sees = parts.Mirroring?.Refresher,
+            Names = parts.Replication?.UserNames,
             Users = parts.Replication?.ForeignUsers ?? new ForeignUsers(parts.Site, parts.Mesh, signer: null),
         };
 }

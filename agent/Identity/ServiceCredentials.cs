@@ -150,17 +150,28 @@ internal static class CredentialFile
     public static string Read(string file, ImmutableArray<ICredentialFormat> formats, out ServiceCredential? credential)
     {
         credential = null;
+        if (ReadText(file, Bounds.CredentialSizeMax, out var mistake) is not { } text) return mistake;
+        return ServiceCredential.TryParse(text, formats, out credential, out mistake) ? "" : $"{file}: {mistake}";
+    }
+
+    /// <summary>The text of a file with secrets; null when <paramref name="mistake"/> says why it cannot be used.</summary>
+    public static string? ReadText(string file, int sizeMax, out string mistake)
+    {
         try
         {
-            if (!File.Exists(file)) return $"{Shown.Of(file)} does not exist";
-            if ((File.GetUnixFileMode(file) & Others) != 0)
-                return $"{file} holds a secret, and others than its owner may use it: {Shell.Command("chmod 600", Shell.File(file))}";
-            if (WrittenFile.ReadText(file, Bounds.CredentialSizeMax) is not { } text) return $"{file} is larger than {Bounds.CredentialSizeMax} bytes";
-            return ServiceCredential.TryParse(text, formats, out credential, out var mistake) ? "" : $"{file}: {mistake}";
+            mistake = !File.Exists(file) ? $"{Shown.Of(file)} does not exist"
+                : (File.GetUnixFileMode(file) & Others) != 0
+                ? $"{file} holds a secret, and others than its owner may use it: {Shell.Command("chmod 600", Shell.File(file))}"
+                : "";
+            if (mistake.Length > 0) return null;
+            var text = WrittenFile.ReadText(file, sizeMax);
+            if (text is null) mistake = $"{file} is larger than {sizeMax} bytes";
+            return text;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return $"{file} cannot be read: {e.Message}";
+            mistake = $"{file} cannot be read: {e.Message}";
+            return null;
         }
     }
 }

@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using System.Globalization;
 using System.IO.Pipelines;
 using Cheops.Agent.Applications;
+using Cheops.Agent.Mesh;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Tracing;
 using Cheops.Agent.Transport;
@@ -139,6 +140,9 @@ public sealed class Exchange : ITimed, IInputOwner
     /// <summary>The client, once it has signed in a connection instead of a request.</summary>
     internal SignedInClient? SignedIn { get; private set; }
 
+    /// <summary>What this site's service says of the request's user; null unless a site with <c>CHEOPS_USERS</c> has needed it.</summary>
+    internal Task<(NamedUser? User, Problem? Problem)>? Naming { get; set; }
+
     internal Func<bool> IsDraining { get; }
 
     /// <summary>Time-outs of what is done for the request.</summary>
@@ -163,7 +167,7 @@ public sealed class Exchange : ITimed, IInputOwner
         _rootedTarget = [];
         _targetStart = 0;
         _match = default;
-        (About, AsksForJson) = (null, false);
+        (About, AsksForJson, Naming) = (null, false, null);
         _underWay = null;
         _beside = [];
         AnswerStarted = false;
@@ -463,6 +467,11 @@ public sealed class Exchange : ITimed, IInputOwner
         if (Request.Method != Proto.Http.HttpMethod.Head) Output.Write(body);
     }
 
+    // The agent's own response may have the headers of one that a stand-in has got.
+    private ReadOnlySpan<byte> WithoutStandIn(ReadOnlySpan<byte> lines) => Origin.Link?.StandIn is { } standIn
+        ? HeaderLines.Where(lines, name => !standIn.Revealing.Contains(name, StringComparer.OrdinalIgnoreCase))
+        : lines;
+
     // Without a size, the body comes in chunks, or to the end of the connection.
     private void WriteOwnHead(int status, string mediaType, long? size, FieldLines? fields)
     {
@@ -471,7 +480,7 @@ public sealed class Exchange : ITimed, IInputOwner
         AdmitIfSuccess();
         if (!BodyIsRead || IsDraining()) _closeAfter = true;
         var added = ResponseEdits.Added;
-        if (fields is not null) added.AddEncoded(fields.Written);
+        if (fields is not null) added.AddEncoded(WithoutStandIn(fields.Written));
         Links?.EditHead(status, null, ResponseEdits);
         added.AddEncoded(_context.SiteLine);
         added.AddEncoded(_context.Date.Now);

@@ -79,6 +79,9 @@ public sealed record StreamOpening
 
     /// <summary>The sites that the request has passed (<see cref="Mesh.Via"/>); empty where the link says all.</summary>
     public string Via { get; init; } = "";
+
+    /// <summary>The text of a <see cref="NamedUser"/>, sent in the place of a credential; empty where the request has its own.</summary>
+    public string Named { get; init; } = "";
 }
 
 /// <summary>The workflow that a forwarded request belongs to, so that its sub-requests keep their scope at the other site.</summary>
@@ -97,6 +100,9 @@ public sealed record InboundStream(string FromSite, StreamOpening Opening, Chann
 
     /// <summary>Whether its request is still allowed, after the settings have changed; null before it was judged.</summary>
     public Func<bool>? IsStillAllowed { get; set; }
+
+    /// <summary>The credential with which the opening's service gets the request; null unless its named user was admitted.</summary>
+    public StandIn? StandIn { get; set; }
 }
 
 /// <summary>How a site is known at one moment.</summary>
@@ -164,6 +170,9 @@ public sealed record SiteStatus
 
     /// <summary>The public key for which credentials are sealed to the site, in Base64; empty when it was not heard.</summary>
     public string SealingKey { get; init; } = "";
+
+    /// <summary>The services for which it has <c>CHEOPS_USERS</c>, with commas between. It tells them with its key.</summary>
+    public string UserServices { get; init; } = "";
 
     /// <summary>Whether it said that it holds replicas.</summary>
     public bool HoldsReplicants { get; init; }

@@ -25,6 +25,12 @@ public sealed record SitePolicy
     /// <summary>The sites whose invitations and removals count here; null for those that may write to every service.</summary>
     public IReadOnlyCollection<string>? Admins { get; init; }
 
+    /// <summary>The services with <c>CHEOPS_USERS</c>, and what their files have.</summary>
+    public ImmutableDictionary<string, StandInTable> StandIns { get; init; } = ImmutableDictionary<string, StandInTable>.Empty;
+
+    /// <summary>The services of <see cref="StandIns"/>, as heartbeats carry them.</summary>
+    public string UserServices => StandIns.IsEmpty ? "" : string.Join(',', StandIns.Keys.Order(StringComparer.Ordinal));
+
     /// <summary>Whether some site may do less than write.</summary>
     public bool Narrows => Rules is not null || !ServiceRules.IsEmpty;
 

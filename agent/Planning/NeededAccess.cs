@@ -28,7 +28,10 @@ internal static class NeededAccess
     }
 
     /// <summary>The same of its target.</summary>
-    public static string? WhyNoRead(this ServiceProfile profile, ReadOnlySpan<byte> target)
+    public static string? WhyNoRead(this ServiceProfile profile, ReadOnlySpan<byte> target) =>
+        WhyMayGiveAccess(profile, target) ?? (HasAny(profile.Confidential.AsSpan(), target) ? "confidential data" : null);
+
+    private static string? WhyMayGiveAccess(ServiceProfile profile, ReadOnlySpan<byte> target)
     {
         var query = Uri.UnescapeDataString(Encoding.UTF8.GetString(TargetParts.QueryOf(target)));
         if (query.Split('?', '&', ';').Any(static parameter => parameter.StartsWith("_method=", StringComparison.OrdinalIgnoreCase)))
@@ -50,6 +53,25 @@ internal static class NeededAccess
         var match = profile.Paths.Match(path);
         var isKnown = match.Kind is PathKind.Collection or PathKind.Item or PathKind.Action && !path.Contains((byte)'%');
         return (isKnown ? SegmentsOf(match.Action) : segments).Contains("proxy") ? "a proxy" : null;
+    }
+
+    /// <summary>What in a target may give a client the credential of its stand-in, for a person; null for nothing.</summary>
+    public static string? WhyNoStandIn(this ServiceProfile profile, ReadOnlySpan<byte> target) =>
+        profile.Whoami is { } whoami && HasAny([whoami.Path], target) ? "whoami" : WhyMayGiveAccess(profile, target);
+
+    // The service may be mounted below a prefix.
+    private static bool HasAny(ReadOnlySpan<SitePath> paths, ReadOnlySpan<byte> target)
+    {
+        var segments = paths.IsEmpty ? [] : SegmentsOf(TargetParts.PathOf(target));
+        for (var at = 0; at < segments.Length; at++)
+        {
+            foreach (var path in paths)
+            {
+                if (Names(path, segments.AsSpan(at))) return true;
+            }
+        }
+
+        return false;
     }
 
     /// <summary>

@@ -38,6 +38,9 @@ public sealed record ServiceProfile
     /// <summary>The schemes of <c>Authorization</c> whose credentials each site issues for itself.</summary>
     public ImmutableArray<string> SiteTokens { get; init; } = [];
 
+    /// <summary>Where it tells whose a credential is, which <c>CHEOPS_USERS</c> needs; null when that is not known.</summary>
+    public WhoamiProfile? Whoami { get; init; }
+
     /// <summary>The form in which its clients read errors.</summary>
     public IErrorFormat Errors { get; init; } = ProblemErrors.Instance;
 
@@ -85,6 +88,9 @@ public sealed record ServiceProfile
 
     /// <summary>The paths whose reads show credentials. A site that may only read is refused them.</summary>
     public ImmutableArray<SitePath> Credentials { get; init; } = [];
+
+    /// <summary>The paths with secrets that give no access to the service. They count as credentials, but stand-ins reach them.</summary>
+    public ImmutableArray<SitePath> Confidential { get; init; } = [];
 
     /// <summary>Its kinds of resource, by name.</summary>
     public FrozenDictionary<string, ResourceProfile> Resources { get; init; } = FrozenDictionary<string, ResourceProfile>.Empty;

@@ -136,12 +136,27 @@ public sealed class ProfileReader
             OfEverySite = document.Has("ofEverySite")
                 ? document.Each("ofEverySite", SitePath.Parse, "a path such as /apis/{group}, or /openapi/* with all below it") : defaults.OfEverySite,
         };
+        service = WithStandIns(service, document, defaults);
         if (!isDefaults && service is { Identity: IdentityRule.FrontProxy, FrontProxy: null })
             document.Mistake(document.PathOf("identity"), "the application of this profile's name has no front proxy");
         if (!isDefaults)
             service = ReadResources(service, document);
         UploadProfile.Check(service, document);
         document.Done();
+        return service;
+    }
+
+    private static ServiceProfile WithStandIns(ServiceProfile service, ProfileObject document, ServiceProfile defaults)
+    {
+        service = service with
+        {
+            Confidential = document.Has("confidential")
+                ? document.Each("confidential", SitePath.Parse, "a path such as /v1/notes/{id}, or /v1/notes/* with all below it")
+                : defaults.Confidential,
+        };
+        var whoami = WhoamiProfile.Read(document);
+        if (service.Identity != IdentityRule.FrontProxy) return service with { Whoami = whoami ?? defaults.Whoami };
+        if (whoami is not null) document.Mistake(document.PathOf("whoami"), "with the identity frontProxy, the agent asserts users itself");
         return service;
     }
 

@@ -76,7 +76,8 @@ internal sealed class SiteReplication : IAsyncDisposable
         Ids = new IdTranslation(Index.Store);
         var workflows = parts.Workflows is null ? null : new OperationWorkflows(context, parts.Workflows, parts.Loans);
         var instance = new LocalInstance(
-            context, parts.Service, Ids, parts.Seal, parts.Credentials, parts.Random, parts.SiteKeys, workflows, Index.Store.Reliances);
+            context, parts.Service, Ids, parts.Seal, parts.Credentials, parts.Random, parts.SiteKeys, workflows, Index.Store.Reliances,
+            parts.SiteUsers);
         var requests = new RequestBuilder(context, parts.Blobs, instance.Ids, new OwnerTranslator(parts.Site, Index));
         var sender = new DirectSender(context, instance.Client, requests, parts.Journal);
         var differences = new DifferenceParts(context, groups, Index, instance, requests, sender);
@@ -87,7 +88,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         var probe = new ReplicaProbe(context, new ReplicaComparer(context, groups, Index, instance, variants));
         var dryRuns = new DryRuns(context, instance, sender);
         var names = new NameConflictCheck(context, Index, instance.Reader, instance.Ids);
-        var preflight = new Preflight(context, groups, dryRuns, names, instance.References, instance.Client, variants);
+        var preflight = new Preflight(context, groups, dryRuns, names, instance.References, instance.Client, instance.StandIns, variants);
 
         // Ordering.
         var (silent, versions) = (new SilentSites(parts.Mesh, parts.Time), new PeerVersions(parts.Mesh, parts.SiteVersions));
@@ -149,7 +150,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         Services =
         [
             parts.Blobs, _locator, preflight, probe, waits, loans, driver.Calls, differenceCalls, .. Protocol.Services, .. Merging.Services,
-            new SiteReporter(context, groups, versions), .. Checking.Services,
+            new SiteReporter(context, groups, versions), context.RefusedUsers, .. Checking.Services,
         ];
 
         // Status and commands.
@@ -225,7 +226,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             silent.Tick,
             deletions.Tick,
             retrier.Tick,
-            new NeedArrivals(context, groups, Index, changes, needs).Tick,
+            new NeedArrivals(context, groups, Index, changes, needs, instance.Origins).Tick,
             waits.Watch.Tick,
             loans.Tick,
             AtRisk.Tick,
@@ -251,6 +252,9 @@ internal sealed class SiteReplication : IAsyncDisposable
 
     /// <summary>Names other sites' users, with this site's key.</summary>
     public ForeignUsers ForeignUsers => _writes.Instance.Users;
+
+    /// <summary>Names users to the sites with <c>CHEOPS_USERS</c>, and admits theirs.</summary>
+    public IUserNames UserNames => _writes.Instance.Naming;
 
     public IReplicants Replicants { get; }
 

@@ -48,6 +48,9 @@ internal sealed class SiteReplicationParts
     /// <summary>The stored versions of entries that other sites' agents read.</summary>
     public SiteKeys SiteVersions { get; init; } = SiteKeys.InMemory();
 
+    /// <summary>The stored services for which other sites have <c>CHEOPS_USERS</c>.</summary>
+    public SiteKeys SiteUsers { get; init; } = SiteKeys.InMemory();
+
     /// <summary>This site's own credentials for its services.</summary>
     public IServiceCredentials Credentials { get; init; } = NoServiceCredentials.Instance;
 

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Cheops.Agent.Calls;
+using Cheops.Agent.Calls.Headers;
 using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Interception;
@@ -34,9 +35,18 @@ internal sealed class OneSite(SiteClient siteClient, TokenUsers tokens) : IColla
     {
         using var refusal = new OwnedCall(call);
         var isUser = isKnown || await IsAcceptedHereAsync(exchange, profile);
+        if (!isUser) WarnOfCredential(exchange, at);
         return isUser ? new Call(exchange, RequestProblems.UserNotTaken(at, isKnown)) : refusal.Take();
     }
 
+    private void WarnOfCredential(Exchange exchange, string at)
+    {
+        if (HeaderLines.Names(BufferedResponse.HeadersOf(exchange.Request, removed: 0).Span).Any(CredentialNames.Has))
+            exchange.ResponseEdits.Added.Add("Warning"u8, WarningHeader.Of(siteClient.Site, UserProblems.UnknownAt(at, 401)));
+    }
+
     private Task<bool> IsAcceptedHereAsync(Exchange exchange, ServiceProfile profile) =>
-        tokens.IsAcceptedAsync(profile.Rules.Identity, exchange.Request, CancellationToken.None);
+        exchange.Naming is { IsCompletedSuccessfully: true, Result.User: not null }
+            ? Task.FromResult(true)
+            : tokens.IsAcceptedAsync(profile.Rules.Identity, exchange.Request, CancellationToken.None);
 }

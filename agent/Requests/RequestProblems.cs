@@ -1,4 +1,6 @@
+using Cheops.Agent.Calls;
 using Cheops.Agent.Interception;
+using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Settings;
 using Cheops.Proto;
@@ -128,15 +130,10 @@ internal static class RequestProblems
         RetrySafe = true,
     };
 
-    public static Problem UserNotTaken(string site, bool isAsserted) => new()
-    {
-        Kind = "user-not-taken",
-        Title = "The other site does not take the user",
-        Status = 403,
-        Detail = $"the service at {site} answers 401, though the user is known here: does it {(isAsserted ? "trust the certificate by which its agent says who asks" : "share users and token keys with this site")}?",
-        Stage = Stage.Forward,
-        RetrySafe = true,
-    };
+    public static Problem UserNotTaken(string site, bool isAsserted) => UserProblems.NotTaken(
+        $"the service at {site} answers 401, though the user is known here: does it " + (isAsserted
+            ? "trust the certificate by which its agent says who asks?"
+            : $"share users and token keys with this site, or has {StandIn.Variable} there a valid credential for the user?"));
 
     public static Problem IdentityUnknown(string detail) => new()
     {

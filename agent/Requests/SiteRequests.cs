@@ -40,6 +40,9 @@ internal sealed class SiteRequests(
     private readonly FrozenDictionary<string, IAgentService> _offered = offered.ToFrozenDictionary(service => service.Name);
     private readonly SitePlan _here = new(site, IsLocal: true);
 
+    /// <summary>Admits the users that other sites name; null at an agent that has no other sites.</summary>
+    public IUserNames? Names { get; init; }
+
     /// <summary>Carries one out and answers it.</summary>
     public ValueTask HandleAsync(Exchange exchange, InboundStream link) =>
         _offered.TryGetValue(link.Opening.Service, out var service) ? service.ServeAsync(exchange) : HandleForServiceAsync(exchange, link);
@@ -54,7 +57,7 @@ internal sealed class SiteRequests(
         if (opening.Compressed && profile.MayHoldCredentials(exchange.Target)) CompressedTransport.KeepPlain(link.Channel);
         var (workflow, problem) = WhyNotAllowed(exchange, link, profile) is { } reason
             ? (null, CallProblems.NotAllowed(reason))
-            : Adopt(exchange, link, profile);
+            : Admit(exchange, link, profile);
         if (problem is not null)
         {
             await exchange.RespondAsync(problem);
@@ -141,6 +144,15 @@ internal sealed class SiteRequests(
         if (isRead) replicants.Tell(exchange, replicant);
         else if (isChange && !isStrong && replicant.Sites.Length > 1) exchange.ForAdmitted.Add("Warning"u8, WarningHeader.Of(site, $"{replicant.MetaId} is at {string.Join(" & ", replicant.Sites)}, and this request is for {site} alone: name all of them in the scope, or the sites differ"));
         return isStrong;
+    }
+
+    // A named user's request has no credential, and must not pass for an anonymous one.
+    private (Workflow? Workflow, Problem? Problem) Admit(Exchange exchange, InboundStream link, ServiceProfile profile)
+    {
+        var refusal = link.Opening.Named.Length == 0 ? null
+            : Names is null ? UserProblems.NotTaken($"{site} has no {StandIn.Variable}")
+            : Names.Admit(exchange, link, profile);
+        return refusal is null ? Adopt(exchange, link, profile) : (null, refusal);
     }
 
     private (Workflow? Workflow, Problem? Problem) Adopt(Exchange exchange, InboundStream link, ServiceProfile profile)

@@ -103,6 +103,9 @@ public sealed record ServiceSettings
 
     /// <summary>The file of this site's own credential for it (<c>CHEOPS_SERVICE_CREDENTIAL</c>); null for none.</summary>
     public string? CredentialFile { get; init; }
+
+    /// <summary>The variable that gives it stand-ins (<c>CHEOPS_USERS</c>, perhaps with a suffix), and its file; null for none.</summary>
+    public (string Variable, string? File) Users { get; init; }
 }
 
 /// <summary>Where a service instance is.</summary>

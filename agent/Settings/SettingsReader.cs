@@ -309,6 +309,7 @@ public sealed class SettingsReader
             DefaultScopes = ReadDefaultScopes(service.Name),
             Drift = ReadDrift(service.Name),
             CredentialFile = ForService(Variables.ServiceCredential, service.Name).Value,
+            Users = ForService(Variables.Users, service.Name),
             UpstreamTls = new UpstreamTlsSettings { CaFile = ca.Value, CertificateFile = upstreamCert.Value, KeyFile = upstreamKey.Value },
         };
     }

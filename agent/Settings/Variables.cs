@@ -30,6 +30,7 @@ public static class Variables
     internal const string Admit = "CHEOPS_ADMIT";
     internal const string Allow = Grant.Variable;
     internal const string ForeignUsers = "CHEOPS_FOREIGN_USERS";
+    internal const string Users = StandIn.Variable;
     internal const string Admins = "CHEOPS_ADMINS";
     internal const string Proof = "CHEOPS_PROOF";
     internal const string Relay = "CHEOPS_RELAY";
@@ -61,7 +62,7 @@ public static class Variables
     public static ImmutableArray<string> PerService { get; } =
     [
         TlsCert, TlsKey, TlsClientCa, UpstreamCa, UpstreamCert, UpstreamKey, ServiceCredential, PathScopes, DefaultScopes, ScopedListeners,
-        Allow, ForeignUsers, Admins, Drift,
+        Allow, ForeignUsers, Users, Admins, Drift,
     ];
 
     /// <summary>All of them, in the order in which people are told of them.</summary>

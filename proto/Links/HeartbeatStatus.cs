@@ -89,6 +89,9 @@ public sealed record HeartbeatStatus
     /// <summary>What the sender allows third sites; empty when all may write, or the receiver may not.</summary>
     public string Rules { get; init; } = "";
 
+    /// <summary>The services for which the sender wants users' names, and no credentials, with commas between.</summary>
+    public string UserServices { get; init; } = "";
+
     /// <summary>Round-trip times to other sites in microseconds.</summary>
     public ImmutableDictionary<string, long> RoundTrips { get; init; } = ImmutableDictionary<string, long>.Empty;
 
@@ -125,6 +128,7 @@ public sealed record HeartbeatStatus
         if (!Troubles.IsEmpty) WriteMembers(json, "troubles", Troubles);
         if (!Allows.IsEmpty) WriteMembers(json, "allows", Allows);
         if (Rules.Length is > 0 and <= HeartbeatRulesLengthMax) json.WriteString("rules", Rules);
+        WriteUserServices(json);
         json.WriteStartObject("roundTrips");
         foreach (var (name, microseconds) in RoundTrips) json.WriteNumber(name, microseconds);
         json.WriteEndObject();
@@ -149,6 +153,16 @@ public sealed record HeartbeatStatus
         Echo = (BinaryPrimitives.ReadUInt64LittleEndian(brief) >> 8) & 0xFF_FFFF_FFFF,
         HeldMicroseconds = BinaryPrimitives.ReadUInt32LittleEndian(brief[6..]),
     };
+
+    private void WriteUserServices(Utf8JsonWriter json)
+    {
+        if (UserServices.Length > 0) json.WriteString("users", UserServices);
+    }
+
+    private static string UserServicesIn(JsonElement root) =>
+        root.TryGetProperty("users", out var users) && users.GetString() is { } text
+            ? string.Join(',', text.Split(',').Where(static name => Scopes.ScopeParser.IsName(name)).Take(Bounds.HeartbeatServicesMax))
+            : "";
 
     private static void WriteMembers(Utf8JsonWriter json, string name, ImmutableDictionary<string, string> members)
     {
@@ -193,6 +207,7 @@ public sealed record HeartbeatStatus
                 Rules = root.TryGetProperty("rules", out var rules) && rules.GetString() is { Length: <= HeartbeatRulesLengthMax } t
                     ? Printable(t)
                     : "",
+                UserServices = UserServicesIn(root),
                 RoundTrips = Members(root, "roundTrips", Bounds.SiteCountMax, value => Math.Clamp(value.GetInt64(), 0, 3_600_000_000)),
             };
         }

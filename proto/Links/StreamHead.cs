@@ -60,6 +60,9 @@ public sealed record StreamHead
     /// <summary>The sites that the request has passed, with their signatures; empty where the link says all.</summary>
     public string Via { get; init; } = "";
 
+    /// <summary>The user's name, sent in the place of a credential; empty where the request has its own.</summary>
+    public string Named { get; init; } = "";
+
     /// <summary>Encodes it.</summary>
     public ReadOnlyMemory<byte> Encode()
     {
@@ -87,6 +90,7 @@ public sealed record StreamHead
         if (Shared) json.WriteBoolean("shared"u8, true);
         if (Compressed) json.WriteBoolean("compressed"u8, true);
         if (Via.Length > 0) json.WriteString("via"u8, Via);
+        if (Named.Length > 0) json.WriteString("named"u8, Named);
         json.WriteEndObject();
         json.Flush();
         Scratch = buffer.Capacity <= Bounds.LargeBufferSize ? buffer : null;
@@ -130,6 +134,7 @@ public sealed record StreamHead
                 Shared = root.TryGetProperty("shared"u8, out var shared) && shared.GetBoolean(),
                 Compressed = root.TryGetProperty("compressed"u8, out var compressed) && compressed.GetBoolean(),
                 Via = Text(root, "via"u8, Bounds.ViaLengthMax),
+                Named = Text(root, "named"u8, Bounds.NamedUserLengthMax),
             };
             var isUser = UserNames.SizeOf(head.User, head.Groups) <= Bounds.UserSizeMax && head.Uid.Length <= Bounds.UserUidLengthMax;
             return head.Service.Length > 0 && head.Scheme is "http" or "https" && isUser ? head : null;

@@ -65,6 +65,9 @@ public record Operation
     /// <summary>Whether the site that holds this object knows <see cref="Origin"/> to be true. No entry records it.</summary>
     public bool IsOriginProven { get; init; }
 
+    /// <summary>Whether the site that holds this object knows that the origin's service has accepted it. No entry records it.</summary>
+    public bool IsAcceptedAtOrigin { get; init; }
+
     /// <summary>The replicant; a create whose id the service chooses has an empty meta-id.</summary>
     public required ReplicantKey Replicant { get; init; }
 

@@ -47,6 +47,14 @@ internal sealed class HeadPreparation(Passages passages)
         if (request.IsTagChecked) edits.RemovedNames.Add([.. "If-Match"u8]);
         if (request.Question is { } question) AddQuestion(edits, question, request.Profile);
         if (request.Question is { IsAnonymous: true }) RemoveAllButAddress(exchange.Request, edits);
+        else if (!isForSite) AddStandIn(request, edits);
+    }
+
+    // The agent may ask another service on behalf of a request, and that one has stand-ins of its own.
+    private static void AddStandIn(in PlannedRequest request, HeadEdits edits)
+    {
+        if (request.Exchange.Origin.Link is { StandIn: { } standIn } link && link.Opening.Service == request.Service)
+            edits.Added.Add(Encoding.ASCII.GetBytes(standIn.Header), standIn.Secret);
     }
 
     // A service builds the links in its response from the address.

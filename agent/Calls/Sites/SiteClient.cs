@@ -63,6 +63,9 @@ internal sealed class SiteClient(
     /// <summary>Names the users of other sites.</summary>
     public ForeignUsers Users { get; init; } = new(site, mesh, signer: null);
 
+    /// <summary>Names users to the sites with <c>CHEOPS_USERS</c>; null at an agent that has no other sites.</summary>
+    public IUserNames? Names { get; init; }
+
     /// <summary>Sends a request to one site and reads its answer up to the head. The caller owns the call.</summary>
     public ValueTask<Call> TryAsync(in PlannedRequest request, string at) =>
         request.Workflow is { Scope.HasFastest: true } && IsTimed(request) ? TryTimedAsync(request, at) : TryAtAsync(request, at);
@@ -270,17 +273,25 @@ internal sealed class SiteClient(
     private string? WhyNotGranted(SiteStatus there, string service, string? whyNoRead) =>
         NeededAccess.WhyNot(access => there.Grant.WhyNot(access, service, site, there.Name), whyNoRead);
 
+    // The service is not asked for the user of a request that the other site does not allow.
+    private ValueTask<NamedCall> NameAsync(in PlannedRequest request, string there, SiteStatus? known) =>
+        WhyNotAllowedAt(request, known) is { } refusal ? new(new NamedCall { Problem = refusal })
+        : Names is null ? new(NamedCall.AsItIs)
+        : Names.PrepareAsync(request, there, known);
+
     private async ValueTask<Call> TryThereAsync(PlannedRequest request, string there)
     {
         var exchange = request.Exchange;
         Channel channel;
+        NamedCall named;
         var sent = counters.Sent(request.Service, there);
         var begun = sent.Begin();
         try
         {
             await mesh.ReachAsync(there);
             var known = mesh.Sites.Named(there);
-            if (WhyNotAllowedAt(request, known) is { } notAllowed)
+            named = await NameAsync(request, there, known);
+            if (named.Problem is { } notAllowed)
             {
                 sent.End(begun, exchange, AttemptKind.NotReached);
                 return new Call(exchange, notAllowed);
@@ -294,7 +305,7 @@ internal sealed class SiteClient(
                 throw new LinkException(there, LinkError.TooOld, $"{there} does not know '{word}(...)' in a scope: upgrade it first");
             }
 
-            channel = mesh.OpenStream(there, OpeningOf(request, there, known));
+            channel = mesh.OpenStream(there, OpeningOf(request, there, known, named));
         }
         catch (LinkException e)
         {
@@ -303,8 +314,9 @@ internal sealed class SiteClient(
         }
 
         // There it is the request as the client sent it.
-        var call = BeginWithAgent(request, channel);
+        var call = BeginWithAgent(request, channel, named.Rewriting);
         _preparation.Prepare(request, call.Edits, asserted: null, isRead: false, isForSite: true);
+        call.Edits.RemovedNames.AddRange(named.Withheld);
         if (request.Question is { Shared: true }) call.Edits.Added.Add(SharedField, SharedAsMarks);
         if (request.Chosen is { } chosen) call.Edits.Added.Add(ChosenField, chosen.ToString());
         Conclude(call, await call.SendAsync(request.OpenBody()), request.Service);
@@ -321,18 +333,18 @@ internal sealed class SiteClient(
         return Conclude(call, await call.SendAsync(request.OpenBody()), request.Service);
     }
 
-    private static Call BeginWithAgent(in PlannedRequest request, Channel channel)
+    private static Call BeginWithAgent(in PlannedRequest request, Channel channel, Rewriting? rewriting = null)
     {
         var connection = new UpstreamConnection(channel, request.Exchange.Deadlines);
         connection.Answer.IsFromAgent = true;
-        connection.Call.Begin(request, null, null, false);
+        connection.Call.Begin(request, rewriting, null, false);
         return connection.Call;
     }
 
     private static Call Conclude(Call call, CallFailure failure, string service) =>
         failure == CallFailure.None ? call.Answered(OutcomeOf(call.Answer)) : call.Failed(failure, service);
 
-    private StreamOpening OpeningOf(in PlannedRequest request, string there, SiteStatus? known) => new()
+    private StreamOpening OpeningOf(in PlannedRequest request, string there, SiteStatus? known, NamedCall named) => new()
     {
         Service = request.Service,
         Workflow = request.Workflow is { } workflow ? new(workflow.Id.ToString(), ScopeFor(known, request).ToString()) : null,
@@ -345,6 +357,7 @@ internal sealed class SiteClient(
         Compressed = known.GainsByCompression()
             && !request.Profile.MayHoldCredentials(request.Question is { } question ? question.Target.Span : request.Exchange.Target),
         Via = Users.ViaFor(request, there),
+        Named = named.Named,
     };
 
     private Scope ScopeFor(SiteStatus? there, in PlannedRequest request)

@@ -84,7 +84,8 @@ internal static class SettingsLoader
         wrong = [.. CommentsIn(invocation.Context.Environment), .. wrong, .. inFiles];
         var profiles = ProfileLoader.Load(settings.Profiles, out var inProfiles, [.. settings.Services.Select(service => service.Name)]);
         wrong = [.. wrong, .. inProfiles];
-        if (inProfiles.All(static one => one.IsWarning)) wrong = [.. wrong, .. ProfileLoader.CheckDefaultScopes(settings, profiles)];
+        if (inProfiles.All(static one => one.IsWarning))
+            wrong = [.. wrong, .. ProfileLoader.CheckDefaultScopes(settings, profiles), .. StandInSettings.Check(settings, profiles)];
         wrong = [.. wrong, .. ScopedListener.Warnings(settings, profiles.ServiceNames), .. settings.Warnings];
         mistakes = [.. wrong.Where(one => !one.IsWarning).Select(one => one.ToString())];
         return mistakes.IsEmpty ? settings with { Warnings = wrong } : null;

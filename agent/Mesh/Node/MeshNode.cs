@@ -187,6 +187,7 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
         AgentVersion = _options.AgentVersion,
         Incarnation = _data.Incarnation,
         SealingKey = _data.SealingKey,
+        UserServices = _policy.UserServices,
         HoldsReplicants = HoldsReplicants(),
         EntriesRead = GroupEntry.Newest,
         Relays = _options.Relay is not null,
@@ -361,6 +362,7 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
         Shared = opening.Shared,
         Compressed = opening.Compressed,
         Via = opening.Via,
+        Named = opening.Named,
     };
 
     void ILinkOwner.OnStream(LinkSession link, StreamHead head, Channel channel)
@@ -384,6 +386,7 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
             Shared = head.Shared,
             Compressed = head.Compressed,
             Via = head.Via,
+            Named = head.Named,
         };
         _ = _handler(new InboundStream(link.Peer, opening, AsOpened(channel, link.Peer, opening)));
     }

@@ -94,6 +94,7 @@ internal sealed class Heartbeats(
                     AgentVersion = PeerStatus.AgentVersion,
                     Incarnation = PeerStatus.Incarnation,
                     SealingKey = PeerStatus.SealingKey,
+                    UserServices = PeerStatus.UserServices,
                     HoldsReplicants = PeerStatus.HoldsReplicants,
                     EntryVersion = liveness.HeardUs < 0 ? (byte)0 : PeerStatus.EntriesRead,
                     Troubles = PeerStatus.Troubles,

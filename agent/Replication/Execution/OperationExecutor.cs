@@ -140,7 +140,7 @@ internal sealed class OperationExecutor
         await DocumentShare.CoverAsync(job.Operation.Body);
         using var traced = _instance.Client.Spans?.Begin(job.Operation, job.Decides);
         var attempt = new Attempt(job, execution, retry, _context.Closing);
-        var result = await (Effects?.RunAsync(attempt, Attempts.RunAsync) ?? Attempts.RunAsync(attempt));
+        var result = await RunOrDeclineAsync(attempt);
         if (result.Outcome is { Kind: var kind }) traced?.Conclude(WordFor(kind), kind is not (OutcomeKind.Done or OutcomeKind.Absent));
         var operation = job.Operation;
 
@@ -164,9 +164,28 @@ internal sealed class OperationExecutor
         return result;
     }
 
+    // A site that decides in the origin's place cannot even read what was done, if its stand-in only repeats. It would wait for ever.
+    private Task<AttemptResult> RunOrDeclineAsync(Attempt attempt)
+    {
+        if (!attempt.Job.Decides || attempt.Job.MayUseSiteCredential || _instance.StandIns.For(attempt.Operation)?.Withheld is not { } reason)
+            return Effects?.RunAsync(attempt, Attempts.RunAsync) ?? Attempts.RunAsync(attempt);
+        return Task.FromResult(new AttemptResult(attempt.Retry.MayBeExecuted && !attempt.Job.View.IsTakenOver
+            ? ExecutionOutcome.InDoubt($"it may have been executed, and is not repeated: {reason}")
+            : ExecutionOutcome.Without(OutcomeKind.NotExecuted, 403, reason)));
+    }
+
+    // Where another site has decided, the origin's service judges the request as a following site. It may hide a resource by a 404.
+    private static ExecutionJob WithVerdictOfOrigin(ExecutionJob job)
+    {
+        var (view, origin) = (job.View, job.Operation.Origin);
+        var isAccepted = !job.Decides && view.Decision == Decision.Accepted && job.Operation.IsNamed()
+            && (view.Decider == origin || (view.StepAt(origin) == SiteStep.Applied && view.ResultAt(origin) is null or { Status: < 400 }));
+        return isAccepted ? job with { Operation = job.Operation with { IsAcceptedAtOrigin = true } } : job;
+    }
+
     private async Task<ExecutionJob> NextJobAsync(IExecutionContext execution)
     {
-        var job = await execution.NextAttemptAsync();
+        var job = WithVerdictOfOrigin(await execution.NextAttemptAsync());
         job = job with { Operation = _variants.ForThisSite(_origins.Admit(job.Operation), job.Replicant, isDecided: !job.Decides) };
         if (job.Replicant is { } replicant) _context.Events.Publish(new AttemptStarted(job.Operation, replicant));
         return job;

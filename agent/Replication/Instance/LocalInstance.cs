@@ -23,23 +23,29 @@ internal sealed class LocalInstance
         RandomBytes random,
         SiteKeys? keys = null,
         OperationWorkflows? workflows = null,
-        Reliances? reliances = null)
+        Reliances? reliances = null,
+        SiteKeys? siteUsers = null)
     {
         (Workflows, Reliances) = (workflows, reliances);
         keys ??= SiteKeys.InMemory();
         Signer = new SiteSigner(context.Site, seal, context.Mesh, keys);
-        Credentials = new SealedCredentials(context, seal, Signer, keys);
+        NamingSites = new NamingSites(context.Mesh, siteUsers ?? SiteKeys.InMemory());
+        Credentials = new SealedCredentials(context, seal, Signer, keys, NamingSites);
+        var signatures = new NameSignatures(Signer);
+        StandIns = new StandIns(context, signatures);
         Users = new ForeignUsers(context.Site, context.Mesh, Signer);
         Origins = new OperationOrigins(context, Signer);
         Translation = translation;
         Limiters = new ServiceLimiters(context.Time, context.Closing);
-        Client = new InstanceClient(context, service, seal, credentials, Limiters, Users, workflows);
+        Client = new InstanceClient(context, service, seal, credentials, Limiters, Users, StandIns, workflows);
         Reader = new ReplicaReader(context, Client, translation);
         DryRunCatalog = new DryRunCatalog(context, Reader);
         ChangeRight = new ChangeRight(context, Client, Reader, DryRunCatalog);
         Versions = new ServedVersions(context, Reader);
         Ids = new ReplicaIds(context, translation, random);
         Operations = new OperationFactory(context, random);
+        var whoami = new WhoamiReader(context, Credentials, Operations, Reader);
+        Naming = new UserNaming(NamingSites, whoami, Credentials, signatures, StandIns, context.Time);
         References = new NumberedReferences(context, Reader, translation);
         Contents = new ReplicaContents(context, Reader, Versions, Ids);
         Copier = new ReplicaCopier(context, Reader, Contents, References, translation) { Workflows = workflows, Reliances = reliances };
@@ -54,6 +60,12 @@ internal sealed class LocalInstance
     public SealedCredentials Credentials { get; }
 
     public ForeignUsers Users { get; }
+
+    public NamingSites NamingSites { get; }
+
+    public UserNaming Naming { get; }
+
+    public StandIns StandIns { get; }
 
     public OperationOrigins Origins { get; }
 

@@ -6,11 +6,15 @@ namespace Cheops.Agent.Replication.Model;
 /// </summary>
 internal static class ActingHeaders
 {
+    private static readonly string[] OfUser =
+        ["impersonat", "sudo", "behalf", "runas", "run-as", "act-as", "acting", "-user", "-group", "-role"];
+
     private static readonly string[] Words =
-    [
-        "impersonat", "sudo", "behalf", "runas", "run-as", "act-as", "acting", "-user", "-group", "-role", "tenant", "orgid", "org-id",
-        "organization", "project-id", "account-id", "workspace",
-    ];
+        [.. OfUser, "tenant", "orgid", "org-id", "organization", "project-id", "account-id", "workspace"];
+
+    /// <summary>Whether a header says who acts, and not in which tenant. A stand-in gets none of these: its name covers them.</summary>
+    public static bool SaysWho(string name) =>
+        !OperationHeaders.IsForAgents(name) && Array.Exists(OfUser, word => name.Contains(word, StringComparison.OrdinalIgnoreCase));
 
     public static bool Has(string name)
     {

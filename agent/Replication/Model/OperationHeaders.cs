@@ -2,6 +2,7 @@ using System.Buffers.Text;
 using System.Collections.Immutable;
 using System.Globalization;
 using Cheops.Agent.Interception;
+using Cheops.Agent.Mesh;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Model;
@@ -46,6 +47,9 @@ internal static class OperationHeaders
 
     /// <summary>The header with the sites that a request had passed before its operation's origin (<see cref="Mesh.Via"/>).</summary>
     public const string Via = "Cheops-Via";
+
+    /// <summary>The header with the <see cref="NamedUser"/>, for the sites that get no credential.</summary>
+    public const string Named = "Cheops-Named";
 
     /// <summary>What a deletion replaces that only records that a resource is gone.</summary>
     public const string Nothing = "nothing";
@@ -126,9 +130,17 @@ internal static class OperationHeaders
     public static T By<T>(this T operation, string name) where T : Operation =>
         operation.WithHeader(Author, Uri.EscapeDataString(name));
 
-    /// <summary>The asserted user, or else what <see cref="By"/> has recorded; empty when it is not known.</summary>
-    public static string UserName(this Operation operation) =>
-        operation.User.Length > 0 || operation.Credentials.IsEmpty ? operation.User : Uri.UnescapeDataString(operation.Header(Author));
+    /// <summary>The asserted or named user, or else what <see cref="By"/> has recorded; empty when it is not known.</summary>
+    public static string UserName(this Operation operation) => operation.User.Length > 0 || operation.Credentials.IsEmpty
+        ? operation.User
+        : NamedUserOf(operation)?.Name ?? Uri.UnescapeDataString(operation.Header(Author));
+
+    /// <summary>Whether an operation names its user for sites with <c>CHEOPS_USERS</c>.</summary>
+    public static bool IsNamed(this Operation operation) => operation.Header(Named).Length > 0;
+
+    /// <summary>The user that an operation names, unchecked; null for none.</summary>
+    public static NamedUser? NamedUserOf(Operation operation) =>
+        operation.Header(Named) is { Length: > 0 } text ? NamedUser.Parse(text) : null;
 
     public static T Through<T>(this T operation, string via) where T : Operation =>
         operation.WithHeader(Via, via);

@@ -45,6 +45,8 @@ internal sealed class ReplicationContext
 
     public UnauthorizedOperations Unauthorized => LazyInitializer.EnsureInitialized(ref field, () => new(Time));
 
+    public RefusedUsers RefusedUsers => LazyInitializer.EnsureInitialized(ref field, () => new(this));
+
     public Transfers Transfers { get; init; } = new();
 
     /// <summary>Cancelled when the agent shuts down.</summary>

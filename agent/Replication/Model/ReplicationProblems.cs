@@ -77,7 +77,11 @@ internal static class ReplicationProblems
         Members = [("operation", operation.ToString())],
     };
 
-    public static Problem RefusedInPreflight(PreflightRefusal refusal) => new()
+    public static Problem RefusedInPreflight(PreflightRefusal refusal) => refusal.Status == 401
+        ? UserProblems.NotTaken($"{refusal.Message}. Nothing was created") with { Members = [("refusedAt", refusal.Site)] }
+        : RefusedByService(refusal);
+
+    private static Problem RefusedByService(PreflightRefusal refusal) => new()
     {
         Kind = "refused-at-a-site",
         Title = "One of the sites would refuse it, so that it was done at none",

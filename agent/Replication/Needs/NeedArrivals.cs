@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance.Credentials;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Agent.Support;
@@ -22,13 +23,17 @@ internal sealed class NeedArrivals
     private readonly ResourceIndex _index;
     private readonly RecentChanges _recent;
     private readonly NeedFinder _finder;
+    private readonly OperationOrigins _origins;
     private readonly WorkQueue<(GroupId Group, OperationId Operation)> _queue;
 
     // True while something is missing. False once there is nothing to wait for, so that no refusal is retried twice for one arrival.
     private readonly ConcurrentDictionary<OperationId, bool> _waits = new();
 
-    public NeedArrivals(ReplicationContext context, GroupRegistry groups, ResourceIndex index, RecentChanges recent, NeedFinder finder)
+    public NeedArrivals(
+        ReplicationContext context, GroupRegistry groups, ResourceIndex index, RecentChanges recent, NeedFinder finder,
+        OperationOrigins origins)
     {
+        _origins = origins;
         (_context, _groups, _index, _recent, _finder) = (context, groups, index, recent, finder);
         _queue = context.NewQueue<(GroupId, OperationId)>(LookAsync, new Backoff(Bounds.HeartbeatMs, Bounds.NeedPauseMaxMs));
     }
@@ -68,7 +73,7 @@ internal sealed class NeedArrivals
 
         // What it needs may have come between the refusal and the first look. Only a create may be tried on that suspicion.
         var hasWaited = _waits.ContainsKey(failed.Id);
-        var decoded = _context.Decode(request);
+        var decoded = _context.Decode(_origins.AdmitFollowed(request));
         var needs = decoded.References.Needs(_context.Profiles).FindAll(need => need.IsRequired);
         foreach (var need in needs)
         {

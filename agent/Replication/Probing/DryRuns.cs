@@ -61,9 +61,13 @@ internal sealed class DryRuns(ReplicationContext context, LocalInstance instance
     }
 
     /// <summary>Dry-runs a create, and returns the response if it is a refusal that will not pass.</summary>
-    public async Task<BufferedResponse?> FindRefusalAsync(DecodedOperation create, bool asSent)
+    public async Task<BufferedResponse?> FindRefusalAsync(DecodedOperation create, bool asSent) =>
+        RefusalIn(create, await RunAsync(create, asSent));
+
+    /// <summary>The response to a create's dry run, if it is a refusal that will not pass.</summary>
+    public BufferedResponse? RefusalIn(DecodedOperation create, BufferedResponse? tried)
     {
-        if (await RunAsync(create, asSent) is not { } response || !ServiceStatus.IsRefusal(response.Status)) return null;
+        if (tried is not { } response || !ServiceStatus.IsRefusal(response.Status)) return null;
 
         // A PUT or PATCH may find nothing only because this site is still to get its copy.
         if (response.Status == 404 && create.Method != "POST") return null;

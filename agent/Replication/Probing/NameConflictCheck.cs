@@ -1,6 +1,8 @@
 using System.Text;
+using Cheops.Agent.Calls;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance.Reading;
+using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Operations;
 
@@ -30,14 +32,30 @@ internal sealed class NameConflictCheck(ReplicationContext context, ResourceInde
         {
             // A resource that is the replicant already is changed with it.
             if (ReplicantOf(create) is not null) return null;
-            if ((await reader.GetAsync(create, key.ItemPath(), ReadOptions.Outline, cancellation)).Response is { Status: 200 })
+            var read = await reader.GetAsync(create, key.ItemPath(), ReadOptions.Outline, cancellation);
+            if (RefusalOfUser(create, read) is { } stranger) return stranger;
+            if (read.Response is { Status: 200 })
                 return new PreflightRefusal(site, 409, $"{site} has a {key.MetaId} of its own already", AlreadyExists: true);
         }
 
         if (!HasUniqueKey(create) || ids.NaturalKeyOf(create) is not { Key.IsWhole: true } search) return null;
-        return (await reader.FindByKeyAsync(create, search, ReadOptions.None, cancellation, stopsAtFirst: true)).Ids is [var id, ..]
+        var found = await reader.FindByKeyAsync(create, search, ReadOptions.None, cancellation, stopsAtFirst: true);
+        return found.Ids is [var id, ..]
             ? new PreflightRefusal(site, 409, $"{site} has another one of that name: {id}", AlreadyExists: true) { HasAnotherId = true }
+            : RefusalOfUser(create, found.LastReply);
+    }
+
+    /// <summary>The refusal for a reply that shows that this site's service does not know a client's credential; else null.</summary>
+    public PreflightRefusal? RefusalOfUser(DecodedOperation create, ServiceReply reply) =>
+        reply.Response is { Status: 401 } && create is { User: "", IsSiteOperation: false }
+            ? new(context.Site, 401, reply.Detail.Length > 0 ? reply.Detail : UserProblems.UnknownAt(context.Site, 401), false)
             : null;
+
+    /// <summary>Whether this site's service lets a create's user make the read by which a name is checked.</summary>
+    public async Task<bool> MayReadAsync(DecodedOperation create, CancellationToken cancellation)
+    {
+        var target = HasChosenName(create) ? create.Replicant.ItemPath() : ids.NaturalKeyOf(create)?.Target ?? create.Path;
+        return (await reader.GetAsync(create, target, ReadOptions.Outline, cancellation)).Response is { Status: not (401 or 403) };
     }
 
     private bool HasChosenName(DecodedOperation create) =>

@@ -5,6 +5,7 @@ using Cheops.Agent.Mesh;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance.Credentials;
 using Cheops.Agent.Replication.Instance.Reading;
 using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
@@ -32,6 +33,7 @@ internal sealed class Preflight(
     NameConflictCheck names,
     NumberedReferences references,
     InstanceClient client,
+    StandIns standIns,
     IReplicaVariant variants) : AgentService(LinkService, Bounds.GroupEntrySizeMax)
 {
     /// <summary>
@@ -48,6 +50,9 @@ internal sealed class Preflight(
     private const byte Exists = 1;
     private const byte ExistsWithAnotherId = 2;
 
+    // Stands for the status 401. Agents of the earlier releases take it for no refusal, since they would not look at their own service.
+    private const int UnknownUser = 1;
+
     private readonly AgentClient _client =
         context.ClientOf(LinkService, new(4 * Bounds.ResponseExcerptSizeMax, Timeouts.PreflightMs));
 
@@ -57,13 +62,13 @@ internal sealed class Preflight(
     /// <param name="responded">Told each site that responds.</param>
     public async Task<PreflightRefusal?> AskAsync(DecodedOperation create, ImmutableArray<string> sites, Action<string>? responded = null)
     {
-        if (!create.BodyHash.IsEmpty || (context.ProfileOf(create.Replicant).Trial is null && !names.MayConflict(create))) return null;
+        if (!HasQuestion(create)) return null;
         var asked = Askable(create, sites).Where(site => !HasPrerequisiteLeft(site.Name, create));
 
         // A look at the name needs no body, which would cross the line twice. An objection is asked again, with all of the request.
         var isByName = create.IsOptimistic() && context.ProfileOf(create.Replicant).Trial is null && !names.HasUniqueKey(create);
         var request = new ProposedEntry(isByName ? create.WithBody(default) : create).Encode();
-        var refusals = await Task.WhenAll(asked.Select(site => AskAsync(site.Name, "/", request, responded)));
+        var refusals = await ThatCountAsync(create, await Task.WhenAll(asked.Select(site => AskAsync(site.Name, "/", request, responded))));
 
         // A 403 does not count from a site that has yet to execute what may grant the permission.
         var profile = context.ProfileOf(create.Replicant);
@@ -71,6 +76,20 @@ internal sealed class Preflight(
             || groups.All.All(group => group.Open(open => IsLeftBeside(create, open, refusal.Site) && MayGrant(open.Key)).IsEmpty)));
 
         bool MayGrant(ReplicantKey key) => key.Service == create.Replicant.Service && (profile.Governs.IsEmpty || profile.IsGoverning(key));
+    }
+
+    // A site that gets a name can always tell whether it has a line for it.
+    private bool HasQuestion(DecodedOperation create) =>
+        create.BodyHash.IsEmpty && (create.Profile.Trial is not null || names.MayConflict(create) || create.IsNamed());
+
+    // A 401 says nothing of another site if the read fails here too: the credential is wrong, or holds for the client's request alone.
+    private async Task<PreflightRefusal?[]> ThatCountAsync(DecodedOperation create, PreflightRefusal?[] refusals)
+    {
+        if (!Array.Exists(refusals, static refusal => refusal is { Status: 401 }) || create.IsNamed()) return refusals;
+        using var deadline = context.DeadlineIn(Timeouts.PreflightMs, context.Closing);
+        return await names.MayReadAsync(create, deadline.Token)
+            ? refusals
+            : Array.FindAll(refusals, static refusal => refusal is not { Status: 401 });
     }
 
     /// <summary>Asks those of the sites that are up whether a change's numbers name the same there; null when none denies it.</summary>
@@ -123,6 +142,7 @@ internal sealed class Preflight(
             var (status, message, exists) = (reader.Small(), reader.Text(Bounds.ResponseExcerptSizeMax), reader.Byte());
             if (response.Status != 200 || !reader.IsWhole) return null;
             responded?.Invoke(site);
+            if (status == UnknownUser) status = 401;
             return status is >= 400 and < 500
                 ? new PreflightRefusal(site, status, message, exists != 0) { HasAnotherId = exists == ExistsWithAnotherId }
                 : null;
@@ -162,16 +182,28 @@ internal sealed class Preflight(
         if (request.Target is not (ReferencesPath or DryRunPath) && sent.Kind != OperationKind.Create) return new(400);
 
         var operation = context.Decode(sent.SentBy(request.Site));
-        var refusal = client.WhyNotAllowed(operation) is { } reason ? new PreflightRefusal(context.Site, 403, reason, AlreadyExists: false)
-            : request.Target == ReferencesPath ? await CompareReferencesAsync(operation)
+        if (client.WhyNotAllowed(operation) is { } reason) return Respond(new(context.Site, 403, reason, AlreadyExists: false));
+        if (standIns.For(operation) is { Withheld: not null }) return RespondUnasked(operation, request.Target);
+        var refusal = request.Target == ReferencesPath ? await CompareReferencesAsync(operation)
             : request.Target == DryRunPath ? await TryHereAsync(operation)
             : HasPrerequisiteLeft(context.Site, operation) || IsForTheLog(operation) ? null
             : await CheckAsync(variants.ForThisSite(operation, null, isDecided: false));
         if (refusal is { AlreadyExists: true } && IsForTheLog(operation)) refusal = null;
-        byte exists = refusal switch { { HasAnotherId: true } => ExistsWithAnotherId, { AlreadyExists: true } => Exists, _ => 0 };
-        var message = Excerpts.Of(refusal?.Message ?? "");
-        return AgentResponse.Binary(new EntryWriter().Small(refusal?.Status ?? 0).Text(message).Byte(exists).Written);
+        return Respond(refusal);
     }
+
+    private static AgentResponse Respond(PreflightRefusal? refusal)
+    {
+        byte exists = refusal switch { { HasAnotherId: true } => ExistsWithAnotherId, { AlreadyExists: true } => Exists, _ => 0 };
+        var (status, message) = (refusal?.Status ?? 0, Excerpts.Of(refusal?.Message ?? ""));
+        return AgentResponse.Binary(new EntryWriter().Small(status == 401 ? UnknownUser : status).Text(message).Byte(exists).Written);
+    }
+
+    // No service has accepted the request yet, so a stand-in that only repeats asks nothing. A create that it would not repeat is refused.
+    private AgentResponse RespondUnasked(DecodedOperation operation, string path) =>
+        path is not (ReferencesPath or DryRunPath) && standIns.For(operation with { IsAcceptedAtOrigin = true })?.Withheld is { } reason
+            ? Respond(new(context.Site, 401, reason, AlreadyExists: false))
+            : new(403);
 
     // Under '&&' this site's replica may be deleted already, or its create undecided. Only the group's order says whether a name is free.
     private bool IsForTheLog(DecodedOperation create) => create.Operator == Operation.Strong
@@ -211,7 +243,9 @@ internal sealed class Preflight(
         {
             if (await dryRuns.IsSupportedAsync(create, deadline.Token))
             {
-                if (await dryRuns.FindRefusalAsync(create, asSent: false) is { } response)
+                var tried = await dryRuns.RunAsync(create, asSent: false);
+                if (names.RefusalOfUser(create, new(ReplyKind.Responded, tried, "")) is { } stranger) return stranger;
+                if (dryRuns.RefusalIn(create, tried) is { } response)
                 {
                     var body = Encoding.UTF8.GetString(response.Body.Span);
                     var exists = context.RulesOf(create).Writes.IsAlreadyExists(body);

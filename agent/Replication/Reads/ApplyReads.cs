@@ -37,6 +37,7 @@ internal sealed class ApplyReads(
     public async Task RespondAsync(PlannedRequest request, ImmutableArray<string> sites)
     {
         var (exchange, self) = (request.Exchange, context.Site);
+        await instance.Naming.NameAsync(request, sites);
         if (!sites.Contains(self) || ReaderOf(request, sites) is not { } reader)
         {
             // Lists show the first site's replica, and a client that prunes deletes what it has not seen here.

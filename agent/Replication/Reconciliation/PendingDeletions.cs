@@ -101,7 +101,11 @@ internal sealed class PendingDeletions
     private void Watch(ReplicantRecord record, Operation? deletion)
     {
         if (deletion is not null)
+        {
+            deletion = _instance.Origins.AdmitFollowed(deletion);
             _deletions.TryAdd(Watched.Of(record), deletion.AsRecorded() with { Replicant = record.Key, Body = default });
+        }
+
         _queue.Add(Watched.Of(record), Bounds.FollowPauseMinMs);
     }
 

@@ -1,4 +1,5 @@
 using Cheops.Agent.Interception;
+using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance.Reading;
 using Cheops.Agent.Replication.Model;
@@ -19,6 +20,8 @@ internal sealed class StrongPolicy(
     ReplicationContext context, IReplicationProtocol protocol, CurrentReplicas replicas, ReplicaReader reader)
     : OperatorPolicy(ReplicationOperator.Strong, protocol)
 {
+    private readonly IMesh _mesh = context.Mesh;
+
     public override bool MayChangeAlone => false;
 
     public override string WarningBelowOtherProtocol =>
@@ -29,7 +32,7 @@ internal sealed class StrongPolicy(
 
     // The filter would send a write to the service outside the group's order.
     public override WritePhases PhasesFrom(WritePhases common) => common
-        .Before<ForwardToMember>(new CurrentReplicaRouting(replicas))
+        .Before<ForwardToMember>(new CurrentReplicaRouting(replicas, _mesh))
         .Before<SiteLocalResource>(new HoldForDryRun(replicas))
         .Without<ChooseOptimism>()
         .Without<NoOpWriteFilter>();

@@ -58,7 +58,8 @@ internal static class CommonPhases
             Phase.Place,
             steps.ChangeOnly,
             steps.OtherUsersResource,
-            steps.ResolveSites)
+            steps.ResolveSites,
+            steps.RequireUserName)
 
         // Will each site have the bytes? Verbatim resources end here: they are never adopted, filtered or repaired.
         .With(

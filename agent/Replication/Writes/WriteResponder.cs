@@ -127,6 +127,7 @@ internal sealed class WriteResponder(
             IsOwn = decided.Copy is null,
             WasAwaited = decided.Policy.ReplicaWaitMs is not null,
             RepairWarning = decided.RepairWarning,
+            WhyUserIsRefused = site => context.RefusedUsers.WhyWaiting(shown, submission.Group.BacklogOf(operation.Key), site),
             GroupWarnings = submission.Group.WarningsOf(operation.Key),
         }));
         if (IsAdmitted(operation)) exchange.Admit();

@@ -68,6 +68,8 @@ internal sealed class WriteSteps(WriteParts parts, VerbatimParts verbatim, Func<
 
     public ResolveSites ResolveSites => new(Site, Index, Groups, parts.Deletions, parts.Policies, OperationCapture);
 
+    public RequireUserName RequireUserName => new(Instance.Naming, Instance.NamingSites);
+
     public VerbatimWrites VerbatimWrites => new(verbatim, OpenGroup, ApplyOperatorRules, Submit);
 
     public RefuseProbedContent RefuseProbedContent => new(parts.SiteBound, verbatim);
@@ -76,7 +78,7 @@ internal sealed class WriteSteps(WriteParts parts, VerbatimParts verbatim, Func<
 
     public AwaitHandover AwaitHandover => new(Context, Index, parts.Policies, OperationCapture);
 
-    public RefuseSiteToken RefuseSiteToken { get; } = new();
+    public RefuseSiteToken RefuseSiteToken => new(Site, Instance.NamingSites);
 
     public DeleteCollection DeleteCollection =>
         new(Context, Groups, Instance, parts.Sender, parts.DryRuns, parts.Policies, OperationCapture, AwaitReplicas, decide);

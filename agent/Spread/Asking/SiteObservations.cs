@@ -71,8 +71,9 @@ internal class SiteObservations(ImmutableArray<SiteObservation> all, ImmutableAr
         var why = site switch
         {
             { IsLate: true } => $"it did not answer within {Timeouts.ListHeadsMs / 1000} s",
+            { Status: 401 } => $"its service answers 401; if each site issues its own tokens, see {StandIn.Variable} there",
             { Status: > 0 } => string.Create(invariant, $"its service answers {site.Status}"),
-            { ResponseStatus: 403 } => $"{Grant.Variable} there does not allow it",
+            { ResponseStatus: 403 } => WhyNotAllowed(site.Site),
             { HasResponse: true } =>
                 string.Create(invariant, $"its service was not reached there (its agent answers {site.ResponseStatus})"),
             { Problem: { Detail.Length: > 0 } problem } => problem.Detail,
@@ -82,4 +83,8 @@ internal class SiteObservations(ImmutableArray<SiteObservation> all, ImmutableAr
             ? string.Create(invariant, $"{why}; last heard from at {heard.UtcDateTime:yyyy-MM-dd HH:mm:ss} UTC")
             : why;
     }
+
+    private string WhyNotAllowed(string site) => known.Named(site) is { UserServices.Length: > 0 }
+        ? $"{StandIn.Variable} or {Grant.Variable} there does not allow it; the scope {site} tells why"
+        : $"{Grant.Variable} there does not allow it";
 }

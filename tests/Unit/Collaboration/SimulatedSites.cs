@@ -212,6 +212,9 @@ internal sealed class SimulatedSites : IAsyncDisposable
         /// <summary>The keys of sites that are not heard.</summary>
         public SiteKeys SiteKeys { get; } = SiteKeys.InMemory();
 
+        /// <summary>The services for which sites that are not heard have stand-ins.</summary>
+        public SiteKeys SiteUsers { get; } = SiteKeys.InMemory();
+
         /// <summary>The site's own credentials for its services.</summary>
         public IServiceCredentials Credentials { get; set; } = NoServiceCredentials.Instance;
 
@@ -273,6 +276,7 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 Service = new PooledReplicaService(Name, _parts.Services),
                 Seal = seal,
                 SiteKeys = SiteKeys,
+                SiteUsers = SiteUsers,
                 Credentials = Credentials,
                 Deadlines = _deadlines,
                 Time = _all.Time,
@@ -402,6 +406,7 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 IsSelf = site == Name,
                 State = _all.Down.Contains(site) || !_all.Hears(Name, site) ? SiteState.Down : SiteState.Up,
                 SealingKey = _all.Unheard.Contains(site) || _all.Idle.Contains(site) ? "" : _all._sites[site]._sealingKey,
+                UserServices = _all.Unheard.Contains(site) || _all.Idle.Contains(site) ? "" : _all._sites[site].Policy.UserServices,
                 Grant = _all.HearsGrants ? _all._sites[site].GrantTo(Name) : Grant.All,
                 Policy = _all.HearsGrants && site != Name ? _all._sites[site].Policy : SitePolicy.Open,
                 Digests = _all._sites[site].Digests,

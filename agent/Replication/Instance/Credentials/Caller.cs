@@ -11,6 +11,15 @@ internal readonly record struct Caller(ReadOnlyMemory<byte> Headers, bool AsFron
     /// <summary>The credentials from the query of the user's request (<see cref="QueryCredentials"/>).</summary>
     public ImmutableArray<string> Query { get; init; }
 
+    /// <summary>The user of another site for whom this site's credential stands in, as <c>SITE:name</c>; null for any other.</summary>
+    public string? StandsFor { get; init; }
+
+    /// <summary>Why nothing may be sent for the user, who has neither a credential nor a stand-in here; null when it may.</summary>
+    public string? Withheld { get; init; }
+
+    /// <summary>Whether the user's own credential has stayed at another site.</summary>
+    public bool IsByName => StandsFor is not null || Withheld is not null;
+
     /// <summary>The site itself, with its own credential.</summary>
     public static Caller Site(ReadOnlyMemory<byte> headers) => new(headers, AsFrontProxy: false, IsOwn: true);
 }

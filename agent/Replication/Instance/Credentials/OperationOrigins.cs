@@ -8,7 +8,8 @@ namespace Cheops.Agent.Replication.Instance.Credentials;
 
 /// <summary>
 /// Proves at which site an operation was made. Any member of a group may lead it and write any origin into its log, and the origin decides
-/// as whom an asserted user arrives (<see cref="ForeignUsers"/>). So a site signs the operations of such users.
+/// as whom an asserted user arrives (<see cref="ForeignUsers"/>). So a site signs the operations of such users, and of those that
+/// it names to <see cref="StandIns"/>.
 /// </summary>
 internal sealed class OperationOrigins(ReplicationContext context, ISiteSigner signer)
 {
@@ -31,6 +32,13 @@ internal sealed class OperationOrigins(ReplicationContext context, ISiteSigner s
     /// <summary>An operation, ready to be executed here. The signature is checked only where the origin matters.</summary>
     /// <remarks>An operation that this agent has made, and that no log has held, is proven without one.</remarks>
     public T Admit<T>(T operation) where T : Operation =>
+        !operation.IsOriginProven && operation.User.Length == 0 && operation.IsNamed() ? ProveNamed(operation) : AdmitAsserted(operation);
+
+    /// <summary>An operation that this site has followed, for later reads that nobody is shown. Its stand-in may make those too.</summary>
+    public Operation AdmitFollowed(Operation operation) =>
+        operation.IsNamed() ? Admit(operation) with { IsAcceptedAtOrigin = true } : operation;
+
+    private T AdmitAsserted<T>(T operation) where T : Operation =>
         !operation.IsOriginProven && context.Mesh.Policy.Prefixed.Contains(operation.Replicant.Service)
             ? Prove(operation)
             : operation with { IsOriginProven = true };
@@ -38,15 +46,19 @@ internal sealed class OperationOrigins(ReplicationContext context, ISiteSigner s
     /// <summary>An operation from a log, as the template of operations that this site makes and signs for the same user.</summary>
     public T TakeOver<T>(T operation) where T : Operation
     {
+        // This site's signature would vouch for a name that anybody may have written.
+        if (operation.IsNamed() && !(operation.Origin == context.Site && ProveNamed(operation).IsOriginProven))
+            operation = operation with { Headers = HeaderLines.Where(operation.Headers.Span, IsNoName) };
         var via = ViaOf(Prove(operation));
         operation = operation with { Origin = context.Site, IsOriginProven = true, Headers = Unsigned(operation) };
         return via == context.Site ? operation : operation.Through(via);
     }
 
-    /// <summary>An operation with this site's signature, if this site has made it for an asserted user.</summary>
+    /// <summary>An operation with this site's signature, if this site has made it for an asserted or a named user.</summary>
     public T Sign<T>(T operation) where T : Operation
     {
-        if (operation is not { User.Length: > 0, IsOriginProven: true } || operation.Origin != context.Site) return operation;
+        if (!operation.IsOriginProven || operation.Origin != context.Site) return operation;
+        if (operation.User.Length == 0 && !operation.IsNamed()) return operation;
         var signed = operation.WithHeader(Signature, signer.Sign(Statement(operation)));
         return (signed.Operator == Operation.Mergeable ? signed with { Body = default } : signed).ExceededLimit() is null
             ? signed
@@ -62,9 +74,24 @@ internal sealed class OperationOrigins(ReplicationContext context, ISiteSigner s
                 site is { IsSelf: false, EntryVersion: > 0 } && site.Name == operation.Origin && !site.Has(PeerFeature.Signatures)),
     };
 
-    // The deletion of a replica that has moved away is its move, with another kind.
-    private static ReadOnlySpan<byte> Statement(Operation operation) => new ProposedEntry(
-        operation with { Kind = OperationKind.Update, RetrySafety = RetrySafety.Idempotent, Headers = Unsigned(operation) }).Encode().Span;
+    // Under '&~' a site signs a request only after its service has accepted it.
+    private T ProveNamed<T>(T operation) where T : Operation
+    {
+        var isSigned = signer.IsSignedBy(operation.Origin, Statement(operation), operation.Header(Signature));
+        var isAccepted = isSigned && (operation.IsAcceptedAtOrigin || operation.Operator == Operation.Mergeable);
+        return operation with { IsOriginProven = isSigned, IsAcceptedAtOrigin = isAccepted };
+    }
+
+    // The deletion of a replica that has moved away is its move, with another kind. Any site may add a seal.
+    private static ReadOnlySpan<byte> Statement(Operation operation) => new ProposedEntry(operation with
+    {
+        Kind = OperationKind.Update,
+        RetrySafety = RetrySafety.Idempotent,
+        Headers = Unsigned(operation),
+        Credentials = [],
+    }).Encode().Span;
+
+    private static bool IsNoName(string header) => !header.Equals(OperationHeaders.Named, StringComparison.OrdinalIgnoreCase);
 
     private static byte[] Unsigned(Operation operation) => HeaderLines.Where(operation.Headers.Span, static name => name != Signature);
 }

@@ -35,6 +35,7 @@ internal sealed record Principal(
         var headers = new FieldLines().Add("Host"u8, Encoding.Latin1.GetString(head.Authority));
         headers.AddEncoded(HeaderLines.Pick(ForwardedFields.Kept(request.Exchange, null).Written.ToArray(), OperationHeaders.Address));
         AddUser(headers, request);
+        if (NameOf(request, isChange: false) is { } named) headers.Add(Encoding.ASCII.GetBytes(OperationHeaders.Named), named);
         if (request.Exchange.Trace is { } span)
             headers.Add(Encoding.ASCII.GetBytes(OperationTrace.Header), OperationTrace.Of(span).ToString());
         var (user, written) = (request.User, headers.Written.ToArray());
@@ -52,6 +53,17 @@ internal sealed record Principal(
         if (request.User is { } user) request.Profile.Rules.FrontProxy?.AddAttributes(headers, user);
         if (ForeignUsers.ViaOf(request) is { Length: > 0 } via) headers.Add(Encoding.ASCII.GetBytes(OperationHeaders.Via), via);
     }
+
+    /// <summary>The value of <see cref="OperationHeaders.Named"/> for a request's user; null where nobody has named the user.</summary>
+    /// <param name="request">The request.</param>
+    /// <param name="isChange">Whether it is for the client's own change.</param>
+    public static string? NameOf(in PlannedRequest request, bool isChange) => request.Exchange switch
+    {
+        var exchange when exchange.Origin.Service != request.Service => null,
+        { Origin.Link: { StandIn: not null } link } => link.Opening.Named,
+        { Naming: { IsCompletedSuccessfully: true, Result.User: { } user } } => (user with { IsChange = isChange }).ToString(),
+        _ => null,
+    };
 
     /// <summary>The asserted user of an operation that this site has taken over (<see cref="OperationOrigins.TakeOver"/>).</summary>
     public static Principal AssertedIn(Operation operation, ServiceProfile profile)

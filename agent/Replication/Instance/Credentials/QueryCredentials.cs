@@ -46,6 +46,15 @@ internal static class QueryCredentials
         return $"{target}{(target.Contains('?', StringComparison.Ordinal) ? '&' : '?')}{string.Join('&', credentials)}";
     }
 
+    /// <summary>The decoded names of a target's credentials.</summary>
+    public static IEnumerable<string> NamesIn(string target) => Redact(target).Taken.Select(NameOf);
+
+    /// <summary>A target without those of its credentials whose decoded names pass a filter.</summary>
+    public static string Remove(string target, Func<string, bool> isRemoved) =>
+        Rewrite(target, parameter => isRemoved(NameOf(parameter)) ? null : parameter);
+
+    private static string NameOf(string parameter) => Uri.UnescapeDataString(parameter.Split('=')[0]);
+
     // Replaces each credential, or drops it for null. Some services separate parameters by semicolons too.
     private static string Rewrite(string target, Func<string, string?> replace)
     {

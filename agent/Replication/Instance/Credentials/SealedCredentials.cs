@@ -14,9 +14,10 @@ namespace Cheops.Agent.Replication.Instance.Credentials;
 /// <summary>Seals a request's credentials for each site that is to execute it, so that no log holds them in clear.</summary>
 /// <remarks>
 /// For a site that is down, the key that it announced last is used. The sites without a known key are named within the other seals, where
-/// nobody can add one. So only those get the credentials later (<see cref="SealLate"/>).
+/// nobody can add one. So only those get the credentials later (<see cref="SealLate"/>). The <see cref="NamingSites"/> never get any.
 /// </remarks>
-internal sealed class SealedCredentials(ReplicationContext context, CredentialSeal seal, SiteSigner signer, SiteKeys keys)
+internal sealed class SealedCredentials(
+    ReplicationContext context, CredentialSeal seal, SiteSigner signer, SiteKeys keys, NamingSites naming)
 {
     /// <summary>How long after its start an agent holds an ordered change for the sealing keys of sites that it has not heard.</summary>
     private const int SealingKeysWaitMaxMs = 5_000;
@@ -41,7 +42,13 @@ internal sealed class SealedCredentials(ReplicationContext context, CredentialSe
     }
 
     /// <summary>Stores the keys that other sites have announced. It is called once a heartbeat.</summary>
-    public void RememberKeys() => keys.Heard(context.Mesh.Sites.Where(site => !site.IsSelf).Select(site => (site.Name, site.SealingKey)));
+    /// <remarks>A key that was stored without the setting of its site would have credentials sealed for that site after a crash.</remarks>
+    public void RememberKeys()
+    {
+        var heard = context.Mesh.Sites;
+        naming.Remember();
+        keys.Heard(heard.Where(site => !site.IsSelf).Select(site => (site.Name, site.SealingKey)));
+    }
 
     public bool HasKeyOf(string site) => signer.KeyOf(site) is { Length: > 0 };
 
@@ -61,8 +68,13 @@ internal sealed class SealedCredentials(ReplicationContext context, CredentialSe
         PlannedRequest request, ImmutableArray<string> sites, OperationId operation)
     {
         if (request.User is not null) return [];
+
+        // A named user has no credential. An operation without any seal would pass for an anonymous client's.
+        if (request.Exchange.Origin.Link is { StandIn: not null })
+            return [(context.Site, CredentialSeal.Seal([], seal.PublicKey, operation))];
         if (CredentialsIn(request.Exchange.Request, request.Exchange.Target) is not { WrittenCount: > 0 } written) return [];
         var unknown = sites.RemoveAll(HasKeyOf);
+        sites = sites.RemoveAll(site => naming.Has(site, request.Service));
         var named = unknown.IsEmpty ? "" : $"{Unsealed}{string.Join(',', unknown)}\r\n";
         byte[] clear = [.. Encoding.UTF8.GetBytes(named), .. written.WrittenSpan];
         var result = ImmutableArray.CreateBuilder<(string, ReadOnlyMemory<byte>)>();
@@ -81,7 +93,7 @@ internal sealed class SealedCredentials(ReplicationContext context, CredentialSe
     /// <exception cref="IOException">The key is still unknown.</exception>
     public Operation? SealLate(Operation operation, string site)
     {
-        if (operation.Credentials.Any(one => one.Site == site)) return null;
+        if (operation.Credentials.Any(one => one.Site == site) || naming.Has(site, operation.Replicant.Service)) return null;
         var opened = seal.Open(operation.Credentials.FirstOrDefault(one => one.Site == context.Site).Sealed, operation.Id);
         var named = opened.Span[..(opened.Length - WithoutUnsealed(opened).Length)];
         if (named.IsEmpty || !Encoding.UTF8.GetString(named[Unsealed.Length..]).TrimEnd().Split(',').Contains(site)) return null;

@@ -85,4 +85,8 @@ internal enum ReplyKind
 /// <param name="Kind">Whether the service responded.</param>
 /// <param name="Response">The response; null when there is none.</param>
 /// <param name="Detail">Why there is no response, or why no credential was accepted, for a person; else empty.</param>
-internal readonly record struct ServiceReply(ReplyKind Kind, BufferedResponse? Response, string Detail);
+internal readonly record struct ServiceReply(ReplyKind Kind, BufferedResponse? Response, string Detail)
+{
+    /// <summary>Whether the response is a 401 that the agent has made in the service's place, for the reason in the detail.</summary>
+    public bool IsOfAgent { get; init; }
+}

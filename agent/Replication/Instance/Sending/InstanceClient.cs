@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
+using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Interception;
@@ -15,8 +16,8 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Instance.Sending;
 
 /// <summary>
-/// Sends requests on behalf of an operation's user: as the user that the agent has verified, or with the credential that came with the
-/// request. After a 401, <see cref="CredentialFallback"/> may choose another credential.
+/// Sends requests on behalf of an operation's user: as the user that the agent has verified, with the credential that came with the
+/// request, or with one of the <see cref="StandIns"/>. After a 401, <see cref="CredentialFallback"/> may choose another credential.
 /// </summary>
 /// <remarks>
 /// Replication has no other way to a service, so these hold for all its requests: the sites that the user's request has passed may write
@@ -31,6 +32,7 @@ internal sealed class InstanceClient(
     IServiceCredentials credentials,
     ServiceLimiters limiters,
     ForeignUsers foreignUsers,
+    StandIns standIns,
     OperationWorkflows? workflows)
 {
     private const string SiteCredentialRefused = "it does not take this site's own credential";
@@ -67,11 +69,11 @@ internal sealed class InstanceClient(
             if (over.IsCanceled) return new(ReplyKind.Unreachable, null, StillInFlight);
         }
 
-        var user = CallerOf(operation);
+        var (user, acting) = UserOf(operation);
         var ofCopy = operation.IsCopy() ? operation.ResourceProfile?.Copy.Headers : null;
-        byte[] lines = [.. operation.DecodedHeaders.Acting, .. Encoding.ASCII.GetBytes(ofCopy ?? "")];
+        byte[] lines = [.. acting, .. Encoding.ASCII.GetBytes(ofCopy ?? "")];
         if (lines.Length > 0) build = WithHeaders(build, lines);
-        var reply = await SendAsAsync(operation, user, build, receive, cancellation);
+        var reply = await SendAsUserAsync(operation, user, build, receive, cancellation);
 
         // A share or a repair is written on everybody's behalf, so it must not stand in anybody's way.
         if (reply.Response is { Status: 409 } stop && operation.Rules.Writes.OverruleOwnWrites(stop.Body.Span) is { } word)
@@ -79,17 +81,62 @@ internal sealed class InstanceClient(
 
         if (!mayFallBack) return reply;
         if (reply.Response is { Status: 401 or 403 or 404 })
-            reply = await FallBackAsync(operation, user, reply, build, receive, cancellation);
+            reply = Explain(operation, reply, await FallBackAsync(operation, user, reply, build, receive, cancellation));
         if (reply.Response is { } last && !operation.IsSiteOperation) context.Unauthorized.Note(operation.Id, last.Status);
         return reply;
     }
 
     /// <summary>Whether the service gets two operations from one user, with the same rights.</summary>
     public bool IsSameUser(Operation one, Operation other) =>
-        one.Origin == other.Origin && context.ProfileOf(one.Replicant) is var profile
+        HaveOneStandIn(one, other) && one.Origin == other.Origin && context.ProfileOf(one.Replicant) is var profile
         && Principal.AssertedIn(one, profile).IsSameAs(Principal.AssertedIn(other, profile))
         && (CallerOf(one), CallerOf(other)) is var (first, second) && first.Headers.Span.SequenceEqual(second.Headers.Span)
         && first.Query.AsSpan().SequenceEqual(second.Query.AsSpan());
+
+    private static bool HaveOneStandIn(Operation one, Operation other)
+    {
+        return Standing(OperationHeaders.NamedUserOf(one)) == Standing(OperationHeaders.NamedUserOf(other));
+
+        static (string, bool)? Standing(NamedUser? user) => user is null ? null : (user.Who, user is { IsChange: true, Hops: "" });
+    }
+
+    // The name of a stand-in's user is that which the acting headers gave at the entry site. They must not act on the stand-in too.
+    private (Caller User, byte[] Acting) UserOf(DecodedOperation operation) => standIns.For(operation) is { } standIn
+        ? (standIn, HeaderLines.Where(operation.DecodedHeaders.Acting, static name => !ActingHeaders.SaysWho(name)))
+        : (CallerOf(operation), operation.DecodedHeaders.Acting);
+
+    // A user without a stand-in is like one whom the service does not know: the operation waits until that is mended.
+    private async Task<ServiceReply> SendAsUserAsync(
+        DecodedOperation operation,
+        Caller user,
+        Func<Caller, Task<(InstanceRequest Request, IAsyncDisposable? Body)>> build,
+        Func<ReadOnlyMemory<byte>, ValueTask>? receive,
+        CancellationToken cancellation)
+    {
+        if (user.Withheld is { } reason) return UnknownUser(reason);
+        var reply = await SendAsAsync(operation, user, build, receive, cancellation);
+        if (reply.Response is not { Status: 401 or 403 } refusal) return reply;
+        if (user.StandsFor is { } who)
+            return reply with { Detail = $"the credential for {who} in {StandIn.Variable} at {context.Site} is refused" };
+        var isStranger = refusal.Status == 403 && await IsStrangerAsync(operation, user, cancellation);
+        return isStranger ? UnknownUser(UserProblems.UnknownAt(context.Site, 403)) : reply;
+    }
+
+    // Some services refuse a token that they do not know as they refuse a lack of rights. They then refuse their whoami too.
+    private async Task<bool> IsStrangerAsync(DecodedOperation operation, Caller user, CancellationToken cancellation)
+    {
+        if (operation.Profile.Whoami is not { } whoami || operation.Origin == context.Site || operation.Credentials.IsEmpty) return false;
+        var request = InstanceRequest.For(operation, user, "GET", whoami.Target, "Accept: application/json\r\n"u8);
+        return (await service.SendAsync(request, cancellation)).Response is { Status: 401 or 403 };
+    }
+
+    // The operation's client may still wait at its origin.
+    private ServiceReply Explain(DecodedOperation operation, ServiceReply first, ServiceReply last)
+    {
+        if (last.Response is not { Status: 401 } || operation.IsSiteOperation || operation.User.Length > 0) return last;
+        context.RefusedUsers.Tell(operation, first.Detail.Length > 0 ? first.Detail : UserProblems.UnknownAt(context.Site, 401));
+        return first.Detail.Length > 0 ? last with { Detail = $"{first.Detail}; {last.Detail}" } : last;
+    }
 
     private async Task<ServiceReply> FallBackAsync(
         DecodedOperation operation,
@@ -105,6 +152,7 @@ internal sealed class InstanceClient(
         if (reply.Response is not { Status: 401 } || user.AsFrontProxy) return reply;
         if (operation.IsSiteOperation) return await SendAsSiteAsync(operation, reply, build, receive, cancellation);
 
+        if (user.IsByName) user = default;
         var (found, reason) = await _fallback.FindAsync(operation, user, operation.Options.Fallback, CallerOf, cancellation);
         if (found is not { } fallback) return reply with { Detail = reason };
         reply = await SendAsAsync(operation, fallback, build, receive, cancellation);
@@ -130,8 +178,12 @@ internal sealed class InstanceClient(
         caller => build(caller with { Headers = (byte[])[.. caller.Headers.Span, .. lines] });
 
     // The rest of replication takes it like a refusal by the service.
-    private static ServiceReply Refusal(string reason) => new(
-        ReplyKind.Responded, new BufferedResponse(403, "Content-Type: text/plain\r\n"u8.ToArray(), Encoding.UTF8.GetBytes(reason)), reason);
+    private static ServiceReply Refusal(string reason, int status = 403) => new(
+        ReplyKind.Responded,
+        new BufferedResponse(status, "Content-Type: text/plain\r\n"u8.ToArray(), Encoding.UTF8.GetBytes(reason)),
+        reason);
+
+    private static ServiceReply UnknownUser(string reason) => Refusal(reason, 401) with { IsOfAgent = true };
 
     // The site acts as a member of the resource's project, so that the resource keeps its owner.
     private async Task<ServiceReply> SendAsSiteAsync(

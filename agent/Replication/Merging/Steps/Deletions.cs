@@ -43,7 +43,8 @@ internal sealed class Deletions(StepParts parts)
 
                 var reason = $"{deletion.Site} has deleted {slot.Key.DisplayPath()}";
                 edit.Add(parts.DocumentNote(edit, document, edit.Record.Base!.Author, reason) with { KeptBy = deletion.Author });
-                EndContent(edit, deletion);
+                if (deletion.Request!.IsNamed()) ForgetContent(edit, deletion);
+                else EndContent(edit, deletion);
             });
         }
 
@@ -178,6 +179,13 @@ internal sealed class Deletions(StepParts parts)
 
         var container = new OperationDependencies(parts.Context.Decode(deletion));
         return [.. _store.Slots.Where(slot => container.Holds(slot.Key) && slot.Record.LiveReplicaOf(_site) is not null)];
+    }
+
+    // A stand-in repeats only what the user's own site has signed. Other sites lose the content with its container, or keep it as theirs.
+    private void ForgetContent(RecordEdit edit, Change container)
+    {
+        edit.Make(parts.OwnChange(ChangeKind.Deletion, container.Request) with { Request = null });
+        Drop(edit, container.Request, isTerminating: true);
     }
 
     // It has a request of its own, since the container may stay at another site, or have been made anew there.

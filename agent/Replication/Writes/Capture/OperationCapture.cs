@@ -99,6 +99,7 @@ internal sealed class OperationCapture(ReplicationContext context, SealedCredent
         });
         if (request.Workflow?.Scope is { } scope && OtherBindings.MayMatter(scope, request.Service))
             operation = operation.Within(scope.ToString());
+        operation = Named(operation, request);
         if (operation.ExceededLimit() is { } limit) return ReplicationProblems.NotReplicable($"{method} {shape.Collection}: {limit}");
         write.Operation = OperationTrace.Record(operation, exchange);
         return null;
@@ -108,13 +109,20 @@ internal sealed class OperationCapture(ReplicationContext context, SealedCredent
     public async Task<DecodedOperation> ReissueAsync(WriteContext write, ImmutableArray<string> sites)
     {
         var id = instance.Operations.NewId();
-        return write.Operation = write.Operation with { Id = id, Credentials = await SealAsync(write, sites, id) };
+        var reissued = write.Operation with { Id = id, Credentials = await SealAsync(write, sites, id) };
+        return write.Operation = Named(reissued, write.Request) is var named && named.ExceededLimit() is null ? named : reissued;
     }
+
+    private static DecodedOperation Named(DecodedOperation operation, in PlannedRequest request) =>
+        Principal.NameOf(request, isChange: true) is { } name ? operation.WithHeader(OperationHeaders.Named, name) : operation;
 
     private async Task<ImmutableArray<(string Site, ReadOnlyMemory<byte> Sealed)>> SealAsync(
         WriteContext write, ImmutableArray<string> sites, OperationId id)
     {
         await write.Policy.AwaitKeysAsync(context.Mesh, credentials, write.Request, sites);
+
+        // RequireUserName refuses a write whose user has no name, once it is certain that other sites get it.
+        await instance.Naming.NameAsync(write.Request, sites);
         return credentials.For(write.Request, sites, id);
     }
 

@@ -134,6 +134,11 @@ internal sealed class DeleteCollection(
             .Select(site => $"{site} ({OperationView.NameOf(first.Progress.StepAt(site))})");
         write.Warn($"{first.Progress.Key.DisplayPath()} is not deleted at {string.Join(" and ", lacking)}"
             + $"{(open.Count > 1 ? $", and {open.Count - 1} more replicants remain at other sites" : "")}; 'cheops operations' tells why");
+        var backlog = first.Group.BacklogOf(first.Progress.Key);
+        foreach (var site in first.Progress.Sites)
+        {
+            if (context.RefusedUsers.WhyWaiting(first.Progress, backlog, site) is { } reason) write.Warn($"{site}: {reason}");
+        }
     }
 
     // Null when the read shows neither.

@@ -1,4 +1,6 @@
 using System.Text;
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Replication.Instance.Credentials;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Translation.Changes;
@@ -6,8 +8,8 @@ using Cheops.Proto.Http;
 
 namespace Cheops.Agent.Replication.Writes.Enter;
 
-/// <summary>Refuses a write whose credential holds at one site only. The other sites would wait for ever to execute it.</summary>
-internal sealed class RefuseSiteToken : IWriteStep
+/// <summary>Refuses a write whose credential holds at one site only. A site without stand-ins would wait for ever to execute it.</summary>
+internal sealed class RefuseSiteToken(string self, NamingSites naming) : IWriteStep
 {
     public bool AppliesTo(WriteContext write) => write.Sites.Length > 1 || write.Members.Any(static member => member.Sites.Length > 1);
 
@@ -22,8 +24,10 @@ internal sealed class RefuseSiteToken : IWriteStep
         var sent = query.Split('&').Select(Forms.NameOf).Select(static name => name == "access_token" ? "Bearer" : name).Prepend(scheme);
         if ((scheme = sent.FirstOrDefault(one => schemes.Contains(one, StringComparer.OrdinalIgnoreCase))) is null) return default;
         var sites = write.Sites.Union(write.Members.SelectMany(member => member.Sites));
-        return new(ReplicationProblems.NotReplicable(
+        var lacking = string.Join(" and ", sites.Where(site => site != self && !naming.Has(site, write.Request.Service)));
+        return lacking.Length == 0 ? default : new(ReplicationProblems.NotReplicable(
             $"a credential of the scheme '{scheme}' holds only at the site that has issued it (the profile says siteTokens), "
-            + $"and this is a change at {string.Join(" & ", sites)}. Use a credential that all of them accept, such as a password"));
+            + $"and this is a change at {string.Join(" & ", sites)}. Use a credential that all of them accept, such as a password, "
+            + $"or set {StandIn.Variable} at {lacking}"));
     }
 }

@@ -18,6 +18,9 @@ internal sealed record ReplicaFacts(OperationView Operation, ReplicantBacklog Ba
     /// <summary>Whether the response has waited for the other sites.</summary>
     public bool WasAwaited { get; init; } = true;
 
+    /// <summary>Says why the operation waits at a site that does not know a user; null for any other site.</summary>
+    public Func<string, string?> WhyUserIsRefused { get; init; } = static _ => null;
+
     /// <inheritdoc cref="WriteOutcome.Decided.RepairWarning"/>
     public string? RepairWarning { get; init; }
 
@@ -39,7 +42,7 @@ internal static class ReplicaWarnings
         var size = 0;
         foreach (var site in facts.Operation.Sites)
         {
-            if (ReasonAt(site, facts) is not { } reason) continue;
+            if ((facts.WhyUserIsRefused(site) ?? ReasonAt(site, facts)) is not { } reason) continue;
             var warning = WarningHeader.Unattributed($"{NameOf(facts.Operation.Key)} at {site}: {reason}");
             size += warning.Length;
             if (size > Bounds.WarningsSizeMax) break;

@@ -1,5 +1,7 @@
+using Cheops.Agent.Calls;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance.Credentials;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
 
@@ -32,6 +34,10 @@ internal sealed class BlockedSiteRouting(ReplicationContext context, GroupRegist
         var lagging = backlog.LaggingSites.ToHashSet();
         return context.Mesh.Sites.NearestFirst().FirstOrDefault(site =>
             site is { IsSelf: false, State: SiteState.Up } && record.LocalIds.ContainsKey(site.Name)
-            && !lagging.Contains(site.Name) && !site.Troubles.ContainsKey(request.Service))?.Name;
+            && !lagging.Contains(site.Name) && MayDecide(request, site))?.Name;
     }
+
+    // This site would have to follow a write whose credential it has withheld.
+    private static bool MayDecide(in PlannedRequest request, SiteStatus site) =>
+        !site.Troubles.ContainsKey(request.Service) && !NamingSites.Withholds(request, site);
 }

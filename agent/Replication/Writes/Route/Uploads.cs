@@ -48,6 +48,7 @@ internal sealed class Uploads(VerbatimParts parts, IWriteStep openGroup) : IWrit
         await parts.Context.Mesh.ReachAllAsync(write.Sites);
         await openGroup.RunAsync(write);
         if (VerbatimProblems.UpgradeFirst(write.Group) is { } old) return old;
+        if (await parts.Instance.Naming.NameAsync(request, write.Sites) is { } unnamed) return unnamed;
         var delivery = new ContentDelivery(parts, write);
         return await delivery.BringAsync(request.Profile.Resources[kind], made, mustExist: true)
             ?? (WriteOutcome?)await delivery.AwaitAllAsync()

@@ -41,7 +41,7 @@ internal sealed class SiteContents(ReplicationContext context, SiteClient siteCl
             TimeMaxMs = isOwn ? Bounds.ResponseTimeMaxMs : Timeouts.ProbeMs,
         };
         using var read = new OwnedCall(await siteClient.AskAsync(request with { Replicate = false }, site, question));
-        var status = read.Call.Outcome.Status;
+        var status = StatusOf(read.Call);
         if (!withHash || status != 200) return new(site, status);
         try
         {
@@ -52,6 +52,10 @@ internal sealed class SiteContents(ReplicationContext context, SiteClient siteCl
             return new(site, 0);
         }
     }
+
+    // A site whose agent refuses the user, or to which the user cannot be named, is not away.
+    private static int StatusOf(Call call) =>
+        call is { HasAnswer: true, Answer.Status: 403 } or { Problem.Status: 401 or 403 } ? 403 : call.Outcome.Status;
 
     /// <summary>Whether another site is linked, and its service responds.</summary>
     public bool IsUp(string site, string service) =>

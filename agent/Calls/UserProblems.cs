@@ -1,0 +1,26 @@
+using Cheops.Agent.Mesh;
+using Cheops.Proto.Problems;
+
+namespace Cheops.Agent.Calls;
+
+/// <summary>What a user is told whose credential holds at one site only.</summary>
+internal static class UserProblems
+{
+    public const string NotTakenKind = "user-not-taken";
+
+    /// <summary>Says that a site's service does not know a credential, and names the setting.</summary>
+    public static string UnknownAt(string site, int status) =>
+        $"{site} does not accept the user's credential (its service answers {status}). "
+        + $"If each site issues its own tokens, {site} needs a line for the user in {StandIn.Variable}";
+
+    /// <summary>Another site does not act for the user. It is no 401, after which a client would sign in again in vain.</summary>
+    public static Problem NotTaken(string detail) => new()
+    {
+        Kind = NotTakenKind,
+        Title = "The other site does not take the user",
+        Status = 403,
+        Detail = detail,
+        Stage = Stage.Forward,
+        RetrySafe = true,
+    };
+}

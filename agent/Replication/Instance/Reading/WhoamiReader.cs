@@ -1,0 +1,67 @@
+using Cheops.Agent.Calls;
+using Cheops.Agent.Mesh;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Instance.Credentials;
+using Cheops.Agent.Replication.Instance.Sending;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Requests;
+using Cheops.Agent.Support;
+using Cheops.Agent.Translation.Json;
+using Cheops.Proto;
+using Cheops.Proto.Problems;
+
+namespace Cheops.Agent.Replication.Instance.Reading;
+
+/// <summary>Asks this site's service who a request's user is.</summary>
+/// <remarks>
+/// It is asked once for a request, and nothing is kept for the next: at other sites only this stops a token that was revoked. It gets the
+/// credentials and the acting headers alone, since another header may make a service show another path.
+/// </remarks>
+internal sealed class WhoamiReader(
+    ReplicationContext context, SealedCredentials credentials, OperationFactory operations, ReplicaReader reader)
+{
+    private readonly Lock _gate = new();
+
+    /// <summary>The user; or else null and what the client is told.</summary>
+    public Task<(NamedUser? User, Problem? Problem)> AskAsync(in PlannedRequest request)
+    {
+        if (request.Service != request.Exchange.Origin.Service) return ReadAsync(request);
+        lock (_gate) return request.Exchange.Naming ??= ReadAsync(request);
+    }
+
+    private async Task<(NamedUser? User, Problem? Problem)> ReadAsync(PlannedRequest request)
+    {
+        await Scheduling.Yield();
+        if (request.Profile.Whoami is not { } whoami)
+            return (null, Unnamed(403, $"the profile of {request.Service} at {context.Site} has no 'whoami'"));
+
+        var user = operations.Read(Principal.ClientOf(request, [context.Site], credentials), new(request.Service, whoami.Target, ""), "");
+        using var deadline = context.DeadlineIn(Bounds.OwnCallTimeMaxMs, context.Closing);
+        var reply = await reader.GetAsync(user, whoami.Target, ReadOptions.None, deadline.Token);
+
+        // The service may have closed an idle connection just then.
+        if (reply.Kind == ReplyKind.Lost && !deadline.Token.IsCancellationRequested)
+            reply = await reader.GetAsync(user, whoami.Target, ReadOptions.None, deadline.Token);
+        return Interpret(reply, request.Service, whoami);
+    }
+
+    private (NamedUser? User, Problem? Problem) Interpret(ServiceReply reply, string service, WhoamiProfile whoami)
+    {
+        if (reply.Response is not { } response || ServiceStatus.IsBusy(response.Status))
+            return (null, CallProblems.NotConnected(context.Site, service, new IOException($"{whoami.Target}: {reply.Describe()}")));
+
+        var answers = $"{service} at {context.Site} answers {whoami.Target} with";
+        if (response.Status != 200)
+        {
+            var refusal = $"{answers} {response.Status}: the credential must be valid there, and allowed to read that path";
+            return (null, Unnamed(response.Status == 401 ? 401 : 403, refusal));
+        }
+
+        return JsonFields.Read(whoami.Field, response.Body.Span) is { } name && NamedUser.IsName(name)
+            ? (new NamedUser(context.Site, name), null)
+            : (null, Unnamed(403, $"{answers} no name of at most {NamedUser.NameSizeMax} bytes in {whoami.Field.Text}"));
+    }
+
+    private static Problem Unnamed(int status, string reason) => RequestProblems.IdentityUnknown(
+        $"{reason}. A site with {StandIn.Variable} needs the user's name, so nothing was sent to it") with { Status = status };
+}
