@@ -73,6 +73,7 @@ internal static class CommonPhases
             Phase.Enter,
             steps.AwaitHandover,
             steps.RefuseSiteToken,
+            steps.RefuseByProfile,
             steps.DeleteCollection)
 
         // Everything that can refuse the operation before it is proposed, and what must precede it.
@@ -92,6 +93,7 @@ internal static class CommonPhases
             steps.PreflightReferences,
             steps.AdoptExisting,
             steps.CheckReplica,
+            steps.RecordRevision,
             steps.SpareOwnFields,
             steps.WarnOfContainersAbove,
             steps.NoOpWriteFilter,
