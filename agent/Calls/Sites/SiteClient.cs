@@ -321,10 +321,16 @@ internal sealed class SiteClient(
         if (request.Chosen is { } chosen) call.Edits.Added.Add(ChosenField, chosen.ToString());
         Conclude(call, await call.SendAsync(request.OpenBody()), request.Service);
         if (call.HasAnswer && !request.IsProbe) Lending.AnsweredThere(request, there, call.Outcome.Status);
-        if (call is { HasAnswer: true, Outcome.Kind: AttemptKind.Answered }) Sees?.SeeOf(there, request, call.Outcome.Status);
+        if (VerdictIn(call, named) is > 0 and var status) Sees?.SeeOf(there, request, status);
         sent.End(begun, exchange, call.Outcome.Kind, call.HasAnswer ? call.Answer.Status : 0);
         return call;
     }
+
+    // What the other site says to this user; 0 for nothing. Its agent judges a named user before its service does.
+    private static int VerdictIn(Call call, NamedCall named) => !call.HasAnswer ? 0
+        : call.Outcome.Kind == AttemptKind.Answered ? call.Outcome.Status
+        : named.Named.Length > 0 && call.Answer.Status == 403 ? 403
+        : 0;
 
     /// <summary>Sends a request, unchanged, to a handler within this agent. The caller owns the call.</summary>
     public static async ValueTask<Call> TryWithinAsync(PlannedRequest request, IExchangeHandler handler)

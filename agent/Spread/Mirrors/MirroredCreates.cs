@@ -111,7 +111,7 @@ internal sealed class MirroredCreates(string site, SiteClient siteClient, IMesh 
     {
         var question = new Question(Encoding.ASCII.GetBytes(path)) { TimeMaxMs = Timeouts.NameAskedMs };
         using var asked = await AskedSites.AskAsync(siteClient, request, sites, mesh.Sites, _ => question, mayBeNone: true);
-        return sites.RemoveAll(name => !asked.All.Any(one => one.Site == name && one.Status is 401 or 403));
+        return sites.RemoveAll(name => !asked.All.Any(one => one.Site == name && (one.Status == 401 || one.IsRefusing)));
     }
 
     private static string? PathOf(in PlannedRequest request, BufferedResponse answer)

@@ -65,6 +65,18 @@ public sealed class ForgedNameTests : TokenSites
         Assert.EndsWith(";Site3", told.Single(), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void A_request_that_lasts_is_not_allowed_any_more_when_its_line_has_changed()
+    {
+        Users("Site2", "Site1:alice all");
+        var opening = new StreamOpening { Service = "shop", Named = $"{Own}Site2" };
+        var link = new InboundStream("Site1", opening, null!) { StandIn = Sites["Site2"].Policy.StandIns["shop"].Find("Site1", "alice") };
+        Users("Site2", "Site1:alice all", "Site1:bob");
+        Assert.True(At("Site2").StandIns.StillHas(link));
+        Users("Site2", "Site1:alice");
+        Assert.False(At("Site2").StandIns.StillHas(link));
+    }
+
     [Theory]
     [InlineData("as it was signed", true)]
     [InlineData("unsigned", false)]

@@ -74,7 +74,7 @@ public sealed class SharedStandInTests : TokenSites
     [Fact]
     public async Task Nothing_that_says_who_asks_leaves_the_site()
     {
-        File("Site2", "Site1:bob all Authorization: Bearer Site2.root");
+        SetFile("Site2", "Site1:bob all Authorization: Bearer Site2.root");
         var user = "Cookie: a=Site1\r\nSudo: bob\r\nX-Tenant: blue\r\nX-Original: Site1\r\nConnection: X-Original\r\n";
         Has(await SendAsync("Site2", $"POST {Things}?a=1&token=Site1.root&sudo=bob&page_token=7", "{'name':'tea'}", user), 201);
         var got = Got("Site2").Single();
@@ -139,7 +139,7 @@ public sealed class SharedStandInTests : TokenSites
     [Fact]
     public async Task A_name_may_have_any_printable_character()
     {
-        File("Site2", "Site1:\"Zoë; a:b 100%\" all Authorization: Bearer Site2.zoe");
+        SetFile("Site2", "Site1:\"Zoë; a:b 100%\" all Authorization: Bearer Site2.zoe");
         Intercept = static (site, asked) => site == "Site1" && asked.FirstLine.Contains("/v1/me", StringComparison.Ordinal)
             ? Task.FromResult<string?>(PairOfSites.Answer(200, """{"user":{"name":"Zo\u00eb; a:b 100%"}}"""))
             : null;
@@ -150,7 +150,7 @@ public sealed class SharedStandInTests : TokenSites
     [Fact]
     public async Task A_refused_stand_in_is_no_reason_to_sign_in_again()
     {
-        File("Site2", "Site1:alice all Authorization: Bearer expired");
+        SetFile("Site2", "Site1:alice all Authorization: Bearer expired");
         Has(await SendAsync("Site2", $"GET {Things}"), 403, "user-not-taken", "CHEOPS_USERS");
     }
 

@@ -79,7 +79,7 @@ public sealed class StandInTests : TokenSites
         Users("Site2", "Site1:alice");
         await CreateAsync($"Site1 {replication} Site2");
         await ArrivesAsync("Site2", 1);
-        File("Site2", file);
+        SetFile("Site2", file);
         Has(await SendAsync("", $"PATCH {Tea}", "{'price':2}"), 200, "Site2=pending", warning);
         await Sites.PassAsync(5_000);
         Assert.Equal(1, PriceAt("Site2"));
@@ -92,7 +92,7 @@ public sealed class StandInTests : TokenSites
     [Fact]
     public async Task The_name_is_that_of_the_acting_user_and_only_the_tenant_goes_along()
     {
-        File("Site2", "Site1:bob Authorization: Bearer Site2.root");
+        SetFile("Site2", "Site1:bob Authorization: Bearer Site2.root");
         Has(await CreateAsync(Both, "Authorization: Bearer Site1.root\r\nSudo: bob\r\nX-Tenant: blue\r\n"), 201, "Site2=applied");
         Assert.All(Got("Site2"), static asked => Assert.Equal((null, "blue"), (asked.Field("Sudo"), asked.Field("X-Tenant"))));
         Has(await SendAsync("", $"PATCH {Tea}", "{'price':2}", Alice + "Sudo: bob\r\n"), 403);
@@ -195,6 +195,7 @@ public sealed class StandInTests : TokenSites
         Has(response, 201);
         Assert.Null(response.Field("Set-Cookie"));
         await ArrivesAsync("Site3", 1);
+        Has(await SendAsync(scope, $"GET {Tea}"), 200, "tea");
 
         // Site2 has accepted this as the stand-in, which says nothing of the token.
         Users("Site3", "Site1:alice", "Site2:alice all");
@@ -218,7 +219,8 @@ public sealed class StandInTests : TokenSites
     {
         Users("Site2", "Site1:alice" + all);
         await CreateAsync("");
-        Has(await SendAsync(Both, $"PATCH {Tea}", "{'price':2}"), status, price is null ? "lacks 'all'" : "Site2=applied");
+        Has(await SendAsync(Both, $"PATCH {Tea}", "{'price':2}"), status, price is null ? "lacks 'all'" : "Site1=applied");
+        await Sites.PassAsync(2_000);
         Assert.Equal(price, PriceAt("Site2"));
     }
 
@@ -245,6 +247,36 @@ public sealed class StandInTests : TokenSites
         Assert.Empty(Shops["Site1"]);
         Has(await SendAsync(Both, "POST /v1/secrets", "{'name':'pin','price':7}"), 201, "Site2=applied");
         Assert.Equal(7, PriceAt("Site2", "/v1/secrets/pin"));
+    }
+
+    [Fact]
+    public async Task A_create_whose_name_is_in_use_there_fails_there_and_overwrites_nothing()
+    {
+        Users("Site2", "Site1:alice");
+        await SendAsync("", $"POST {Things}", "{'name':'tea','price':9}", "Authorization: Bearer Site2.bob\r\n", "Site2");
+        Has(await CreateAsync(), 201, "Site2=failed", "refused there");
+        Assert.Equal(9, PriceAt("Site2"));
+    }
+
+    [Theory]
+    [InlineData("&")]
+    [InlineData("&~")]
+    public async Task The_deletion_of_a_container_takes_along_what_the_other_site_has_made_in_it(string replication)
+    {
+        var (scope, note) = ($"Site1 {replication} Site2", "/v1/boxes/a/slips/one");
+        Users("Site1", "Site2:bob");
+        Users("Site2", "Site1:alice");
+        Has(await SendAsync(scope, "POST /v1/boxes", "{'name':'a','price':1}"), 201);
+        await ArrivesAsync("Site2", 1, "/v1/boxes/a");
+        if (replication == "&~") Sites.Hears = static (one, other) => one == other;
+        Has(await SendAsync(scope, "POST /v1/boxes/a/slips", "{'name':'one','price':2}", "Authorization: Bearer Site2.bob\r\n", "Site2"), 201);
+        Has(await SendAsync("", "DELETE /v1/boxes/a"), 200);
+        Sites.Hears = static (_, _) => true;
+        await ArrivesAsync("Site2", null, note);
+        await Sites.UntilAsync("no site has a replicant or an open change", () => IsEmpty("Site1") && IsEmpty("Site2"));
+
+        bool IsEmpty(string site) => Shops[site].Count == 0 && Sites[site].Replication is { } at && at.Status.Records("", 10).Items.IsEmpty
+            && at.Merging.Groups.All(static group => group.OpenCount == 0);
     }
 
     [Fact]

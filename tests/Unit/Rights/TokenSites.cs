@@ -27,6 +27,8 @@ public abstract class TokenSites : IAsyncLifetime
           "resources": {
             "things": { "collection": "/v1/things", "id": "name", "idChosenBy": "client" },
             "secrets": { "collection": "/v1/secrets", "id": "name", "idChosenBy": "client" },
+            "boxes": { "collection": "/v1/boxes", "id": "name", "idChosenBy": "client", "contains": "box" },
+            "slips": { "collection": "/v1/boxes/{box}/slips", "id": "name", "idChosenBy": "client" },
             "resources": { "collection": "/{path+}", "item": "/{path+}/{id}" } } } } }
         """;
 
@@ -72,10 +74,10 @@ public abstract class TokenSites : IAsyncLifetime
     protected void Users(string site, params string[] lines)
     {
         var text = lines.Select(line => $"{line} Authorization: Bearer {site}.{line.Split(':', ' ')[1]}");
-        File(site, string.Join('\n', text));
+        SetFile(site, string.Join('\n', text));
     }
 
-    protected void File(string site, string text) =>
+    protected void SetFile(string site, string text) =>
         Sites[site].Policy = Sites[site].Policy with { StandIns = SitePolicy.Open.StandIns.Add("shop", StandInFile.Parse(text, out _)!) };
 
     private protected Task<Asked> SendAsync(string scope, string request, string body = "", string user = Alice, string at = "Site1") =>
@@ -146,16 +148,18 @@ public abstract class TokenSites : IAsyncLifetime
 
     private static (int, string) Store(Dictionary<string, JsonObject> shop, string method, string path, string body)
     {
-        if (path.Count(static c => c == '/') == 2)
+        if (path.Count(static c => c == '/') % 2 == 0)
         {
             if (method == "GET")
                 return (200, JsonSerializer.Serialize(shop.Where(one => one.Key.StartsWith(path, StringComparison.Ordinal)).Select(one => one.Value)));
+            if (path.Split("/slips") is [var box, _] && !shop.ContainsKey(box)) return (404, "{}");
             var made = JsonNode.Parse(body)!.AsObject();
             return shop.TryAdd($"{path}/{made["name"]}", made) ? (201, body) : (409, "{}");
         }
 
         if (!shop.TryGetValue(path, out var document)) return (404, "{}");
-        if (method == "DELETE") shop.Remove(path);
+        foreach (var gone in shop.Keys.Where(one => method == "DELETE" && $"{one}/".StartsWith($"{path}/", StringComparison.Ordinal)).ToList())
+            shop.Remove(gone);
         foreach (var (name, value) in method is "PATCH" or "PUT" ? JsonNode.Parse(body)!.AsObject() : []) document[name] = value?.DeepClone();
         return (200, document.ToJsonString());
     }
