@@ -34,7 +34,8 @@ internal sealed record NamedUser(string Site, string Name)
 
     /// <summary>Reads what <see cref="ToString"/> has written; null for anything else.</summary>
     public static NamedUser? Parse(string text) =>
-        text.Length <= Bounds.NamedUserLengthMax && text.Split(';') is [var site, var name, ("change" or "other") and var use, var at, var hops]
+        text.Length <= Bounds.NamedUserLengthMax
+            && text.Split(';') is [var site, var name, ("change" or "other") and var use, var at, var hops]
         && long.TryParse(at, NumberStyles.None, CultureInfo.InvariantCulture, out var ms)
         && new NamedUser(site, Uri.UnescapeDataString(name)) { IsChange = use == "change", AtUnixMs = ms, Hops = hops } is var user
         && IsName(user.Name) && user.Way().All(static one => ScopeParser.IsName(one))

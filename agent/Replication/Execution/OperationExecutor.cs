@@ -167,7 +167,8 @@ internal sealed class OperationExecutor
     // A site that decides in the origin's place cannot even read what was done, if its stand-in only repeats. It would wait for ever.
     private Task<AttemptResult> RunOrDeclineAsync(Attempt attempt)
     {
-        if (!attempt.Job.Decides || attempt.Job.MayUseSiteCredential || _instance.StandIns.For(attempt.Operation)?.Withheld is not { } reason)
+        if (!attempt.Job.Decides || attempt.Job.MayUseSiteCredential
+            || _instance.StandIns.For(attempt.Operation)?.Withheld is not { } reason)
             return Effects?.RunAsync(attempt, Attempts.RunAsync) ?? Attempts.RunAsync(attempt);
         return Task.FromResult(new AttemptResult(attempt.Retry.MayBeExecuted && !attempt.Job.View.IsTakenOver
             ? ExecutionOutcome.InDoubt($"it may have been executed, and is not repeated: {reason}")

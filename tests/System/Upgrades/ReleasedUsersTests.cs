@@ -24,9 +24,11 @@ public sealed class ReleasedUsersTests
         await using RestService first = Shop("Site1"), second = Shop("Site2"), third = Shop("Site3");
         await using var mesh = await Mesh.StartAsync(3, site =>
         {
-            site.Services.Add(new FrontedService("shop", (site.Name switch { "Site1" => first, "Site2" => second, _ => third }).Url, 18080));
+            site.Services.Add(
+                new FrontedService("shop", (site.Name switch { "Site1" => first, "Site2" => second, _ => third }).Url, 18080));
             if (site.Name == "Site2") site.Settings["CHEOPS_USERS"] = UsersFile.Write(site, "*:alice all Authorization: stand-in");
-            if (site.Name == "Site3") (site.Program, site.Settings["CHEOPS_NATS_SERVER"]) = ([Releases.Executable(release)], Releases.NatsServer);
+            if (site.Name == "Site3")
+                (site.Program, site.Settings["CHEOPS_NATS_SERVER"]) = ([Releases.Executable(release)], Releases.NatsServer);
             else File.WriteAllText(site.Settings["CHEOPS_PROFILES"] = Path.Combine(site.Directory, "shop.json"), Profile);
         });
 

@@ -21,7 +21,8 @@ public sealed class StandInFileTests : IDisposable
     [InlineData("utf-16")]
     public void It_is_read_as_people_save_it(string encoding)
     {
-        var text = "# who\r\n\r\n  Site1:alice\tAuthorization: token a#b  # hers\r\n*:ci ALL X-Vault-Token:t\r\nSite1:\"Zoë Lee\" all Cookie: s=1";
+        var text = "# who\r\n\r\n  Site1:alice\tAuthorization: token a#b  # hers\r\n*:ci ALL X-Vault-Token:t\r\n"
+            + "Site1:\"Zoë Lee\" all Cookie: s=1";
         var table = StandInFile.Read(Write(text, Encoding.GetEncoding(encoding)), out var mistakes);
         Assert.Empty(mistakes);
         Assert.Equal(new StandIn("Authorization", "token a#b", ServesAll: false), table!.Find("Site1", "alice"));
@@ -89,7 +90,8 @@ public sealed class StandInFileTests : IDisposable
 
         Assert.Equal(isWarning, StandInSettings.Check(settings, profiles).SingleOrDefault()?.IsWarning);
         var policy = SitePolicy.Open with { StandIns = StandInSettings.Read(settings, profiles) };
-        Assert.Equal(announced, HeartbeatStatus.Decode(new HeartbeatStatus { UserServices = policy.UserServices }.Encode().Span)!.UserServices);
+        Assert.Equal(
+            announced, HeartbeatStatus.Decode(new HeartbeatStatus { UserServices = policy.UserServices }.Encode().Span)!.UserServices);
     }
 
     [Theory]

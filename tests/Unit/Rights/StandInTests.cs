@@ -169,7 +169,8 @@ public sealed class StandInTests : TokenSites
         await CrashAsync("Site1");
 
         var group = Sites["Site2"].Replication!.Protocol.Groups.Single();
-        await Sites.UntilAsync("Site2 has decided", () => group.History().Any(static one => one is { Method: "PATCH", Decision: not null }));
+        await Sites.UntilAsync(
+            "Site2 has decided", () => group.History().Any(static one => one is { Method: "PATCH", Decision: not null }));
         Assert.Equal(price, PriceAt("Site2"));
         held.SetResult(null);
         await StartAsync("Site1");
@@ -269,7 +270,8 @@ public sealed class StandInTests : TokenSites
         Has(await SendAsync(scope, "POST /v1/boxes", "{'name':'a','price':1}"), 201);
         await ArrivesAsync("Site2", 1, "/v1/boxes/a");
         if (replication == "&~") Sites.Hears = static (one, other) => one == other;
-        Has(await SendAsync(scope, "POST /v1/boxes/a/slips", "{'name':'one','price':2}", "Authorization: Bearer Site2.bob\r\n", "Site2"), 201);
+        const string bob = "Authorization: Bearer Site2.bob\r\n";
+        Has(await SendAsync(scope, "POST /v1/boxes/a/slips", "{'name':'one','price':2}", bob, "Site2"), 201);
         Has(await SendAsync("", "DELETE /v1/boxes/a"), 200);
         Sites.Hears = static (_, _) => true;
         await ArrivesAsync("Site2", null, note);

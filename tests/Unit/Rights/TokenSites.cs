@@ -129,7 +129,8 @@ public abstract class TokenSites : IAsyncLifetime
     private static string Unescaped(string json) => json.Replace("\\u0027", "'", StringComparison.Ordinal);
 
     private static string TokenOf(Asked asked) => asked.Field("Authorization")?.Split(' ')[^1]
-        ?? asked.FirstLine.Split(' ')[1].Split('?', '&').FirstOrDefault(static one => one.StartsWith("token=", StringComparison.Ordinal))?[6..]
+        ?? asked.FirstLine.Split(' ')[1].Split('?', '&')
+            .FirstOrDefault(static one => one.StartsWith("token=", StringComparison.Ordinal))?[6..]
         ?? "";
 
     private string Serve(string site, Asked asked)
@@ -151,16 +152,19 @@ public abstract class TokenSites : IAsyncLifetime
         if (path.Count(static c => c == '/') % 2 == 0)
         {
             if (method == "GET")
-                return (200, JsonSerializer.Serialize(shop.Where(one => one.Key.StartsWith(path, StringComparison.Ordinal)).Select(one => one.Value)));
+                return (200, JsonSerializer.Serialize(
+                    shop.Where(one => one.Key.StartsWith(path, StringComparison.Ordinal)).Select(one => one.Value)));
             if (path.Split("/slips") is [var box, _] && !shop.ContainsKey(box)) return (404, "{}");
             var made = JsonNode.Parse(body)!.AsObject();
             return shop.TryAdd($"{path}/{made["name"]}", made) ? (201, body) : (409, "{}");
         }
 
         if (!shop.TryGetValue(path, out var document)) return (404, "{}");
-        foreach (var gone in shop.Keys.Where(one => method == "DELETE" && $"{one}/".StartsWith($"{path}/", StringComparison.Ordinal)).ToList())
+        foreach (var gone in shop.Keys.Where(one => method == "DELETE" && $"{one}/".StartsWith($"{path}/", StringComparison.Ordinal))
+            .ToList())
             shop.Remove(gone);
-        foreach (var (name, value) in method is "PATCH" or "PUT" ? JsonNode.Parse(body)!.AsObject() : []) document[name] = value?.DeepClone();
+        foreach (var (name, value) in method is "PATCH" or "PUT" ? JsonNode.Parse(body)!.AsObject() : [])
+            document[name] = value?.DeepClone();
         return (200, document.ToJsonString());
     }
 }

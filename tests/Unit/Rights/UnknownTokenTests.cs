@@ -60,7 +60,8 @@ public sealed class UnknownTokenTests : TokenSites
     {
         await ShareAsync("&");
         Intercept = static (site, asked) => site != "Site2" ? null
-            : Task.FromResult<string?>(Replication.PairOfSites.Answer(asked.FirstLine.Contains("/v1/me", StringComparison.Ordinal) ? 200 : 403, "{}"));
+            : Task.FromResult<string?>(
+                Replication.PairOfSites.Answer(asked.FirstLine.Contains("/v1/me", StringComparison.Ordinal) ? 200 : 403, "{}"));
         Assert.DoesNotContain("CHEOPS_USERS", (await SendAsync("", $"PATCH {Tea}", "{'price':2}")).Head, StringComparison.Ordinal);
     }
 
