@@ -3,7 +3,6 @@ using System.Text.Json;
 using Cheops.Agent.Calls.Headers;
 using Cheops.Agent.Cli;
 using Cheops.Agent.Cli.Core;
-using Cheops.Agent.Cli.Running;
 using Cheops.Agent.Logging;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto;

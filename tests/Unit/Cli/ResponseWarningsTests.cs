@@ -1,4 +1,5 @@
 using System.Text;
+using Cheops.Agent.Calls.Headers;
 using Cheops.Agent.Cli.Running;
 using Cheops.Agent.Hosting;
 using Cheops.Proto.Http;

@@ -68,6 +68,10 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
 
     private static Fault AllCredentialsBut(string credential) => new(401, request => request.Authorization != credential);
 
+    // As if the credential expired right after the preflight, which would refuse a create.
+    private static Fault WritesOfAllBut(string credential) =>
+        new(401, request => request is { IsRead: false, IsDryRun: false } && request.Authorization != credential);
+
     private static Fault WritesWith(string text) => new(500, request => request.Body.Contains(text, StringComparison.Ordinal));
 
     private static string Status(Asked answer) => answer.FirstLine.Split(' ')[1];
@@ -176,7 +180,7 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
     [Fact]
     public async Task Lists_say_when_there_is_more_than_they_show()
     {
-        _clusters["Site2"].Fault = AllCredentialsBut("nothing that anybody has");
+        _clusters["Site2"].Fault = WritesOfAllBut("nothing that anybody has");
         foreach (var name in (string[])["one", "two"])
             Assert.Equal("201", Status(await AskAsync("Site1", "POST", Pods, Both + Json, $$$"""{"kind":"Pod","metadata":{"name":"{{{name}}}"}}""")));
         Assert.Equal((2, false), await ListAsync("operations", 2));
@@ -411,7 +415,7 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
     [Fact]
     public async Task The_sites_own_credential_takes_the_users_place_only_when_a_person_says_so()
     {
-        _clusters["Site2"].Fault = AllCredentialsBut("Bearer own");
+        _clusters["Site2"].Fault = WritesOfAllBut("Bearer own");
         var answer = await AskAsync("Site1", "POST", Pods, Both + Json + "Authorization: Basic user\r\n", """{"metadata":{"name":"kept"}}""");
         Assert.Equal("201", Status(answer));
         await _sites.UntilAsync("it says why it waits", () => _sites["Site2"].Warnings.Any(warning => warning.Contains("answered 401; no service credential is set (CHEOPS_SERVICE_CREDENTIAL_KUBE)", StringComparison.Ordinal)));
@@ -432,7 +436,7 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
     [Fact]
     public async Task What_waits_for_its_user_at_a_site_is_over_when_it_is_deleted()
     {
-        _clusters["Site2"].Fault = AllCredentialsBut("Basic somebody-else");
+        _clusters["Site2"].Fault = WritesOfAllBut("Basic somebody-else");
         _own.Credential = "Basic somebody-else";
         await AskAsync("Site1", "POST", Pods, Both + Json + "Authorization: Basic user\r\n", Kept);
         await _sites.UntilAsync("it waits", () => _sites["Site2"].Warnings.Any(warning => warning.Contains("does not take the user's credential", StringComparison.Ordinal)));

@@ -160,8 +160,10 @@ public sealed class RetryAllTests : CommandedSites
 
         private string? Answer(Asked asked, string method, string path)
         {
+            // A free name is told to anybody, so the preflight does not notice the token and lets a create pass.
+            if (method == "GET" && !Documents.ContainsKey(path)) return Reply(404);
             if (asked.Field("Authorization") == refusedToken) return Reply(401);
-            if (method == "GET") return Documents.TryGetValue(path, out var found) ? Reply(200, found) : Reply(404);
+            if (method == "GET") return Reply(200, Documents[path]);
             if (method == "PUT") return RefusesPuts ? Reply(403) : Reply(200, Documents[path] = asked.Content);
             if (path is "/items" or "/keys") return Reply(201, Documents[$"{path}/{Parse(asked.Content)["name"]}"] = asked.Content);
             Sales.Add(asked.Field("Authorization"));
