@@ -117,8 +117,6 @@ internal sealed class TryRun(string id, string scope, TimeProvider time)
         string[] warnings =
             [.. headers.Where(static header => header is ["Warning", _]).SelectMany(static header => WarningHeader.TextsIn(header[1]))];
         var sites = SitesOf(seen, name => headers.Find(header => header.Length == 2 && header[0] == name)?[1]);
-        var isIncomplete = seen.Item.Length > 0
-            && sites.Split("; ").Any(static site => !site.EndsWith("=applied", StringComparison.Ordinal));
         return new()
         {
             Service = seen.Profile.Name,
@@ -130,7 +128,7 @@ internal sealed class TryRun(string id, string scope, TimeProvider time)
             Replicas = seen.Ending == Ending.None ? "" : seen.Ending.ToString().ToLowerInvariant(),
             Detail = failure?.Detail ?? seen.Difference,
             Warnings = warnings,
-            Clean = failure is null && !isIncomplete && seen.Ending is Ending.None or Ending.Equal,
+            Clean = failure is null && seen.Ending is Ending.None or Ending.Equal,
         };
     }
 }

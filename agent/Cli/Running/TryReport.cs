@@ -42,7 +42,7 @@ internal sealed class TryReport(TextWriter output)
         var requests = Count == 1 ? "1 request" : $"{Count} requests";
         output.WriteLine("\n" + (isClean ? $"clean: {requests}, and the profile needs no more lines for them"
             : end.Profile is not null ? $"not clean: {requests}, {_unclean} with a finding. Add the lines at each site, and run this again"
-            : $"not clean: {requests}, {_unclean} with a finding that no observed line mends. A person must add what is named above"));
+            : $"not clean: {requests}, {_unclean} with a finding that no observed line mends. The line of each says why"));
         if (exitCode != 0) output.WriteLine($"the command has ended with {exitCode}, so it may have left requests out");
         return isClean;
     }

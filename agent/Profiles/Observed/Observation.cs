@@ -66,6 +66,9 @@ internal sealed class Observation
     /// <summary>The path of the item that an accepted write has concerned; empty for any other request.</summary>
     public string Item { get; set; } = "";
 
+    /// <summary>Whether <see cref="Item"/> is known to be the path of what the write has made or changed.</summary>
+    public bool HasPath { get; set; }
+
     public bool IsCreate { get; set; }
 
     public ReadOnlyMemory<byte> Sent { get; set; }

@@ -12,9 +12,9 @@ internal static class ObservedForm
         .Where(static write => write is { Method: not "DELETE", Here.Document: not null, Sent.IsEmpty: false })
         .Select(static write => BytesIn(write) ?? WrapperIn(write)).FirstOrDefault(static view => view is not null);
 
-    /// <summary>Whether a read shows any value that a write has sent.</summary>
-    public static bool ShowsSent(Observation write, ResourceView? view) =>
-        view is { IsBase64: true } || Shown(Sent(write), Viewed(write.Here, view), [], []) > 0;
+    /// <summary>Whether the read after a write is one object with a value that the write has sent. A list may have those too.</summary>
+    public static bool ShowsSent(Observation write) => JsonTree.IsObject(write.Here.Body.Span) && ViewOf([write]) is var view
+        && (view is { IsBase64: true } || Shown(Sent(write), Viewed(write.Here, view), [], []) > 0);
 
     /// <summary>Whether a later read lacks values that a write has sent, and that the read after it had shown.</summary>
     public static bool HasLostSent(Observation write, ObservedRead later) => ViewOf([write]) is var view

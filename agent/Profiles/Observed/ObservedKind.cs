@@ -8,7 +8,7 @@ namespace Cheops.Agent.Profiles.Observed;
 /// <summary>The members of one kind that its observed writes support, and that its profile lacks.</summary>
 internal sealed class ObservedKind
 {
-    private static readonly string[] RevisionWords = ["cas", "rev", "version", "index", "etag", "generation"];
+    private static readonly string[] RevisionWords = ["cas", "rev", "revision", "version", "index", "etag", "generation"];
     private static readonly string[] Verdicts = ["ok", "success", "succeeded"];
 
     private readonly List<Observation> _writes;
@@ -46,9 +46,10 @@ internal sealed class ObservedKind
     private void AddPaths(string item)
     {
         var isSlashed = item.EndsWith("+}", StringComparison.Ordinal);
-        Members["collection"] = item[..item.LastIndexOf('/')];
-        if (isSlashed) Members["item"] = item;
         var create = _writes.Find(static write => write.IsCreate) ?? _writes[0];
+        var slash = !isSlashed && create.Path.EndsWith('/') ? "/" : "";
+        Members["collection"] = item[..item.LastIndexOf('/')] + slash;
+        if (isSlashed || slash.Length > 0) Members["item"] = item + slash;
         var (id, isAtItem) = (IdOf(create, item), create.Item == create.Path.TrimEnd('/'));
         if (id is not null) Members["id"] = id;
         var sent = JsonTree.TryParse(create.Sent.Span) as JsonObject;
@@ -114,23 +115,29 @@ internal sealed class ObservedKind
         (Members["operations"] ??= new JsonObject())["hide"] = new JsonObject { ["method"] = "DELETE", ["keeps"] = true };
     }
 
-    // A change has named a value that a field had before it, and that the change has moved on.
+    // A change has named a value that a field had before it, and that the change has moved on. Both are named like a revision.
     private void AddRevision()
     {
-        var found = from write in _writes
-                    from named in write.Query.Select(static one => (Member: "parameter", one.Name, one.Value)).Concat(
-                        Leaves.Of(JsonTree.TryParse(write.Sent.Span))
-                            .Select(static leaf => ("field", Leaves.TextOf(leaf.Path), JsonTree.TextOf(leaf.Value))))
-                    where Array.Exists(RevisionWords, word => named.Item2.EndsWith(word, StringComparison.OrdinalIgnoreCase))
-                    from shown in Leaves.Of(write.Before.Document)
-                    where JsonTree.TextOf(shown.Value) == named.Item3 && JsonTree.At(write.Here.Document, shown.Path) is { } after
-                        && !JsonNode.DeepEquals(after, shown.Value)
-                    select (Member: named.Item1, Name: named.Item2, Shown: Leaves.TextOf(shown.Path));
-        if (found.FirstOrDefault() is not { Member: not null } first) return;
-        var revision = new JsonObject { [first.Member] = first.Name };
-        if (_view is not null || first.Member != "field" || first.Shown != first.Name) revision["read"] = first.Shown;
+        var found = (from write in _writes
+                     from named in NamedIn(write)
+                     from shown in Leaves.Of(write.Before.Document)
+                     where IsRevision(named.Name) && IsRevision(shown.Path[^1]) && JsonTree.TextOf(shown.Value) == named.Value
+                     where !JsonNode.DeepEquals(JsonTree.At(write.Here.Document, shown.Path), shown.Value)
+                     where _view?.Field is not { } users || !shown.Path.AsSpan().StartsWith(users.Segments.AsSpan())
+                     select (named.Member, named.Name, Shown: Leaves.TextOf(shown.Path))).ToList();
+        if (found is not [var first, ..]) return;
+        var revision = new JsonObject();
+        foreach (var (member, name, _) in found.Where(one => one.Shown == first.Shown)) revision[member] = name;
+        if (_view is not null || JsonTree.TextOf(revision["field"]) != first.Shown) revision["read"] = first.Shown;
         Members["revision"] = revision;
     }
+
+    private static IEnumerable<(string Member, string Name, string Value)> NamedIn(Observation write) =>
+        write.Query.Select(static one => ("parameter", one.Name, one.Value)).Concat(Leaves.Of(JsonTree.TryParse(write.Sent.Span))
+            .Select(static leaf => ("field", Leaves.TextOf(leaf.Path), JsonTree.TextOf(leaf.Value))));
+
+    private static bool IsRevision(string name) =>
+        Array.Exists(RevisionWords, word => name.EndsWith(word, StringComparison.OrdinalIgnoreCase));
 
     private void AddRefusals()
     {
@@ -139,8 +146,6 @@ internal sealed class ObservedKind
             : Verdicts.Where(name => (JsonTree.TryParse(write.Response.Span) as JsonObject)?[name]?.GetValueKind() == JsonValueKind.False)
                 .Select(static name => $"{name}=false"));
         if (ListOf(marks) is { Count: > 0 } list) Members["refusedIf"] = list;
-        if (_known is not { Task: not null } and not { Rest: not null } && _writes.Exists(static write => write.Status == 202))
-            Notes.Add($"{Name}: the service answers 202. Add \"task\" or \"rest\", so that the other sites wait for its end");
     }
 
     private void AddOrders()

@@ -9,13 +9,15 @@ internal sealed class ObservedPaths
     private const string Slashed = "{id+}";
 
     private readonly List<Observation> _items;
+    private readonly HashSet<string> _chosen;
     private readonly Dictionary<string, int> _idStarts = new(StringComparer.Ordinal);
 
-    /// <param name="writes">The accepted writes, oldest first.</param>
-    /// <param name="refused">The writes that the agent has refused.</param>
-    public ObservedPaths(List<Observation> writes, IEnumerable<Observation> refused)
+    /// <param name="requests">The service's requests, oldest first.</param>
+    public ObservedPaths(List<Observation> requests)
     {
-        var second = writes.Concat(refused).Select(write => (Write: write, Of: FirstPathOf(write))).Where(static one => one.Of is not null)
+        var writes = requests.FindAll(static request => request.Item.Length > 0);
+        _chosen = [.. requests.SelectMany(ChosenIn)];
+        var second = requests.Select(write => (Write: write, Of: FirstPathOf(write))).Where(static one => one.Of is not null)
             .ToList();
         var places = second.ConvertAll(static one => PlaceOf(one.Write.Path, DifferingSegment(one.Write.Path, one.Of!.Item)));
         _items = writes.FindAll(
@@ -54,14 +56,11 @@ internal sealed class ObservedPaths
         var starts = _idStarts.Where(place => item.Item.StartsWith(place.Key, StringComparison.Ordinal))
             .Select(static place => place.Value);
         var start = starts.DefaultIfEmpty(segments.Length - 1).Min();
-        var above = segments[..start];
-        for (var at = above.Length - 1; at > 0; at--)
-        {
-            if (VariableAt(item, segments, at) is { } name && !above.Contains($"{{{name}}}")) above[at] = $"{{{name}}}";
-        }
-
-        return $"/{string.Join('/', above)}/{(starts.Any() ? Slashed : "{id}")}";
+        return $"{TemplateOf(segments[..start], item.Here.Document)}/{(starts.Any() ? Slashed : "{id}")}";
     }
+
+    /// <summary>The template of a path that ends in no id.</summary>
+    public string TemplateOf(string path) => TemplateOf(SegmentsOf(path), null);
 
     /// <summary>The templates of a further path and of its item, as <c>about</c> has them.</summary>
     public (string Path, string Item) TemplatesOf(Observation write, Observation of)
@@ -76,11 +75,30 @@ internal sealed class ObservedPaths
     public bool IsBelowItem(string path) => _items.Exists(
         item => path.StartsWith($"{item.Item}/", StringComparison.Ordinal) && !ItemOf(item).EndsWith(Slashed, StringComparison.Ordinal));
 
-    // A path that differs from an item's in one word is a further one if a write there changes that item, or if it is no item.
+    // A path that differs from an item's in one word is a further one if a write there changes that item, or if nothing can be read there.
     private static Observation? FirstPathOf(Observation write) => write.Kind is not null ? null : write.Earlier.LastOrDefault(
         earlier => earlier.Here.Status == 200 && DifferingSegment(write.Path, earlier.Item) > 0
-            && (write.Affected.Any(one => one.Item == earlier.Item)
-                || write is { IsRefused: true } or { Method: not "DELETE", Here.Status: 404 or 405 }));
+            && (write.Affected.Any(one => one.Item == earlier.Item) || write is { Method: not "DELETE", Here.Status: 405 }));
+
+    // The names that a client has given: the texts of a create, and the end of a PUT's path.
+    private static IEnumerable<string> ChosenIn(Observation request) => request.Method switch
+    {
+        "PUT" when request.Here.Status != 405 && (request.IsCreate || request.IsRefused) => [SegmentsOf(request.Path)[^1]],
+        "POST" => Leaves.Of(JsonTree.TryParse(request.Sent.Span)).Where(static leaf => ObservedLinks.IsName(leaf.Path[^1]))
+            .Select(static leaf => Uri.EscapeDataString(JsonTree.TextOf(leaf.Value))),
+        _ => [],
+    };
+
+    private string TemplateOf(string[] segments, JsonObject? item)
+    {
+        var written = segments.ToArray();
+        for (var at = segments.Length - 1; at >= 0; at--)
+        {
+            if (VariableAt(item, segments, at) is { } name) written[at] = written.Contains($"{{{name}}}") ? written[at] : $"{{{name}}}";
+        }
+
+        return $"/{string.Join('/', written)}";
+    }
 
     // The path up to and including a segment, with a slash at its end.
     private static string PlaceOf(string path, int segment) => $"/{string.Join('/', SegmentsOf(path)[..(segment + 1)])}/";
@@ -112,14 +130,15 @@ internal sealed class ObservedPaths
             .Select(static leaf => string.Join('.', leaf.Path.Take(2))).Distinct().Order(StringComparer.Ordinal));
     }
 
-    // A segment is a variable if the path up to it is an item, or if a field of the item has it as its value.
-    private string? VariableAt(Observation item, string[] segments, int at)
+    // A segment is a variable if a field of the item has it as its value, if the path up to it is an item, or if a client has chosen it.
+    private string? VariableAt(JsonObject? item, string[] segments, int at)
     {
         var value = Uri.UnescapeDataString(segments[at]);
-        var field = (item.Here.Document ?? []).FirstOrDefault(member => member.Value is JsonValue && JsonTree.TextOf(member.Value) == value
+        var field = (item ?? []).FirstOrDefault(member => member.Value is JsonValue && JsonTree.TextOf(member.Value) == value
             && member.Key is not ("id" or "type" or "kind") && PathTemplate.Parse($"/{{{member.Key}}}", out _) is not null).Key;
         if (at > 1 && field is not null) return field;
-        var isItem = _items.Exists(other => $"{other.Item}/" == PlaceOf(item.Item, at));
-        return !isItem ? null : at == segments.Length - 3 ? "parent" : $"parent{at}";
+        var path = $"/{string.Join('/', segments[..(at + 1)])}";
+        if (_items.Exists(other => other.Item == path)) return at == segments.Length - 2 ? "parent" : $"parent{at}";
+        return _chosen.Contains(segments[at]) ? $"name{at}" : null;
     }
 }

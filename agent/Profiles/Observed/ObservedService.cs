@@ -8,28 +8,33 @@ namespace Cheops.Agent.Profiles.Observed;
 /// </summary>
 internal sealed class ObservedService
 {
+    // The kind of the built-in profile 'rest'. Replicants that were made without a profile have this name.
+    private const string ByConvention = "resources";
+
     private readonly JsonObject _resources = [];
+    private readonly Dictionary<Observation, string> _kinds = [];
+    private readonly List<Observation> _requests;
     private readonly ObservedPaths _paths;
 
     /// <param name="requests">The service's requests, oldest first.</param>
     public ObservedService(List<Observation> requests)
     {
-        var writes = requests.FindAll(static request => request.Item.Length > 0);
-        var refused = requests.FindAll(static request => request is { IsRefused: true, Kind: null, Method: not ("GET" or "HEAD") });
-        _paths = new(writes, refused);
-        foreach (var kind in _paths.Items.GroupBy(item => item.Kind?.Name ?? _paths.ItemOf(item)))
+        (_requests, _paths) = (requests, new(requests));
+        foreach (var kind in _paths.Items.GroupBy(item => item.Kind?.Name ?? _paths.ItemOf(item))) AddKind(kind.Key, [.. kind]);
+        foreach (var (write, of) in _paths.SecondPaths) AddSecondPath(write, of);
+        foreach (var write in requests.Where(IsUnexplained)) AddUnfound(write);
+        foreach (var request in requests)
         {
-            var (first, items) = (kind.First(), kind.Select(static item => item.Item).ToHashSet());
-            var observed = new ObservedKind(first.Kind?.Name
-                ?? NameOf(kind.Key), kind.Key, [.. kind, .. writes.Where(write => items.Contains(write.Item)).Except(kind)]);
-            if (observed.Members.Count > 0) _resources[observed.Name] = observed.Members;
-            Notes.AddRange(observed.Notes);
+            AddList(request);
+            AddReferences(request);
+            NoteUndescribed(request);
+            NoteTask(request);
         }
 
-        foreach (var (write, of) in _paths.SecondPaths) AddSecondPath(write, of);
-        foreach (var request in requests) AddList(request);
-        foreach (var write in writes.Where(IsUnexplained)) AddWithoutItems(write);
-        foreach (var request in refused.Except(_paths.SecondPaths.Select(static second => second.Write))) NoteUndescribed(request);
+        // A profile refuses changes at the paths that it leaves out, unless it keeps the conventions for them.
+        if ((_resources.Count > 0 || Members.Count > 0)
+            && requests[0].Profile.Resources.Values.All(static kind => kind.Collection.IsConvention))
+            _resources[ByConvention] = new JsonObject { ["collection"] = "/{path+}", ["item"] = "/{path+}/{id}" };
         if (_resources.Count > 0) Members["resources"] = _resources;
     }
 
@@ -38,6 +43,41 @@ internal sealed class ObservedService
 
     /// <summary>What a person must decide.</summary>
     public List<string> Notes { get; } = [];
+
+    private void AddKind(string item, List<Observation> read)
+    {
+        var items = read.Select(static write => write.Item).ToHashSet();
+        var observed = new ObservedKind(read[0].Kind?.Name ?? NameOf(item), item, _requests.FindAll(write => items.Contains(write.Item)));
+        if (observed.Members.Count > 0) _resources[observed.Name] = observed.Members;
+        Notes.AddRange(observed.Notes);
+        foreach (var write in _requests.Where(write => items.Contains(write.Item))) _kinds[write] = observed.Name;
+    }
+
+    // A create that the service has refused for an id that it does not know has no kind yet.
+    private void AddReferences(Observation write)
+    {
+        foreach (var (field, create) in ObservedLinks.ReferencesIn(write))
+        {
+            if (!_kinds.TryGetValue(create, out var referred) || FieldPath.Parse(field) is null) continue;
+            if (write.Kind is { References: var known } && (known.Any(one => one.Field.Text == field) || write.Kind.Traits.EchoesWrites))
+                continue;
+            var name = write.Kind?.Name ?? _kinds.GetValueOrDefault(write) ?? (write.Method == "POST" ? AddCollection(write.Path) : null);
+            if (name is null) continue;
+            ((_resources[name] ??= new JsonObject())["references"] ??= new JsonObject())[field] =
+                new JsonObject { ["resource"] = referred, ["dependency"] = "reliance" };
+        }
+    }
+
+    // Returns the name of the kind at a collection's path, which may be new; null for a path that no profile can have.
+    private string? AddCollection(string path)
+    {
+        var template = _paths.TemplateOf(path) + (path.EndsWith('/') ? "/" : "");
+        if (PathTemplate.Parse(template, out _) is null) return null;
+        if (Find(template) is { } known) return known.GetPropertyName();
+        var name = NameOf(template);
+        _resources[name] = new JsonObject { ["collection"] = template };
+        return name;
+    }
 
     private void AddSecondPath(Observation write, Observation of)
     {
@@ -63,12 +103,13 @@ internal sealed class ObservedService
         // An id with slashes takes every path below it, so only the query tells a list from an item.
         if (SlashedAt(request.Path) is { } kind)
         {
-            if (request.Query is not [var (name, _), ..] || request.Query.Any(one => IsListedIn(kind, one.Name))) return;
-            kind["listsIf"] = ObservedKind.ListOf((kind["listsIf"] as JsonArray ?? []).Select(JsonTree.TextOf).Append($"?{name}"));
+            if (request.Query is not [var (first, _), ..] || request.Query.Any(one => IsListedIn(kind, one.Name))) return;
+            kind["listsIf"] = ObservedKind.ListOf((kind["listsIf"] as JsonArray ?? []).Select(JsonTree.TextOf).Append($"?{first}"));
         }
-        else if (request.ListElements.Length > 0 && Find(request.Path.TrimEnd('/')) is null)
+        else if (request.ListElements.Length > 0 && Find(_paths.TemplateOf(request.Path)) is null
+            && AddCollection(request.Path) is { } name)
         {
-            AddWithoutItems(request.Path);
+            _resources[name]!["items"] = "none";
         }
 
         static bool IsListedIn(JsonObject kind, string name) =>
@@ -76,37 +117,55 @@ internal sealed class ObservedService
     }
 
     // A request below an item is an action, and needs no line.
-    private bool IsUnexplained(Observation write) => write is { Kind: null, Method: not "DELETE" } && !_paths.IsBelowItem(write.Path)
-        && !_paths.Items.Any(item => item.Item == write.Item) && SlashedAt(write.Path) is null
+    private bool IsUnexplained(Observation write) => write is { Item.Length: > 0, Kind: null, Method: not "DELETE" }
+        && !_kinds.ContainsKey(write) && !_paths.IsBelowItem(write.Path) && SlashedAt(write.Path) is null
         && !_paths.SecondPaths.Exists(second => second.Write.Path == write.Path);
 
-    private void AddWithoutItems(Observation write)
+    private void AddUnfound(Observation write)
     {
-        var path = write.Path.TrimEnd('/');
-        if (Find(path) is not null) return;
-        if (write.Method == "POST") AddWithoutItems(path);
-        Notes.Add(write.Method == "POST"
-            ? $"POST {path}: no read shows what it makes, so each site merely repeats it. "
-                + "If it makes a resource, name its \"item\" and \"id\". "
-                + "If it signs in or searches, say \"visibility\": \"none\". If it changes many resources, say \"instead\""
-            : $"{write.Method} {path}: no read shows what it changes. Describe it as an \"item\" with \"readAt\", or with \"about\"");
-    }
-
-    private void AddWithoutItems(string path)
-    {
-        if (PathTemplate.Parse(path.TrimEnd('/'), out _) is { Variables.IsEmpty: true } template)
-            _resources[NameOf(template.Text)] = new JsonObject { ["collection"] = template.Text, ["items"] = "none" };
+        var path = _paths.TemplateOf(write.Path);
+        if (write.Method != "POST")
+        {
+            Notes.Add($"{write.Method} {path}: no read shows what it changes. "
+                + "Describe it as an \"item\" with \"readAt\", or with \"about\"");
+        }
+        else if (ObservedLinks.ItemOf(write, _requests.SkipWhile(other => other != write)) is var (above, id, isSent)
+            && AddCollection(write.Path) is { } name)
+        {
+            (_resources[name]!["item"], _resources[name]!["id"]) = ($"{_paths.TemplateOf(above)}/{{id}}", id);
+            if (isSent) _resources[name]!["idChosenBy"] = "client";
+        }
+        else
+        {
+            Notes.Add($"POST {path}: no read shows what it makes. If it makes a resource, give it a kind with \"item\" and \"id\". "
+                + "If each site is only to repeat it, say \"items\": \"none\". If it signs in or searches, say \"visibility\": \"none\"");
+        }
     }
 
     private void NoteUndescribed(Observation request)
     {
-        if (request.Status != 422 || request.Profile.Paths.Has(PathFeatures.Convention)) return;
-        Notes.Add($"{request.Method} {request.Path}: the profile has no resource there. "
-            + "Add one, or run this without the profile to see its lines");
+        if (request is { IsRefused: true, Status: 422, Kind: null, Method: not "GET" }
+            && !request.Profile.Paths.Has(PathFeatures.Convention))
+        {
+            Notes.Add($"{request.Method} {request.Path}: the profile has no resource there. To have its lines derived, add the kind "
+                + $"\"{ByConvention}\": {{\"collection\": \"/{{path+}}\", \"item\": \"/{{path+}}/{{id}}\"}} and run this again");
+        }
+    }
+
+    // The statuses of a task are in no response that the agent has read.
+    private void NoteTask(Observation write)
+    {
+        if (write is not { Status: 202, Item.Length: > 0, Kind: null or { Task: null, Rest: null } }) return;
+        var id = Leaves.Of(JsonTree.TryParse(write.Response.Span)).Select(static leaf => Leaves.TextOf(leaf.Path)).FirstOrDefault(
+            static field => ((string[])["task", "job", "operation"]).Any(word => field.Contains(word, StringComparison.OrdinalIgnoreCase)));
+        Notes.Add(id is null
+            ? "the service answers 202. Give those kinds \"task\" or \"rest\", so that a change counts only when it has ended"
+            : $"the service answers 202 with '{id}'. Give those kinds \"task\": {{\"read\": \"/PATH/{{{id}}}\", \"status\": FIELD, "
+                + "\"succeeded\": [VALUES], \"failed\": [VALUES]}, or put that into the service's \"defaults\"");
     }
 
     private JsonObject? Find(string collection) => _resources.Select(static kind => kind.Value!.AsObject())
-        .FirstOrDefault(kind => JsonTree.TextOf(kind["collection"]) == collection);
+        .FirstOrDefault(kind => JsonTree.TextOf(kind["collection"]).TrimEnd('/') == collection.TrimEnd('/'));
 
     // The new kind whose last variable takes the rest of a path.
     private JsonObject? SlashedAt(string path) => _resources.Select(static kind => kind.Value!.AsObject()).FirstOrDefault(kind =>
@@ -119,7 +178,9 @@ internal sealed class ObservedService
     {
         var word = ObservedPaths.SegmentsOf(template).LastOrDefault(static segment => segment is [not '{', _, ..], "items");
         var name = word;
-        for (var number = 2; _resources.ContainsKey(name); number++) name = $"{word}{number}";
+        for (var number = 2; IsTaken(name); number++) name = $"{word}{number}";
         return name;
+
+        bool IsTaken(string one) => one == ByConvention || _resources.ContainsKey(one) || _requests[0].Profile.Resources.ContainsKey(one);
     }
 }

@@ -38,25 +38,13 @@ internal sealed class WriteObserver(WriteParts parts, WriteContext write, Observ
         if (write.Source == SiteSource.Collection || write.LastOperationId == default) return;
         seen.Sent = write.Operation.Body;
         if (outcome is WriteOutcome.Decided decided) seen.Sites = decided.Submission.Operation.AsReported().Describe();
-        if (outcome is not (WriteOutcome.Unchanged or WriteOutcome.Decided { Submission.Operation.Decision: Decision.Accepted })) return;
         using var documents = parts.Context.Documents.Open();
-        var operation = write.Operation;
-        var response = (outcome as WriteOutcome.Unchanged)?.Response;
-        if (outcome is WriteOutcome.Decided { Submission: var submission })
-        {
-            using var deadline = parts.Context.DeadlineIn(ExecutionWaitMs);
-            var view = await submission.Group.WaitAsync(
-                submission.Operation, static now => !now.Steps.Contains(SiteStep.Pending), deadline.Token);
-            (operation, response, seen.Sites) =
-                (operation with { Replicant = view.Key }, submission.Response, view.AsReported().Describe());
-        }
-
-        seen.Response = Kept(response);
-        seen.IsCreate = operation.Kind == OperationKind.Create;
-        if (write.Shape.Resource.HasNoItems) return;
         try
         {
-            await ObserveAsync(operation);
+            if (outcome is WriteOutcome.Unchanged or WriteOutcome.Decided { Submission.Operation.Decision: Decision.Accepted })
+                await ObserveAcceptedAsync(outcome);
+            else if (outcome is WriteOutcome.Reject && seen.Kind is null && write.Operation.Method != "POST")
+                seen.Here = await ReadAsync(_site, seen.Path.TrimEnd('/'));
         }
         catch (Exception e) when (e is IOException or InvalidOperationException)
         {
@@ -65,19 +53,42 @@ internal sealed class WriteObserver(WriteParts parts, WriteContext write, Observ
         }
     }
 
-    private async Task ObserveAsync(DecodedOperation operation)
+    private async Task ObserveAcceptedAsync(WriteOutcome outcome)
+    {
+        var (operation, response, lacking) = (write.Operation, (outcome as WriteOutcome.Unchanged)?.Response, "");
+        if (outcome is WriteOutcome.Decided { Submission: var submission })
+        {
+            using var deadline = parts.Context.DeadlineIn(ExecutionWaitMs);
+            var view = await submission.Group.WaitAsync(
+                submission.Operation, static now => !now.Steps.Contains(SiteStep.Pending), deadline.Token);
+            (operation, response, view) = (operation with { Replicant = view.Key }, submission.Response, view.AsReported());
+            (seen.Sites, lacking) = (view.Describe(), string.Join(", ", view.Sites.Where(site => view.StepAt(site) != SiteStep.Applied)));
+        }
+
+        (seen.Response, seen.IsCreate) = (Kept(response), operation.Kind == OperationKind.Create);
+        if (write.Shape.Resource.HasNoItems) (seen.Ending, seen.Difference) = (Ending.Unknown, "its kind has no items");
+        else await ObserveItemAsync(operation);
+
+        // A site that has left a request out may have what it names under an id of its own, which no comparison finds.
+        if (seen.Ending == Ending.Equal && lacking.Length > 0)
+            (seen.Ending, seen.Difference) = (Ending.Different, $"it is not applied at {lacking}");
+        else if (seen.Ending != Ending.Unknown && response?.Status == 202 && operation.ResourceProfile is not { Rest: not null })
+            (seen.Ending, seen.Difference) = (Ending.Unknown, "the service has only accepted it");
+    }
+
+    private async Task ObserveItemAsync(DecodedOperation operation)
     {
         var record = parts.Index.Find(operation.Replicant);
         var localId = record?.LocalIds.GetValueOrDefault(_site) ?? operation.Replicant.MetaId;
 
         // A POST whose result has no known path may have put an item at its own.
-        var hasPath = localId.Length > 0 && ReplicaContents.WhyNoPath(localId) is null;
-        seen.Item = hasPath ? operation.Replicant.ItemPath() : operation.Path.TrimEnd('/');
+        seen.HasPath = localId.Length > 0 && ReplicaContents.WhyNoPath(localId) is null;
+        seen.Item = seen.HasPath ? operation.Replicant.ItemPath() : operation.Path.TrimEnd('/');
         seen.Here = await ReadAsync(_site, seen.Item);
-        if (!hasPath && !ObservedForm.ShowsSent(seen, ObservedForm.ViewOf([seen]))) seen.Here = new(404, default);
+        if (!seen.HasPath && !ObservedForm.ShowsSent(seen)) seen.Here = new(404, default);
         if (seen.Here.Status == 200) seen.Others = [.. await Task.WhenAll(write.Sites.Select(site => ReadAsync(site, seen.Item)))];
         if (seen.Kind is null) seen.Affected = await FindAffectedAsync();
-        if (hasPath) await CompareAsync(operation, localId);
+        if (seen.HasPath) await CompareAsync(operation, localId);
         else (seen.Ending, seen.Difference) = (Ending.Unknown, "the path of what it has made is not known");
     }
 
@@ -124,14 +135,22 @@ internal sealed class WriteObserver(WriteParts parts, WriteContext write, Observ
         return affected.ToImmutable();
     }
 
-    private async Task<ObservedRead> ReadAsync(string site, string path)
+    // A client that ends its paths in a slash has a service that may need one.
+    private async Task<ObservedRead> ReadAsync(string site, string path) =>
+        await ReadExactlyAsync(site, path) is var read
+            && (ServiceStatus.IsRedirect(read.Status) || (read.Status == 404 && seen.Path[^1] == '/'))
+            ? await ReadExactlyAsync(site, $"{path}/")
+            : read;
+
+    private async Task<ObservedRead> ReadExactlyAsync(string site, string path)
     {
         var question = new Question(Encoding.ASCII.GetBytes(path)) { TimeMaxMs = ReadTimeMaxMs };
         using var asked = new AskedSite(site, await write.SiteClient!.AskAsync(write.Request, site, question));
-        if (asked.Status is not (200 or 404)) return new(asked.Status, default);
+        var status = asked.HasResponse ? asked.Outcome.Status : 0;
+        if (status is not (200 or 404)) return new(status, default);
         var body = HeldBody.Of(asked.Call);
         await body.FillAsync(Bounds.BodyMemorySizeMax);
-        return new(asked.Status, body.HasEnded ? body.Held.ToArray() : default);
+        return new(status, body.HasEnded ? body.Held.ToArray() : default);
     }
 
     private static ReadOnlyMemory<byte> Kept(BufferedResponse? response) =>

@@ -1,0 +1,63 @@
+using System.Collections.Immutable;
+using System.Text.Json.Nodes;
+using Cheops.Agent.Translation.Json;
+
+namespace Cheops.Agent.Profiles.Observed;
+
+/// <summary>Follows the ids of created resources into a client's later requests: into their paths, and into their bodies.</summary>
+internal static class ObservedLinks
+{
+    /// <summary>Whether a member is named like a resource's name or id.</summary>
+    public static bool IsName(string member) =>
+        member.Equals("name", StringComparison.OrdinalIgnoreCase) || member.EndsWith("id", StringComparison.OrdinalIgnoreCase);
+
+    /// <summary>Where a later request shows the item of a create whose path the agent has not found; null where none does.</summary>
+    /// <returns>The path above the item, the field with its id, and whether the client has sent that.</returns>
+    public static (string Above, string Id, bool IsSent)? ItemOf(Observation create, IEnumerable<Observation> later)
+    {
+        var collection = ObservedPaths.SegmentsOf(create.Path);
+        var ids = IdsIn(create.Sent).Select(static id => (id.Field, id.Value, IsSent: true))
+            .Concat(IdsIn(create.Response).Select(static id => (id.Field, id.Value, IsSent: false)));
+
+        // The item is below its collection, or below a word that differs from the collection's only in its ending.
+        var found = from id in ids
+                    from request in later
+                    let segments = ObservedPaths.SegmentsOf(request.Path)
+                    where segments.Length > collection.Length && segments[collection.Length] == id.Value
+                        && segments.AsSpan(0, collection.Length - 1).SequenceEqual(collection.AsSpan(..^1))
+                        && collection[^1].StartsWith(segments[collection.Length - 1], StringComparison.Ordinal)
+                    select ((string, string, bool)?)($"/{string.Join('/', segments[..collection.Length])}", id.Field, id.IsSent);
+        return found.FirstOrDefault();
+    }
+
+    /// <summary>
+    /// The fields in which a write has sent the id that a service had chosen for an earlier item, each with that item's create.
+    /// </summary>
+    public static IEnumerable<(string Field, Observation Create)> ReferencesIn(Observation write) =>
+        from create in write.Earlier
+        where create is { IsCreate: true, HasPath: true, Method: "POST", Here.Status: 200 } && create.Item != write.Item
+        let id = Uri.UnescapeDataString(ObservedPaths.SegmentsOf(create.Item)[^1])
+        where !write.Path.Contains($"/{id}", StringComparison.Ordinal) && !ValuesIn(create.Sent).Any(sent => sent.Value == id)
+        from value in ValuesIn(write.Sent)
+        where value.Value == id
+        select (value.Field, create);
+
+    private static IEnumerable<(string Field, string Value)> IdsIn(ReadOnlyMemory<byte> body) =>
+        from leaf in Leaves.Of(JsonTree.TryParse(body.Span))
+        where leaf.Value is JsonValue && IsName(leaf.Path[^1])
+        select (Leaves.TextOf(leaf.Path), Uri.EscapeDataString(JsonTree.TextOf(leaf.Value)));
+
+    private static IEnumerable<(string Field, string Value)> ValuesIn(ReadOnlyMemory<byte> body) =>
+        ValuesIn(JsonTree.TryParse(body.Span), "");
+
+    private static IEnumerable<(string Field, string Value)> ValuesIn(JsonNode? node, string field) => node switch
+    {
+        JsonObject => Leaves.Of(node).SelectMany(leaf => ValuesIn(leaf.Value, Below(field, leaf.Path))),
+        JsonArray list when field.Length > 0 => list.SelectMany(element => ValuesIn(element, field + FieldPath.Each)),
+        JsonValue when field.Length > 0 => [(field, JsonTree.TextOf(node))],
+        _ => [],
+    };
+
+    private static string Below(string field, ImmutableArray<string> path) =>
+        Leaves.TextOf(path) is var inner && (field.Length == 0 || inner[0] == '[') ? field + inner : $"{field}.{inner}";
+}
