@@ -35,4 +35,12 @@ public interface IResourceRules
 
     /// <summary>The merge patch that gives a new replica the writers of <see cref="WithWriters"/>; null when none is needed.</summary>
     byte[]? PatchOfWriters(JsonNode? copy, ReadOnlyMemory<byte> replica);
+
+    /// <summary>The record of writers that a JSON Patch sets as a whole, in the form of a copy; null for any other patch.</summary>
+    JsonNode? WritersSetBy(ReadOnlyMemory<byte> patch) => null;
+
+    /// <summary>
+    /// What a person does about a conflict in a resource that is a tool's own record, whose content tells people nothing. Null for others.
+    /// </summary>
+    string? AdviseOnConflict(string itemPath) => null;
 }

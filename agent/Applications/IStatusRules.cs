@@ -3,12 +3,21 @@ using System.Text.Json.Nodes;
 
 namespace Cheops.Agent.Applications;
 
+/// <summary>What one site says of its share or replica.</summary>
+/// <param name="Site">The site.</param>
+/// <param name="Resource">Its representation, or the cells of its row; null when it has none that counts for the latest change.</param>
+/// <param name="IsPending">Whether it has yet to execute a change.</param>
+public sealed record StatusAtSite(string Site, JsonNode? Resource, bool IsPending = false);
+
 /// <summary>
 /// Makes the status that people see of a resource whose state is at several sites. A representation in another form stays unchanged.
 /// Sites that have failed are added first, because nothing holds a failure back.
 /// </summary>
 public interface IStatusRules
 {
+    /// <summary>The rules for the resource at a path.</summary>
+    IStatusRules At(ReadOnlySpan<byte> path) => this;
+
     /// <summary>Whether a representation, or the cells of a table's row, show how far their site has come.</summary>
     bool HasProgress(JsonNode resource);
 
@@ -28,6 +37,18 @@ public interface IStatusRules
 
     /// <summary>Sets <paramref name="whole"/> back to where a site's replica is. Both may be the cells of a row.</summary>
     void AddReplica(JsonNode whole, JsonNode replica, string site);
+
+    /// <summary>Takes the values out of <paramref name="whole"/> that no rule combines, and on which the sites disagree.</summary>
+    /// <param name="whole">The resource, or the cells of its row.</param>
+    /// <param name="sites">The replicas as they are, the shown one first.</param>
+    /// <returns>What the sites say, for a person; null when they agree.</returns>
+    string? LeaveOutDisputed(JsonNode whole, IReadOnlyList<StatusAtSite> sites) => null;
+
+    /// <summary>The sites that keep a resource from being finished while others do not, each with its reason for a person.</summary>
+    IEnumerable<(string Site, string Why)> FindHolding(IReadOnlyList<StatusAtSite> sites) => [];
+
+    /// <summary>Whether a client shows the warnings of a watch's response to a person.</summary>
+    bool ShowsWarnings(ReadOnlySpan<byte> userAgent) => false;
 
     /// <summary>Whether a client compares the total of something divided with what one site's share has made.</summary>
     bool JudgesByOwned(ReadOnlySpan<byte> userAgent) => false;

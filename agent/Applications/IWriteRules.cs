@@ -21,6 +21,9 @@ public interface IWriteRules
     /// <summary>Whether an element in such a PATCH removes its counterpart.</summary>
     bool RemovesElement(JsonObject element) => false;
 
+    /// <summary>Whether an object or a list in such a PATCH takes the place of its counterpart, and is not merged with it.</summary>
+    bool ReplacesCounterpart(JsonNode? value) => false;
+
     /// <summary>
     /// The JSON body that gives a DELETE without a body a precondition on <paramref name="guard"/>; null when there is no such body.
     /// </summary>

@@ -64,6 +64,9 @@ public enum PeerFeature
 
     /// <summary>Keeps baselines, takes part in verdicts, and makes reports.</summary>
     Checks,
+
+    /// <summary>Finds the elements that a JSON Patch's positions mean at its origin.</summary>
+    Positions,
 }
 
 /// <summary>Agents announce one number, the newest version of log entries that they read. This table says what it implies.</summary>
@@ -87,7 +90,7 @@ public static class PeerFeatures
         PeerFeature.ScopeWords => 8,
         PeerFeature.OwnFields => 8,
         PeerFeature.Loans => 8,
-        PeerFeature.Checks => Proto.Operations.GroupEntry.Effects,
+        PeerFeature.Checks or PeerFeature.Positions => Proto.Operations.GroupEntry.Effects,
         _ => throw new ArgumentOutOfRangeException(nameof(feature)),
     };
 

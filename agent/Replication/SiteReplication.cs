@@ -81,7 +81,8 @@ internal sealed class SiteReplication : IAsyncDisposable
         var sender = new DirectSender(context, instance.Client, requests, parts.Journal);
         var differences = new DifferenceParts(context, groups, Index, instance, requests, sender);
         var keeper = new OwnFieldKeeper(differences);
-        var variants = new ReplicaVariants(new ShareVariant(context, groups, Index.Skipped), keeper, new CopiedWriters(differences));
+        var variants = new ReplicaVariants(
+            new ShareVariant(context, groups, Index.Skipped), new PatchFitter(differences), keeper, new CopiedWriters(differences));
         var differenceCalls = new DifferenceCalls(differences, keeper);
         (instance.Contents.OwnFields, instance.Copier.Notes) = (keeper, Index.Notes);
         var probe = new ReplicaProbe(context, new ReplicaComparer(context, groups, Index, instance, variants));

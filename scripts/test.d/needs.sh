@@ -8,6 +8,7 @@ declare -A tests_of=(
   [releases]="tests with the executables of earlier releases"
   [kubernetes]="tests with Kubernetes and Helm"
   [old-kubernetes]="tests with the oldest Kubernetes"
+  [opentofu]="the test with OpenTofu"
   [openstack]="tests with OpenStack"
   [everyday]="tests with a registry, Gitea and the other everyday applications"
   [promtool]="tests of the alerting rules"
@@ -24,7 +25,7 @@ wanted_needs=() wanted_packages=() plan=()
 # Exit code 3, with the reason, when it cannot be had on this machine.
 provide() {
   case $1 in
-    kubernetes | old-kubernetes | openstack | everyday) scripts/setup-apps "${@:2}" "$1" ;;
+    kubernetes | old-kubernetes | opentofu | openstack | everyday) scripts/setup-apps "${@:2}" "$1" ;;
     promtool) scripts/lib/check-alerts --install "${@:2}" ;;
     nats-servers) scripts/lib/nats-servers "${@:2}" ;;
     releases) if long && [ -z "${RELEASES_DIR:-}" ]; then scripts/lib/releases --build "${@:2}"; else scripts/lib/releases "${@:2}"; fi ;;

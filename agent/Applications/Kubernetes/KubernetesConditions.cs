@@ -21,6 +21,8 @@ internal static class KubernetesConditions
         "Remaining", "DisruptionTarget", "Limited", "NonStructural",
     ];
 
+    private static readonly string[] Faults = ["Fail", "Error", "Degraded"];
+
     /// <summary>Merges another site's conditions into a status. Each generation is that of the site's own object.</summary>
     public static void Add(JsonObject status, long? generation, JsonObject theirs, long? theirGeneration, string site)
     {
@@ -58,6 +60,14 @@ internal static class KubernetesConditions
     /// <summary>Whether a condition says that its controller has given up.</summary>
     public static bool HasFailure(JsonObject status) => All(status).Any(IsFailure);
 
+    /// <summary>The words of the first condition that tells of a fault; null for none.</summary>
+    public static string? FaultIn(JsonObject status) => Describe(All(status).FirstOrDefault(static one =>
+        IsFailure(one) || (IsTrue(one) && Array.Exists(Faults, part => TypeOf(one).Contains(part, StringComparison.Ordinal)))));
+
+    /// <summary>The words of the first condition that says that the object is not ready; null for none.</summary>
+    public static string? UnreadyIn(JsonObject status) =>
+        Describe(All(status).FirstOrDefault(static one => TypeOf(one) is "Ready" or "Available" or "Established" && !IsTrue(one)));
+
     /// <summary>Gives a status a condition, in the place of one of that type.</summary>
     public static void Set(JsonObject status, string type, string value, string reason, string message)
     {
@@ -70,6 +80,9 @@ internal static class KubernetesConditions
     {
         if (Find(status, type) is { } condition) ListIn(status).Remove(condition);
     }
+
+    private static string? Describe(JsonObject? condition) => condition is null ? null
+        : $"{TypeOf(condition)}={condition["status"]}{((condition["message"] ?? condition["reason"]) is { } why ? $" ({why})" : "")}";
 
     private static bool IsFailure(JsonObject condition) =>
         (TypeOf(condition) is "Failed" or "Stalled" && IsTrue(condition)) || condition["reason"]?.ToString() == DeadlineExceeded;

@@ -25,6 +25,12 @@ internal sealed class KubernetesResources(IResourceRules others) : IResourceRule
     public byte[]? PatchOfWriters(JsonNode? copy, ReadOnlyMemory<byte> replica) => ManagedFields.PatchFor(copy, replica);
 
     /// <inheritdoc/>
+    public JsonNode? WritersSetBy(ReadOnlyMemory<byte> patch) => ManagedFields.SetBy(patch);
+
+    /// <inheritdoc/>
+    public string? AdviseOnConflict(string itemPath) => HelmReleases.AdviseOnConflict(itemPath);
+
+    /// <inheritdoc/>
     public bool IsOfControllers(ReadOnlyMemory<byte> resource) =>
         ManagedFields.AreOfControllers(resource) || others.IsOfControllers(resource);
 

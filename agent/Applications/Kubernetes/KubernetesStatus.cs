@@ -17,9 +17,27 @@ internal sealed class KubernetesStatus : IStatusRules
     private static readonly string[] PodCounts =
         ["updatedReplicas", "readyReplicas", "availableReplicas", "updatedNumberScheduled", "numberReady", "numberAvailable"];
 
+    private static readonly KubernetesStatus OfCustomKinds = new() { IsCustom = true };
+
+    private bool IsCustom { get; init; }
+
     /// <inheritdoc/>
-    public bool HasProgress(JsonNode resource) =>
-        resource is JsonArray cells ? KubernetesRows.HasProgress(cells) : StatusOf(resource) is not null;
+    public IStatusRules At(ReadOnlySpan<byte> path) => CustomStatus.IsOfCustomKind(path) ? OfCustomKinds : this;
+
+    /// <summary>A custom kind's row has a name and an age, and any further cell may be of its status.</summary>
+    public bool HasProgress(JsonNode resource) => resource is JsonArray cells
+        ? (IsCustom && cells.Count > 2) || KubernetesRows.HasProgress(cells)
+        : StatusOf(resource) is not null;
+
+    /// <inheritdoc/>
+    public string? LeaveOutDisputed(JsonNode whole, IReadOnlyList<StatusAtSite> sites) =>
+        IsCustom ? CustomStatus.LeaveOutDisputed(whole, sites) : null;
+
+    /// <inheritdoc/>
+    public IEnumerable<(string Site, string Why)> FindHolding(IReadOnlyList<StatusAtSite> sites) => KubernetesRollouts.FindHolding(sites);
+
+    /// <inheritdoc/>
+    public bool ShowsWarnings(ReadOnlySpan<byte> userAgent) => userAgent.StartsWith("kubectl"u8) || userAgent.StartsWith("Helm/"u8);
 
     /// <inheritdoc/>
     public bool HasFailed(JsonNode resource) => StatusOf(resource) is { } status
@@ -64,11 +82,9 @@ internal sealed class KubernetesStatus : IStatusRules
         // Sites may want different numbers of pods, so what counts is how many each lacks, or has still to end.
         if (WantedOf(whole) is not { } wanted || WantedOf(replica) is not { } wantedThere) return;
         var why = "";
-        foreach (var count in PodCounts)
+        foreach (var count in PodCountsOf(whole, replica))
         {
-            var applies = status[count] is not null || theirs[count] is not null
-                || (count == "readyReplicas" && SpecOf(whole)?["replicas"] is not null && SpecOf(whole)?["template"] is not null);
-            if (applies && SetBack(status, theirs, count, wanted, wantedThere))
+            if (SetBack(status, theirs, count, wanted, wantedThere))
                 why = $"{site} has {count} {Number(theirs, count) ?? 0} of {wantedThere}";
         }
 
@@ -166,6 +182,11 @@ internal sealed class KubernetesStatus : IStatusRules
     public string? PlaceholderCell(JsonElement column, string? id) =>
         column.TryGetProperty("format", out var format) && format.ValueEquals("name"u8) ? id : "<unknown>";
 
+    /// <summary>The numbers of pods that a workload's status has, or another replica's. A status omits those that are 0.</summary>
+    public static IEnumerable<string> PodCountsOf(JsonNode resource, JsonNode? other) => PodCounts.Where(count =>
+        StatusOf(resource)?[count] is not null || StatusOf(other)?[count] is not null
+        || (count == "readyReplicas" && SpecOf(resource) is { } spec && spec["replicas"] is not null && spec["template"] is not null));
+
     private void AddProgress(JsonNode whole, JsonObject status, JsonNode? part, string site)
     {
         var theirs = StatusOf(part) ?? [];
@@ -194,10 +215,13 @@ internal sealed class KubernetesStatus : IStatusRules
         return true;
     }
 
-    // The share of a Job may be nothing. Without a number of completions such a share never ends.
-    private static bool HasNoWork(JsonNode? job) => (Number(SpecOf(job), "completions") ?? Number(SpecOf(job), "parallelism")) == 0;
+    /// <summary>Whether a controller says that its status is of an earlier change.</summary>
+    public static bool IsOutdated(JsonNode? resource) => Number(StatusOf(resource), Observed) < GenerationOf(resource);
 
-    private static long? WantedOf(JsonNode resource) =>
+    // The share of a Job may be nothing. Without a number of completions such a share never ends.
+    public static bool HasNoWork(JsonNode? job) => (Number(SpecOf(job), "completions") ?? Number(SpecOf(job), "parallelism")) == 0;
+
+    public static long? WantedOf(JsonNode resource) =>
         Number(StatusOf(resource), "desiredNumberScheduled") ?? Number(SpecOf(resource), "replicas");
 
     private static JsonObject? AddStatus(JsonNode resource) => resource is JsonObject holder && holder["metadata"] is JsonObject
@@ -210,11 +234,11 @@ internal sealed class KubernetesStatus : IStatusRules
         else holder[name] = value;
     }
 
-    private static JsonObject? StatusOf(JsonNode? resource) => (resource as JsonObject)?["status"] as JsonObject;
+    public static JsonObject? StatusOf(JsonNode? resource) => (resource as JsonObject)?["status"] as JsonObject;
 
-    private static JsonObject? SpecOf(JsonNode? resource) => (resource as JsonObject)?["spec"] as JsonObject;
+    public static JsonObject? SpecOf(JsonNode? resource) => (resource as JsonObject)?["spec"] as JsonObject;
 
-    private static long? GenerationOf(JsonNode? resource) => Number((resource as JsonObject)?["metadata"] as JsonObject, "generation");
+    public static long? GenerationOf(JsonNode? resource) => Number((resource as JsonObject)?["metadata"] as JsonObject, "generation");
 
-    private static long? Number(JsonObject? holder, string name) => JsonTree.NumberIn(holder?[name]);
+    public static long? Number(JsonObject? holder, string name) => JsonTree.NumberIn(holder?[name]);
 }

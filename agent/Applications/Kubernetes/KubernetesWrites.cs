@@ -33,6 +33,11 @@ internal sealed class KubernetesWrites(IWriteRules others) : IWriteRules
     public bool RemovesElement(JsonObject element) => element["$patch"]?.ToString() == "delete";
 
     /// <inheritdoc/>
+    public bool ReplacesCounterpart(JsonNode? value) => value is JsonArray list
+        ? list.Any(element => element is JsonObject { Count: 1 } && ReplacesCounterpart(element))
+        : (value as JsonObject)?["$patch"]?.ToString() == "replace";
+
+    /// <inheritdoc/>
     public bool ResetsOmittedFields(string contentType) =>
         contentType.Contains(ApplyPatch, StringComparison.Ordinal) || others.ResetsOmittedFields(contentType);
 

@@ -11,17 +11,24 @@ namespace Cheops.Agent.Applications.Kubernetes;
 /// owns is no difference between sites.
 /// </summary>
 /// <remarks>
-/// An entry names a program, and does not say whether a person ran it. So a manager counts as a controller by its name, unless it has
-/// written most of the object. Any other manager counts as a person, whose values travel, except for an injected authority.
+/// An entry names a program, and does not say whether a person ran it. So a manager counts as a controller by its name, or because it
+/// writes the status, unless it has written most of the object. Any other manager counts as a person, whose values travel, except for an
+/// injected authority.
 /// </remarks>
 internal static class ManagedFields
 {
     private const string Authority = "f:caBundle";
     private const string Replicas = "replicas";
+    private const string Unnamed = "unknown";
 
     private static readonly JsonDocumentOptions Options = new() { MaxDepth = 128 };
-    private static readonly string[] Tools = ["kubectl", "helm", "argocd", "kustomize", "flux", "fleet", "terraform", "before-first-apply"];
+    private static readonly string[] Tools =
+        ["kubectl", "helm", "argocd", "kustomize", "flux", "fleet", "terraform", "hashicorp", "before-first-apply"];
+
     private static readonly string[] Controllers = ["controller", "manager", "inject", "operator", "scaler", "keda", "hpa"];
+
+    // A manager is named after its executable. These have all of a cluster's controllers in one, and k3s names some PART@NODE.
+    private static readonly string[] Distributions = ["k3s", "k3s-server", "kubelite", "rke2", "k0s", "microshift", "hyperkube"];
 
     // No manager owns what admission fills in from the cluster's default classes. Nor is one recorded for an autoscaler's write through
     // /scale, where the manifest has left the number out.
@@ -50,7 +57,7 @@ internal static class ManagedFields
             {
                 var manager = TextOf(entry["manager"]);
                 var isProgram = entry != author && !IsTool(manager);
-                var isController = (!isCertain && IsOfController(entry)) || (isProgram && IsController(manager));
+                var isController = (!isCertain && IsOfController(entry)) || (isProgram && IsController(manager, entries));
                 if (!isController && !isProgram) continue;
                 var others = entries.FindAll(other => other != entry).ConvertAll(static other => other["fieldsV1"]);
                 Remove(root, entry["fieldsV1"]!.AsObject(), others, null, isController);
@@ -119,8 +126,24 @@ internal static class ManagedFields
         var (entries, actual) = (EntriesOf(copy, ofSite: false), JsonTree.TryParse(replica.Span));
         if (entries.Count == 0 || (actual as JsonObject)?["metadata"] is not JsonObject metadata) return null;
         foreach (var entry in EntriesOf(actual, ofSite: true)) entries.Add(entry!.DeepClone());
+
+        // One empty entry clears the record, and is invalid beside others.
+        if (entries.Count > 1) entries.RemoveAll(static entry => entry is JsonObject { Count: 0 });
         var patch = new JsonObject { ["resourceVersion"] = metadata["resourceVersion"]?.DeepClone(), ["managedFields"] = entries };
         return Encoding.UTF8.GetBytes(new JsonObject { ["metadata"] = patch }.ToJsonString());
+    }
+
+    /// <summary>
+    /// An object with the entries that a JSON Patch sets, as kubectl and Flux do when they take over from other managers.
+    /// </summary>
+    public static JsonObject? SetBy(ReadOnlyMemory<byte> patch)
+    {
+        if (patch.Span.IndexOf("managedFields"u8) < 0 || JsonTree.TryParse(patch.Span) is not JsonArray steps) return null;
+        var last = steps.OfType<JsonObject>()
+            .LastOrDefault(static step => TextOf(step["path"]) == "/metadata/managedFields" && TextOf(step["op"]) != "test");
+        return last?["value"] is JsonArray entries
+            ? new() { ["metadata"] = new JsonObject { ["managedFields"] = entries.DeepClone() } }
+            : null;
     }
 
     private static List<JsonObject> AllEntries(JsonNode? resource) =>
@@ -140,7 +163,14 @@ internal static class ManagedFields
     private static bool IsTool(string manager) => Array.Exists(Tools, tool => manager.StartsWith(tool, StringComparison.OrdinalIgnoreCase));
 
     private static bool IsController(string manager) => !IsTool(manager) && (manager.StartsWith("kube-", StringComparison.Ordinal)
-        || Array.Exists(Controllers, word => manager.Contains(word, StringComparison.OrdinalIgnoreCase)));
+        || IsOfDistribution(manager) || Array.Exists(Controllers, word => manager.Contains(word, StringComparison.OrdinalIgnoreCase)));
+
+    // Whatever its name, a program that reports an object's status is its controller.
+    private static bool IsController(string manager, List<JsonObject> entries) => IsController(manager)
+        || (manager != Unnamed && entries.Exists(entry => TextOf(entry["manager"]) == manager && TextOf(entry["subresource"]) == "status"));
+
+    private static bool IsOfDistribution(string manager) => manager.StartsWith("deploy@", StringComparison.Ordinal)
+        || Distributions.Contains(manager.Split('@')[0].Replace("-supervisor", "", StringComparison.Ordinal));
 
     private static bool IsOfController(JsonObject entry) =>
         (TextOf(entry["subresource"]) is { Length: > 0 } subresource && !(subresource == "scale" && IsTool(TextOf(entry["manager"]))))
@@ -152,8 +182,9 @@ internal static class ManagedFields
         var most = 0;
         foreach (var entry in entries)
         {
-            if (TextOf(entry["subresource"]).Length == 0 && entry["fieldsV1"]!.ToJsonString().Length is var size && size > most)
-                (author, most) = (entry, size);
+            // Servers before 1.22 record no subresource, and have a controller's status and its other fields in one entry.
+            var size = entry["fieldsV1"]!.ToJsonString().Length - (entry["fieldsV1"]!["f:status"]?.ToJsonString().Length ?? 0);
+            if (TextOf(entry["subresource"]).Length == 0 && size > most) (author, most) = (entry, size);
         }
 
         return author;

@@ -36,4 +36,10 @@ internal sealed class OpenStackResources(IResourceRules others) : IResourceRules
 
     /// <inheritdoc/>
     public byte[]? PatchOfWriters(JsonNode? copy, ReadOnlyMemory<byte> replica) => others.PatchOfWriters(copy, replica);
+
+    /// <inheritdoc/>
+    public JsonNode? WritersSetBy(ReadOnlyMemory<byte> patch) => others.WritersSetBy(patch);
+
+    /// <inheritdoc/>
+    public string? AdviseOnConflict(string itemPath) => others.AdviseOnConflict(itemPath);
 }

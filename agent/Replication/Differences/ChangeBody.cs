@@ -16,7 +16,8 @@ internal sealed class ChangeBody
     private ChangeBody(RequestForm form)
     {
         var (kind, rules) = (form.Shape.Kind, form.Shape.Kind.Rules.Writes);
-        (_form, _lists) = (form, rules.MergesElements(form.Request.MediaType()) ? new(kind.Keys, rules.RemovesElement) : null);
+        var merges = rules.MergesElements(form.Request.MediaType());
+        (_form, _lists) = (form, merges ? new(kind.Keys, rules.RemovesElement) { Replaces = rules.ReplacesCounterpart } : null);
     }
 
     public bool IsWhole => _form is { EditsItem: true, Request.Method: "PUT" };
@@ -25,6 +26,12 @@ internal sealed class ChangeBody
     public bool ReplacesLists => _lists is null;
 
     public JsonArray? Steps => _form.Body as JsonArray;
+
+    /// <summary>Whether it is a patch that sets or removes at most one value, and so repeats nothing.</summary>
+    public bool HasOneValue => Steps is { } steps
+        ? FittedPatch.ChangesIn(steps).ToList() is { Count: <= 1 } changes
+            && changes.TrueForAll(static step => step["value"] is null or JsonValue && step["from"] is null)
+        : !IsWhole && !ReplacesAny(_form.Body) && _form.Sent?.Fields.All.Count(IsValue) <= 1;
 
     /// <summary>Null for a request whose effect only a read can show.</summary>
     public static ChangeBody? Of(RequestForm form) =>
@@ -45,27 +52,22 @@ internal sealed class ChangeBody
     /// <summary>The request that leaves the own values of some fields.</summary>
     /// <param name="fields">The fields.</param>
     /// <param name="replica">The replica as it is; null when it cannot be read.</param>
-    public DecodedOperation Sparing(List<OwnField> fields, JsonObject? replica)
+    /// <param name="ofControllers">Further fields to leave, which have no common values.</param>
+    public DecodedOperation Sparing(List<OwnField> fields, JsonObject? replica, List<OwnField>? ofControllers = null)
     {
-        if (Steps is { } steps)
-        {
-            // The indexes and tests of the steps are about the common document.
-            if (replica is null || JsonPatch.Apply(FieldValues.With(replica, fields, own: false), steps) is not { } wanted)
-                return _form.Request;
-            FieldValues.PutAll(wanted, fields, own: true);
-            return JsonNode.DeepEquals(JsonPatch.Apply(replica, steps), wanted)
-                ? _form.Request
-                : As(JsonPatch.Of(DocumentDiff.Exact.Between(replica, wanted)));
-        }
+        List<OwnField> kept = [.. fields, .. ofControllers ?? []];
+        if (Steps is { } steps) return replica is null ? _form.Request : SparingSteps(steps, replica, fields, kept);
 
         var body = _form.Body!.DeepClone().AsObject();
         if (!ReplacesLists && !_form.IsApply)
         {
-            foreach (var field in fields) DocumentEditor.Remove(body, field.Path);
+            var replaced = kept.FindAll(field => IsInReplacement(field.Path));
+            foreach (var field in kept.Except(replaced)) DocumentEditor.Remove(body, field.Path);
+            FieldValues.PutAll(body, replaced, own: true);
         }
         else
         {
-            FieldValues.PutAll(body, fields.FindAll(field => MayChange(field.Path)), own: true);
+            FieldValues.PutAll(body, kept.FindAll(field => MayChange(field.Path)), own: true);
         }
 
         return As(body);
@@ -74,6 +76,35 @@ internal sealed class ChangeBody
     /// <summary>The request with another body.</summary>
     public DecodedOperation As(JsonNode body) =>
         JsonNode.DeepEquals(body, _form.Body) ? _form.Request : _form.Request.WithBody(JsonTree.BytesOf(body));
+
+    // The indexes and tests of the steps are about the common document.
+    private DecodedOperation SparingSteps(JsonArray steps, JsonObject replica, List<OwnField> fields, List<OwnField> kept)
+    {
+        if (JsonPatch.Apply(FieldValues.With(replica, fields, own: false), steps) is not { } wanted) return _form.Request;
+        FieldValues.PutAll(wanted, kept, own: true);
+        if (JsonNode.DeepEquals(JsonPatch.Apply(replica, steps), wanted)) return _form.Request;
+
+        // Steps in a site's own fields stay, since each is fitted to the site by its own rule.
+        var ofSite = FittedPatch.ChangesIn(steps).Where(step => FieldPointer.IsAmong($"{step["path"]}", _form.Shape.Kind.SiteSpecific)
+            && !FieldPointer.IsAmong($"{step["path"]}", _form.Shape.Kind.Choosable)).ToList();
+        return As(JsonPatch.Apply(replica, ofSite) is { } begun
+            ? JsonPatch.Followed(ofSite, begun, wanted)
+            : JsonPatch.Followed([], replica, wanted));
+    }
+
+    private bool IsValue(Field field) =>
+        field.Kind == FieldKind.Leaf && (ReplacesLists || !field.Path.Contains("/$", StringComparison.Ordinal));
+
+    private bool ReplacesAny(JsonNode? value) => _lists?.Replaces(value) == true || value switch
+    {
+        JsonObject members => members.Any(member => ReplacesAny(member.Value)),
+        JsonArray list => ReplacesLists || list.Any(ReplacesAny),
+        _ => false,
+    };
+
+    private bool IsInReplacement(string path) =>
+        FieldPointer.Parent(path) is { Length: > 0 } above
+        && (_lists!.Replaces(DocumentEditor.At(_form.Body, above)) || IsInReplacement(above));
 
     // A manifest resets what it omits, and nothing says how deep a service merges a patch.
     private bool MayChange(string path)

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Cheops.Agent.Replication.Documents;
 using Cheops.Agent.Replication.Execution.Senders;
 using Cheops.Agent.Replication.Index;
@@ -56,6 +57,10 @@ internal sealed class DifferenceParts(
             || !shape.LooksSiteOwn(field, path => ofControllers.Exists(above => FieldPointer.IsWithin(path, above))));
         return FieldValues.After(entry.Fields, changed, before.Json, replica.Json);
     }
+
+    /// <summary>A copy of the replica with the common values in the place of this site's own.</summary>
+    public JsonObject CommonOf(ReplicantRecord record, Document replica) =>
+        FieldValues.With(replica.Json, FieldsOf(record, replica), own: false);
 
     /// <summary>Stores this site's own fields durably, unless they are stored already.</summary>
     /// <exception cref="IOException">The table does not take them.</exception>

@@ -105,7 +105,7 @@ internal sealed class OwnFieldKeeper(DifferenceParts parts) : IOwnFields, IRepli
         var (operation, record) = (attempt.Operation, attempt.Job.Replicant);
         if (operation.Kind == OperationKind.Create) record = ActedOn(operation) ?? record;
         var isChange = operation.Kind != OperationKind.Delete && record?.LocalIds.ContainsKey(_context.Site) == true
-            && record.Operator != Operation.Divided;
+            && (record.Operator != Operation.Divided || operation.ChangedFields() is not null);
         return isChange || (operation.Kind == OperationKind.Create && parts.Table.Count > 0)
             ? RunAsync(attempt, run, isChange ? record : null)
             : run(attempt);
@@ -156,11 +156,16 @@ internal sealed class OwnFieldKeeper(DifferenceParts parts) : IOwnFields, IRepli
         }
 
         // A deciding site's client gets the service's own error, and a refused credential has its own ways on.
-        var read = await parts.Documents.ReadAsync(record, change);
+        var read = await ReadAsync(job, mayReuse: entry is null);
         if (read.IsTransient && !job.Decides && read.Reply.Response is not { Status: 401 }) return read.Reply.Describe();
         await SendSparingAsync(job, read.Document, entry, changed, spared, send);
         return null;
     }
+
+    // The attempt's own read was made outside the turn, and so may lack a change of the replica alone.
+    private async Task<ReplicaRead> ReadAsync(ExecutionJob job, bool mayReuse) =>
+        parts.Documents.Reuse(job.Replicant!, mayReuse ? job.Before : null, job.Operation)
+        ?? await parts.Documents.ReadAsync(job.Replicant!, job.Operation);
 
     private async Task SendSparingAsync(
         ExecutionJob job,
@@ -179,22 +184,23 @@ internal sealed class OwnFieldKeeper(DifferenceParts parts) : IOwnFields, IRepli
         var form = await parts.Documents.FormOfAsync(change, [.. job.BodyHolders]);
         var body = ChangeBody.Of(form);
         var kept = changed is null || replica is null || body is null
-            ? fields
-            : WithControllerFields(fields, form, body, replica, changed, spared);
-        if (await send(kept.Count > 0 && body is not null ? body.Sparing(kept, replica) : change) && fields.Count > 0)
+            ? []
+            : ControllerFields(fields, form, body, replica, changed, spared);
+        if (await send(fields.Count + kept.Count > 0 && body is not null ? body.Sparing(fields, replica, kept) : change)
+            && fields.Count > 0)
             await SettleAsync(record, change, WithNewCommon(fields, form, body, replica));
     }
 
     // The fields that controllers have written here or at the request's site stay, unless the request's person has changed them.
-    private static List<OwnField> WithControllerFields(
+    private static List<OwnField> ControllerFields(
         List<OwnField> fields, RequestForm form, ChangeBody body, JsonObject replica, List<string> changed, List<string> spared)
     {
-        var kept = new List<OwnField>(fields);
+        var kept = new List<OwnField>();
         foreach (var path in spared.Union(FieldValues.OfControllers(form.Shape, replica)))
         {
             // A manifest would make its manager an owner of what it has never named.
             if (changed.Exists(other => FieldPointer.Overlap(path, other)) || (form.IsApply && !body.Names(path))) continue;
-            if (!kept.Exists(field => FieldPointer.Overlap(path, field.Path))) kept.Add(FieldValues.In(replica, path));
+            if (!fields.Concat(kept).Any(field => FieldPointer.Overlap(path, field.Path))) kept.Add(FieldValues.In(replica, path));
         }
 
         return kept;

@@ -88,15 +88,8 @@ internal sealed class ReplicaDocuments(ReplicationContext context, LocalInstance
     public async Task<ReplicaRead> ReadAsync(
         ReplicantRecord replicant, DecodedOperation request, ReadOptions options = ReadOptions.WithFallback)
     {
-        var (key, localId, shape) = (replicant.Key, replicant.LocalIds[context.Site], ShapeOf(replicant.Key, replicant.Resource));
+        var (key, localId) = (KeyReadFor(replicant, request), replicant.LocalIds[context.Site]);
         if (ReplicaContents.WhyNoPath(localId) is not null) return Unreadable;
-
-        var path = request.Path;
-        if (!shape.Kind.Interchangeable.IsEmpty && request.Method is "PUT" or "PATCH" && FieldPointer.LastName(path) == key.MetaId
-            && RequestForm.BelowOf(context.ProfileOf(key), request).Length == 0)
-        {
-            key = key with { Collection = FieldPointer.Parent(path) };
-        }
 
         var reader = Principal.HasOperators(context.ProfileOf(key))
             ? AsOperator(replicant)
@@ -111,6 +104,19 @@ internal sealed class ReplicaDocuments(ReplicationContext context, LocalInstance
             && ShapeOf(replicant.Key, replicant.Resource).Kind.Interchangeable.IsEmpty
             ? Interpret(replicant, read)
             : null;
+
+    /// <summary>The same, where the read is the one that <see cref="ReadAsync"/> would make for a request.</summary>
+    public ReplicaRead? Reuse(ReplicantRecord replicant, ContentRead? read, DecodedOperation request) =>
+        read is { Content: not null } && read.Key == KeyReadFor(replicant, request) ? Interpret(replicant, read) : null;
+
+    private ReplicantKey KeyReadFor(ReplicantRecord replicant, DecodedOperation request)
+    {
+        var (key, path) = (replicant.Key, request.Path);
+        return !ShapeOf(key, replicant.Resource).Kind.Interchangeable.IsEmpty && request.Method is "PUT" or "PATCH"
+            && FieldPointer.LastName(path) == key.MetaId && RequestForm.BelowOf(context.ProfileOf(key), request).Length == 0
+                ? key with { Collection = FieldPointer.Parent(path) }
+                : key;
+    }
 
     private ReplicaRead Interpret(ReplicantRecord replicant, ContentRead read)
     {

@@ -1,3 +1,4 @@
+using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Replication.Model;
@@ -46,6 +47,8 @@ internal sealed class ConflictBook
             if (!_changed.Remove(key)) return former;
 
             var found = _store.Find(key) is { } slot ? Conflict.In(slot.Record) : [];
+            if (found.Count > 0 && _context.ProfileOf(key).Rules.Resources.AdviseOnConflict(key.ItemPath()) is { } advice)
+                found = found.ConvertAll(conflict => conflict with { Advice = advice });
             if (found.Count == 0) _known.Remove(key);
             else _known[key] = found;
 

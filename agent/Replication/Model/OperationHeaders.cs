@@ -36,12 +36,13 @@ internal static class OperationHeaders
     private const string Asks = "Cheops-Asks";
     private const string Changed = "Cheops-Changed";
     private const string Spared = "Cheops-Spared";
+    private const string Positions = "Cheops-Positions";
     private const string Awaits = "Cheops-After";
     private const string Scope = "Cheops-Scope";
     private const string Effect = "Cheops-Effect";
     private const string Fields = "Cheops-Fields";
 
-    /// <summary>The status of an optimistic operation that was not executed, since a site has objected.</summary>
+    /// <summary>The status of an operation that was not executed, since a site has objected. Its origin tries once more.</summary>
     public const int Objected = 424;
 
     /// <summary>The header with the sites that a request had passed before its operation's origin (<see cref="Mesh.Via"/>).</summary>
@@ -188,6 +189,13 @@ internal static class OperationHeaders
         operation.Header(Changed) is { Length: > 0 } listed ? PathsIn(listed) : null;
 
     public static List<string> SparedFields(this Operation operation) => PathsIn(operation.Header(Spared));
+
+    /// <summary>Records which elements the positions in a JSON Patch mean at its origin.</summary>
+    public static T WithPositions<T>(this T operation, string positions) where T : Operation =>
+        operation.WithHeader(Positions, positions);
+
+    /// <summary>What <see cref="WithPositions"/> has recorded; empty for any other operation.</summary>
+    public static string PatchPositions(this Operation operation) => operation.Header(Positions);
 
     private static string Listed(List<string> paths) => "," + string.Join(',', paths.ConvertAll(Uri.EscapeDataString));
 

@@ -12,6 +12,9 @@ namespace Cheops.Agent.Replication.Status;
 /// <summary>Makes the API's record of a conflict. Every word here is public, and scripts read it.</summary>
 internal static class ConflictInfos
 {
+    /// <summary>Most characters of a value that is shown of a tool's own record. Its labels are shorter, and its content is not.</summary>
+    private const int RecordValueLengthMax = 65;
+
     public static ConflictInfo Of(Conflict conflict)
     {
         var note = conflict.Note;
@@ -23,10 +26,13 @@ internal static class ConflictInfos
             Path = conflict.Key.DisplayPath(),
             Kind = note.Kind switch { ConflictKind.Field => "field", ConflictKind.Document => "document", _ => "action" },
             Field = conflict.FieldName,
-            Reason = note.Reason,
-            Lost = SideOf(note.Lost.Content, note.Author, isPart),
-            Kept = note.KeptBy is { } winner ? SideOf(note.Kept, winner, isPart) : null,
+            Reason = conflict.Reason,
+            Lost = SideOf(Shown(note.Lost.Content), note.Author, isPart),
+            Kept = note.KeptBy is { } winner ? SideOf(Shown(note.Kept), winner, isPart) : null,
         };
+
+        // The content of a tool's own record tells people nothing.
+        string? Shown(string? content) => conflict.Advice is not null && content?.Length > RecordValueLengthMax ? "" : content;
     }
 
     private static ConflictSideInfo SideOf(string? content, Author author, bool isPart) => new()

@@ -99,7 +99,7 @@ internal sealed class Aggregate(ServiceProfile profile, byte[] path, ImmutableAr
     /// <summary>Whether the reason for that may end without an event, and without a change in this site's index.</summary>
     public bool IsUnsure { get; private set; }
 
-    /// <summary>The warnings of faults that need a person.</summary>
+    /// <summary>The warnings of faults, of sites that hold it back, and of values that are left out.</summary>
     public List<string> Warnings { get; } = [];
 
     private string Name => Encoding.ASCII.GetString(path.AsSpan(path.AsSpan().LastIndexOf((byte)'/') + 1));
@@ -127,13 +127,13 @@ internal sealed class Aggregate(ServiceProfile profile, byte[] path, ImmutableAr
         site.Has && Sites.Contains(site.Site) && (HasPartIn(site) || (IsKnown && Division is not null));
 
     /// <summary>Whether a representation, table or row shows how far its site has come.</summary>
-    public static bool HasProgress(ServiceProfile service, ResourceProfile? resource, ReadOnlyMemory<byte> element) =>
-        RestStatus.RulesOf(service, resource) is { } rules && JsonTree.TryParse(element.Span) is { } json
+    public static bool HasProgress(ServiceProfile service, ResourceProfile? resource, byte[] path, ReadOnlyMemory<byte> element) =>
+        RestStatus.RulesOf(service, resource)?.At(path) is { } rules && JsonTree.TryParse(element.Span) is { } json
         && rules.HasProgress(Sums.CellsIn(json, service.Lists.Table) ?? Wrapped(resource!, json));
 
     /// <summary>Whether the other sites must be asked before one site's representation can be shown.</summary>
     public bool NeedsParts(ReadOnlyMemory<byte> own) => Division is not null
-        || (!IsDeletedHere && (HasProgress(profile, _resource, own) || Sites.Any(LacksReplica)));
+        || (!IsDeletedHere && (HasProgress(profile, _resource, path, own) || Sites.Any(LacksReplica)));
 
     /// <summary>One site's representation as the aggregate.</summary>
     /// <param name="own">The representation, a table of it, or a row.</param>
@@ -143,7 +143,7 @@ internal sealed class Aggregate(ServiceProfile profile, byte[] path, ImmutableAr
     {
         if (_resource is null || JsonTree.TryParse(own.Span) is not { } shown) return own;
         var (before, table) = (shown.DeepClone(), profile.Lists.Table);
-        var rules = RestStatus.RulesOf(profile, _resource) ?? _resource.Rules.Status;
+        var rules = RulesOf(_resource);
         if (IsOfOwned)
         {
             AddOwnersShares(shown, Division!, site, rules!);
@@ -157,6 +157,7 @@ internal sealed class Aggregate(ServiceProfile profile, byte[] path, ImmutableAr
         // A client that writes the resource back would be refused for a status that its kind does not have.
         if (IsAlone && Division is null && rules?.HasProgress(cells ?? aggregate) == false) rules = null;
         AddOtherSites(aggregate, cells, site, rules, columns);
+        if (rules is not null) Explain(cells ?? aggregate, StatusAtEach(before, site), rules);
         IsHeld |= Division is null && !JsonNode.DeepEquals(before, shown);
         Shown?.Invoke(own, IsHeld, rules?.HasFailed(aggregate) == true);
         if (site != here) Identify(aggregate);
@@ -181,6 +182,32 @@ internal sealed class Aggregate(ServiceProfile profile, byte[] path, ImmutableAr
     private static JsonNode Wrapped(ResourceProfile resource, JsonNode json) => json.Parent
         ?? (BodyFields.WrapperOf(resource) is { } wrapper && json is JsonObject element && element[wrapper] is not JsonObject
             ? new JsonObject { [wrapper] = json } : json);
+
+    private IStatusRules? RulesOf(ResourceProfile resource) => RestStatus.RulesOf(profile, resource)?.At(path) ?? resource.Rules.Status;
+
+    // What each site that counts says, the shown one first. A site that lacks a change says nothing of that change.
+    private List<StatusAtSite> StatusAtEach(JsonNode own, string site)
+    {
+        var all = new List<StatusAtSite>();
+        foreach (var one in IsDeletedHere ? [] : Executing.Prepend(site).Distinct())
+        {
+            var part = one == site ? null : Parts.GetValueOrDefault(one);
+            var json = one == site ? own : part?.Json;
+            var isLost = part?.Kind == PartKind.None && ShouldHavePart(one, own);
+            if (Is(one, ReplicaState.Failed) || WhyUnfinished(one, part?.Kind, isLost) is not null) all.Add(new(one, null, IsPending(one)));
+            else if (json is not null) all.Add(new(one, Sums.CellsIn(json, profile.Lists.Table) ?? json));
+        }
+
+        return all;
+    }
+
+    private void Explain(JsonNode aggregate, List<StatusAtSite> sites, IStatusRules rules)
+    {
+        if (IsEnding) return;
+        Warnings.AddRange(rules.FindHolding(sites).Select(one => $"{Name} is held back by {one.Site}: {one.Why}"));
+        if (Division is null && rules.LeaveOutDisputed(aggregate, sites) is { } disputed)
+            Warnings.Add($"the sites disagree on {Name}, so this shows no one site's value: {disputed}");
+    }
 
     private void AddOtherSites(JsonNode aggregate, JsonNode? cells, string site, IStatusRules? rules, TableColumns? columns)
     {

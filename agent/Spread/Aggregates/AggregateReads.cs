@@ -76,6 +76,20 @@ internal sealed class AggregateReads(
         lock (held) return [.. held.Find(list) ?? []];
     }
 
+    /// <summary>Keeps warnings for the watch that goes on from one that has ended.</summary>
+    public void KeepWarnings(string watch, IEnumerable<string> warnings)
+    {
+        if (held is null) return;
+        lock (held) held.Set(watch, [.. warnings]);
+    }
+
+    /// <summary>Takes what <see cref="KeepWarnings"/> has kept.</summary>
+    public string[] TakeWarnings(string watch)
+    {
+        if (held is null) return [];
+        lock (held) return held.Find(watch) is { } kept && held.Remove(watch) ? [.. kept.Order(StringComparer.Ordinal)] : [];
+    }
+
     private Aggregate? Find(in PlannedRequest request, byte[] path, Replicant? known, Division? division, IEnumerable<string>? told)
     {
         var replicant = known ?? replicants.FindDeleted(request.Service, path);

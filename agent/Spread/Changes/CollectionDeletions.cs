@@ -50,14 +50,19 @@ internal sealed class CollectionDeletions(string site, SiteClient siteClient, IB
     }
 
     /// <summary>Sends the deletion to each site that has what it names. Where none has, the nearest says so.</summary>
+    /// <param name="warningOf">Gives the warning for a deletion that several sites have carried out; null for none.</param>
     public async Task DeleteAsync(
-        PlannedRequest request, TargetSites sites, HashSet<string> having, Func<PlannedRequest, ValueTask>? here = null)
+        PlannedRequest request, TargetSites sites, HashSet<string> having, Func<PlannedRequest, ValueTask>? here = null,
+        Func<List<string>, string>? warningOf = null)
     {
         await using var body = KeptBodies.Of(request.Exchange, bodies);
 
         // The first response waits on its connection while the other sites delete.
         using var waiting = new AskedSites([], sites.Known);
-        var reply = await DeleteEachAsync(request with { Kept = body }, sites, having, here, waiting);
+        var deleting = new List<string>();
+        var reply = await DeleteEachAsync(request with { Kept = body }, sites, having, here, waiting, deleting);
+        if (deleting.Count > 1 && warningOf is not null)
+            ReadResponder.Add(request.Exchange, ResponseNote.Warning(site, warningOf(deleting)));
         await ReadResponder.RespondAsync(request.Exchange, reply, waiting);
     }
 
@@ -71,13 +76,15 @@ internal sealed class CollectionDeletions(string site, SiteClient siteClient, IB
     }
 
     private async ValueTask<Reply> DeleteEachAsync(
-        PlannedRequest request, TargetSites sites, HashSet<string> having, Func<PlannedRequest, ValueTask>? here, AskedSites waiting)
+        PlannedRequest request, TargetSites sites, HashSet<string> having, Func<PlannedRequest, ValueTask>? here, AskedSites waiting,
+        List<string> deleting)
     {
         var (isDryRun, done) = (IsDryRun(request), new List<string>());
         foreach (var name in OrderOf(sites, having))
         {
             using var one = new AskedSite(name, await SendAsync(request, name, here));
             sites.Trail.Add(new SitePlan(name, IsLocal: false), one.Outcome);
+            if (one.Has) deleting.Add(name);
             if (isDryRun && one.IsMissing) return Relay(waiting.Add(one.Take()));
             if (done.Count == 0)
             {

@@ -101,8 +101,14 @@ internal sealed class ResourceOfReplicas(
 
         var having = await FindOwnedNamesakesAsync(observer, kind, isOwned);
         var request = observer.Request with { Edit = OwnVersionsBody.EditFor(site, observer.Request.Profile) };
+        var sites = new TargetSites(having, observer.Known, new PlanTrail(), IsLast: true);
         if (having.Length == 1) await oneSite.RunAsync(request, new SitePlan(site, true));
-        else await _deletions.DeleteAsync(request, new TargetSites(having, observer.Known, new PlanTrail(), IsLast: true), [.. having]);
+        else await _deletions.DeleteAsync(request, sites, [.. having], warningOf: OfNamesakes);
+
+        // A client that has chosen by a selector deletes by name, and may have seen only one of them.
+        string OfNamesakes(List<string> deleting) =>
+            $"{string.Join(" and ", deleting)} each have their own {observer.Facts.Id}, and this deletion reaches each of them; "
+            + $"the scope {string.Join(" or ", deleting)} reaches only one";
     }
 
     // This site comes first. The client is warned of the namesakes that stay.

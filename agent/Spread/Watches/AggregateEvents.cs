@@ -45,6 +45,9 @@ internal sealed class AggregateEvents(
     /// <summary>Null where replicas are shown as they are.</summary>
     public AggregateReads? Reads { get; init; }
 
+    /// <summary>Gets the warnings of each aggregate; null where the client shows none.</summary>
+    public WatchWarnings? Warnings { get; init; }
+
     private long NowMs => request.Exchange.Deadlines.NowMs;
 
     /// <summary>A change as an element of the list that is watched.</summary>
@@ -183,7 +186,7 @@ internal sealed class AggregateEvents(
         hash.AddBytes(aggregate.IsHeld ? shown.Resource.Span.TrimEnd((byte)'\n') : default);
         (sent.Version, sent.Hash, sent.IsHeld, sent.IsUnsure) = (shown.Version, hash.ToHashCode(), aggregate.IsHeld, aggregate.IsUnsure);
         (sent.Event, sent.AtMs) = (aggregate.IsDeletedHere ? shown : null, NowMs);
-        Note(key, sent);
+        Note(key, sent, aggregate.Warnings);
     }
 
     // News of one site, shown as an event of another.
@@ -209,8 +212,9 @@ internal sealed class AggregateEvents(
         return true;
     }
 
-    private void Note(string key, SentAggregate sent)
+    private void Note(string key, SentAggregate sent, List<string>? warnings = null)
     {
+        Warnings?.Note(key, warnings ?? [], NowMs);
         if (_sent.Count >= Bounds.ListIdsKeptMax) _sent.Clear();
         _sent[key] = sent;
         lock (_held)
@@ -223,6 +227,7 @@ internal sealed class AggregateEvents(
     private SeenNews? Forget(string key, SiteNews news)
     {
         _sent.Remove(key);
+        Warnings?.Note(key, [], NowMs);
         lock (_held) _held.Remove(key);
         return news.Again is null ? null : new SeenNews(news, null);
     }
@@ -247,7 +252,7 @@ internal sealed class AggregateEvents(
     {
         if (!AsksMembers || request.Profile.Paths.Match(path).Resource is not { Visibility: Visibility.Global } kind) return null;
         var isWorth = !kind.Divisible.IsEmpty || (Reads is not null
-            && (change is null || !Reads.NamesHere || Aggregate.HasProgress(request.Profile, kind, change.Resource)));
+            && (change is null || !Reads.NamesHere || Aggregate.HasProgress(request.Profile, kind, path, change.Resource)));
         if (!isWorth || (change is not null && RequestMarks.AnyIn(kind, kind.StaysHere, ResourceIn(change)))) return null;
         foreach (var site in change is null ? showing().ToArray() : [sender])
         {

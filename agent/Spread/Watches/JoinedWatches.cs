@@ -13,6 +13,8 @@ using Cheops.Agent.Spread.Pages;
 using Cheops.Agent.Spread.Responding;
 using Cheops.Agent.Spread.Targets;
 using Cheops.Agent.Translation.Resources;
+using Cheops.Agent.Transport;
+using Cheops.Proto;
 using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Spread.Watches;
@@ -58,7 +60,9 @@ internal sealed class JoinedWatches(string site, SiteClient siteClient, IMesh me
         // 3.
         ReadResponder.Add(exchange, ResponseNote.Plan(sites.Trail.ToString()));
         ReadResponder.Warn(exchange, asked.Warnings(site, "watch until it is back"));
-        await StreamAsync(request, query, questions, from, asked, sites);
+        var warnings = WatchWarnings.For(request, query, sites.Aggregates);
+        ReadResponder.Add(exchange, (warnings?.Told ?? []).Select(text => ResponseNote.Warning(site, text)));
+        await StreamAsync(request, query, questions, from, asked, sites, warnings);
         return true;
     }
 
@@ -79,7 +83,7 @@ internal sealed class JoinedWatches(string site, SiteClient siteClient, IMesh me
 
     private async Task StreamAsync(
         PlannedRequest request, WatchQuery query, WatchQuestions questions, Dictionary<string, SiteVersion?> from, AskedSites asked,
-        TargetSites sites)
+        TargetSites sites, WatchWarnings? warnings)
     {
         var exchange = request.Exchange;
         var writer = query.Format.CreateWriter(request.Profile.SiteField, questions.Table);
@@ -102,6 +106,7 @@ internal sealed class JoinedWatches(string site, SiteClient siteClient, IMesh me
         {
             AsksMembers = true,
             Reads = sites.Aggregates,
+            Warnings = warnings,
         };
         using var stream = new WatchStream(merger, SeeAsync, exchange.Deadlines);
 
@@ -116,6 +121,7 @@ internal sealed class JoinedWatches(string site, SiteClient siteClient, IMesh me
                 .. asked.Each.Select(one => new SiteWatch(one.Site, from[one.Site], questions, stream).RunAsync(one.Take())),
                 aggregate.FinishAsync(stream, goesOn: query.From is not null),
                 stream.EndWhenAsync(() => exchange.IsDraining() || (isOfAll && !SitesWith(request.Service).SetEquals(before))),
+                TellAsync(stream, warnings, exchange.Deadlines),
             ]);
 
         IEnumerable<string> Shown() =>
@@ -137,6 +143,9 @@ internal sealed class JoinedWatches(string site, SiteClient siteClient, IMesh me
             return await aggregate.SeeAsync(news) ?? new SeenNews(news, await shared.SitesOfAsync(listed));
         }
     }
+
+    private static Task TellAsync(WatchStream stream, WatchWarnings? warnings, Deadlines deadlines) =>
+        warnings is null ? Task.CompletedTask : stream.EndWhenAsync(() => warnings.TryHandOver(deadlines.NowMs), Bounds.WatchPauseMinMs);
 
     // A site that is not heard from may offer any service, as for a plan.
     private HashSet<string> SitesWith(string service) =>

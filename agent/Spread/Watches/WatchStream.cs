@@ -86,11 +86,11 @@ internal sealed class WatchStream(WatchMerger merger, SeeNewsAsync see, Deadline
     }
 
     /// <summary>Ends the stream when something has come to pass, which is looked at now and then.</summary>
-    public async Task EndWhenAsync(Func<bool> isOver)
+    public async Task EndWhenAsync(Func<bool> isOver, int pauseMs = Bounds.WatchPauseMaxMs)
     {
         try
         {
-            while (!isOver()) await PauseAsync(Bounds.WatchPauseMaxMs);
+            while (!isOver()) await PauseAsync(pauseMs);
             End();
         }
         catch (OperationCanceledException)

@@ -84,7 +84,7 @@ internal sealed class FieldSet
         Count(path);
         if (node is JsonObject { Count: 0 } or JsonArray { Count: 0 }) AddEmpty(path, node);
         else if (node is JsonObject members) AddMembers(path, members, but: null);
-        else if (node is JsonArray list && KeyOf(list) is { } key) AddElements(path, list, key);
+        else if (node is JsonArray list && KeyOf(list, _keys) is { } key) AddElements(path, list, key);
         else _fields[path] = new(path, node?.ToJsonString() ?? "null");
     }
 
@@ -117,9 +117,10 @@ internal sealed class FieldSet
         if (_pathsLengthLeft < 0) throw new InvalidOperationException("the paths of the document's fields are too long");
     }
 
-    private string? KeyOf(JsonArray list)
+    /// <summary>The first of some members that tells all elements of a list apart; null for none.</summary>
+    public static string? KeyOf(JsonArray list, ImmutableArray<string> keys)
     {
-        foreach (var key in _keys)
+        foreach (var key in keys)
         {
             var seen = new HashSet<string>(StringComparer.Ordinal);
             if (list.All(element => (element as JsonObject)?[key] is JsonValue value && seen.Add(value.ToJsonString()))) return key;

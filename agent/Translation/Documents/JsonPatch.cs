@@ -62,7 +62,8 @@ internal static class JsonPatch
         return kept.WrittenSpan.ToArray();
     }
 
-    private static bool TryApply(JsonObject document, JsonObject step)
+    /// <summary>Takes one step in the document itself.</summary>
+    public static bool TryApply(JsonObject document, JsonObject step)
     {
         var (verb, path, from) = (JsonTree.TextOf(step["op"]), JsonTree.TextOf(step["path"]), JsonTree.TextOf(step["from"]));
         var value = verb is "move" or "copy" ? At(document, from) : step["value"];
@@ -81,7 +82,8 @@ internal static class JsonPatch
     private static bool Add(JsonObject document, string path, JsonNode? value) =>
         path.Length > 0 && SlotAt(document, path).Add(value?.DeepClone());
 
-    private static JsonNode? At(JsonNode? node, string path)
+    /// <summary>The value at a plain JSON Pointer; null when it is absent.</summary>
+    public static JsonNode? At(JsonNode? node, string path)
     {
         foreach (var segment in FieldPointer.Segments(path)) node = FieldSlot.ByIndex(node, segment).Value;
         return node;

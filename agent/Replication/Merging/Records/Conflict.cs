@@ -17,6 +17,11 @@ internal sealed record Conflict(ReplicantKey Key, ConflictNote Note, List<Remova
 
     public string FieldName => Note.Kind == ConflictKind.Field ? FieldPointer.Display(Note.Lost.Path) : "";
 
+    /// <summary>What ends it, where the resource is a tool's own record; null for any other.</summary>
+    public string? Advice { get; init; }
+
+    public string Reason => Advice is null ? Note.Reason : $"{Note.Reason}; {Advice}";
+
     /// <summary>Names the field, the site and the time, and no value.</summary>
     public string Summary
     {
@@ -24,7 +29,7 @@ internal sealed record Conflict(ReplicantKey Key, ConflictNote Note, List<Remova
         {
             var what = Note.Kind switch { ConflictKind.Field => FieldName, ConflictKind.Document => "the document", _ => "an action" };
             var at = DateTimeOffset.FromUnixTimeMilliseconds(Note.Author.AtUnixMs).ToString("u", CultureInfo.InvariantCulture);
-            return $"{what} from {Note.Author.Site} at {at} has lost: {Note.Reason}";
+            return $"{what} from {Note.Author.Site} at {at} has lost: {Reason}";
         }
     }
 

@@ -34,6 +34,12 @@ public sealed class ManagedFieldsTests
     [InlineData("certgen", """{"replicas":3,"name":"x"}""", "caBundle")]
     [InlineData("kubectl-patch", """{"replicas":3,"caBundle":"c","name":"x"}""", "caBundle")]
     [InlineData("keda", """{"caBundle":"c","name":"x"}""", "replicas")]
+    [InlineData("k3s", """{"caBundle":"c","name":"x"}""", "replicas")]
+    [InlineData("k3s-supervisor@node1", """{"caBundle":"c","name":"x"}""", "replicas")]
+    [InlineData("deploy@node1", """{"caBundle":"c","name":"x"}""", "replicas")]
+    [InlineData("kubelite", """{"caBundle":"c","name":"x"}""", "replicas")]
+    [InlineData("deploy", """{"replicas":3,"caBundle":"c","name":"x"}""", "replicas")]
+    [InlineData("HashiCorp", """{"replicas":3,"caBundle":"c","name":"x"}""", "caBundle")]
     [InlineData("script", """{"replicas":3,"caBundle":"c","name":"x"}""", "replicas")]
     [InlineData("helm", """{"replicas":3,"caBundle":"c","name":"x","storageClassName":"s"}""", "storageClassName")]
     public void A_site_has_written_what_its_controllers_own_and_a_class_that_nobody_owns(string manager, string spec, string field)
@@ -44,6 +50,21 @@ public sealed class ManagedFieldsTests
             + """{}}}}]},"spec":{"replicas":3,"caBundle":"c","name":"x","storageClassName":"s"}}""");
         var rest = Encoding.UTF8.GetString(ManagedFields.WithoutSiteWritten(body).Span);
         Assert.EndsWith($"\"spec\":{spec}}}", rest, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("brand-new", ""","subresource":"status" """, false)]
+    [InlineData("kubectl-edit", ""","subresource":"status" """, true)]
+    [InlineData("k3s", "", false)]
+    public void Whoever_writes_the_status_is_a_controller_and_not_the_author(string manager, string subresource, bool isCommon)
+    {
+        var body = Encoding.UTF8.GetBytes($$$"""
+            {"metadata":{"managedFields":[{"manager":"script","fieldsV1":{"f:spec":{"f:colour":{},"f:size":{} } } },
+             {"manager":"{{{manager}}}","fieldsV1":{"f:spec":{"f:n":{} } } },
+             {"manager":"{{{manager}}}"{{{subresource}}},"fieldsV1":{"f:status":{"f:observedGeneration":{},"f:conditions":{} } } }]},
+             "spec":{"n":3} }
+            """);
+        Assert.Equal(isCommon, ManagedFields.WithoutSiteWritten(body).Span.IndexOf("\"n\":3"u8) >= 0);
     }
 
     [Theory]

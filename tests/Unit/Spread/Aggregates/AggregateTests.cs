@@ -136,6 +136,68 @@ public sealed class AggregateTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_read_and_a_list_name_the_site_that_holds_it_back()
+    {
+        foreach (var ready in (int[])[1, 2])
+        {
+            MakeReady("Site2", ready);
+            foreach (var path in (string[])[Web, Deployments])
+            {
+                var head = (await AskAsync("Site1", "GET", path, Both)).Head;
+                Assert.Equal(ready == 1, head.Contains("web is held back by Site2: it has readyReplicas 1 of 2", StringComparison.Ordinal));
+            }
+        }
+    }
+
+    [Theory]
+    [InlineData("kubectl/v1.34", true, true)]
+    [InlineData("Helm/4.0", true, true)]
+    [InlineData("kubectl/v1.34", false, false)]
+    [InlineData("argocd/v3", true, false)]
+    public async Task A_watch_that_goes_on_by_itself_ends_once_to_bring_a_lasting_warning(string agent, bool hasBookmarks, bool isTold)
+    {
+        var query = $"watch=true&timeoutSeconds=20&allowWatchBookmarks={(hasBookmarks ? "true" : "false")}&resourceVersion=";
+        var (target, fields) = ($"{Deployments}?{query}{await VersionAsync()}", $"{Both}User-Agent: {agent}\r\n");
+        MakeReady("Site2", 1);
+        foreach (var isFirst in (bool[])[true, false])
+        {
+            var begun = _sites.Time.GetTimestamp();
+            var watch = await AskAsync("Site1", "GET", target, fields);
+            Assert.Equal(isTold && isFirst, _sites.Time.GetElapsedTime(begun).TotalSeconds < 10);
+            Assert.Equal(isTold && !isFirst, watch.Head.Contains("held back by Site2", StringComparison.Ordinal));
+        }
+    }
+
+    [Fact]
+    public async Task A_custom_resource_shows_no_state_that_a_site_lacks()
+    {
+        const string Databases = "/apis/shop.example/v1/namespaces/a/databases", Main = Databases + "/main";
+        foreach (var name in Names)
+            _clusters[name].Create(FakeKubernetes.Definitions, FakeKubernetes.Definition("shop.example", "Database", "v1"));
+        _clusters["Site2"].Fault = OnChanges(503);
+        await AskAsync("Site1", "POST", Databases, Both + Json, """{"metadata":{"name":"main"}}""");
+        _clusters["Site1"].Patch(Main, """{"status":{"state":"ready"}}""");
+        await ShowsAsync(null, "not reported at Site2");
+
+        _clusters["Site2"].Fault = null;
+        await SettleAsync();
+        _clusters["Site2"].Patch(Main, """{"status":{"state":"error"}}""");
+        await ShowsAsync(null, "status.state is 'ready' at Site1, 'error' at Site2");
+        _clusters["Site2"].Patch(Main, """{"status":{"state":"ready"}}""");
+        await ShowsAsync("ready", "");
+
+        async Task ShowsAsync(string? state, string warning)
+        {
+            foreach (var path in (string[])[Main, Databases, $"{Databases}?watch=true&timeoutSeconds=1"])
+            {
+                var read = await AskAsync("Site1", "GET", path, Both);
+                Assert.Equal(state is not null, read.Content.Contains("\"state\":", StringComparison.Ordinal));
+                if (!path.Contains('?', StringComparison.Ordinal)) Assert.Contains(warning, read.Head, StringComparison.Ordinal);
+            }
+        }
+    }
+
+    [Fact]
     public async Task A_site_that_refuses_the_user_is_warned_of_and_holds_nothing()
     {
         MakeReady("Site2", 0);
@@ -224,7 +286,10 @@ public sealed class AggregateTests : IAsyncLifetime
         _sites["Site1"].Services["kube"] = _ => Task.FromResult<string?>(SimulatedSites.Answer(200, Owned, Json));
         _sites["Site2"].Services["kube"] = _ => Task.FromResult<string?>(SimulatedSites.Answer(200, isOwnedThere ? Owned : "{}", Json));
         var deleted = await AskAsync("Site1", "DELETE", path, Both + Json, Options);
-        if (!isOwnedThere) Assert.Contains("Site2 has another one of that name", deleted.Field("Warning"), StringComparison.Ordinal);
+        Assert.Contains(
+            isOwnedThere ? "reaches each of them; the scope Site1 or Site2 reaches only one" : "Site2 has another one of that name",
+            deleted.Field("Warning"),
+            StringComparison.Ordinal);
         Assert.Equal((Options, isOwnedThere ? Options : ""), (Deletions("Site1"), Deletions("Site2")));
 
         string Deletions(string site) => string.Concat(_sites[site].Log

@@ -1,0 +1,86 @@
+using System.Text.Json.Nodes;
+using Cheops.Agent.Replication.Execution.Jobs;
+using Cheops.Agent.Replication.Instance.Sending;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Json;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Differences;
+
+/// <summary>
+/// Gives a following site's service a JSON Patch with that replica's positions (<see cref="FittedPatch"/>). The deciding site's service
+/// gets it as it came, once a read has shown that its positions still mean what was recorded.
+/// </summary>
+internal sealed class PatchFitter(DifferenceParts parts) : IReplicaVariant
+{
+    // A step that every service refuses. So the usual rules say whether an earlier attempt has executed the patch.
+    private static readonly byte[] Unmeetable = """[{"op":"test","path":"/cheops:missing","value":true}]"""u8.ToArray();
+
+    /// <inheritdoc/>
+    public Task<AttemptResult> RunAsync(Attempt attempt, Func<Attempt, Task<AttemptResult>> run)
+    {
+        if (attempt.Job is not { Operation.Kind: OperationKind.Update, Replicant: { } record } job) return run(attempt);
+        if (job.Operation.PatchPositions() is not { Length: > 0 } positions || !record.LocalIds.ContainsKey(parts.Context.Site))
+            return run(attempt);
+        if (!job.Decides) return FollowAsync(attempt, record, positions, run);
+        return FittedPatch.HasMarks(positions) && !attempt.Retry.MayBeExecuted
+            ? DecideAsync(attempt, record, positions, run)
+            : run(attempt);
+    }
+
+    private async Task<AttemptResult> DecideAsync(
+        Attempt attempt, ReplicantRecord record, string positions, Func<Attempt, Task<AttemptResult>> run)
+    {
+        var job = attempt.Job;
+        var read = parts.Documents.Reuse(record, job.Before, job.Operation) ?? await parts.Documents.ReadAsync(record, job.Operation);
+        var form = await parts.Documents.FormOfAsync(job.Operation, [.. job.BodyHolders]);
+        if (form.Body is not JsonArray steps || read.Document is not { } replica
+            || FittedPatch.AtOrigin(form.Shape.Kind, parts.CommonOf(record, replica), steps).Positions == positions)
+        {
+            return await run(attempt with { Job = job with { Before = read.Source } });
+        }
+
+        // The origin's pipeline runs the write once more.
+        const string Reason = "a list has changed since the positions in this patch were looked up; try again";
+        return new(ExecutionOutcome.Without(OutcomeKind.NotExecuted, OperationHeaders.Objected, Reason));
+    }
+
+    private async Task<AttemptResult> FollowAsync(
+        Attempt attempt, ReplicantRecord record, string positions, Func<Attempt, Task<AttemptResult>> run)
+    {
+        var job = attempt.Job;
+        var read = await parts.Documents.ReadAsync(record, job.Operation);
+
+        // A lost replica and a refused credential have their own ways on.
+        if (read.IsGone || read.Reply.Response is { Status: 401 }) return await run(attempt);
+        if (read.IsTransient)
+        {
+            attempt.Context.ReportWaiting(read.Reply.Describe());
+            return AttemptResult.RetryLater;
+        }
+
+        var form = await parts.Documents.FormOfAsync(job.Operation, [.. job.BodyHolders]);
+        if (form.Body is not JsonArray steps) return await run(attempt);
+        if (read.Document is not { } replica)
+        {
+            return await (FittedPatch.HasMarks(positions)
+                ? RefuseAsync(
+                    attempt, $"the patch has positions, and the replica cannot be read to find them: {read.Reply.Describe()}", run)
+                : run(attempt));
+        }
+
+        var fitted = FittedPatch.Elsewhere(form.Shape.Kind, parts.CommonOf(record, replica), steps, positions);
+        if (fitted.Unfit is { } path)
+            return await RefuseAsync(attempt, $"the replica lacks the element that {path} means at {job.Operation.Origin}", run);
+        job = job with { Operation = job.Operation.WithBody(JsonTree.BytesOf(fitted.Steps)), Before = read.Source };
+        return await run(attempt with { Job = job });
+    }
+
+    private static async Task<AttemptResult> RefuseAsync(Attempt attempt, string reason, Func<Attempt, Task<AttemptResult>> run)
+    {
+        var result = await run(attempt with { Job = attempt.Job with { Operation = attempt.Operation.WithBody(Unmeetable) } });
+        return result.Outcome is { Kind: OutcomeKind.Refused, Result.Status: not 403 } refused
+            ? new(refused with { Result = refused.Result with { Excerpt = Excerpts.Of(reason) } })
+            : result;
+    }
+}
