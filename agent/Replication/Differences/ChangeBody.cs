@@ -92,8 +92,9 @@ internal sealed class ChangeBody
             : JsonPatch.Followed([], replica, wanted));
     }
 
-    private bool IsValue(Field field) =>
-        field.Kind == FieldKind.Leaf && (ReplacesLists || !field.Path.Contains("/$", StringComparison.Ordinal));
+    // A name says which resource is meant, and a directive how to merge.
+    private bool IsValue(Field field) => field.Kind == FieldKind.Leaf && !FieldPointer.IsAmong(field.Path, _form.Shape.Kind.NaturalKey)
+        && (ReplacesLists || !field.Path.Contains("/$", StringComparison.Ordinal));
 
     private bool ReplacesAny(JsonNode? value) => _lists?.Replaces(value) == true || value switch
     {

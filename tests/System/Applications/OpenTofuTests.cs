@@ -49,7 +49,7 @@ public sealed class OpenTofuTests(KubernetesSitesWithWitness sites) : IAsyncLife
         }
         """;
 
-    public Task InitializeAsync() => RestartAsync(() => sites.Mesh[2].Settings[Drift] = "repair");
+    public Task InitializeAsync() => Task.CompletedTask;
 
     public async Task DisposeAsync()
     {
@@ -77,6 +77,9 @@ public sealed class OpenTofuTests(KubernetesSitesWithWitness sites) : IAsyncLife
         await DirectAsync(2, "delete", "configmap", "tofu");
         await DirectAsync(2, "set", "image", "deployment/tofu", "web=shop:0");
         await TofuAsync("plan", "-detailed-exitcode", "-var=release=2");
+
+        // An agent that starts looks at all its replicas at once.
+        await RestartAsync(() => sites.Mesh[2].Settings[Drift] = "repair");
         await HaveAsync("2 2 shop:2", "2 9 proxy:7 shop:2");
 
         await TofuAsync("destroy", "-auto-approve", "-var=release=2");
