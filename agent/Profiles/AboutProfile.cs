@@ -19,6 +19,9 @@ public sealed record AboutProfile(PathTemplate Item, string Suffix, string Failu
     /// <summary>The methods by which a request to this path deletes the item.</summary>
     public ImmutableArray<string> Deletes { get; init; } = [];
 
+    /// <summary>Whether a change at this path makes the item where none exists, which no replicated create can do.</summary>
+    public bool Creates { get; init; }
+
     /// <summary>
     /// Whether a request names earlier revisions by their numbers, which holds only where a replica has the same revision.
     /// </summary>
@@ -32,7 +35,7 @@ public sealed record AboutProfile(PathTemplate Item, string Suffix, string Failu
         var id = document.Each("id", FieldPath.Parse, ResourceReader.AField).FirstOrDefault();
         var onlyWith = document.Each("onlyWith", FieldPath.Parse, ResourceReader.AField).FirstOrDefault();
         var deletes = document.Each("deletes", ReadMethod, "a method in capital letters, such as DELETE");
-        var sameRevision = document.Flag("sameRevision");
+        var (sameRevision, creates) = (document.Flag("sameRevision"), document.Flag("creates"));
         document.Done();
         if (text is null) return null;
         if (PathTemplate.Parse(text, out _) is { IsConvention: false } item)
@@ -42,6 +45,7 @@ public sealed record AboutProfile(PathTemplate Item, string Suffix, string Failu
                 Id = id,
                 OnlyWith = onlyWith,
                 Deletes = deletes,
+                Creates = creates,
                 NeedsSameRevision = sameRevision,
             };
         }

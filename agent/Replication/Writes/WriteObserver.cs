@@ -94,7 +94,7 @@ internal sealed class WriteObserver(WriteParts parts, WriteContext write, Observ
 
     private async Task CompareAsync(DecodedOperation operation, string localId)
     {
-        var reader = operation with { Kind = OperationKind.Update, Method = "GET", Target = operation.Replicant.ItemPath() };
+        var reader = operation.Tying([]) with { Kind = OperationKind.Update, Method = "GET", Target = operation.Replicant.ItemPath() };
         var own = await parts.Instance.Contents.ReadAsync(new(reader, localId, ReadOptions.None), parts.Context.Closing);
         if (own.Content is null && (!own.IsGone || operation.Kind != OperationKind.Delete))
         {

@@ -24,6 +24,7 @@ internal sealed class ListSigns
 {
     private static readonly string[] Plurals = ["all", "list", "search", "query", "detail", "data"];
     private static readonly string[] Identities = ["id", "_id", "uuid"];
+    private static readonly string[] OfNotes = ["errors", "warnings", "messages"];
     private static readonly string[] Names = ["name", "slug", "key"];
     private static readonly string[] OfPages =
         ["next", "prev", "page", "perpage", "limit", "offset", "skip", "hasmore", "hasnext", "pagin"];
@@ -136,6 +137,15 @@ internal sealed class ListSigns
     public string NestedIn(JsonElement frame) => frame.EnumerateObject()
         .Select(outer => ListIn(outer.Value) is { } inner ? $"{outer.Name}.{inner}" : "")
         .FirstOrDefault(static name => name.Length > 0, "");
+
+    /// <summary>The member that looks like the elements where the first array only has an envelope's notes; empty for none.</summary>
+    public string BesideNotes(string first, JsonElement frame)
+    {
+        if (!OfNotes.Contains(first) || _profiles.Contains(first) || IsNamedAfter(_last, first)) return "";
+        return frame.EnumerateObject().Where(static member => member.Value.ValueKind == JsonValueKind.Array)
+            .Select(static member => member.Name)
+            .FirstOrDefault(static name => !OfNotes.Contains(name) && !IsOfEnvelope(Plain(name)), NestedIn(frame));
+    }
 
     private bool HasList(JsonElement frame) => ListIn(frame) is not null;
 

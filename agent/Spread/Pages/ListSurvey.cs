@@ -132,6 +132,12 @@ internal sealed class ListSurvey(ListPlace place, HeldBody body)
         try
         {
             using var frame = JsonDocument.Parse(Frame, Deep);
+            if (Count == 0 && signs.BesideNotes(Name, frame.RootElement) is { Length: > 0 } other)
+            {
+                (Verdict, Candidate, Why) = (ListVerdict.Unclear, other, $"its elements may be in '{other}' and not in '{Name}'");
+                return;
+            }
+
             Verdict = reader.IsList ? signs.OfObjectWith(Name, frame.RootElement, FirstId is not null) : signs.OfObject(frame.RootElement);
             if (Verdict == ListVerdict.Unclear) Candidate = reader.IsList ? Name : signs.NestedIn(frame.RootElement);
         }

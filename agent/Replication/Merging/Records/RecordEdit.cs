@@ -82,9 +82,18 @@ internal sealed class RecordEdit(MergeRecord record, string site, Dot last)
     /// <summary>Remembers the fields that a change has touched. Every site keeps them, since the origin may lose its data.</summary>
     public void NoteTouched(Change change)
     {
-        if (!change.Touched.IsEmpty && (change.Creates.IsEmpty || change.Creates.Any(record.IsLive)))
-            Progress = Progress with { Touched = [.. change.Touched.Union(Progress.Touched).Take(Bounds.MergeTouchedMax)] };
+        var touched = Progress.Touched.IsEmpty && !Hides(change) ? change.Touched : change.Touched.AddRange(HiddenUnseen(change));
+        if (!touched.IsEmpty && (change.Creates.IsEmpty || change.Creates.Any(record.IsLive)))
+            Progress = Progress with { Touched = [.. touched.Union(Progress.Touched).Take(Bounds.MergeTouchedMax)] };
     }
+
+    // A deletion that keeps its resource also hides the fields that its own site did not have yet.
+    private IEnumerable<string> HiddenUnseen(Change change) => record.Changes
+        .Where(other => Hides(other) != Hides(change) && !change.Basis.Covers(other.Dot) && !other.Basis.Covers(change.Dot))
+        .SelectMany(other => Hides(change) ? other.Values : change.Values)
+        .Where(static value => value is { IsQuiet: false, IsOpaque: false, IsWriteOnly: false }).Select(static value => value.Path);
+
+    private static bool Hides(Change change) => change is { Kind: ChangeKind.Action, Request.Method: "DELETE" };
 
     /// <summary>Records that the site has passed a change: as unapplied, or else for good.</summary>
     public void Pass(Change change, UnappliedChange? unapplied = null)

@@ -75,6 +75,12 @@ internal sealed record RequestShape(ResourceProfile Resource, string Collection,
 
         var isPut = IsPutByPost(request);
         var operation = action.Length > 0 ? OperationKind.Update : KindAtItem(request, known, rule, isPut);
+        if (operation == OperationKind.Update && known is null && request.Match.Resource?.About is { Creates: true })
+        {
+            return NotReplicable(
+                head, Encoding.ASCII.GetString(request.Exchange.Path), $"{item} is not replicated; write it with this scope first");
+        }
+
         var collection = known?.Record?.Key.Collection ?? item[..slash];
         return (new RequestShape(match.Resource, collection, id, operation, rule.Idempotent || isPut), null);
     }

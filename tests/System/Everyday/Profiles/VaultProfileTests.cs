@@ -15,6 +15,8 @@ public sealed class VaultProfileTests(VaultServers servers) : BuiltInProfileTest
         await StartAsync();
         await MountedAsync();
         var (scope, secret, path) = ($"Site1 {by} Site2", $"secret/{Name}/app/db", $"/v1/secret/data/{Name}/app/db");
+        var early = await Sites.SendAsync(1, scope, "POST", $"/v1/secret/metadata/{Name}/app/db", """{"cas_required":true}""");
+        Assert.Contains("write it with this scope first", early.Body, StringComparison.Ordinal);
         await VaultAsync(scope, "put", "-cas=0", secret, "user=ann", "id=7");
         await VaultAsync(scope, "put", $"secret/{Name}/app", "above=it");
         await VaultAsync(null, "patch", secret, "user=bob");
@@ -64,6 +66,22 @@ public sealed class VaultProfileTests(VaultServers servers) : BuiltInProfileTest
             () => SendAsync(2, null, "PUT", path, new { data = new { user = "ann", password = "two" }, options = new { cas = 1 } }));
         await ShowsAsync(path, """{"password":"two","user":"bob"}""");
         Assert.Equal("no conflicts\n", (await Sites.Mesh[1].CheopsAsync("conflicts")).Output);
+    }
+
+    [Fact]
+    public async Task ADeletedVersionAndANewKeyEndAlikeWithAConflict()
+    {
+        await StartAsync();
+        await MountedAsync();
+        var path = $"/v1/secret/data/{Name}/db";
+        await SendAsync(1, "Site1 &~ Site2", "PUT", path, new { data = new { user = "ann" } });
+        await ShowsAsync(path, """{"user":"ann"}""");
+        await ApartAsync(
+            () => SendAsync(1, null, "DELETE", path),
+            () => SendAsync(2, null, "PUT", path, new { data = new { user = "ann", port = "1" } }));
+        await ShowsAsync(path, """{"port":"1"}""");
+        await Wait.UntilAsync("the conflict is shown", async () =>
+            (await Sites.Mesh[1].CheopsAsync("conflicts")).Output.Contains("port", StringComparison.Ordinal));
     }
 
     [Fact]

@@ -106,6 +106,8 @@ public sealed class CompleteListsTests : ListingSites
     [InlineData("/v1/things", """{"_embedded":{"thingList":[{"id":"SITE"}]}}""", Json, "not in the member")]
     [InlineData("/v1/things", """{"SITE":{"id":"SITE"}}""", Json, "not in the member")]
     [InlineData("/v1/things", """{"columns":["SITE"],"rows":[[1]]}""", Json, "different columns")]
+    [InlineData("/v1/things", """{"errors":[],"result":{"items":["SITE"]}}""", Json, "'result.items'")]
+    [InlineData("/v1/things", """{"errors":[],"messages":[],"found":["SITE"]}""", Json, "'found'")]
     public async Task What_cannot_be_joined_is_an_error(string target, string body, string fields, string why)
     {
         AllSay("items", body, fields);
