@@ -97,7 +97,7 @@ internal static class ProfileCommands
             var (count, prefix, changing, reading) = ProfileCoverage.Of(profile.Services.Values, Read(file));
             var below = prefix.Length > 0 ? $", taken to be below {prefix}" : "";
             invocation.Out.WriteLine($"{file}: the profile leaves out {changing.Length + reading.Length} of its {count} paths{below}");
-            Print("changes at these paths cannot be replicated:", changing);
+            Print("these paths take changes, and the profile describes no resource there:", changing);
             Print("these paths are only read, and conventions decide how the sites' responses are joined:", reading);
             return ExitCode.Ok;
         }

@@ -6,6 +6,7 @@ using Cheops.Agent.Applications.OpenStack;
 using Cheops.Agent.Applications.Registry;
 using Cheops.Agent.Applications.Rest;
 using Cheops.Agent.Applications.S3;
+using Cheops.Agent.Applications.Vault;
 
 namespace Cheops.Agent.Hosting;
 
@@ -22,5 +23,6 @@ public static class KnownApplications
             S3Application.Formats,
             GiteaApplication.Formats,
             AlertmanagerApplication.Formats,
+            VaultApplication.Formats,
         ]);
 }

@@ -1,3 +1,4 @@
+using System.Buffers;
 using Cheops.Agent.Translation.Json;
 using Cheops.Proto;
 
@@ -8,6 +9,8 @@ namespace Cheops.Agent.Profiles;
 /// <param name="Field">The field of the response that has the user's name.</param>
 public sealed record WhoamiProfile(SitePath Path, FieldPath Field)
 {
+    private static readonly SearchValues<char> Special = SearchValues.Create("#?{}*%");
+
     /// <summary>The path as it is sent.</summary>
     public string Target => Path.Template.Text;
 
@@ -25,5 +28,5 @@ public sealed record WhoamiProfile(SitePath Path, FieldPath Field)
     }
 
     private static bool IsPlainPath(string? text) => text is ['/', _, ..] and { Length: <= Bounds.TargetSizeMax }
-        && !text.AsSpan().ContainsAnyExceptInRange('!', '~') && !text.AsSpan().ContainsAny("#?{}*%");
+        && !text.AsSpan().ContainsAnyExceptInRange('!', '~') && !text.AsSpan().ContainsAny(Special);
 }

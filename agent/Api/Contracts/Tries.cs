@@ -24,7 +24,7 @@ internal sealed class TriedRequestInfo : ApiBody
     /// <summary>The path, and the names of the query's parameters.</summary>
     public string Target { get; set; } = "";
 
-    public int Status { get; set; }
+    public long Status { get; set; }
 
     /// <summary>The profile's kind; empty where the profile describes none.</summary>
     public string Kind { get; set; } = "";

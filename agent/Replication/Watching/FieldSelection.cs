@@ -47,7 +47,8 @@ internal static class FieldSelection
             if (!content.IsJson)
             {
                 var whole = new Leaf(FieldPointer.Opaque(""), WrittenFields.ContentOf(body.Span), LooksOwn: isMarkup);
-                return new([whole, .. isMarkup ? LooseValues.In(body.Span) : []]);
+                var parameters = content.Item.Select(static one => new Leaf(FieldPointer.Member("", one.Key), one.Value!.ToJsonString()));
+                return new([whole, .. parameters, .. isMarkup ? LooseValues.In(body.Span) : []]);
             }
 
             var compared = ContentComparison.FieldsOf(kind, AdoptedRecord.IsNamedByClients(kind, key.MetaId), ignored, content);

@@ -25,7 +25,7 @@ public sealed class WritePhasesTests : RecordedSites
     [InlineData(ReplicationOperator.Divided, "ControllerShareRouting RefuseLargeDivided", "ChooseOptimism", "NoOpWriteFilter AdoptEqual")]
     [InlineData(
         ReplicationOperator.Mergeable,
-        "RefuseVerbatim ControllerRouting",
+        "RefuseVerbatim ControllerRouting RefuseOrdered",
         "BlockedSiteRouting LookUpNeeds ChooseOptimism AwaitNeedsOfItem PreflightReferences NoOpWriteFilter PreflightCreate "
         + "AwaitNeedsOfOthers AwaitReplicas",
         "AdoptExisting")]

@@ -75,9 +75,12 @@ internal sealed class PathFinder(ReplicationContext context, ReplicaIds ids, Job
 
             // At a following site, the replicant's own name already leads to it.
             var isOwn = path == $"{aboveItem}/{Uri.EscapeDataString(search.MetaId)}";
-            if (search.IsAbove(path) || (!isOwn && ids.IsReplicaAt(key, path))) continue;
+            var isTaken = !isOwn && ids.IsReplicaAt(key, path);
+            if (search.IsAbove(path) || (isTaken && !search.HasOnlyLocation)) continue;
             var shown = await ReadAsync(search, path);
-            if (IsProven(search, path, shown)) return new(AddressAt(search, aboveItem, path, shown));
+
+            // A service may answer a repeated create with what the first one has made.
+            if (IsProven(search, path, shown)) return isTaken ? Nothing : new(AddressAt(search, aboveItem, path, shown));
         }
 
         return null;
@@ -175,6 +178,9 @@ internal sealed class PathFinder(ReplicationContext context, ReplicaIds ids, Job
 
         /// <summary>Whether the service has failed a read of the latest round.</summary>
         public bool WasBusy { get; set; }
+
+        /// <summary>Whether the response names what was made by its <c>Location</c> alone.</summary>
+        public bool HasOnlyLocation => Response.Body.IsEmpty && Response.Header("Location").Length > 0;
 
         /// <summary>Whether the request was an action below an item, and the response shows that item.</summary>
         public bool IsActionOnItem => Above is { } above && above == Uri.EscapeDataString(Id);

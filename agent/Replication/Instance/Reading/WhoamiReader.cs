@@ -62,6 +62,9 @@ internal sealed class WhoamiReader(
             : (null, Unnamed(403, $"{answers} no name of at most {NamedUser.NameSizeMax} bytes in {whoami.Field.Text}"));
     }
 
-    private static Problem Unnamed(int status, string reason) => RequestProblems.IdentityUnknown(
-        $"{reason}. A site with {StandIn.Variable} needs the user's name, so nothing was sent to it") with { Status = status };
+    private static Problem Unnamed(int status, string reason)
+    {
+        var detail = $"{reason}. A site with {StandIn.Variable} needs the user's name, so nothing was sent to it";
+        return RequestProblems.IdentityUnknown(detail) with { Status = status };
+    }
 }

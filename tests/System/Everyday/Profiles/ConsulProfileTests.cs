@@ -31,6 +31,10 @@ public sealed class ConsulProfileTests(ConsulServers servers) : BuiltInProfileTe
         await AllIsWellAsync();
         await DirectAsync(2, "PUT", path, "drift");
         await IsRepairedAsync("flags", path);
+        var flags = (await DirectAsync(2, "GET", path)).Json[0].GetProperty("Flags").GetInt32();
+        await DirectAsync(2, "PUT", $"{path}?flags=99", (await DirectAsync(2, "GET", $"{path}?raw")).Body);
+        (await ReplicantsAsync("repair", "--site", "Site2")).Succeeded();
+        Assert.Equal(flags, (await DirectAsync(2, "GET", path)).Json[0].GetProperty("Flags").GetInt32());
         await DirectAsync(2, "DELETE", path);
         (await ReplicantsAsync("repair", path)).Succeeded();
         await ShowsAsync(path, "5 won");

@@ -20,7 +20,8 @@ public sealed class RabbitMqProfileTests(BrokerServers servers) : BuiltInProfile
         await AdminAsync(prefix, "declare", "permission", $"vhost={Name}", $"user={Name}", "configure=.*", "write=.*", "read=.*");
         await AdminAsync(prefix, "-V", Name, "declare", "queue", "name=q");
         await AdminAsync(prefix, "-V", Name, "declare", "exchange", "name=x", "type=topic");
-        await AdminAsync(prefix, "-V", Name, "declare", "binding", "source=x", "destination=q", "routing_key=a.#");
+        for (var time = 0; time < 2; time++)
+            await AdminAsync(prefix, "-V", Name, "declare", "binding", "source=x", "destination=q", "routing_key=a.#");
         await BothShowAsync($"/api/bindings/{Name}/e/x/q/q", static read => read.Json.GetArrayLength() == 1 ? "bound" : "", "bound");
         await AllIsWellAsync();
 
@@ -29,6 +30,10 @@ public sealed class RabbitMqProfileTests(BrokerServers servers) : BuiltInProfile
             .Split('\n', StringSplitOptions.RemoveEmptyEntries).Order(StringComparer.Ordinal)));
         var page = (await SendAsync(1, "everywhere", "GET", $"/api/queues/{Name}?page=1&page_size=1")).Json;
         Assert.Equal((2, 2), (page.GetProperty("total_count").GetInt32(), page.GetProperty("page_count").GetInt32()));
+
+        // An export is one site's, and does not pass for that of both.
+        var export = await Sites.SendAsync(1, "everywhere", "GET", "/api/definitions", null);
+        Assert.True(export.Status == 422 || export.Fields.ContainsKey("Warning"), $"{export.Status} without a warning");
 
         // No read shows the password, and the copy has it all the same.
         await DirectAsync(2, "DELETE", $"/api/users/{Name}");

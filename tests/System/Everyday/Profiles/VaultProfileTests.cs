@@ -16,7 +16,7 @@ public sealed class VaultProfileTests(VaultServers servers) : BuiltInProfileTest
         await MountedAsync();
         var (scope, secret, path) = ($"Site1 {by} Site2", $"secret/{Name}/app/db", $"/v1/secret/data/{Name}/app/db");
         var early = await Sites.SendAsync(1, scope, "POST", $"/v1/secret/metadata/{Name}/app/db", """{"cas_required":true}""");
-        Assert.Contains("write it with this scope first", early.Body, StringComparison.Ordinal);
+        Assert.Contains("write it with this scope first", early.Json.GetProperty("errors")[0].GetString(), StringComparison.Ordinal);
         await VaultAsync(scope, "put", "-cas=0", secret, "user=ann", "id=7");
         await VaultAsync(scope, "put", $"secret/{Name}/app", "above=it");
         await VaultAsync(null, "patch", secret, "user=bob");
