@@ -23,6 +23,7 @@ internal sealed class ObservedService
         foreach (var kind in _paths.Items.GroupBy(item => item.Kind?.Name ?? _paths.ItemOf(item))) AddKind(kind.Key, [.. kind]);
         foreach (var (write, of) in _paths.SecondPaths) AddSecondPath(write, of);
         foreach (var write in requests.Where(IsUnexplained)) AddUnfound(write);
+        RemoveActions();
         foreach (var request in requests)
         {
             AddList(request);
@@ -132,14 +133,41 @@ internal sealed class ObservedService
         else if (ObservedLinks.ItemOf(write, _requests.SkipWhile(other => other != write)) is var (above, id, isSent)
             && AddCollection(write.Path) is { } name)
         {
-            (_resources[name]!["item"], _resources[name]!["id"]) = ($"{_paths.TemplateOf(above)}/{{id}}", id);
-            if (isSent) _resources[name]!["idChosenBy"] = "client";
+            AddFound(_resources[name]!.AsObject(), $"{_paths.TemplateOf(above)}/{{id}}", id, isSent);
         }
         else
         {
             Notes.Add($"POST {path}: no read shows what it makes. If it makes a resource, give it a kind with \"item\" and \"id\". "
                 + "If each site is only to repeat it, say \"items\": \"none\". If it signs in or searches, say \"visibility\": \"none\"");
         }
+    }
+
+    // Where the service chooses the ids, a POST that sends one changes that item.
+    private static void AddFound(JsonObject kind, string item, string id, bool isSent)
+    {
+        if (!kind.ContainsKey("id"))
+        {
+            (kind["item"], kind["id"]) = (item, id);
+            if (isSent) kind["idChosenBy"] = "client";
+        }
+        else if (isSent && !kind.ContainsKey("idChosenBy") && !kind.ContainsKey("about"))
+        {
+            (kind["about"], kind["newId"], kind["id"]) = (new JsonObject { ["item"] = item }, JsonTree.TextOf(kind["id"]), id);
+        }
+    }
+
+    // What looked like the item of a collection, such as /indexes/a/settings, is an action once that collection proves to be an item.
+    private void RemoveActions()
+    {
+        var items = _resources.Select(static kind => ShapeOf(kind.Value!["item"])).ToHashSet();
+        foreach (var (name, kind) in _resources.ToList())
+        {
+            if (kind!["about"] is null && ShapeOf(kind["collection"]) is { Length: > 0 } shape && items.Contains(shape))
+                _resources.Remove(name);
+        }
+
+        static string ShapeOf(JsonNode? template) => string.Join(
+            '/', ObservedPaths.SegmentsOf(JsonTree.TextOf(template)).Select(static one => one is ['{', .., not '+', '}'] ? "{}" : one));
     }
 
     private void NoteUndescribed(Observation request)

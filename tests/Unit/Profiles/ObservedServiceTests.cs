@@ -53,6 +53,22 @@ public class ObservedServiceTests
         See("GET", "/api/v2/silence/abc");
         var silences = Profile().Resources["silences"];
         Assert.Equal(("/api/v2/silence/{id}", "silenceID"), (silences.Item.Text, silences.Id!.Text));
+
+        var change = See("POST", "/api/v2/silences", "{'id':'abc','comment':'d'}", "/api/v2/silences");
+        (change.HasPath, change.Response) = (false, Json("{'silenceID':'abc'}"));
+        See("GET", "/api/v2/silence/abc");
+        silences = Profile().Resources["silences"];
+        Assert.Equal(("id", "silenceID", IdChooser.Service), (silences.Id!.Text, silences.NewId!.Text, silences.IdChosenBy));
+        Assert.Equal("/api/v2/silence/{id}", silences.About!.Item.Text);
+    }
+
+    [Fact]
+    public void A_path_below_an_item_that_is_found_later_is_no_kind()
+    {
+        var create = See("POST", "/indexes", "{'uid':'ix'}", "/indexes");
+        create.HasPath = false;
+        See("PATCH", "/indexes/ix/settings", "{'a':1}", "/indexes/ix/settings", "{'a':1}");
+        Assert.Equal(PathKind.Action, Profile().Paths.Match("/indexes/other/settings"u8).Kind);
     }
 
     [Fact]
