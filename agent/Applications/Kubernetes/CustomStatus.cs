@@ -30,6 +30,9 @@ internal sealed class CustomStatus
     public static bool IsOfCustomKind(ReadOnlySpan<byte> path) => Encoding.ASCII.GetString(path).Split('/') is ["", "apis", var group, ..]
         && group.Contains('.', StringComparison.Ordinal) && !Array.Exists(BuiltInGroups, builtIn => group == $"{builtIn}.k8s.io");
 
+    /// <summary>Whether a row has any cell but its name and its age.</summary>
+    public static bool MayShowStatus(JsonArray cells) => cells.Count > 2 || (cells is [_, var only] && (only is null || !IsAge(only)));
+
     /// <inheritdoc cref="IStatusRules.LeaveOutDisputed"/>
     public static string? LeaveOutDisputed(JsonNode whole, IReadOnlyList<StatusAtSite> sites)
     {
@@ -64,7 +67,13 @@ internal sealed class CustomStatus
         {
             var all = Array.ConvertAll(statuses, status => (status?[Conditions] as JsonArray)?.FirstOrDefault(
                 one => JsonNode.DeepEquals(one!["type"], condition["type"])));
-            if (all.All(static one => one?["status"]?.ToString() == "True")
+            var values = Array.ConvertAll(all, static one => one?["status"]);
+            var holdsEverywhere = values.All(static value => value?.ToString() == "True");
+
+            // Trouble at one site is shown for the whole, and a client may be waiting for just that.
+            if (!holdsEverywhere && condition["status"]?.ToString() == "True" && statuses.All(static status => status is not null))
+                Note($"status.conditions[{condition["type"]}], which counts if any site has it,", values);
+            if (holdsEverywhere
                 && !Agrees(null, Array.ConvertAll(all, static one => one!["reason"]), $"status.conditions[{condition["type"]}].reason"))
             {
                 condition.Remove("reason");

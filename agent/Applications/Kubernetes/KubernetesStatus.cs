@@ -24,9 +24,9 @@ internal sealed class KubernetesStatus : IStatusRules
     /// <inheritdoc/>
     public IStatusRules At(ReadOnlySpan<byte> path) => CustomStatus.IsOfCustomKind(path) ? OfCustomKinds : this;
 
-    /// <summary>A custom kind's row has a name and an age, and any further cell may be of its status.</summary>
+    /// <inheritdoc/>
     public bool HasProgress(JsonNode resource) => resource is JsonArray cells
-        ? (IsCustom && cells.Count > 2) || KubernetesRows.HasProgress(cells)
+        ? (IsCustom && CustomStatus.MayShowStatus(cells)) || KubernetesRows.HasProgress(cells)
         : StatusOf(resource) is not null;
 
     /// <inheritdoc/>

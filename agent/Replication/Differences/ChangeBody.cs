@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Cheops.Agent.Applications;
 using Cheops.Agent.Replication.Documents;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
@@ -32,6 +33,17 @@ internal sealed class ChangeBody
         ? FittedPatch.ChangesIn(steps).ToList() is { Count: <= 1 } changes
             && changes.TrueForAll(static step => step["value"] is null or JsonValue && step["from"] is null)
         : !IsWhole && !ReplacesAny(_form.Body) && _form.Sent?.Fields.All.Count(IsValue) <= 1;
+
+    /// <summary>The elements of lists with which it merges some members.</summary>
+    public IEnumerable<string> MergedElements => ReplacesLists || _form is not { IsApply: false, Sent.Fields: var sent }
+        ? []
+        : from element in sent.All
+          where element.Kind == FieldKind.Element && !element.Path.Contains("/$", StringComparison.Ordinal)
+              && !_lists!.Replaces(DocumentEditor.At(_form.Body, element.Path))
+              && !(DocumentEditor.At(_form.Body, element.Path) is JsonObject members && Rules.RemovesElement(members))
+          select element.Path;
+
+    private IWriteRules Rules => _form.Shape.Kind.Rules.Writes;
 
     /// <summary>Null for a request whose effect only a read can show.</summary>
     public static ChangeBody? Of(RequestForm form) =>

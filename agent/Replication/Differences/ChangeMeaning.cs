@@ -27,6 +27,8 @@ internal sealed class ChangeMeaning(
     /// <summary>Most bytes of the paths by which an operation says what its person has changed.</summary>
     private const int ChangedFieldsSizeMax = 4 * 1024;
 
+    private const int EditedElementsMax = 32;
+
     private readonly DocumentShape _shape = form.Shape;
     private readonly List<string> _ofControllers = FieldValues.OfControllers(form.Shape, replica.Json);
     private readonly List<string> _counts = [.. form.Shape.Kind.Divisible.Select(FieldPointer.Of)];
@@ -36,7 +38,8 @@ internal sealed class ChangeMeaning(
 
     /// <summary>Whether a request may mean something else to another replica. Only a record of writers shows whose a field is.</summary>
     public static bool IsNeeded(WriteContext write, RequestForm form) => form is { EditsItem: true, Shape.Traits.RecordsWriters: true }
-        && (form.Request.Method == "PUT" || Applies(write, form) || ChangeBody.Of(form) is { Steps: not null } or { HasOneValue: false });
+        && (form.Request.Method == "PUT" || Applies(write, form)
+            || (ChangeBody.Of(form) is { } body && (body.Steps is not null || !body.HasOneValue || body.MergedElements.Any())));
 
     /// <summary>Whether a body was made from a read of a replica: it has the replica's identity, or else all its members.</summary>
     public static bool IsCopy(RequestForm form, JsonObject replica) =>
@@ -47,7 +50,14 @@ internal sealed class ChangeMeaning(
     /// <param name="change">The operation, with the common values in the place of this site's own.</param>
     public async Task<DecodedOperation> RecordAsync(DecodedOperation change)
     {
-        if (body.Steps is not { } sent) return await WithFieldsAsync(change, replica, body.After(replica.Json), form.Request);
+        if (body.Steps is not { } sent)
+        {
+            change = change.WithEditedElements([.. body.MergedElements.Where(IsPartOfElement).Take(EditedElementsMax)]);
+            return body.HasOneValue && !Applies(write, form)
+                ? change
+                : await WithFieldsAsync(change, replica, body.After(replica.Json), form.Request);
+        }
+
 
         var steps = ReferenceEquals(change, form.Request) ? sent : JsonTree.TryParse(change.Body.Span) as JsonArray ?? sent;
         var common = parts.CommonOf(record, replica);
@@ -61,6 +71,10 @@ internal sealed class ChangeMeaning(
             ? await WithFieldsAsync(change, before, patch.Result, body.As(patch.Steps))
             : change;
     }
+
+    // A site that lacks such an element would make one of that part alone.
+    private bool IsPartOfElement(string path) => DocumentEditor.At(replica.Json, path) is JsonObject whole
+        && DocumentEditor.At(form.Body, path) is JsonObject part && whole.Any(member => !part.ContainsKey(member.Key));
 
     private static bool Applies(WriteContext write, RequestForm form) => form.Request.IsDeclarative()
         && (form.Shape.Kind.Rules.Writes.ResetsOmittedFields(form.Request.MediaType())

@@ -1,7 +1,9 @@
 using System.Text.Json.Nodes;
+using Cheops.Agent.Replication.Documents;
 using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Json;
 using Cheops.Proto.Operations;
 
@@ -20,12 +22,32 @@ internal sealed class PatchFitter(DifferenceParts parts) : IReplicaVariant
     public Task<AttemptResult> RunAsync(Attempt attempt, Func<Attempt, Task<AttemptResult>> run)
     {
         if (attempt.Job is not { Operation.Kind: OperationKind.Update, Replicant: { } record } job) return run(attempt);
-        if (job.Operation.PatchPositions() is not { Length: > 0 } positions || !record.LocalIds.ContainsKey(parts.Context.Site))
-            return run(attempt);
+        if (!record.LocalIds.ContainsKey(parts.Context.Site)) return run(attempt);
+        if (job.Operation.Origin != parts.Context.Site && job.Operation.EditedElements() is [_, ..] elements)
+            return RequireAsync(attempt, record, elements, run);
+        if (job.Operation.PatchPositions() is not { Length: > 0 } positions) return run(attempt);
         if (!job.Decides) return FollowAsync(attempt, record, positions, run);
         return FittedPatch.HasMarks(positions) && !attempt.Retry.MayBeExecuted
             ? DecideAsync(attempt, record, positions, run)
             : run(attempt);
+    }
+
+    /// <summary>Why a replica cannot take a patch that has only a part of some elements; null when it has them all.</summary>
+    public static string? WhyUnfit(Document replica, List<string> elements) =>
+        elements.Find(path => DocumentEditor.At(replica.Json, path) is null) is { } lacking
+            ? $"the replica lacks {FieldPointer.Display(lacking)}, which this patch edits"
+            : null;
+
+    // A patch that merges elements by their keys makes those that a replica lacks.
+    private async Task<AttemptResult> RequireAsync(
+        Attempt attempt, ReplicantRecord record, List<string> elements, Func<Attempt, Task<AttemptResult>> run)
+    {
+        var job = attempt.Job;
+        var read = parts.Documents.Reuse(record, job.Before, job.Operation) ?? await parts.Documents.ReadAsync(record, job.Operation);
+        if (read.Document is not { } replica) return await run(attempt);
+        return WhyUnfit(replica, elements) is { } reason
+            ? await RefuseAsync(attempt, reason, run)
+            : await run(attempt with { Job = job with { Before = read.Source } });
     }
 
     private async Task<AttemptResult> DecideAsync(

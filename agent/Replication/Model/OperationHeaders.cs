@@ -38,6 +38,7 @@ internal static class OperationHeaders
     private const string Changed = "Cheops-Changed";
     private const string Spared = "Cheops-Spared";
     private const string Positions = "Cheops-Positions";
+    private const string Elements = "Cheops-Elements";
     private const string Awaits = "Cheops-After";
     private const string Scope = "Cheops-Scope";
     private const string Effect = "Cheops-Effect";
@@ -216,6 +217,13 @@ internal static class OperationHeaders
 
     /// <summary>What <see cref="WithPositions"/> has recorded; empty for any other operation.</summary>
     public static string PatchPositions(this Operation operation) => operation.Header(Positions);
+
+    /// <summary>Records the elements of which a merging patch has only a part, since its origin has the rest.</summary>
+    public static T WithEditedElements<T>(this T operation, List<string> paths) where T : Operation =>
+        paths.Count == 0 ? operation : operation.WithHeader(Elements, Listed(paths));
+
+    public static List<string> EditedElements(this Operation operation) =>
+        operation.Header(Elements) is { Length: > 0 } listed ? PathsIn(listed) : [];
 
     private static string Listed(List<string> paths) => "," + string.Join(',', paths.ConvertAll(Uri.EscapeDataString));
 

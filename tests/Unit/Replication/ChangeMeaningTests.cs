@@ -13,6 +13,7 @@ public sealed class ChangeMeaningTests : TwoClusters
     private const string Deployments = "/apis/apps/v1/namespaces/a/deployments";
     private const string Shop = Deployments + "/shop";
     private const string Steps = "Content-Type: application/json-patch+json\r\n";
+    private const string Strategic = "Content-Type: application/strategic-merge-patch+json\r\n";
     private const string NewImage = "{'op':'replace','path':'/spec/containers/0/image','value':'shop:2'}";
 
     public static TheoryData<string, string, string> Forms
@@ -102,6 +103,18 @@ public sealed class ChangeMeaningTests : TwoClusters
         var told = await PatchAsync("Site2", $"[{NewImage}]");
         Assert.Contains("the replica lacks the element that /spec/containers/0/image means at Site2", told, StringComparison.Ordinal);
         await HaveAsync("2 web=shop:1", "9 proxy=shop:2 web=shop:1");
+    }
+
+    [Theory]
+    [InlineData("&")]
+    [InlineData("&~")]
+    public async Task A_patch_of_a_part_of_an_element_makes_none_at_a_site_that_lacks_it(string by)
+    {
+        await CreateAsync(by);
+        await ChangeAsync("Site2", "PATCH", Strategic, """{"spec":{"containers":[{"name":"proxy","args":["-v"]}]}}""");
+        await Sites.PassAsync(2_000);
+        Assert.DoesNotContain("proxy", Clusters["Site1"][Shop]!["spec"]!.ToJsonString(), StringComparison.Ordinal);
+        Assert.Contains("-v", Clusters["Site2"][Shop]!["spec"]!.ToJsonString(), StringComparison.Ordinal);
     }
 
     [Fact]

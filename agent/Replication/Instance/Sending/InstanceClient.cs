@@ -36,6 +36,7 @@ internal sealed class InstanceClient(
     OperationWorkflows? workflows)
 {
     private const string SiteCredentialRefused = "it does not take this site's own credential";
+    private const string MendStandIn = $"Mend the file of {StandIn.Variable} there and reload the agent, and it goes on as its user";
     private const string StillInFlight = "an earlier request for it has no response, and the service may still execute that";
 
     private readonly CredentialFallback _fallback = new(context.Site, credentials, context.Profiles, context.Time);
@@ -154,9 +155,9 @@ internal sealed class InstanceClient(
         if (reply.Response is not { Status: 401 } || user.AsFrontProxy) return reply;
         if (operation.IsSiteOperation) return await SendAsSiteAsync(operation, reply, build, receive, cancellation);
 
-        if (user.IsByName) user = default;
-        var (found, reason) = await _fallback.FindAsync(operation, user, operation.Options.Fallback, CallerOf, cancellation);
-        if (found is not { } fallback) return reply with { Detail = reason };
+        var (found, reason) = await _fallback.FindAsync(
+            operation, user.IsByName ? default : user, operation.Options.Fallback, CallerOf, cancellation);
+        if (found is not { } fallback) return reply with { Detail = user.IsByName ? $"{MendStandIn}. Otherwise: {reason}" : reason };
         reply = await SendAsAsync(operation, fallback, build, receive, cancellation);
         return reply.Response is not { Status: 401 } ? reply : reply with
         {

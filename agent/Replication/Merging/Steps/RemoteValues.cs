@@ -1,4 +1,5 @@
 using Cheops.Agent.Replication.Baselines;
+using Cheops.Agent.Replication.Differences;
 using Cheops.Agent.Replication.Documents;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Execution.Jobs;
@@ -25,7 +26,23 @@ internal sealed class RemoteValues(StepParts parts)
     private readonly RecordStore _store = parts.Store;
     private readonly string _site = parts.Site;
 
-    public async Task<bool> WriteAsync(ChangeAttempt attempt)
+    public async Task<bool> WriteAsync(ChangeAttempt attempt) =>
+        await WhyUnfitAsync(attempt) is { } reason ? attempt.Fail(409, reason) : await WriteFittingAsync(attempt);
+
+    // The values within an element would make it of them alone. A concurrent change may have removed it, which the merge settles.
+    private async Task<string?> WhyUnfitAsync(ChangeAttempt attempt)
+    {
+        if (attempt is not { Change.Kind: ChangeKind.Values, IsConcurrent: false, Replica: not null, Request: { } request }
+            || request.EditedElements() is not [_, ..] elements)
+        {
+            return null;
+        }
+
+        var read = await parts.Documents.ReadAsync(attempt.Replicant!, request);
+        return read.Document is { } replica ? PatchFitter.WhyUnfit(replica, elements) : null;
+    }
+
+    private async Task<bool> WriteFittingAsync(ChangeAttempt attempt)
     {
         var (slot, change, retry, request) = (attempt.Slot, attempt.Change, attempt.Retry, attempt.Request!);
 

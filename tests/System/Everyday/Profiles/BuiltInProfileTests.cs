@@ -36,14 +36,21 @@ public abstract class BuiltInProfileTests(EverydayServers servers, string servic
     private protected async Task ApartAsync(Func<Task> atFirst, Func<Task> atSecond)
     {
         await AllIsWellAsync();
-        await Sites.Mesh[2].EndAsync();
+        await StopAsync(Sites.Mesh[2]);
         await atFirst();
-        await Sites.Mesh[1].EndAsync();
+        await StopAsync(Sites.Mesh[1]);
         await Sites.Mesh[2].StartAsync();
         await Sites.Mesh[2].ReadyAsync();
         await atSecond();
         await Sites.Mesh[1].StartAsync();
         await Sites.Mesh.LinkedAsync();
+
+        // A change that a killed agent records at its next start counts as made then.
+        static async Task StopAsync(Site site)
+        {
+            site.Agent.Signal(Daemon.SigTerm);
+            await site.Agent.WaitAsync();
+        }
     }
 
     private protected async Task AllIsWellAsync()

@@ -89,8 +89,8 @@ public sealed class VaultProfileTests(VaultServers servers) : BuiltInProfileTest
     {
         var profile = await SecondTryIsCleanAsync($$"""
             export VAULT_ADDR=$A VAULT_TOKEN=root-secret VAULT_PROXY_ADDR=$http_proxy; v() { {{Program("vault")}} kv "$@" >/dev/null; }
-            for try in $(seq 50); do curl -sf --noproxy '*' -o /dev/null -H "X-Vault-Token: $VAULT_TOKEN" $A/v1/secret/config
-                && break; sleep .2; done
+            for try in $(seq 50); do curl -sf --noproxy '*' -o /dev/null -H "X-Vault-Token: $VAULT_TOKEN" $A/v1/secret/config &&
+                break; sleep .2; done
             v put secret/$N/app/db user=ann; v put secret/$N/top a=b; v put -cas=1 secret/$N/app/db user=bob; v list secret/$N
             v destroy -versions=1 secret/$N/app/db; v delete secret/$N/app/db; v metadata delete secret/$N/top; true
             """);

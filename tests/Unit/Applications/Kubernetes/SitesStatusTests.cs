@@ -25,6 +25,9 @@ public sealed class SitesStatusTests
     [InlineData(
         "{'conditions':[{'type':'Done','status':'True','reason':'Ok'}]}", "{'conditions':[{'type':'Done','status':'True','reason':'Bad'}]}",
         "{'conditions':[{'type':'Done','status':'True'}]}", "status.conditions[Done].reason")]
+    [InlineData(
+        "{'conditions':[{'type':'Paused','status':'True'}]}", "{'conditions':[{'type':'Paused','status':'False'}]}",
+        "{'conditions':[{'type':'Paused','status':'True'}]}", "'True' at Site1, 'False' at Site2")]
     [InlineData($"{{'at':{Early},'runs':[{{'end':{Early}}}]}}", $"{{'at':{Late},'runs':[{{'end':{Late}}}]}}", null, null)]
     [InlineData("{'observedGeneration':2,'syncTime':2000000000}", "{'observedGeneration':3,'syncTime':2000000001}", null, null)]
     [InlineData("{'zones':['a','b']}", "{'zones':['b','a']}", null, null)]
@@ -54,7 +57,8 @@ public sealed class SitesStatusTests
     {
         const string Own = "['main','ready','True',3,'5m2s']";
         var (rules, row) = (RulesAt(Custom), Parse(Own)!);
-        Assert.True(rules.HasProgress(Parse("['main','ready','5m']")!));
+        Assert.True(rules.HasProgress(Parse("['main','ready','5m']")!) && rules.HasProgress(Parse("['main','ready']")!));
+        Assert.False(rules.HasProgress(Parse("['main','5m']")!));
         rules.LeaveOutDisputed(row, [new("Site1", Parse(Own)), new("Site2", Parse("['main','error','False',3,'59s']"))]);
         Assert.Equal("""["main",null,"False",3,"5m2s"]""", row.ToJsonString());
     }
