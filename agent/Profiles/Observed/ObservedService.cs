@@ -107,8 +107,8 @@ internal sealed class ObservedService
             if (request.Query is not [var (first, _), ..] || request.Query.Any(one => IsListedIn(kind, one.Name))) return;
             kind["listsIf"] = ObservedKind.ListOf((kind["listsIf"] as JsonArray ?? []).Select(JsonTree.TextOf).Append($"?{first}"));
         }
-        else if (request.ListElements.Length > 0 && Find(_paths.TemplateOf(request.Path)) is null
-            && AddCollection(request.Path) is { } name)
+        else if ((request.ListElements.Length > 0 || (request.IsJoined && WouldBeItem(request.Path)))
+            && Find(_paths.TemplateOf(request.Path)) is null && AddCollection(request.Path) is { } name)
         {
             _resources[name]!["items"] = "none";
         }
@@ -116,6 +116,11 @@ internal sealed class ObservedService
         static bool IsListedIn(JsonObject kind, string name) =>
             (kind["listsIf"] as JsonArray ?? []).Any(mark => JsonTree.TextOf(mark) == $"?{name}");
     }
+
+    // A new kind would take a list such as /db/_all_docs for one of its items, and so show one site's.
+    private bool WouldBeItem(string path) =>
+        _paths.TemplateOf(path).TrimEnd('/') is var template && template.LastIndexOf('/') is > 0 and var slash
+        && Find(template[..slash]) is { } kind && kind["items"] is null;
 
     // A request below an item is an action, and needs no line.
     private bool IsUnexplained(Observation write) => write is { Item.Length: > 0, Kind: null, Method: not "DELETE" }

@@ -27,7 +27,9 @@ public class ObservedServiceTests
         See("PUT", "/db2/doc", "{'a':1}", "/db2/doc", "{'_id':'doc','_rev':'1-a','a':1}");
         See("PUT", "/db2/doc", "{'_rev':'1-a','a':2}", "/db2/doc", "{'_id':'doc','_rev':'2-b','a':2}");
         See("DELETE", "/db2/doc?rev=2-b", item: "/db2/doc");
+        See("GET", "/db2/_all_docs").IsJoined = true;
         var profile = Profile();
+        Assert.Equal(PathKind.Collection, profile.Paths.Match("/db3/_all_docs"u8).Kind);
         var documents = profile.Paths.Match("/db3/other"u8).Resource!;
         Assert.Equal(
             ("_id", "_rev", "rev"), (documents.Id!.Text, documents.Revision!.Fields.Single().Text, documents.Revision.Parameters.Single()));
