@@ -81,10 +81,13 @@ public abstract class BuiltInProfileTests(EverydayServers servers, string servic
         Assert.True(second.ExitCode == 0 && second.Output.Contains("| equal", StringComparison.Ordinal), $"{first.All}\n{second.All}");
         return await File.ReadAllTextAsync(file);
 
-        Task<Ran> TryAsync(string run, params string[] options) => Sites.Mesh[1].CheopsAsync(
+        Task<Ran> TryAsync(string run, params string[] options) => Commands.RunAsync(
         [
+            Places.Cheops,
             "profile", "try", "--scope", Both, .. options, "--",
             "env", $"A=http://{Sites.Agent(1).Authority}", $"N={Name}{run}", $"HOME={Sites.Mesh[1].Directory}", "bash", "-c", script,
-        ]);
+        ],
+        Sites.Mesh[1].Environment(),
+        3 * Wait.Long);
     }
 }
