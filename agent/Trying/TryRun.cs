@@ -117,13 +117,14 @@ internal sealed class TryRun(string id, string scope, TimeProvider time)
         string[] warnings =
             [.. headers.Where(static header => header is ["Warning", _]).SelectMany(static header => WarningHeader.TextsIn(header[1]))];
         var sites = SitesOf(seen, name => headers.Find(header => header.Length == 2 && header[0] == name)?[1]);
+        var kind = seen.Kind?.Name ?? "";
         return new()
         {
             Service = seen.Profile.Name,
             Method = seen.Method,
             Target = seen.Path + (seen.Query.IsEmpty ? "" : $"?{string.Join('&', seen.Query.Select(static one => one.Name))}"),
             Status = seen.Status,
-            Kind = seen.Kind?.Name ?? "",
+            Kind = kind,
             Sites = sites,
             Replicas = seen.Ending == Ending.None ? "" : seen.Ending.ToString().ToLowerInvariant(),
             Detail = failure?.Detail ?? seen.Difference,

@@ -45,7 +45,7 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
 
         if (attempt.Replicant?.IsUnconfirmedAt(_site) == true) return attempt.Skip(0, Containers.Describe(attempt.Slot.Key, _site));
 
-        return await (change.Kind == ChangeKind.Action ? ActAsync(attempt) : values.WriteAsync(attempt));
+        return await (change.Kind == ChangeKind.Action ? ActAsync(attempt) : values.WriteIfFitAsync(attempt));
     }
 
     /// <summary>Finds the replica of a create that may have been sent, and that a deletion has taken out since.</summary>

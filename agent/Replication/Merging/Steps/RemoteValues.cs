@@ -26,8 +26,8 @@ internal sealed class RemoteValues(StepParts parts)
     private readonly RecordStore _store = parts.Store;
     private readonly string _site = parts.Site;
 
-    public async Task<bool> WriteAsync(ChangeAttempt attempt) =>
-        await WhyUnfitAsync(attempt) is { } reason ? attempt.Fail(409, reason) : await WriteFittingAsync(attempt);
+    public async Task<bool> WriteIfFitAsync(ChangeAttempt attempt) =>
+        await WhyUnfitAsync(attempt) is { } reason ? attempt.Fail(409, reason) : await WriteAsync(attempt);
 
     // The values within an element would make it of them alone. A concurrent change may have removed it, which the merge settles.
     private async Task<string?> WhyUnfitAsync(ChangeAttempt attempt)
@@ -42,7 +42,7 @@ internal sealed class RemoteValues(StepParts parts)
         return read.Document is { } replica ? PatchFitter.WhyUnfit(replica, elements) : null;
     }
 
-    private async Task<bool> WriteFittingAsync(ChangeAttempt attempt)
+    private async Task<bool> WriteAsync(ChangeAttempt attempt)
     {
         var (slot, change, retry, request) = (attempt.Slot, attempt.Change, attempt.Retry, attempt.Request!);
 
