@@ -28,7 +28,7 @@ internal sealed partial class World
         // What only this site had is lost with its data.
         if (Groups.IsOnlyVoter(site.Name)) return;
         IsJudged = true;
-        var (before, isRejoining) = (History.Applied.Count, site.IsLost);
+        var (before, isRejoining) = (History.Applied.ToHashSet(), site.IsLost);
         Life.Run(() => Bring(site, chance));
         RunUntil(NowMs + MeetMs, static () => false);
 
@@ -52,7 +52,11 @@ internal sealed partial class World
             RunUntil(NowMs + (4 * slow.RoundTripMs), static () => false);
         }
 
-        string[] executed = [.. History.Applied.Skip(before).Where(one => one.Site == site.Name).Select(one => one.Operation)];
+        // An operation that was still undecided is new to all sites.
+        var since = History.Applied.Except(before).ToList();
+        var late = since.Where(one => one.Site != site.Name).Select(one => one.Operation)
+            .Except(before.Select(one => one.Operation)).Except(asked).ToHashSet();
+        string[] executed = [.. since.Where(one => one.Site == site.Name && !late.Remove(one.Operation)).Select(one => one.Operation)];
         foreach (var wrong in ComebackJudge.Judge(site.Name, ReplicasOf(site), executed, asked)) Violate(wrong.Promise, wrong.Detail);
     }
 
