@@ -47,6 +47,9 @@ internal sealed record Field(string Path, string? Content, FieldKind Kind = Fiel
 
     public bool IsWriteOnly => (Marks & FieldMarks.WriteOnly) != 0;
 
+    /// <summary>Whether a user has set it, and a read can show it.</summary>
+    public bool IsComparable => !IsQuiet && !IsOpaque && !IsWriteOnly;
+
     public bool IsDerived => (Marks & FieldMarks.Derived) != 0;
 
     /// <summary>Whether only its own request can write it, as with an image's data.</summary>

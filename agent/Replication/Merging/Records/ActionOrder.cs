@@ -18,7 +18,7 @@ internal static class ActionOrder
         var own = record.ProgressOf(site);
         var agrees = own.Deviates(Deviation.Reordered) ? new NextStep(StepKind.Agree) : null;
         if (record.Touched.Count == 0) return agrees;
-        if (own.Observed.IsEmpty) return new(StepKind.Observe);
+        if (!HasObserved(record, own)) return new(StepKind.Observe);
 
         var ready = Ready(record, sites);
         if (!ready.Contains(own)) return null;
@@ -62,8 +62,12 @@ internal static class ActionOrder
     private static List<SiteProgress> Ready(MergeRecord record, ImmutableArray<string> sites) =>
     [
         .. sites.Select(record.ProgressOf).Where(progress =>
-            !progress.Observed.IsEmpty && record.Ahead(progress.Passed, 1).Count == 0 && MayCompare(record, progress)),
+            HasObserved(record, progress) && record.Ahead(progress.Passed, 1).Count == 0 && MayCompare(record, progress)),
     ];
+
+    // Another site may name a further field after this one has read its replica. A replica that is no document has one opaque value.
+    private static bool HasObserved(MergeRecord record, SiteProgress progress) => progress.Observed is [{ IsOpaque: true }]
+        || (!progress.Observed.IsEmpty && record.Touched.TrueForAll(path => progress.Observed.Any(field => field.Path == path)));
 
     // A site with an action in doubt may lack it, and its values would undo that action everywhere.
     private static bool MayCompare(MergeRecord record, SiteProgress progress) => record.LiveReplicaOf(progress.Site) is not null

@@ -83,15 +83,20 @@ internal sealed class RecordEdit(MergeRecord record, string site, Dot last)
     public void NoteTouched(Change change)
     {
         var touched = Progress.Touched.IsEmpty && !Hides(change) ? change.Touched : change.Touched.AddRange(HiddenUnseen(change));
-        if (!touched.IsEmpty && (change.Creates.IsEmpty || change.Creates.Any(record.IsLive)))
-            Progress = Progress with { Touched = [.. touched.Union(Progress.Touched).Take(Bounds.MergeTouchedMax)] };
+        if (change.Creates.IsEmpty || change.Creates.Any(record.IsLive)) NoteTouched(touched);
+    }
+
+    /// <summary>Remembers fields that an action has changed.</summary>
+    public void NoteTouched(IReadOnlyCollection<string> paths)
+    {
+        if (paths.Count > 0) Progress = Progress with { Touched = [.. paths.Union(Progress.Touched).Take(Bounds.MergeTouchedMax)] };
     }
 
     // A deletion that keeps its resource also hides the fields that its own site did not have yet.
     private IEnumerable<string> HiddenUnseen(Change change) => record.Changes
         .Where(other => Hides(other) != Hides(change) && !change.Basis.Covers(other.Dot) && !other.Basis.Covers(change.Dot))
         .SelectMany(other => Hides(change) ? other.Values : change.Values)
-        .Where(static value => value is { IsQuiet: false, IsOpaque: false, IsWriteOnly: false }).Select(static value => value.Path);
+        .Where(static value => value.IsComparable).Select(static value => value.Path);
 
     private static bool Hides(Change change) => change is { Kind: ChangeKind.Action, Request.Method: "DELETE" };
 

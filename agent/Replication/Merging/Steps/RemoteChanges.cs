@@ -176,7 +176,12 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
                 : Note($"{_site} has refused it with {outcome.Result.Status}", outcome.Result.Status, Deviation.None);
         }
 
-        return attempt.End(outcome, edit => edit.Mark(attempt.IsInStep ? Deviation.None : Deviation.Reordered));
+        var overwritten = outcome is { Kind: OutcomeKind.Done } ? await FindOverwrittenAsync(attempt) : [];
+        return attempt.End(outcome, edit =>
+        {
+            edit.Mark(attempt.IsInStep ? Deviation.None : Deviation.Reordered);
+            edit.NoteTouched(overwritten);
+        });
 
         bool Note(string reason, int status, Deviation deviation) => attempt.Skip(status, reason, edit =>
         {
@@ -185,6 +190,29 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
             // A refusal that no other change explains must not undo the action where it has run.
             edit.Mark(Deviation.Reordered | (attempt.IsConcurrent ? deviation : Deviation.Yields));
         });
+    }
+
+    // An action may change fields here that its origin did not have yet, as a reset does. It has run, so no error may repeat it.
+    private async Task<List<string>> FindOverwrittenAsync(ChangeAttempt attempt)
+    {
+        if (attempt is not { IsConcurrent: true, Replica: not null, Request: { } request } || request.IsRepair()) return [];
+        var (record, action) = (attempt.Slot.Record, attempt.Change);
+        var unknown = _store.Read(() => new MergedDocument(record, record.ProgressOf(_site).Holds).Shown
+            .Where(value => value is { Change.Kind: ChangeKind.Values, Field.IsComparable: true }
+                && !action.Basis.Covers(value.Change.Dot) && !action.Touched.Contains(value.Field.Path))
+            .Select(static value => value.Field).ToList());
+        if (unknown.Count == 0) return [];
+        try
+        {
+            var read = await parts.Documents.ReadAnyhowAsync(attempt.Replicant!, parts.Documents.Admit(request, attempt.Slot.Key));
+            if (read.Document is { } replica) unknown.RemoveAll(replica.Shows);
+        }
+        catch (IOException)
+        {
+            // The sites compare all of them.
+        }
+
+        return unknown.ConvertAll(static field => field.Path);
     }
 
     private async Task<bool> DeleteAsync(ChangeAttempt attempt)

@@ -144,6 +144,7 @@ internal sealed class DocumentStore
         if (now["owner"] is { } owner && !Documents.ContainsKey($"/v1/things/{owner}")) return (400, null);
 
         if (action == "sell") now["stock"] = (int)now["stock"]! - 1;
+        else if (action == "reset") now["labels"] = new JsonObject { ["a"] = 0 };
         else if (action != "") now["power"] = action;
         return (int?)now["min"] > (int?)now["max"] || (int?)now["stock"] < 0
             ? (422, null)
