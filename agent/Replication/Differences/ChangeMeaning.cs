@@ -52,7 +52,7 @@ internal sealed class ChangeMeaning(
     {
         if (body.Steps is not { } sent)
         {
-            change = change.WithEditedElements([.. body.MergedElements.Where(IsPartOfElement).Take(EditedElementsMax)]);
+            change = change.WithEditedElements(EditedElements());
             return body.HasOneValue && !Applies(write, form)
                 ? change
                 : await WithFieldsAsync(change, replica, body.After(replica.Json), form.Request);
@@ -73,6 +73,17 @@ internal sealed class ChangeMeaning(
     }
 
     // A site that lacks such an element would make one of that part alone.
+    private List<string> EditedElements()
+    {
+        const string Effect = "would make an element that it lacks of this patch's part alone";
+        List<string> edited = [.. body.MergedElements.Where(IsPartOfElement)];
+        if (edited.Count > 0) WarnOfOldAgents(PeerFeature.Positions, Effect);
+        if (edited.Count <= EditedElementsMax) return edited;
+
+        write.Warn($"other sites check only the first {EditedElementsMax} list elements that this patch edits, and each {Effect}");
+        return edited[..EditedElementsMax];
+    }
+
     private bool IsPartOfElement(string path) => DocumentEditor.At(replica.Json, path) is JsonObject whole
         && DocumentEditor.At(form.Body, path) is JsonObject part && whole.Any(member => !part.ContainsKey(member.Key));
 

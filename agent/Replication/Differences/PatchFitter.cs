@@ -44,6 +44,7 @@ internal sealed class PatchFitter(DifferenceParts parts) : IReplicaVariant
     {
         var job = attempt.Job;
         var read = parts.Documents.Reuse(record, job.Before, job.Operation) ?? await parts.Documents.ReadAsync(record, job.Operation);
+        if (MustWait(attempt, read)) return AttemptResult.RetryLater;
         if (read.Document is not { } replica) return await run(attempt);
         return WhyUnfit(replica, elements) is { } reason
             ? await RefuseAsync(attempt, reason, run)
@@ -73,13 +74,8 @@ internal sealed class PatchFitter(DifferenceParts parts) : IReplicaVariant
         var job = attempt.Job;
         var read = await parts.Documents.ReadAsync(record, job.Operation);
 
-        // A lost replica and a refused credential have their own ways on.
-        if (read.IsGone || read.Reply.Response is { Status: 401 }) return await run(attempt);
-        if (read.IsTransient)
-        {
-            attempt.Context.ReportWaiting(read.Reply.Describe());
-            return AttemptResult.RetryLater;
-        }
+        if (MustWait(attempt, read)) return AttemptResult.RetryLater;
+        if (read.HasOwnWayOn) return await run(attempt);
 
         var form = await parts.Documents.FormOfAsync(job.Operation, [.. job.BodyHolders]);
         if (form.Body is not JsonArray steps) return await run(attempt);
@@ -96,6 +92,13 @@ internal sealed class PatchFitter(DifferenceParts parts) : IReplicaVariant
             return await RefuseAsync(attempt, $"the replica lacks the element that {path} means at {job.Operation.Origin}", run);
         job = job with { Operation = job.Operation.WithBody(JsonTree.BytesOf(fitted.Steps)), Before = read.Source };
         return await run(attempt with { Job = job });
+    }
+
+    private static bool MustWait(Attempt attempt, ReplicaRead read)
+    {
+        if (read.HasOwnWayOn || !read.IsTransient) return false;
+        attempt.Context.ReportWaiting(read.Reply.Describe());
+        return true;
     }
 
     private static async Task<AttemptResult> RefuseAsync(Attempt attempt, string reason, Func<Attempt, Task<AttemptResult>> run)

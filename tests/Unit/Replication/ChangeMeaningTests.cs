@@ -14,6 +14,7 @@ public sealed class ChangeMeaningTests : TwoClusters
     private const string Shop = Deployments + "/shop";
     private const string Steps = "Content-Type: application/json-patch+json\r\n";
     private const string Strategic = "Content-Type: application/strategic-merge-patch+json\r\n";
+    private const string ProxyArgs = "{'spec':{'containers':[{'name':'proxy','args':['-v']}]}}";
     private const string NewImage = "{'op':'replace','path':'/spec/containers/0/image','value':'shop:2'}";
 
     public static TheoryData<string, string, string> Forms
@@ -106,15 +107,28 @@ public sealed class ChangeMeaningTests : TwoClusters
     }
 
     [Theory]
-    [InlineData("&")]
-    [InlineData("&~")]
-    public async Task A_patch_of_a_part_of_an_element_makes_none_at_a_site_that_lacks_it(string by)
+    [InlineData("&", 0)]
+    [InlineData("&", 2)]
+    [InlineData("&~", 0)]
+    [InlineData("&~", 2)]
+    public async Task A_patch_of_a_part_of_an_element_makes_none_at_a_site_that_lacks_it(string by, int failingReads)
     {
         await CreateAsync(by);
-        await ChangeAsync("Site2", "PATCH", Strategic, """{"spec":{"containers":[{"name":"proxy","args":["-v"]}]}}""");
-        await Sites.PassAsync(2_000);
-        Assert.DoesNotContain("proxy", Clusters["Site1"][Shop]!["spec"]!.ToJsonString(), StringComparison.Ordinal);
-        Assert.Contains("-v", Clusters["Site2"][Shop]!["spec"]!.ToJsonString(), StringComparison.Ordinal);
+        Clusters["Site1"].Fault = new(503, request => request is { IsRead: true, Path: Shop } && failingReads-- > 0);
+        await ChangeAsync("Site2", "PATCH", Strategic, ProxyArgs);
+        await OnlySite2HasProxyAsync();
+    }
+
+    [Fact]
+    public async Task A_concurrent_change_of_another_field_lets_no_part_of_an_element_in()
+    {
+        await CreateAsync("&~");
+        Sites.Hears = static (one, other) => one == other;
+        await ChangeAsync("Site1", "PATCH", Merge, "{'metadata':{'labels':{'tier':'web'}}}");
+        await ChangeAsync("Site2", "PATCH", Strategic, ProxyArgs);
+        Sites.Hears = static (_, _) => true;
+        await OnlySite2HasProxyAsync();
+        Assert.Equal("web", $"{Clusters["Site2"][Shop]!["metadata"]!["labels"]!["tier"]}");
     }
 
     [Fact]
@@ -287,6 +301,13 @@ public sealed class ChangeMeaningTests : TwoClusters
         var response = await AskAsync(site, method, path, fields, body.Replace('\'', '"'));
         Assert.True(response.FirstLine.Split(' ')[1] is "200" or "201", response.ToString());
         return response.Head;
+    }
+
+    private async Task OnlySite2HasProxyAsync()
+    {
+        await Sites.PassAsync(10_000);
+        Assert.DoesNotContain("proxy", Clusters["Site1"][Shop]!["spec"]!.ToJsonString(), StringComparison.Ordinal);
+        Assert.Contains("-v", Clusters["Site2"][Shop]!["spec"]!.ToJsonString(), StringComparison.Ordinal);
     }
 
     private async Task HaveAsync(string first, string second)

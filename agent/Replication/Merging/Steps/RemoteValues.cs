@@ -32,15 +32,17 @@ internal sealed class RemoteValues(StepParts parts)
     // The values within an element would make it of them alone. A concurrent change may have removed it, which the merge settles.
     private async Task<string?> WhyUnfitAsync(ChangeAttempt attempt)
     {
-        if (attempt is not { Change.Kind: ChangeKind.Values, IsConcurrent: false, Replica: not null, Request: { } request }
-            || request.EditedElements() is not [_, ..] elements)
-        {
-            return null;
-        }
+        if (attempt is not { Change.Kind: ChangeKind.Values, Replica: not null, Request: { } request }) return null;
+        var elements = request.EditedElements().FindAll(element => !IsChangedConcurrently(attempt, element));
+        if (elements.Count == 0) return null;
 
         var read = await parts.Documents.ReadAsync(attempt.Replicant!, request);
-        return read.Document is { } replica ? PatchFitter.WhyUnfit(replica, elements) : null;
+        return !read.HasOwnWayOn && read.Final().Document is { } replica ? PatchFitter.WhyUnfit(replica, elements) : null;
     }
+
+    private bool IsChangedConcurrently(ChangeAttempt attempt, string element) => attempt.IsConcurrent && _store.Read(() =>
+        attempt.Slot.Record.Changes.Any(other => other.Dot != attempt.Change.Dot && !attempt.Change.Basis.Covers(other.Dot)
+            && other.Values.Any(value => FieldPointer.Overlap(value.Path, element))));
 
     private async Task<bool> WriteAsync(ChangeAttempt attempt)
     {
