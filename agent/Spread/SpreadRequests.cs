@@ -139,6 +139,7 @@ internal sealed class SpreadRequests(
         async ValueTask WhereNoneHasAsync()
         {
             if (request.Exchange.Request.Method == HttpMethod.Delete) await _unjoined.TryAsync(request, sites);
+            else if (request.Exchange.Request.Method == HttpMethod.Get) await _lists.TryAsync(request, sites);
             else await _new.RunAsync(request, first);
         }
     }

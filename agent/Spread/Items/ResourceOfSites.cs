@@ -25,7 +25,7 @@ internal sealed class ResourceOfSites(string site, SiteClient siteClient, IRepli
 {
     /// <summary>Responds to the request, unless none of the sites has the resource and there are alternatives.</summary>
     /// <param name="make">
-    /// Responds to a request that creates or deletes the resource, where no site has it; null for the first site.
+    /// Responds to a request that creates or deletes the resource, or reads below it, where no site has it; null for the first site.
     /// </param>
     /// <param name="parent">
     /// The path of the resource below which the request acts (<see cref="ItemPaths.ParentOf"/>); null for none.
@@ -134,8 +134,10 @@ internal sealed class ResourceOfSites(string site, SiteClient siteClient, IRepli
         };
     }
 
+    // What a profile takes for a path below an item may be a list that needs no such item.
     private static bool NeedsNoResource(Exchange exchange, in PathMatch match, TargetSites sites) =>
         (sites.Names.Length > 1 && RequestPlanner.MayCreate(exchange, match))
+        || (sites.Names.Length > 1 && match.Kind == PathKind.Action && exchange.Request is { Method: HttpMethod.Get, IsUpgrade: false })
         || (match.Kind == PathKind.Convention && exchange.Request.Method == HttpMethod.Delete);
 
     private static Question QuestionFor(in PlannedRequest request, ItemFacts facts, byte[] path)

@@ -70,8 +70,10 @@ internal sealed class ListOfSites(string site, SiteClient siteClient, IReplicant
 
         // A response that is unclear by itself is a list if another site's of the same form is.
         string[] names = [.. _surveys.Where(static one => one.Verdict == ListVerdict.List).Select(static one => one.Name)];
+        var isFormWithArrays = _surveys.Any(static one => one is { Verdict: ListVerdict.List, HasOtherArrays: true });
         _joined = [.. _surveys.Where(one => one.Verdict == ListVerdict.List
-            || (one is { Verdict: ListVerdict.Unclear, Name.Length: > 0 } && names.Contains(one.Name)))];
+            || (one is { Verdict: ListVerdict.Unclear, Name.Length: > 0 } && names.Contains(one.Name)
+                && (!one.HasOtherArrays || isFormWithArrays)))];
         return Lists.Next is not null ? null : await new PagePlanner(Query, Lists, _joined, Asking.ProbeAsync)
             .CorrectionAsync(sites.NearestFirst().Where(name => Asked.All.Any(one => one.Site == name && !one.IsMissing)));
     }
@@ -144,6 +146,7 @@ internal sealed class ListOfSites(string site, SiteClient siteClient, IReplicant
                 .Select(static one => one.Site)];
         var mayShare = replicants.Any || !marking.IsEmpty;
         var page = Lists.Next is null ? await new PagePlanner(Query, Lists, _joined, Asking.ProbeAsync).PlanAsync(mayShare) : null;
+        if (page is { HasLinks: false }) TellOfUnreadPages();
         var ranked = RankSites();
         var shared = new SharedElements(replicants, request, () => ranked, marking, sites.Shown) { Reads = sites.Aggregates };
         await using var aggregates =
@@ -163,6 +166,20 @@ internal sealed class ListOfSites(string site, SiteClient siteClient, IReplicant
         NotePlan(Asked.Warnings(site, "list").Concat(aggregates?.Warnings(site) ?? []));
         if (once.OfNamesakes is { } namesakes) ReadResponder.Add(request.Exchange, ResponseNote.Warning(site, namesakes));
         return await SendAsync(merger, body, page);
+    }
+
+    // Nothing says by which parameter a header's token is sent back. A client that has set a limit expects no whole list.
+    private void TellOfUnreadPages()
+    {
+        foreach (var survey in _joined)
+        {
+            if (ListHeaders.TokenHeaderOf(survey.Body) is not { } header) continue;
+            var reason = $"{survey.Place.Site} has further pages, which only its header {header} leads to; "
+                + "ask for a page that holds all elements, or name one site";
+            if (Query.Limit is null) throw new NotJoinedException(reason);
+            ReadResponder.Add(request.Exchange, ResponseNote.Warning(site, reason));
+            return;
+        }
     }
 
     // This site ranks first. Continuations keep the ranks of the first page.

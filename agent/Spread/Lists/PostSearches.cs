@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
+using System.Text;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Sites;
+using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Spread.Asking;
 using Cheops.Agent.Spread.Pages;
@@ -17,6 +19,8 @@ namespace Cheops.Agent.Spread.Lists;
 /// </summary>
 internal sealed class PostSearches(string site, SiteClient siteClient, IBodyStore bodies)
 {
+    private static readonly string[] SearchWords = ["search", "query", "find", "range", "list", "lookup", "filter", "scan"];
+
     /// <summary>Responds to the request.</summary>
     public async ValueTask RunAsync(PlannedRequest request, TargetSites sites)
     {
@@ -54,16 +58,27 @@ internal sealed class PostSearches(string site, SiteClient siteClient, IBodyStor
             if (one.HasNone || (one.IsMissing && asked.All.Length > 1)) continue;
             if (results is null && (one.Status != 200 || !MayBeJson(one.Call.Answer))) return (one, null);
             results = AllThatIsFound(results, await SurveyAsync(request, one));
-            if (results.Verdict is not (ListVerdict.List or ListVerdict.Unclear)) break;
+            if (!IsList(results) && !IsNamedLikeSearch(request.Exchange)) break;
         }
 
         return (null, results);
     }
 
+    private static bool IsList(ListSurvey survey) => survey.Verdict is ListVerdict.List or ListVerdict.Unclear;
+
+    // Some services leave an empty array out, and a response without one may as well be that of a login.
+    private static bool IsNamedLikeSearch(Exchange exchange) =>
+        ListSigns.Plain(Encoding.ASCII.GetString(exchange.Path).TrimEnd('/').Split('/')[^1]) is var name
+        && Array.Exists(SearchWords, word => name.Contains(word, StringComparison.Ordinal));
+
     private static ListSurvey AllThatIsFound(ListSurvey? before, ListSurvey next)
     {
-        if (before is null || (!MayHaveFound(before) && next is { Count: > 0, HasOnlyNames: false } && next.Name == before.Name))
+        if (before is null || (!MayHaveFound(before) && next is { Count: > 0, HasOnlyNames: false }
+            && (next.Name == before.Name || !IsList(before))))
+        {
             return next;
+        }
+
         if (!MayHaveFound(next) || next.IsSameAs(before)) return before;
         throw new NotJoinedException(
             $"{before.Place.Site} and {next.Place.Site} find different things, and only the lists of a GET are joined. "

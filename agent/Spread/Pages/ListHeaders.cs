@@ -14,6 +14,9 @@ internal static class ListHeaders
     private static readonly string[] OfOneResponse =
         ["link", "etag", "last-modified", "content-md5", "digest", "content-digest", "accept-ranges", "content-range", "content-encoding"];
 
+    private static readonly string[] OfTokens =
+        ["nexttoken", "nextpagetoken", "nextcursor", "nextmarker", "continuation", "continuationtoken"];
+
     /// <summary>The first site's headers, without what holds for its response alone, and with what they say of the joined page.</summary>
     /// <param name="bodies">The sites' responses.</param>
     /// <param name="page">The page; null where the profile says how lists continue.</param>
@@ -35,6 +38,11 @@ internal static class ListHeaders
         var url = page.LinksArePaths ? request.Prefix + next : UrlOf(request, next);
         return fields.Add("Link"u8, $"<{url}>; rel=\"next\"");
     }
+
+    /// <summary>The header in which a site's response has the token of its next page; null for none.</summary>
+    public static string? TokenHeaderOf(HeldBody body) => HeaderLines.Names(body.Headers.Span).FirstOrDefault(name =>
+        ListSigns.Plain(name) is var plain && Array.Exists(OfTokens, word => plain.EndsWith(word, StringComparison.Ordinal))
+        && body.Header(name).Length > 0);
 
     /// <summary>The URL by which the client reaches a target, as a service would write it that is told the client's address.</summary>
     public static string UrlOf(in PlannedRequest request, string target)

@@ -147,6 +147,10 @@ internal sealed class ListSigns
             .FirstOrDefault(static name => !OfNotes.Contains(name) && !IsOfEnvelope(Plain(name)), NestedIn(frame));
     }
 
+    /// <summary>Whether an object has another array than one member, apart from those of an envelope.</summary>
+    public static bool HasArrayBeside(string name, JsonElement frame) => frame.EnumerateObject().Any(member =>
+        member.Value.ValueKind == JsonValueKind.Array && member.Name != name && !IsOfEnvelope(Plain(member.Name)));
+
     private bool HasList(JsonElement frame) => ListIn(frame) is not null;
 
     private string? ListIn(JsonElement holder) => holder.ValueKind != JsonValueKind.Object || NamesItself(holder) ? null : holder

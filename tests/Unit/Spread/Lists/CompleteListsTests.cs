@@ -19,6 +19,39 @@ public sealed class CompleteListsTests : ListingSites
     }
 
     [Fact]
+    public async Task A_further_array_of_one_site_is_not_left_out()
+    {
+        AllSay("items", """{"consul":[]}""");
+        Says("Site2", "items", """{"consul":[],"own":[]}""");
+        Assert.Equal(422, Status(await GetAsync("/v1/catalog/services")));
+    }
+
+    [Theory]
+    [InlineData("", 422)]
+    [InlineData("?per_page=5", 200)]
+    public async Task A_page_that_only_a_header_leads_to_is_not_left_out_in_silence(string query, int status)
+    {
+        AllSay("items", """[{"id":"SITE"}]""");
+        Says("Site2", "items", """[{"id":"b"}]""", fields: Json + "X-Nomad-NextToken: c\r\n");
+        var answer = await GetAsync($"/v1/vars{query}");
+        Assert.Equal(status, Status(answer));
+        Assert.Contains("Site2 has further pages", answer.Head + answer.Content, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_list_below_an_item_that_no_site_has_is_joined()
+    {
+        foreach (var name in Names)
+        {
+            Sites[name].Services["pools"] = asked => Task.FromResult<string?>(asked.FirstLine.Contains("/views", StringComparison.Ordinal)
+                ? SimulatedSites.Answer(200, $$"""[{"id":"{{name}}","name":"{{name}}"}]""", Json)
+                : SimulatedSites.Answer(404, "{}", Json));
+        }
+
+        Assert.Equal(Names, NamesIn(await GetAsync("/pools/_design/views", "pools")));
+    }
+
+    [Fact]
     public async Task A_replicant_without_a_status_is_read_as_the_client_asks_for_it()
     {
         await ReplicateAsync("tea");

@@ -108,6 +108,7 @@ public sealed class UnjoinedReadsTests : ListingSites
 
     [Theory]
     [InlineData("{}", 404)]
+    [InlineData("""{"header":{"revision":"4"}}""", 200)]
     [InlineData("""{"docs":[],"bookmark":"nil"}""", 200)]
     public async Task A_search_by_POST_gives_the_results_of_the_only_site_that_has_any(string nothing, int status)
     {
