@@ -244,14 +244,20 @@ public sealed partial class Agent : IAgent, IAgentStatus
         // A narrowing must not wait for the restart that another change needs.
         _mesh.Node.SetPolicy(ReloadPolicy(settings));
         _listeners.EndWhatIsNotAllowed();
-        var known = Sites.Select(static site => site.Name).Concat(settings.Mesh.Peers.Select(static peer => peer.Site));
-        if (string.Join(", ", settings.Policy.Named.Except(known)) is { Length: > 0 } unknown)
-            Warn($"CHEOPS_ALLOW or CHEOPS_ADMINS names {unknown}, and no known site is called so: compare it with 'cheops sites'");
+        WarnOfUnknownSites(settings, "CHEOPS_ALLOW or CHEOPS_ADMINS", settings.Policy.Named);
+        WarnOfUnknownSites(settings, StandIn.Variable, _mesh.Node.Policy.StandIns.Values.SelectMany(static table => table.Sites));
 
         // The files that are named now, read anew at the next handshake; all else as it was.
         await _membership.ChangeMeshAsync(async () =>
             _settings = await ReloadMeshAsync(before, fixedOnes.IsEmpty ? settings : before with { LogLevel = settings.LogLevel }));
         _health.Load(_settings);
+    }
+
+    private void WarnOfUnknownSites(AgentSettings settings, string setting, IEnumerable<string> named)
+    {
+        var known = Sites.Select(static site => site.Name).Concat(settings.Mesh.Peers.Select(static peer => peer.Site));
+        if (string.Join(", ", named.Except(known)) is { Length: > 0 } unknown)
+            Warn($"{setting} names {unknown}, and no known site is called so: compare it with 'cheops sites'");
     }
 
     // The file of stand-ins may have changed since the settings were checked.

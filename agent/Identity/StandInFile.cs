@@ -39,7 +39,9 @@ internal static class StandInFile
         var (lines, number) = (new Dictionary<(string Site, string Name), StandIn>(), 0);
         mistakes = [];
         using var reader = new StringReader(text);
-        while (mistakes.Count < MistakesMax && reader.ReadLine()?.Trim() is { } line)
+
+        // Text that is copied from a web page has no-break spaces.
+        while (mistakes.Count < MistakesMax && reader.ReadLine()?.Replace('\u00A0', ' ').Trim() is { } line)
         {
             number++;
             if (line is not ("" or ['#', ..]) && Add(line, lines) is { } mistake) mistakes.Add($"line {number}: {mistake}");

@@ -23,6 +23,9 @@ public sealed record StandIn(string Header, string Secret, bool ServesAll)
 /// <param name="lines">Each by its site, or <see cref="StandIn.AnySite"/>, and its user's name.</param>
 public sealed class StandInTable(IReadOnlyDictionary<(string Site, string Name), StandIn> lines)
 {
+    /// <summary>The sites that its lines name.</summary>
+    public IEnumerable<string> Sites => lines.Keys.Select(static user => user.Site).Where(static site => site != StandIn.AnySite);
+
     /// <summary>The stand-in for a site's user; null for none. A line with the site's name comes before one for every site.</summary>
     public StandIn? Find(string site, string name) =>
         lines.GetValueOrDefault((site, name)) ?? lines.GetValueOrDefault((StandIn.AnySite, name));

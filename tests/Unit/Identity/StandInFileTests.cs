@@ -21,7 +21,7 @@ public sealed class StandInFileTests : IDisposable
     [InlineData("utf-16")]
     public void It_is_read_as_people_save_it(string encoding)
     {
-        var text = "# who\r\n\r\n  Site1:alice\tAuthorization: token a#b  # hers\r\n*:ci ALL X-Vault-Token:t\r\n"
+        var text = "# who\r\n\r\n  Site1:alice\tAuthorization: token a#b  # hers\r\n*:ci\u00A0ALL X-Vault-Token:t\r\n"
             + "Site1:\"Zoë Lee\" all Cookie: s=1";
         var table = StandInFile.Read(Write(text, Encoding.GetEncoding(encoding)), out var mistakes);
         Assert.Empty(mistakes);
