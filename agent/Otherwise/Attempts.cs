@@ -9,6 +9,7 @@ using Cheops.Agent.Translation.Text;
 using Cheops.Proto.Http;
 using Cheops.Proto.Problems;
 using Cheops.Store.Bodies;
+using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Agent.Otherwise;
 
@@ -107,7 +108,7 @@ internal sealed class Attempts : IDisposable
     {
         var segments = Encoding.Latin1.GetString(exchange.Path).TrimEnd('/').Split('/');
         var at = Array.FindLastIndex(segments, static segment => IdShape.Of(segment) == IdKind.Number && !IdShape.IsUnique(segment));
-        var isPost = exchange.Request.MethodBytes.SequenceEqual("POST"u8);
+        var isPost = exchange.Request.Method == HttpMethod.Post;
         return at < 2 || at < segments.Length - 2 ? default : (segments[at], at == segments.Length - 1 && !isPost);
     }
 

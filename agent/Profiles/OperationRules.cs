@@ -52,7 +52,7 @@ public static class OperationRules
         var action = Encoding.UTF8.GetString(match.Action).TrimEnd('/');
         var rule = RuleOf(resource, action);
         if (resource.Visibility == Visibility.None || rule == ActionRule.Never) return null;
-        var isPost = method.SequenceEqual("POST"u8);
+        var isPost = IsPost(match, method);
         if (resource.Visibility == Visibility.Local)
             refusal = $"{resource.Name} belong to their site (the profile says visibility: local)";
         else if (rule == ActionRule.Local)
@@ -60,7 +60,8 @@ public static class OperationRules
         else if (resource.Instead.Length > 0 && match.Kind == PathKind.Collection && isPost)
             refusal = resource.Instead;
         else if (match.Kind == PathKind.Collection && !isPost)
-            refusal = $"{Encoding.ASCII.GetString(method)} of a whole collection is no operation on one resource; send one for each";
+            refusal = $"{Encoding.ASCII.GetString(method)} of a whole collection is no operation on one resource; send one for each"
+                + (method.SequenceEqual("PUT"u8) ? ". If it creates one, the profile needs \"createdBy\": \"PUT\"" : "");
         if (refusal is not null) return null;
         if (match.Kind == PathKind.Collection || (match.Kind == PathKind.Convention && isPost)) return Creates;
         var idempotent = method.SequenceEqual("PUT"u8) || method.SequenceEqual("DELETE"u8);
@@ -87,7 +88,7 @@ public static class OperationRules
     /// <param name="contentType">Its <c>Content-Type</c>; empty for none.</param>
     public static bool MayCreate(in PathMatch match, ReadOnlySpan<byte> method, ReadOnlySpan<byte> contentType)
     {
-        if (match.Kind != PathKind.Item) return match.Kind == PathKind.Collection && method.SequenceEqual("POST"u8);
+        if (match.Kind != PathKind.Item) return match.Kind == PathKind.Collection && IsPost(match, method);
         foreach (var operation in match.Resource!.Operations)
         {
             if (operation is { Creates: true, Action: "" } && Ascii.Equals(method, operation.Method) && IsOf(operation, contentType)) return true;
@@ -96,10 +97,14 @@ public static class OperationRules
         return false;
     }
 
+    /// <summary>Whether a request is a POST, or a PUT that its profile gives the same meaning.</summary>
+    public static bool IsPost(in PathMatch match, ReadOnlySpan<byte> method) => method.SequenceEqual("POST"u8)
+        || (match is { Kind: PathKind.Collection, Resource.IsCreatedByPut: true } && method.SequenceEqual("PUT"u8));
+
     /// <summary>What a request has other services make for their own site alone.</summary>
     public static ImmutableArray<MadeKind> MadeBy(in PathMatch match, ReadOnlySpan<byte> method)
     {
-        if (match.Resource is not { Makes.IsEmpty: false } resource || !method.SequenceEqual("POST"u8)) return [];
+        if (match.Resource is not { Makes.IsEmpty: false } resource || !IsPost(match, method)) return [];
         var request = match.Kind == PathKind.Collection ? RequestOperation.Create : Encoding.UTF8.GetString(match.Action).TrimEnd('/');
         return [.. resource.Makes.Where(made => made.Request == request)];
     }

@@ -24,8 +24,8 @@ internal enum PathFeatures
     /// <summary>A kind has paths of its own, and is no convention.</summary>
     Templates = 32,
 
-    /// <summary>A request's path may stand for another: a query makes a list of an item's path, or ids have slashes.</summary>
-    StandIns = 64,
+    /// <summary>A request may stand for another: a query makes a list of an item's path, ids have slashes, or a PUT is a POST.</summary>
+    Aliases = 64,
 
     /// <inheritdoc cref="ResourceProfile.View"/>
     Views = 128,

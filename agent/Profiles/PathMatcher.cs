@@ -117,7 +117,8 @@ public sealed class PathMatcher
             | (resource.HasSeveralPaths ? PathFeatures.SeveralPaths : PathFeatures.None)
             | (endsInSlash ? PathFeatures.TrailingSlash : PathFeatures.None)
             | (resource.ReadAt is not null ? PathFeatures.ReadAt : PathFeatures.None)
-            | (resource.HasSlashes || resource.Collection.EndsInMany || !resource.ListsIf.IsEmpty ? PathFeatures.StandIns
+            | (resource.HasSlashes || resource.Collection.EndsInMany || !resource.ListsIf.IsEmpty || resource.IsCreatedByPut
+                ? PathFeatures.Aliases
                 : PathFeatures.None)
             | (resource.View is not null ? PathFeatures.Views : PathFeatures.None)
             | (resource.RecordedAs.Length > 0 ? PathFeatures.RecordedAs : PathFeatures.None);

@@ -38,6 +38,9 @@ public sealed record ServiceProfile
     /// <summary>The schemes of <c>Authorization</c> whose credentials each site issues for itself.</summary>
     public ImmutableArray<string> SiteTokens { get; init; } = [];
 
+    /// <summary>The headers, and the parameters with a question mark, that choose a tenant although their names do not say so.</summary>
+    public ImmutableArray<string> Tenants { get; init; } = [];
+
     /// <summary>Where it tells whose a credential is, which <c>CHEOPS_USERS</c> needs; null when that is not known.</summary>
     public WhoamiProfile? Whoami { get; init; }
 

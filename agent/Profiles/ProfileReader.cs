@@ -120,6 +120,7 @@ public sealed class ProfileReader
                 "cascades", defaults.Cascades, ("anywhere", CascadeRule.Anywhere), ("references", CascadeRule.References)),
             Errors = document.Choice("errors", defaults.Errors, _applications.ErrorFormats.AsSpan()),
             SiteTokens = document.Has("siteTokens") ? document.Texts("siteTokens") : defaults.SiteTokens,
+            Tenants = document.Has("tenants") ? document.Texts("tenants") : defaults.Tenants,
             Trial = TrialProfile.Read(document) ?? defaults.Trial,
             Apply = ApplyProfile.Read(document) ?? defaults.Apply,
             Operators = document.Has("operators") ? document.Texts("operators") : defaults.Operators,
@@ -164,12 +165,20 @@ public sealed class ProfileReader
     {
         var reader = new ResourceReader(service, document.Object("defaults"), _mistakes);
         var resources = new Dictionary<string, ResourceProfile>();
-        var paths = new PathMatcher();
+        var places = new Dictionary<string, string>();
         foreach (var (name, element, path) in document.Object("resources")?.Members ?? [])
         {
-            if (reader.Read(name, new ProfileObject(element, path, _mistakes)) is not { } resource)
-                continue;
-            resources[name] = resource;
+            if (reader.Read(name, new ProfileObject(element, path, _mistakes)) is { } resource)
+                (resources[name], places[name]) = (resource, path);
+        }
+
+        var paths = new PathMatcher();
+        foreach (var (name, path) in places)
+        {
+            // A list's elements have the ids of their own kind.
+            if (resources[name] is { Id: null, ListsOf: { } listed } list && resources.GetValueOrDefault(listed) is { Id: { } id })
+                resources[name] = list with { Id = id };
+            var resource = resources[name];
             if (paths.Add(resource) is { } other)
                 document.Mistake(path, $"has the same path as the resource '{other.Name}'");
         }

@@ -120,6 +120,9 @@ public sealed record ResourceProfile
     /// <summary>Whether what is posted to the collection gets no path, so that there is nothing to keep a record of.</summary>
     public bool HasNoItems { get; init; }
 
+    /// <summary>Whether a PUT to the collection does what a POST does at other services.</summary>
+    public bool IsCreatedByPut { get; init; }
+
     /// <summary>Where an item is read whose own path takes no GET; null where it does.</summary>
     public PathTemplate? ReadAt { get; init; }
 

@@ -51,6 +51,10 @@ internal sealed class ResourceReader
         CheckSlashes(document, resource, collection, item);
         CheckOthers(document, resource, collection, item);
         CheckLookup(document, resource, collection);
+
+        // Without the id that its client has chosen, a create would get another name at each other site.
+        if (resource is { IdChosenBy: IdChooser.Client, Id: { } id } && resource.SiteSpecific.Contains(id))
+            resource = resource with { Choosable = [.. resource.Choosable.Union([id])] };
         _references.Remember(resource);
         return OrdersProfile.AddTo(RevisionProfile.AddTo(resource)) with { Collection = collection, Item = item };
     }
@@ -70,6 +74,7 @@ internal sealed class ResourceReader
             NewId = ReadField(document, "newId") ?? otherwise.NewId,
             About = AboutProfile.Read(document) ?? otherwise.About,
             HasNoItems = document.Choice("items", otherwise.HasNoItems, ("byPath", false), ("none", true)),
+            IsCreatedByPut = document.Choice("createdBy", otherwise.IsCreatedByPut, ("POST", false), ("PUT", true)),
             ReadAt = document.Text("readAt") is { } readAt ? ReadPath(document, "readAt", readAt) : otherwise.ReadAt,
             RenamedBy = ReadField(document, "renamedBy") ?? otherwise.RenamedBy,
             IdChosenBy = document.Choice("idChosenBy", otherwise.IdChosenBy, ("service", IdChooser.Service), ("client", IdChooser.Client)),

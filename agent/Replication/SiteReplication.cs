@@ -89,7 +89,8 @@ internal sealed class SiteReplication : IAsyncDisposable
         var probe = new ReplicaProbe(context, new ReplicaComparer(context, groups, Index, instance, variants));
         var dryRuns = new DryRuns(context, instance, sender);
         var names = new NameConflictCheck(context, Index, instance.Reader, instance.Ids);
-        var preflight = new Preflight(context, groups, dryRuns, names, instance.References, instance.Client, instance.StandIns, variants);
+        var preflight = new Preflight(
+            context, groups, dryRuns, names, instance.References, instance.Variables, instance.Client, instance.StandIns, variants);
 
         // Ordering.
         var (silent, versions) = (new SilentSites(parts.Mesh, parts.Time), new PeerVersions(parts.Mesh, parts.SiteVersions));

@@ -15,19 +15,20 @@ namespace Cheops.Agent.Requests;
 internal static class AboutFinder
 {
     /// <summary>Whether any request to a service may have another path than its resource.</summary>
-    public static bool MayApply(ServiceProfile profile) => profile.HasAbout || profile.Paths.Has(PathFeatures.StandIns);
+    public static bool MayApply(ServiceProfile profile) => profile.HasAbout || profile.Paths.Has(PathFeatures.Aliases);
 
     /// <summary>Sets <see cref="Exchange.About"/> or <see cref="Exchange.StandsFor"/>, if the request's head is enough for that.</summary>
     /// <returns>False when <see cref="ReadAsync"/> has to look at the body.</returns>
     public static bool TryFind(Exchange exchange, ServiceProfile profile)
     {
+        if (OperationRules.IsPost(exchange.MatchIn(profile), exchange.Request.MethodBytes)) exchange.Request.CountAsPost();
         if (exchange.MatchIn(profile) is { Kind: PathKind.Collection, Resource.About: { } about } match)
         {
             if (about.NeedsBody(match)) return exchange.Request.Method != HttpMethod.Post || exchange.Request.Framing == BodyFraming.None;
             exchange.About = about.ItemOf(match, default);
         }
 
-        if (profile.Paths.Has(PathFeatures.StandIns)) FindStandIn(exchange, profile);
+        if (profile.Paths.Has(PathFeatures.Aliases)) ResolveAlias(exchange, profile);
         return true;
     }
 
@@ -64,7 +65,7 @@ internal static class AboutFinder
     }
 
     // A query may make a list of an item's path. A service whose ids have slashes reads an encoded one as any other.
-    private static void FindStandIn(Exchange exchange, ServiceProfile profile)
+    private static void ResolveAlias(Exchange exchange, ServiceProfile profile)
     {
         if (exchange.ResourceMatchIn(profile) is not { Kind: PathKind.Item, Resource: { } kind } item) return;
         var marks = exchange.MatchIn(profile).Resource!.ListsIf;

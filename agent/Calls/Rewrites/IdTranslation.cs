@@ -8,6 +8,7 @@ using Cheops.Agent.Translation.Ids;
 using Cheops.Proto;
 using Cheops.Proto.Http;
 using Cheops.Proto.Operations;
+using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Agent.Calls.Rewrites;
 
@@ -68,7 +69,7 @@ internal sealed class IdTranslation(IReplicaIds ids)
         var service = request.Profile.Named(request.Service);
         var target = request.Question is { } question ? question.Target.ToArray() : exchange.Target.ToArray();
         var resource = ResourceOf(service, target, out var resourceName);
-        var (local, isPost) = (ToLocal(target, service), head.MethodBytes.SequenceEqual("POST"u8));
+        var (local, isPost) = (ToLocal(target, service), head.Method == HttpMethod.Post);
 
         // A service here was given local ids, and goes on with them: whoever asks by these is answered in the same.
         var isOfService = exchange.Origin.Link is null && ReferenceEquals(local, target)

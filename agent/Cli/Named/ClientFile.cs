@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using System.Text;
+using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Settings;
 using Cheops.Proto;
-using Cheops.Store;
 
 namespace Cheops.Agent.Cli.Named;
 
@@ -21,7 +21,7 @@ internal sealed record ClientFile(string Path, YamlText Yaml)
     /// <exception cref="IOException">It cannot be read, or is no YAML.</exception>
     public static ClientFile Read(string path)
     {
-        var real = File.ResolveLinkTarget(path, returnFinalTarget: true)?.FullName ?? System.IO.Path.GetFullPath(path);
+        var real = KeptFile.RealPathOf(path);
         var bytes = WrittenFile.Read(real, Bounds.OpenApiSizeMax);
         if (bytes.Length > Bounds.OpenApiSizeMax) throw new IOException($"{path} is larger than {Bounds.OpenApiSizeMax} bytes");
         var utf8 = WrittenText.ToUtf8(bytes);
@@ -47,7 +47,7 @@ internal sealed record ClientFile(string Path, YamlText Yaml)
         try
         {
             var now = Read(Path).Yaml;
-            if (change(now) is var text && text != now.Text) Replace(text);
+            if (change(now) is var text && text != now.Text) KeptFile.Replace(Path, text);
         }
         catch (FormatException e)
         {
@@ -74,34 +74,5 @@ internal sealed record ClientFile(string Path, YamlText Yaml)
                 await Task.Delay(LockPauseMs);
             }
         }
-    }
-
-    // It may hold secrets, and belongs to whom it belonged, also when another user changes it.
-    private void Replace(string text)
-    {
-        var beside = $"{Path}.{Environment.ProcessId}.new";
-        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write, BufferSize = 0, UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite };
-        try
-        {
-            using (var file = new FileStream(beside, options))
-            {
-                file.Write(Encoding.UTF8.GetBytes(text));
-                using var chown = Process.Start(new ProcessStartInfo("chown", [$"--reference={Path}", "--", beside]) { RedirectStandardError = true })!;
-                var reason = chown.StandardError.ReadToEnd().Trim();
-                chown.WaitForExit();
-                if (chown.ExitCode != 0) throw new IOException($"{Path} was not changed, since it would not keep its owner: {reason}");
-                File.SetUnixFileMode(file.SafeFileHandle, File.GetUnixFileMode(Path));
-                LinuxFile.Sync(file.SafeFileHandle);
-            }
-
-            File.Move(beside, Path, overwrite: true);
-        }
-        catch
-        {
-            File.Delete(beside);
-            throw;
-        }
-
-        LinuxFile.SyncDirectory(Directory);
     }
 }

@@ -2,6 +2,7 @@ using System.Text;
 using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Hosting;
+using Cheops.Agent.Profiles;
 using Cheops.Agent.Profiles.Observed;
 using Cheops.Agent.Settings;
 using Cheops.Agent.Trying;
@@ -57,7 +58,8 @@ internal static class TryCommand
             return invocation.Fail(ExitCode.Failed, "the agent is older than this command; restart it after an upgrade");
         if (reply.Status != 200) return invocation.Fail(ExitCode.Failed, reply.Reason());
 
-        var (path, report) = ($"{TriesApi.Path}/{reply.Read<TryResponse>().Id}", new TryReport(invocation.Out));
+        var path = $"{TriesApi.Path}/{reply.Read<TryResponse>().Id}";
+        var report = new TryReport(invocation.Out, replicates: scope.ToString().Contains('&', StringComparison.Ordinal));
         var running = RunCommand.RunAsChildAsync(invocation, scope.ToString());
         try
         {
@@ -94,13 +96,18 @@ internal static class TryCommand
             ? ProfileLines.AddTo(WrittenFile.Read(file, Bounds.ProfileSizeMax), lines)
             : ProfileLines.Format(lines);
         if (text is null) return "it has comments or is no plain JSON, so add the lines by hand";
-        if (!ProfileLoader.TryRead(Encoding.UTF8.GetBytes(text), out _, out var mistakes))
+        if (!ProfileLoader.TryRead(Encoding.UTF8.GetBytes(text), out var profile, out var mistakes))
         {
             return $"the lines make no whole profile with it ({mistakes[0]}). Name the file that the agent uses; "
                 + "'cheops profile show NAME' prints a built-in profile";
         }
 
-        File.WriteAllText(file, text);
+        // Lines for a service without a profile keep the conventions. Any others only add to a profile.
+        if (!File.Exists(file) && !profile.Services.Values.All(static service => service.Paths.Has(PathFeatures.Convention)))
+            return "the lines add to the profile that the agent uses, so name that file; 'cheops profile show NAME' prints a built-in one";
+
+        if (File.Exists(file)) KeptFile.Replace(KeptFile.RealPathOf(file), text);
+        else File.WriteAllText(file, text);
         invocation.Out.WriteLine($"{file} has these lines now. Copy it to each site, name it in CHEOPS_PROFILES, and restart the agents");
         return null;
     }

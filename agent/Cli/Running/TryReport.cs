@@ -4,9 +4,10 @@ using Cheops.Agent.Profiles.Observed;
 namespace Cheops.Agent.Cli.Running;
 
 /// <summary>Prints what <c>cheops profile try</c> has seen: a line for each request, and the conclusion.</summary>
-internal sealed class TryReport(TextWriter output)
+internal sealed class TryReport(TextWriter output, bool replicates)
 {
     private int _unclean;
+    private bool _hasCompared;
 
     /// <summary>The number of requests so far.</summary>
     public int Count { get; private set; }
@@ -18,7 +19,7 @@ internal sealed class TryReport(TextWriter output)
             var kind = request.Kind.Length > 0 ? request.Kind : "no kind";
             var ending = request.Replicas switch
             {
-                "equal" => "equal",
+                "equal" => request.Detail.Length > 0 ? $"equal: {request.Detail}" : "equal",
                 "different" => $"DIFFERENT: {request.Detail}",
                 "unknown" => $"NOT COMPARED: {request.Detail}",
                 _ => request.Detail.Length > 0 ? $"REFUSED: {request.Detail}" : "",
@@ -26,6 +27,7 @@ internal sealed class TryReport(TextWriter output)
             string[] columns =
                 [$"{request.Method} {request.Target}", $"{request.Status}", $"{request.Service}: {kind}", request.Sites, ending];
             output.WriteLine(string.Join(" | ", columns.Where(static column => column.Length > 0).Concat(request.Warnings)));
+            _hasCompared |= request.Replicas.Length > 0;
             (Count, _unclean) = (Count + 1, _unclean + (request.Clean ? 0 : 1));
         }
 
@@ -38,9 +40,11 @@ internal sealed class TryReport(TextWriter output)
         var notes = end.Notes ?? [];
         if (end.Profile is { } lines) output.Write($"\nThese requests support the following profile lines:\n{ProfileLines.Format(lines)}");
         if (notes.Length > 0) output.Write($"\nA person must decide:\n{string.Concat(notes.Select(static note => $"- {note}\n"))}");
-        var isClean = _unclean == 0 && end.Profile is null && notes.Length == 0;
+        var hasNoFinding = _unclean == 0 && end.Profile is null && notes.Length == 0;
+        var isClean = hasNoFinding && (_hasCompared || !replicates);
         var requests = Count == 1 ? "1 request" : $"{Count} requests";
         output.WriteLine("\n" + (isClean ? $"clean: {requests}, and the profile needs no more lines for them"
+            : hasNoFinding ? $"not clean: {requests}, and no change among them was accepted and replicated, so nothing was compared"
             : end.Profile is not null ? $"not clean: {requests}, {_unclean} with a finding. Add the lines at each site, and run this again"
             : $"not clean: {requests}, {_unclean} with a finding that no observed line mends. The line of each says why"));
         if (exitCode != 0) output.WriteLine($"the command has ended with {exitCode}, so it may have left requests out");

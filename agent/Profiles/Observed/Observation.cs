@@ -69,6 +69,15 @@ internal sealed class Observation
     /// <summary>Whether <see cref="Item"/> is known to be the path of what the write has made or changed.</summary>
     public bool HasPath { get; set; }
 
+    /// <summary>Whether the item's path may end in another field than its id: some site shows that, or two fields have that value.</summary>
+    public bool HasUnclearId { get; set; }
+
+    /// <summary>The id by which clients know the item; empty for none.</summary>
+    public string MetaId { get; set; } = "";
+
+    /// <summary>The item's id at this site; empty for none.</summary>
+    public string LocalId { get; set; } = "";
+
     public bool IsCreate { get; set; }
 
     public ReadOnlyMemory<byte> Sent { get; set; }

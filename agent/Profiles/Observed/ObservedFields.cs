@@ -27,8 +27,7 @@ internal sealed class ObservedFields
     public ObservedFields(List<Observation> writes, ResourceView? view, string?[] ignored)
     {
         (_writes, _view) = (writes, view);
-        _sent = [.. writes.SelectMany(static write => Leaves.Of(JsonTree.TryParse(write.Sent.Span)))
-            .Select(static leaf => Leaves.TextOf(leaf.Path))];
+        _sent = [.. writes.SelectMany(SetBy)];
         _differing =
         [
             .. writes.Where(static write => write.Kind is null || write.Ending == Ending.Different)
@@ -70,6 +69,13 @@ internal sealed class ObservedFields
 
     private static bool IsSecret(string name) =>
         name == "key" || Array.Exists(SecretWords, word => name.Contains(word, StringComparison.OrdinalIgnoreCase));
+
+    // Many clients send a whole structure, with blanks or with what they have read in the fields that the service sets.
+    private IEnumerable<string> SetBy(Observation write) =>
+        from leaf in Leaves.Of(JsonTree.TryParse(write.Sent.Span))
+        where leaf.Value is not null && JsonTree.TextOf(leaf.Value) is not ("" or "0")
+            && !JsonNode.DeepEquals(leaf.Value, JsonTree.At(Viewed(write.Before), leaf.Path))
+        select Leaves.TextOf(leaf.Path);
 
     private bool IsSent(string field) => _sent.Contains(field) || _sent.Any(sent => sent.StartsWith($"{field}.", StringComparison.Ordinal));
 

@@ -16,6 +16,10 @@ internal static class ObservedForm
     public static bool ShowsSent(Observation write) => JsonTree.IsObject(write.Here.Body.Span) && ViewOf([write]) is var view
         && (view is { IsBase64: true } || Shown(Sent(write), Viewed(write.Here, view), [], []) > 0);
 
+    /// <summary>Whether the read after a write has the written object as the only element of a list.</summary>
+    public static bool IsReadInList(Observation write) => write.Here.Document is not null
+        && !JsonTree.IsObject(write.Here.Body.Span) && Shown(Sent(write), write.Here.Document, [], []) > 0;
+
     /// <summary>Whether a later read lacks values that a write has sent, and that the read after it had shown.</summary>
     public static bool HasLostSent(Observation write, ObservedRead later) => ViewOf([write]) is var view
         && Shown(Sent(write), Viewed(later, view), [], []) < Shown(Sent(write), Viewed(write.Here, view), [], []);

@@ -26,11 +26,14 @@ internal sealed class ObservedKind
             : ObservedForm.ViewOf(writes);
         _view = _known?.View ?? found;
         if (_known is null) AddPaths(item);
+        if (_known is null) NoteKeptByDeletion();
         if (found is not null) AddView(found);
+        else if (_view is null && writes.Exists(ObservedForm.IsReadInList)) Members["read"] = new JsonObject();
         if (_known is not { Revision: not null } and not { Traits.HasVersionInBody: true }) AddRevision();
         if (_known is not { RefusedIf.IsEmpty: false }) AddRefusals();
         if (_known is not { Orders: not null } and not { Traits.EchoesWrites: true }) AddOrders();
-        AddFields(new(writes, _view, [JsonTree.TextOf(Members["orders"]?["list"]), _known?.Orders?.List]));
+        var id = _known?.Id?.Text ?? JsonTree.TextOf(Members["id"]);
+        AddFields(new(writes, _view, [id, JsonTree.TextOf(Members["orders"]?["list"]), _known?.Orders?.List]));
     }
 
     public string Name { get; }
@@ -50,13 +53,23 @@ internal sealed class ObservedKind
         var slash = !isSlashed && create.Path.EndsWith('/') ? "/" : "";
         Members["collection"] = item[..item.LastIndexOf('/')] + slash;
         if (isSlashed || slash.Length > 0) Members["item"] = item + slash;
-        var (id, isAtItem) = (IdOf(create, item), create.Item == create.Path.TrimEnd('/'));
+        // Without an id, the agent goes on to verify the path of each new item.
+        var id = _writes.Exists(static write => write.HasUnclearId) ? null : IdOf(create, item);
+        var isAtItem = create.Item == create.Path.TrimEnd('/');
         if (id is not null) Members["id"] = id;
         var sent = JsonTree.TryParse(create.Sent.Span) as JsonObject;
         if (isAtItem || (id is not null && JsonNode.DeepEquals(sent?[id], create.Here.Document![id]))) Members["idChosenBy"] = "client";
         else if (sent?["name"] is JsonValue) Members["naturalKey"] = "name";
         if (isAtItem) AddCreates();
         else if (item.Contains("{parent}", StringComparison.Ordinal)) Members["belongsTo"] = "parent";
+    }
+
+    private void NoteKeptByDeletion()
+    {
+        if (!_writes.Exists(static write => write is { Method: "DELETE", Here.Status: 200 } && write.Item == write.Path.TrimEnd('/')))
+            return;
+        Notes.Add($"{Name}: a read still shows it after its DELETE, which ends its replication. If it can be changed again afterwards, "
+            + "add \"operations\": {\"stop\": {\"method\": \"DELETE\", \"keeps\": true}}");
     }
 
     private void AddCreates()

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Translation.Json;
+using Cheops.Agent.Translation.Text;
 
 namespace Cheops.Agent.Profiles.Observed;
 
@@ -9,15 +10,17 @@ internal static class ObservedLinks
 {
     /// <summary>Whether a member is named like a resource's name or id.</summary>
     public static bool IsName(string member) =>
-        member.Equals("name", StringComparison.OrdinalIgnoreCase) || member.EndsWith("id", StringComparison.OrdinalIgnoreCase);
+        member.EndsWith("name", StringComparison.OrdinalIgnoreCase) || member.EndsWith("id", StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Where a later request shows the item of a create whose path the agent has not found; null where none does.</summary>
     /// <returns>The path above the item, the field with its id, and whether the client has sent that.</returns>
     public static (string Above, string Id, bool IsSent)? ItemOf(Observation create, IEnumerable<Observation> later)
     {
         var collection = ObservedPaths.SegmentsOf(create.Path);
+
+        // The ids in a 202 are those of a task.
         var ids = IdsIn(create.Sent).Select(static id => (id.Field, id.Value, IsSent: true))
-            .Concat(IdsIn(create.Response).Select(static id => (id.Field, id.Value, IsSent: false)));
+            .Concat(IdsIn(create.Status == 202 ? default : create.Response).Select(static id => (id.Field, id.Value, IsSent: false)));
 
         // The item is below its collection, or below a word that differs from the collection's only in its ending.
         var found = from id in ids
@@ -27,8 +30,18 @@ internal static class ObservedLinks
                         && segments.AsSpan(0, collection.Length - 1).SequenceEqual(collection.AsSpan(..^1))
                         && collection[^1].StartsWith(segments[collection.Length - 1], StringComparison.Ordinal)
                     select ((string, string, bool)?)($"/{string.Join('/', segments[..collection.Length])}", id.Field, id.IsSent);
-        return found.FirstOrDefault();
+        return found.FirstOrDefault() ?? ByMetaId(create, later);
     }
+
+    // No other resource has the id that the agent has given the client, so any path with it is the item's.
+    private static (string, string, bool)? ByMetaId(Observation create, IEnumerable<Observation> later) =>
+        (from id in IdsIn(create.Status == 202 ? default : create.Response)
+         where id.Value == create.LocalId && IdShape.IsUnique(create.MetaId)
+         from request in later
+         let segments = ObservedPaths.SegmentsOf(request.Path)
+         where Array.IndexOf(segments, create.MetaId) > 0
+         select ((string, string, bool)?)($"/{string.Join('/', segments.TakeWhile(one => one != create.MetaId))}", id.Field, false))
+        .FirstOrDefault();
 
     /// <summary>
     /// The fields in which a write has sent the id that a service had chosen for an earlier item, each with that item's create.

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Cheops.Agent.Translation.Json;
+using Cheops.Agent.Translation.Resources;
 
 namespace Cheops.Agent.Profiles.Observed;
 
@@ -48,6 +49,10 @@ internal sealed class ObservedPaths
             && only > 0 && only < one.Length - 1 ? only : -1;
     }
 
+    /// <summary>Whether a PUT's path has no read, or shows a list of others.</summary>
+    public static bool MayBeToCollection(Observation put) =>
+        put.Here.Status == 405 || PathCandidates.AddsToList(put.Sent.Span, put.Here.Body.Span, SegmentsOf(put.Path)[^1]);
+
     /// <summary>The template of an item's path.</summary>
     public string ItemOf(Observation item)
     {
@@ -83,7 +88,7 @@ internal sealed class ObservedPaths
     // The names that a client has given: the texts of a create, and the end of a PUT's path.
     private static IEnumerable<string> ChosenIn(Observation request) => request.Method switch
     {
-        "PUT" when request.Here.Status != 405 && (request.IsCreate || request.IsRefused) => [SegmentsOf(request.Path)[^1]],
+        "PUT" when !MayBeToCollection(request) && (request.IsCreate || request.IsRefused) => [SegmentsOf(request.Path)[^1]],
         "POST" => Leaves.Of(JsonTree.TryParse(request.Sent.Span)).Where(static leaf => ObservedLinks.IsName(leaf.Path[^1]))
             .Select(static leaf => Uri.EscapeDataString(JsonTree.TextOf(leaf.Value))),
         _ => [],
@@ -130,7 +135,8 @@ internal sealed class ObservedPaths
             .Select(static leaf => string.Join('.', leaf.Path.Take(2))).Distinct().Order(StringComparer.Ordinal));
     }
 
-    // A segment is a variable if a field of the item has it as its value, if the path up to it is an item, or if a client has chosen it.
+    // A segment is a variable if a field of the item has it as its value, if the path up to it is an item, if a client has chosen it,
+    // or if it is a number after a plural.
     private string? VariableAt(JsonObject? item, string[] segments, int at)
     {
         var value = Uri.UnescapeDataString(segments[at]);
@@ -139,6 +145,7 @@ internal sealed class ObservedPaths
         if (at > 1 && field is not null) return field;
         var path = $"/{string.Join('/', segments[..(at + 1)])}";
         if (_items.Exists(other => other.Item == path)) return at == segments.Length - 2 ? "parent" : $"parent{at}";
-        return _chosen.Contains(segments[at]) ? $"name{at}" : null;
+        var isNumbered = at > 0 && segments[at - 1].EndsWith('s') && segments[at].All(char.IsAsciiDigit);
+        return _chosen.Contains(segments[at]) || isNumbered ? $"name{at}" : null;
     }
 }

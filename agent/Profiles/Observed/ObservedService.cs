@@ -23,6 +23,8 @@ internal sealed class ObservedService
         foreach (var kind in _paths.Items.GroupBy(item => item.Kind?.Name ?? _paths.ItemOf(item))) AddKind(kind.Key, [.. kind]);
         foreach (var (write, of) in _paths.SecondPaths) AddSecondPath(write, of);
         foreach (var write in requests.Where(IsUnexplained)) AddUnfound(write);
+        foreach (var write in requests.Where(MayCreateByPut)) AddCreateByPut(write);
+        foreach (var creates in requests.Where(IsUnplaced).GroupBy(static create => create.Kind!.Name)) AddItemOfKnown(creates);
         RemoveActions();
         foreach (var request in requests)
         {
@@ -31,6 +33,8 @@ internal sealed class ObservedService
             NoteUndescribed(request);
             NoteTask(request);
         }
+
+        foreach (var (name, kind) in _resources) NoteSibling(name, JsonTree.TextOf(kind!["collection"]));
 
         // A profile refuses changes at the paths that it leaves out, unless it keeps the conventions for them.
         if ((_resources.Count > 0 || Members.Count > 0)
@@ -135,10 +139,9 @@ internal sealed class ObservedService
             Notes.Add($"{write.Method} {path}: no read shows what it changes. "
                 + "Describe it as an \"item\" with \"readAt\", or with \"about\"");
         }
-        else if (ObservedLinks.ItemOf(write, _requests.SkipWhile(other => other != write)) is var (above, id, isSent)
-            && AddCollection(write.Path) is { } name)
+        else if (ObservedLinks.ItemOf(write, After(write)) is { } found && AddCollection(write.Path) is { } name)
         {
-            AddFound(_resources[name]!.AsObject(), $"{_paths.TemplateOf(above)}/{{id}}", id, isSent);
+            AddFound(name, write, found);
         }
         else
         {
@@ -147,13 +150,51 @@ internal sealed class ObservedService
         }
     }
 
-    // Where the service chooses the ids, a POST that sends one changes that item.
-    private static void AddFound(JsonObject kind, string item, string id, bool isSent)
+    private bool MayCreateByPut(Observation write) => write is { Method: "PUT", IsRefused: true, Kind: null }
+        && ObservedPaths.MayBeToCollection(write) && !_paths.SecondPaths.Exists(second => second.Write.Path == write.Path);
+
+    // A path without a GET is a collection only if a later request names below it what was sent there.
+    private void AddCreateByPut(Observation write)
     {
+        var found = ObservedLinks.ItemOf(write, After(write));
+        if ((found is null && write.Here.Status == 405) || AddCollection(write.Path) is not { } name) return;
+        _resources[name]!["createdBy"] = "PUT";
+        if (found is not null) AddFound(name, write, found.Value);
+    }
+
+    private static bool IsUnplaced(Observation write) => write is { IsCreate: true, HasPath: false, Kind.Id: null };
+
+    // The run that has found such a collection has made nothing in it, so only the next one may show its items.
+    private void AddItemOfKnown(IGrouping<string, Observation> creates)
+    {
+        foreach (var create in creates)
+        {
+            if (ObservedLinks.ItemOf(create, After(create)) is not { } found) continue;
+            AddFound(creates.Key, create, found);
+            return;
+        }
+
+        Notes.Add($"{creates.Key}: no request shows the path of what it makes. Read one in the script, or give \"item\" and \"id\"");
+    }
+
+    private IEnumerable<Observation> After(Observation write) => _requests.SkipWhile(other => other != write);
+
+    // Where the service chooses the ids, a POST that sends one changes that item.
+    private void AddFound(string name, Observation create, (string Above, string Id, bool IsSent) found)
+    {
+        var kind = (_resources[name] ??= new JsonObject()).AsObject();
+        var (item, id, isSent) = ($"{_paths.TemplateOf(found.Above)}/{{id}}", found.Id, found.IsSent);
         if (!kind.ContainsKey("id"))
         {
             (kind["item"], kind["id"]) = (item, id);
             if (isSent) kind["idChosenBy"] = "client";
+
+            // A service that wraps its reads too has the wrapper in this response.
+            if (isSent && id.Split('.') is [var wrapper, _] && JsonTree.TryParse(create.Response.Span) is JsonObject response
+                && !response.ContainsKey(wrapper))
+            {
+                kind["write"] = new JsonObject { ["field"] = wrapper };
+            }
         }
         else if (isSent && !kind.ContainsKey("idChosenBy") && !kind.ContainsKey("about"))
         {
@@ -175,13 +216,30 @@ internal sealed class ObservedService
             '/', ObservedPaths.SegmentsOf(JsonTree.TextOf(template)).Select(static one => one is ['{', .., not '+', '}'] ? "{}" : one));
     }
 
+    // One run cannot tell a word of the API from a name that its script has chosen. The next one has another number there.
+    private void NoteSibling(string name, string collection)
+    {
+        var segments = ObservedPaths.SegmentsOf(collection);
+        foreach (var known in _requests[0].Profile.Resources.Values.Where(static kind => !kind.Collection.IsConvention))
+        {
+            var theirs = ObservedPaths.SegmentsOf(known.Collection.Text);
+            if (collection.Length == 0 || theirs.Length != segments.Length) continue;
+            if (segments.Zip(theirs).Where(static pair => pair.First != pair.Second).ToArray() is not [var (one, other)]) continue;
+            if (!$"{one}{other}".Any(char.IsAsciiDigit)) continue;
+            Notes.Add($"{name}: {collection} differs from {known.Collection.Text} only in '{one}' and '{other}'. If those are names, "
+                + "keep one kind, and write a variable such as {name} in their place");
+            return;
+        }
+    }
+
     private void NoteUndescribed(Observation request)
     {
         if (request is { IsRefused: true, Status: 422, Kind: null, Method: not "GET" }
             && !request.Profile.Paths.Has(PathFeatures.Convention))
         {
             Notes.Add($"{request.Method} {request.Path}: the profile has no resource there. To have its lines derived, add the kind "
-                + $"\"{ByConvention}\": {{\"collection\": \"/{{path+}}\", \"item\": \"/{{path+}}/{{id}}\"}} and run this again");
+                + $"\"{ByConvention}\": {{\"collection\": \"/{{path+}}\", \"item\": \"/{{path+}}/{{id}}\"}} and run this again. "
+                + "'cheops profile show NAME' prints a built-in profile, for a file that takes its place");
         }
     }
 

@@ -39,6 +39,7 @@ internal sealed class AttemptRunner(
     JobReader replicas,
     IReplicaVariant variants,
     NumberedReferences references,
+    LookedUpVariables variables,
     UnconfirmedContainer? containers)
 {
     private const string Hidden = "its service hides the replica from this user";
@@ -328,7 +329,8 @@ internal sealed class AttemptRunner(
         ReferenceMismatch? mismatch;
         try
         {
-            mismatch = await references.CompareAsync(job.Operation, isQuiet: false, ReadOptions.WithFallback, cancellation);
+            mismatch = await references.CompareAsync(job.Operation, isQuiet: false, ReadOptions.WithFallback, cancellation)
+                ?? await variables.CompareAsync(job.Operation, ReadOptions.WithFallback, cancellation);
         }
         catch (IOException e)
         {

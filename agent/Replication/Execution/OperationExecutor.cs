@@ -59,6 +59,7 @@ internal sealed class OperationExecutor
             replicas,
             variants,
             instance.References,
+            instance.Variables,
             containers);
     }
 

@@ -47,6 +47,8 @@ internal sealed class LocalInstance
         var whoami = new WhoamiReader(context, Credentials, Operations, Reader);
         Naming = new UserNaming(NamingSites, whoami, Credentials, signatures, StandIns, context.Time);
         References = new NumberedReferences(context, Reader, translation);
+        Variables = new LookedUpVariables(context, Reader, Ids);
+        Tenants = new TenantLook(context, Reader);
         Contents = new ReplicaContents(context, Reader, Versions, Ids);
         Copier = new ReplicaCopier(context, Reader, Contents, References, translation) { Workflows = workflows, Reliances = reliances };
     }
@@ -82,6 +84,10 @@ internal sealed class LocalInstance
     public ReplicaReader Reader { get; }
 
     public NumberedReferences References { get; }
+
+    public LookedUpVariables Variables { get; }
+
+    public TenantLook Tenants { get; }
 
     public ServedVersions Versions { get; }
 

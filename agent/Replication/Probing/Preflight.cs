@@ -32,6 +32,7 @@ internal sealed class Preflight(
     DryRuns dryRuns,
     NameConflictCheck names,
     NumberedReferences references,
+    LookedUpVariables variables,
     InstanceClient client,
     StandIns standIns,
     IReplicaVariant variants) : AgentService(LinkService, Bounds.GroupEntrySizeMax)
@@ -241,6 +242,8 @@ internal sealed class Preflight(
         using var deadline = context.DeadlineIn(Timeouts.PreflightMs, context.Closing);
         try
         {
+            if (await variables.CompareAsync(create, ReadOptions.None, deadline.Token) is { } elsewhere)
+                return new PreflightRefusal(context.Site, elsewhere.Status, elsewhere.Reason, AlreadyExists: false);
             if (await dryRuns.IsSupportedAsync(create, deadline.Token))
             {
                 var tried = await dryRuns.RunAsync(create, asSent: false);

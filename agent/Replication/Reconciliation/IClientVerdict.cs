@@ -1,11 +1,12 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Replication.Instance.Copies;
+using Cheops.Proto.Problems;
 
 namespace Cheops.Agent.Replication.Reconciliation;
 
 /// <summary>
 /// Has this site's service judge the client's own request before the <see cref="Reconciler"/> ties or copies anything for it. A refused
-/// request must leave nothing behind. Both methods return false when nothing is to be tied or copied.
+/// request must leave nothing behind. The two requests return false when nothing is to be tied or copied.
 /// </summary>
 internal interface IClientVerdict
 {
@@ -14,6 +15,9 @@ internal interface IClientVerdict
 
     /// <summary>Whether the request shows the right to change the resource only by changing it. Readers may send some actions.</summary>
     bool NeedsEffect { get; }
+
+    /// <summary>Why the request does not mean what its path has shown, which is no replicant yet; null when it may.</summary>
+    Problem? WhyNoItem(Original original);
 
     /// <summary>Asks as far as that changes nothing. It comes before other sites are asked whether the user may change theirs.</summary>
     /// <param name="original">The resource here.</param>

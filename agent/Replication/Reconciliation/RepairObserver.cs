@@ -38,6 +38,7 @@ internal sealed class RepairObserver(ReplicationContext context, LocalInstance i
         request.Progress?.Enter(Phase.Comparing);
         var original = await instance.Copier.ReadAsync(reader, record, withData: request.IsCommand, cancellation);
         if (WhyNoSource(original, isNew: known is null) is { } unusable) return (null, unusable);
+        if (known is null && request.Verdict?.WhyNoItem(original) is { } noItem) return (null, new(null, noItem));
         if (known is null) record = (original = WithAddress(original) with { IsNew = true }).Record;
 
         var facts = new RepairFacts(request, principal, original, WithIdentity(record, original.Read!.Identity))

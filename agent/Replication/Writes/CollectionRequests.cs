@@ -45,7 +45,8 @@ internal sealed class CollectionRequests(
         {
             HttpMethod.Delete => match.Kind == PathKind.Collection,
             HttpMethod.Post when !RequestShape.IsPutByPost(request) => match.Kind == PathKind.Collection
-                && (resource.IsPart || (resource.IsOfParent && parts.Index.MayBeNested(request.Service, path))
+                && (resource.IsPart || resource is { IsCreatedByPut: true, IdChosenBy: IdChooser.Client }
+                    || (resource.IsOfParent && parts.Index.MayBeNested(request.Service, path))
                     || parts.Deletions.AnyIn(request.Service, path)),
             _ => match.Kind == PathKind.Item && parts.Deletions.Has(request.Service, path),
         };

@@ -56,6 +56,7 @@ internal static class CommonPhases
         // Which sites does the operation concern? Perhaps this one alone.
         .With(
             Phase.Place,
+            steps.OtherTenantsResource,
             steps.ChangeOnly,
             steps.OtherUsersResource,
             steps.ResolveSites,
@@ -121,6 +122,8 @@ internal static class CommonPhases
             steps.NoteRuns,
             steps.WarnOfRuns,
             steps.WarnOfContainer,
+            steps.WarnOfOtherTenant,
+            WriteSteps.WarnOfOpenTask,
             steps.WarnOfFinding,
             steps.LookBesideWrite,
             steps.FailForLackingContent,

@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using System.Text;
+using System.Text.Json.Nodes;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Interception;
+using Cheops.Agent.Profiles;
 using Cheops.Agent.Profiles.Observed;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance.Copies;
@@ -11,7 +13,9 @@ using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Spread.Asking;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Json;
+using Cheops.Agent.Translation.Text;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
@@ -30,6 +34,8 @@ internal sealed class WriteObserver(WriteParts parts, WriteContext write, Observ
     private const int SimilarMax = 4;
 
     private const int ReadTimeMaxMs = 10_000;
+
+    private const string NoItems = "its kind has no items, so no further line helps: compare the sites yourself";
 
     private readonly string _site = parts.Context.Site;
 
@@ -66,7 +72,7 @@ internal sealed class WriteObserver(WriteParts parts, WriteContext write, Observ
         }
 
         (seen.Response, seen.IsCreate) = (Kept(response), operation.Kind == OperationKind.Create);
-        if (write.Shape.Resource.HasNoItems) (seen.Ending, seen.Difference) = (Ending.Unknown, "its kind has no items");
+        if (write.Shape.Resource.HasNoItems) (seen.Ending, seen.Difference) = (Ending.Unknown, NoItems);
         else await ObserveItemAsync(operation);
 
         // A site that has left a request out may have what it names under an id of its own, which no comparison finds.
@@ -80,17 +86,25 @@ internal sealed class WriteObserver(WriteParts parts, WriteContext write, Observ
     {
         var record = parts.Index.Find(operation.Replicant);
         var localId = record?.LocalIds.GetValueOrDefault(_site) ?? operation.Replicant.MetaId;
+        (seen.MetaId, seen.LocalId) = (operation.Replicant.MetaId, ReplicaAddress.Parse(localId).Id);
 
         // A POST whose result has no known path may have put an item at its own.
         seen.HasPath = localId.Length > 0 && ReplicaContents.WhyNoPath(localId) is null;
         seen.Item = seen.HasPath ? operation.Replicant.ItemPath() : operation.Path.TrimEnd('/');
         seen.Here = await ReadAsync(_site, seen.Item);
         if (!seen.HasPath && !ObservedForm.ShowsSent(seen)) seen.Here = new(404, default);
+        seen.HasUnclearId = record is not null && HasUnclearId(record, localId, seen.Here.Document);
         if (seen.Here.Status == 200) seen.Others = [.. await Task.WhenAll(write.Sites.Select(site => ReadAsync(site, seen.Item)))];
         if (seen.Kind is null) seen.Affected = await FindAffectedAsync();
         if (seen.HasPath) await CompareAsync(operation, localId);
         else (seen.Ending, seen.Difference) = (Ending.Unknown, "the path of what it has made is not known");
     }
+
+    // The read has the meta-id in its id's field, so a field with the local number is another one.
+    private static bool HasUnclearId(ReplicantRecord record, string localId, JsonObject? read) =>
+        record.LocalIds.Values.Any(static id => ReplicaAddress.Parse(id).Kind == AddressKind.Elsewhere)
+        || (localId != record.Key.MetaId && (read ?? []).Any(member => JsonTree.TextOf(member.Value) == localId
+            && FieldOwnership.Of(member.Key, default).IsAny(FieldOwner.RunningNumber)));
 
     private async Task CompareAsync(DecodedOperation operation, string localId)
     {
@@ -110,6 +124,15 @@ internal sealed class WriteObserver(WriteParts parts, WriteContext write, Observ
             : others.Exists(static site => site.Condition is ReplicaCondition.Unknown or ReplicaCondition.Refused) ? Ending.Unknown
             : Ending.Different;
         seen.Difference = string.Join("; ", others.Select(Describe));
+
+        if (seen.Ending == Ending.Equal && operation.Match.Kind == PathKind.Action) seen.Difference = "the item, not what is below it";
+
+        // Its bytes may have each site's own id, so the comparison has left them out.
+        if (seen.Ending == Ending.Equal && own.Content is { IsJson: false } && !write.Shape.Resource.IsVerbatim
+            && !AdoptedRecord.IsNamedByClients(write.Shape.Resource, operation.Replicant.MetaId))
+        {
+            (seen.Ending, seen.Difference) = (Ending.Unknown, "each site has it, but its read is no JSON object");
+        }
     }
 
     private static string Describe(ReplicaObservation site) => site.Condition switch

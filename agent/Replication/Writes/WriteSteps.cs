@@ -64,9 +64,11 @@ internal sealed class WriteSteps(WriteParts parts, VerbatimParts verbatim, Func<
 
     public IWriteStep ChangeOnly => parts.ChangeOnly;
 
+    public OtherTenantsResource OtherTenantsResource => new(Context.Site, Instance.Tenants);
+
     public OtherUsersResource OtherUsersResource => new(Context, Index, Instance);
 
-    public ResolveSites ResolveSites => new(Site, Index, Groups, parts.Deletions, parts.Policies, OperationCapture);
+    public ResolveSites ResolveSites => new(Site, Index, Groups, parts.Deletions, parts.Policies, OperationCapture, Instance.Tenants);
 
     public RequireUserName RequireUserName => new(Instance.Naming, Instance.NamingSites);
 
@@ -153,6 +155,10 @@ internal sealed class WriteSteps(WriteParts parts, VerbatimParts verbatim, Func<
     public WarnOfRuns WarnOfRuns => new(Context, Index.Store.Runs, Instance.Reader);
 
     public WarnOfContainer WarnOfContainer => new(Index);
+
+    public WarnOfOtherTenant WarnOfOtherTenant => new(Context.Site, Instance.Tenants);
+
+    public static WarnOfOpenTask WarnOfOpenTask => new();
 
     public ExamineUnnamed ExamineUnnamed => new(parts.Passing);
 

@@ -22,7 +22,7 @@ public sealed class GiteaLoginTests(GiteaServers servers) : IAsyncLifetime
     public async Task A_token_of_one_site_works_at_both()
     {
         var (token, standIn) = (await SignUpAsync(1), await SignUpAsync(2));
-        var readOnly = await TokenAsync(1, "read", "read:user", "read:repository");
+        var readOnly = await TokenAsync(1, _user, "read", "read:user", "read:repository");
         Refused(await CreateAsync("early", "&", token), 422, "set CHEOPS_USERS at Site2");
         Refused(await Client.SendAsync(HttpMethod.Post, _sites.Agent(1), "/api/v1/user/repos", "Site1 & Site2", """{"name": "early"}""",
             [Basic(1)]), 403, "Site2 needs a line for the user in CHEOPS_USERS");
@@ -61,6 +61,33 @@ public sealed class GiteaLoginTests(GiteaServers servers) : IAsyncLifetime
         foreach (var site in _sites.Mesh.Sites) Assert.False(UsersFile.IsInClearAt(site, token) || UsersFile.IsInClearAt(site, standIn));
     }
 
+    [Fact]
+    public async Task A_line_with_the_token_of_another_account_makes_no_repository_for_that_one()
+    {
+        var (token, other) = (await SignUpAsync(1), _user + "x");
+        await SignUpAsync(2);
+        var ofOther = await SignUpAsync(2, other);
+        var reason = $"it would be made for '{other}' at Site2, not for '{_user}'";
+
+        // Without 'all' nothing is asked before the create.
+        await SetAsync($"Site1:{_user} Authorization: token {ofOther}", "lacks");
+        await CreateAsync("merged", "&~", token);
+        Assert.Equal(201, (await CreateAsync("late", "&", token)).Status);
+        await Poll.UntilAsync(
+            "Site2 has failed both", () => Task.FromResult(_sites.Mesh[2].Log.Split(reason).Length > 2), more: _sites.Mesh.Logs);
+
+        await SetAsync($"Site1:{_user} all Authorization: token {ofOther}", "[");
+        Refused(await CreateAsync("early", "&", token), 409, "it would be made for");
+        Assert.Equal(404, (await _sites.DirectAsync(1, "GET", $"/api/v1/repos/{_user}/early")).Status);
+        Assert.Empty((await _sites.DirectAsync(2, "GET", $"/api/v1/users/{other}/repos")).Json.EnumerateArray());
+
+        await SetAsync($"site1:{_user} all Authorization: token {ofOther}", "has no line");
+        await Poll.UntilAsync(
+            "Site2 warns of the name",
+            () => Task.FromResult(_sites.Mesh[2].Log.Contains("CHEOPS_USERS names site1", StringComparison.Ordinal)),
+            more: _sites.Mesh.Logs);
+    }
+
     private static void Refused(Answer response, int status, string text) => Assert.True(
         response.Status == status && response.Body.Contains(text, StringComparison.Ordinal), $"{response.Status} {response.Body}");
 
@@ -85,19 +112,20 @@ public sealed class GiteaLoginTests(GiteaServers servers) : IAsyncLifetime
             more: _sites.Mesh.Logs);
     }
 
-    private async Task<string> SignUpAsync(int site)
+    private async Task<string> SignUpAsync(int site, string? login = null)
     {
-        var user = new { username = _user, password = $"secret-of-{site}", email = $"{_user}@site.example", must_change_password = false };
+        login ??= _user;
+        var user = new { username = login, password = $"secret-of-{site}", email = $"{login}@site.example", must_change_password = false };
         Assert.Equal(201, (await _sites.DirectAsync(site, "POST", "/api/v1/admin/users", JsonSerializer.Serialize(user))).Status);
-        return await TokenAsync(site, "all", "all");
+        return await TokenAsync(site, login, "all", "all");
     }
 
-    private async Task<string> TokenAsync(int site, string name, params string[] scopes) => (await Client.PostAsync(
-        _sites.Direct(site), $"/api/v1/users/{_user}/tokens", JsonSerializer.Serialize(new { name, scopes }), null, Basic(site)))
+    private async Task<string> TokenAsync(int site, string login, string name, params string[] scopes) => (await Client.PostAsync(
+        _sites.Direct(site), $"/api/v1/users/{login}/tokens", JsonSerializer.Serialize(new { name, scopes }), null, Basic(site, login)))
         .Json.Text("sha1");
 
-    private (string, string) Basic(int site) =>
-        ("Authorization", "Basic " + Convert.ToBase64String(Encoding.UTF8.GetBytes($"{_user}:secret-of-{site}")));
+    private (string, string) Basic(int site, string? login = null) =>
+        ("Authorization", "Basic " + Convert.ToBase64String(Encoding.UTF8.GetBytes($"{login ?? _user}:secret-of-{site}")));
 
     private Task<Answer> CreateAsync(string name, string replication, string token) =>
         SendAsync(token, $"Site1 {replication} Site2", "POST", "/user/repos", new { name, @private = true });

@@ -2,6 +2,7 @@ using System.Text;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Profiles.Observed;
+using Cheops.Agent.Translation.Changes;
 
 namespace Cheops.Tests.Unit.Profiles;
 
@@ -82,6 +83,64 @@ public class ObservedServiceTests
         Assert.Empty(observed.Members);
         Assert.Contains(observed.Notes, note => note.StartsWith("POST /indexes: no read shows", StringComparison.Ordinal));
         Assert.Contains(observed.Notes, note => note.Contains("/PATH/{taskUid}", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void Blanks_of_a_client_are_no_users_values_and_an_id_is_no_sites_own()
+    {
+        var create = See("POST", "/db", "{'v':1,'w':2,'Index':0}", "/db/a", "{'_id':'a','v':1,'w':2,'Index':7}");
+        create.Others = [new(200, Json("{'_id':'b','v':1,'w':3,'Index':9}"))];
+        Assert.Equal(["Index"], Profile().Resources["db"].SiteSpecific.Select(static field => field.Text));
+    }
+
+    [Fact]
+    public void A_PUT_of_one_resource_to_a_list_is_a_create_whose_item_the_next_run_shows()
+    {
+        const string Job = "{'Job':{'ID':'web'}}";
+        var refused = See("PUT", "/v1/jobs", Job, read: "[]");
+        refused.IsRefused = true;
+        var jobs = Profile().Resources["jobs"];
+        Assert.Equal(("/v1/jobs", true), (jobs.Collection.Text, jobs.IsCreatedByPut));
+
+        _requests.Clear();
+        var create = See("PUT", "/v1/jobs", Job, "/v1/jobs");
+        (create.Kind, create.HasPath, create.Response) = (jobs, false, Json("{'EvalID':'e'}"));
+        See("GET", "/v1/job/web");
+        Assert.Equal(
+            Encoding.UTF8.GetString(Json("{'item':'/v1/job/{id}','id':'Job.ID','idChosenBy':'client','write':{'field':'Job'}}")),
+            new ObservedService(_requests).Members["resources"]!["jobs"]!.ToJsonString());
+    }
+
+    [Fact]
+    public void An_id_that_need_not_end_the_path_is_not_named_and_a_meta_id_shows_an_item_anywhere()
+    {
+        const string MetaId = "7219359927469429";
+        See("POST", "/api/orgs", "{'username':'shop'}", "/api/orgs/1929220131120248", "{'id':1929220131120248}").HasUnclearId = true;
+        var team = See("POST", "/api/orgs/shop/teams", "{}", "/api/orgs/shop/teams");
+        (team.HasPath, team.Response, team.MetaId, team.LocalId) = (false, Json("{'id':4}"), MetaId, "4");
+        See("PATCH", $"/api/teams/{MetaId}").IsRefused = true;
+        var profile = Profile();
+        Assert.Null(profile.Resources["orgs"].Id);
+        Assert.Equal("/api/teams/{id}", profile.Paths.Match("/api/orgs/other/teams"u8).Resource!.Item.Text);
+    }
+
+    [Fact]
+    public void A_read_in_a_list_gets_a_line_and_a_deletion_that_keeps_its_item_a_question()
+    {
+        See("POST", "/v1/query", "{'Name':'q'}", "/v1/query/a", "[{'ID':'a','Name':'q'}]");
+        See("DELETE", "/v1/query/a", item: "/v1/query/a", read: "[{'ID':'a','Name':'q'}]");
+        Assert.Equal(Json("{'ID':'a'}"), Profile().Resources["query"].View!.Of(Json("[{'ID':'a'}]")));
+        Assert.Contains(new ObservedService(_requests).Notes, note => note.Contains("after its DELETE", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void An_id_that_its_client_chooses_reaches_other_sites_although_it_is_listed_as_a_sites_own()
+    {
+        var kind = ProfileReaderTests.Read("""
+            { "profile": "app", "services": { "app": { "resources": {
+              "db": { "collection": "/db", "id": "_id", "idChosenBy": "client", "siteSpecific": ["_id", "seen"] } } } } }
+            """).Services["app"].Resources["db"];
+        Assert.Equal(["seen"], RequestBodies.AsChosen(kind, withPreferred: false).SiteSpecific.Select(static field => field.Text));
     }
 
     private static byte[] Json(string text) => Encoding.UTF8.GetBytes(text.Replace('\'', '"'));

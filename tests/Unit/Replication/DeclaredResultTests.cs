@@ -50,6 +50,20 @@ public class DeclaredResultTests
     }
 
     [Theory]
+    [InlineData(200, false)]
+    [InlineData(403, true)]
+    public async Task A_task_that_its_user_may_not_read_gets_a_warning(int status, bool isWarned)
+    {
+        await using var pair = await StartAsync(WithTask, Respond, Respond);
+        var response = await pair.AskAsync("PUT", "/items/tea", Both + Json, "{}");
+        Assert.Equal((202, isWarned), (StatusOf(response), response.Head.Contains("its task may still fail", StringComparison.Ordinal)));
+
+        string Respond(Asked asked) => IsPut(asked) ? Answer(202, """{"task":7}""")
+            : asked.FirstLine.StartsWith("GET /tasks/7 ", StringComparison.Ordinal) ? Answer(status, """{"state":"done"}""")
+            : Answer(404, "{}");
+    }
+
+    [Theory]
     [InlineData("kept", true)]
     [InlineData("any", false)]
     public async Task Creates_that_enter_at_two_sites_keep_one_order(string order, bool isOneOrder)

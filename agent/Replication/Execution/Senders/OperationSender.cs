@@ -45,10 +45,15 @@ internal sealed class OperationSender(LocalInstance instance, RequestBuilder req
         {
             var read = await replicas.ReadTargetAsync(operation, cancellation);
 
-            // A refusal of the user counts as the operation's. Waiting for it to pass would hold up every later change for ever.
-            if (read.Response is { Status: 403 }) return read;
-            if (read.Response is not { Status: 200 or 404 })
-                return new ServiceReply(ReplyKind.Unreachable, null, $"what is to be replaced cannot be read: {read.Describe()}");
+            // A path without a GET has nothing to keep. Any other refusal counts as the operation's: waiting for it to pass would hold up
+            // every later change for ever.
+            if (read.Response is not { Status: 200 or 404 or 405 or 501 })
+            {
+                return read.Response is { } refusal && ServiceStatus.IsRefusal(refusal.Status)
+                    ? read
+                    : new ServiceReply(ReplyKind.Unreachable, null, $"what is to be replaced cannot be read: {read.Describe()}");
+            }
+
             if (read.Response.Status == 200) replica = read.Response.Body;
             job = WithRevisions(job, read.Response);
         }

@@ -15,7 +15,7 @@ using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Instance.Reading;
 
-/// <summary>This site has another resource than the operation's origin under a number that the operation names, or none.</summary>
+/// <summary>This site has another resource than the operation's origin where the operation refers to one, or none.</summary>
 /// <param name="Status">409 for another resource, 422 for none.</param>
 /// <param name="Reason">For a person.</param>
 internal sealed record ReferenceMismatch(int Status, string Reason)

@@ -24,6 +24,9 @@ internal sealed class DeclaredResults(TimeProvider time)
     // The field that stands for the whole body.
     private const string Whole = "$";
 
+    /// <summary>Whether a response is of a change whose task was not seen to end.</summary>
+    public static bool HasOpenTask(BufferedResponse? response) => response is { Status: 202, AsSent: not null };
+
     /// <summary>Whether a kind's profile says anything of its responses.</summary>
     public static bool Apply(ResourceProfile? kind) => kind is { RefusedIf.IsEmpty: false } or { Task: not null };
 

@@ -232,7 +232,7 @@ internal sealed class InstanceClient(
     {
         ServiceReply reply;
         var (request, body) = await build(caller);
-        request = PutByPost.Fit(operation, request);
+        request = ServiceMethods.Fit(operation, request);
 
         // A change is executed whatever the size of its response, so that response must never count as lost.
         if (request.Method != "GET")

@@ -10,6 +10,8 @@ using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Agent.Translation.Resources;
+using Cheops.Proto.Problems;
 
 namespace Cheops.Agent.Replication.Writes.Admit;
 
@@ -29,6 +31,15 @@ internal sealed class WriteVerdict(
 
     /// <inheritdoc/>
     public bool NeedsEffect { get; private set; }
+
+    /// <inheritdoc/>
+    public Problem? WhyNoItem(Original original) =>
+        write is { Operation: { Method: "PUT" } put, Shape.Resource.Collection.IsConvention: true }
+        && PathCandidates.AddsToList(put.Body.Span, original.Read!.Reply.Response!.Body.Span, put.Replicant.MetaId)
+            ? ReplicationProblems.NotReplicable(
+                $"PUT {put.Path} sends one resource, and a read there shows a list. Nothing was changed. If such a request creates a "
+                + $"resource, a profile needs \"collection\": \"{put.Path}\", \"createdBy\": \"PUT\"")
+            : null;
 
     /// <inheritdoc/>
     public async Task<bool> AskAsync(Original original, ImmutableArray<string> tied, bool canAsk)

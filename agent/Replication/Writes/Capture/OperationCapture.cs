@@ -20,6 +20,7 @@ using Cheops.Proto;
 using Cheops.Proto.Http;
 using Cheops.Proto.Operations;
 using Cheops.Store.Contents;
+using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Agent.Replication.Writes.Capture;
 
@@ -144,7 +145,9 @@ internal sealed class OperationCapture(ReplicationContext context, SealedCredent
         : null;
 
     private static string MethodOf(in PlannedRequest request) =>
-        RequestShape.IsPutByPost(request) ? "PUT" : Encoding.ASCII.GetString(request.Exchange.Request.MethodBytes);
+        RequestShape.IsPutByPost(request) ? "PUT"
+        : request.Exchange.Request.Method == HttpMethod.Post ? "POST"
+        : Encoding.ASCII.GetString(request.Exchange.Request.MethodBytes);
 
     private static ReadOnlyMemory<byte> HeadersOf(PlannedRequest request)
     {

@@ -88,8 +88,7 @@ internal sealed class ResolveItemPath(ReplicationContext context, LocalInstance 
         var body = operation.Body;
         if (source.Read.Length > 0)
         {
-            var query = operation.Target.Split('?', 2) is [_, var sent] ? (source.Read.Contains('?') ? '&' : '?') + sent : "";
-            var reply = await instance.Reader.GetAsync(operation, source.Read + query, ReadOptions.WithHeaders, context.Closing);
+            var reply = await instance.Variables.ReadAsync(operation, source, ReadOptions.None, context.Closing);
             if (reply.Response is not { } response)
                 return ("", CallProblems.NotConnected(context.Site, operation.Replicant.Service, new IOException(reply.Detail)));
 

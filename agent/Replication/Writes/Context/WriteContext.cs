@@ -25,6 +25,9 @@ internal enum SiteSource
     /// <summary>Not known before the body is read: a create without a scope.</summary>
     Unresolved,
 
+    /// <summary>The replicant that has the name in the create's body.</summary>
+    Replaced,
+
     /// <summary>The replicant of which the new resource is a part.</summary>
     Owner,
 

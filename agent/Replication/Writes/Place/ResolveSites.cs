@@ -1,6 +1,7 @@
 using System.Text;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance.Reading;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Capture;
 using Cheops.Agent.Replication.Writes.Context;
@@ -11,12 +12,17 @@ using Cheops.Proto.Scopes;
 namespace Cheops.Agent.Replication.Writes.Place;
 
 /// <summary>
-/// Finds the sites of a create without a scope: those of the replicant that it is a part of, else those of a replicant of its name that
-/// was deleted a moment ago, else those of the default scope. Without any, the create concerns this site alone.
+/// Finds the sites of a create without a scope: those of the replicant that it replaces or is a part of, else those of a replicant of its
+/// name that was deleted a moment ago, else those of the default scope. Without any, the create concerns this site alone.
 /// </summary>
 internal sealed class ResolveSites(
-    string site, ResourceIndex index, GroupRegistry groups, RecentDeletions deletions, OperatorPolicies policies, OperationCapture capture)
-    : IWriteStep
+    string site,
+    ResourceIndex index,
+    GroupRegistry groups,
+    RecentDeletions deletions,
+    OperatorPolicies policies,
+    OperationCapture capture,
+    TenantLook tenants) : IWriteStep
 {
     public bool AppliesTo(WriteContext write) => write.Source == SiteSource.Unresolved;
 
@@ -24,7 +30,11 @@ internal sealed class ResolveSites(
     {
         var key = write.Operation.Replicant;
         write.NameAddress = deletions.NameAddressOfCreate(write);
-        if (OwnerOf(write) is { } owner)
+        if (await ReplacedByAsync(write) is { } replaced)
+        {
+            write.Place(SiteSource.Replaced, groups.SitesOf(replaced.Group), policies.Of((ReplicationOperator)replaced.Operator), site);
+        }
+        else if (OwnerOf(write) is { } owner)
         {
             write.PlaceWith(owner, groups.SitesOf(owner.Group), policies.Of((ReplicationOperator)owner.Operator), site);
         }
@@ -50,6 +60,14 @@ internal sealed class ResolveSites(
         await capture.ReissueAsync(write, write.Sites);
         return null;
     }
+
+    // A service that creates by a PUT to the collection changes its resources in the same way.
+    private async ValueTask<ReplicantRecord?> ReplacedByAsync(WriteContext write) =>
+        write is { Shape.Resource.IsCreatedByPut: true, Operation.Replicant: { MetaId.Length: > 0 } key }
+        && index.Find(key) is { IsTerminating: false } record && record.LocalIds.TryGetValue(site, out var localId)
+        && await tenants.FindOtherAsync(write.Operation, key.ItemPath(localId)) is null
+            ? record
+            : null;
 
     // The captured body has meta-ids.
     private ReplicantRecord? OwnerOf(WriteContext write) => RequestReferences.Of(write.Request.Profile, write.Operation).Wholes()

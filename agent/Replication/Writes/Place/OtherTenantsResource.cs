@@ -1,0 +1,30 @@
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance.Reading;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Writes.Context;
+
+namespace Cheops.Agent.Replication.Writes.Place;
+
+/// <summary>
+/// Keeps a write from other sites when a parameter or a header makes its path that of another tenant's resource. Those sites may have their
+/// own resource of that name in that tenant.
+/// </summary>
+internal sealed class OtherTenantsResource(string site, TenantLook tenants) : IWriteStep
+{
+    public bool AppliesTo(WriteContext write) =>
+        write.Source is SiteSource.Plan or SiteSource.Only && !write.Shape.Resource.HasNoItems
+        && write.Operation.Replicant.MetaId.Length > 0 && (write.Replicant is not null || !write.IsDeletion);
+
+    public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
+    {
+        var key = write.Replicant?.Key ?? write.Operation.Replicant;
+        var path = key.ItemPath(write.Replicant?.LocalIds.GetValueOrDefault(site) ?? key.MetaId);
+        if (await tenants.FindOtherAsync(write.Operation, path) is not { } marks) return null;
+
+        var reason = $"with {marks}, {key.DisplayPath()} is another tenant's resource, and only those of the default tenant are replicated";
+        if (write.NamesSites || write.Request.Exchange.Origin.Link is not null)
+            return ReplicationProblems.NotReplicable($"{reason}. Nothing was changed. Send the request at each site, without a scope");
+        write.Warn($"executed at {site} alone: {reason}");
+        return new WriteOutcome.RunLocally(write.Replicant);
+    }
+}

@@ -1,0 +1,26 @@
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance.Reading;
+using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Writes.Report;
+
+/// <summary>Tells the client that its new resource is in another tenant, which no read could show before it existed.</summary>
+internal sealed class WarnOfOtherTenant(string site, TenantLook tenants) : IWriteStep
+{
+    public bool AppliesTo(WriteContext write) =>
+        write is { IsAccepted: true, Operation.Kind: OperationKind.Create, Progress.Key.MetaId.Length: > 0 };
+
+    public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
+    {
+        var key = write.Progress.Key;
+        var localId = write.Progress.ResultAt(site)?.LocalId is { Length: > 0 } made ? made : key.MetaId;
+        if (await tenants.FindOtherAsync(write.Operation, key.ItemPath(localId)) is { } marks)
+        {
+            write.Warn($"{ReplicaWarnings.NameOf(key)}: made, but later changes are not replicated: with {marks} it is in another tenant "
+                + "than the default one");
+        }
+
+        return null;
+    }
+}

@@ -1,0 +1,132 @@
+using System.Text.Json.Nodes;
+using Cheops.Tests.Unit.Collaboration;
+using static Cheops.Tests.Unit.Replication.PairOfSites;
+
+namespace Cheops.Tests.Unit.Replication;
+
+/// <summary>A service whose tenants have the same paths, and that creates by a PUT to the collection.</summary>
+[InSimulatedTime]
+public class TenantTests
+{
+    private const string Jobs = """
+        "jobs": { "collection": "/jobs", "item": "/job/{id}", "id": "name", "idChosenBy": "client", "createdBy": "PUT",
+          "siteSpecific": ["reads"] },
+        "allJobs": { "collection": "/all", "listsOf": "jobs" }
+        """;
+
+    private readonly JobService _first = new();
+    private readonly JobService _second = new();
+
+    [Theory]
+    [InlineData("?namespace=prod", "")]
+    [InlineData("", "X-Job-Namespace: prod\r\n")]
+    public async Task A_change_in_another_tenant_leaves_the_resources_of_other_sites_alone(string query, string header)
+    {
+        await using var pair = await StartWithJobAsync();
+        (_first.Counts["prod/web"], _second.Counts["prod/web"]) = (1, 8);
+        var unscoped = await pair.AskAsync("PUT", $"/job/web{query}", header + Json, Job(2));
+        Assert.Contains("executed at Site1 alone", unscoped.Field("Warning"), StringComparison.Ordinal);
+        Assert.Equal(422, StatusOf(await pair.AskAsync("PUT", $"/job/web{query}", header + Both + Json, Job(3))));
+        Assert.Equal(200, StatusOf(await pair.AskAsync("PUT", $"/jobs{query}", header + Json, Job(4))));
+        await HaveAsync(pair, "default/web=1 prod/web=4", "default/web=1 prod/web=8");
+        Assert.Equal(200, StatusOf(await pair.AskAsync("DELETE", $"/job/web{query}", header)));
+        await HaveAsync(pair, "default/web=1", "default/web=1 prod/web=8");
+    }
+
+    [Fact]
+    public async Task The_default_tenant_may_be_named_although_no_two_reads_are_equal()
+    {
+        await using var pair = await StartWithJobAsync();
+        Assert.Null((await pair.AskAsync("PUT", "/job/web?namespace=default", Json, Job(2))).Field("Warning"));
+        await HaveAsync(pair, "default/web=2", "default/web=2");
+    }
+
+    [Fact]
+    public async Task A_create_in_another_tenant_says_that_it_stays_no_replicant()
+    {
+        await using var pair = await StartAsync(Jobs, _first.Respond, _second.Respond);
+        var response = await pair.AskAsync("PUT", "/jobs?namespace=prod", Both + Json, Job(1));
+        Assert.Contains("later changes are not replicated: with ?namespace", response.Head, StringComparison.Ordinal);
+        await HaveAsync(pair, "prod/web=1", "prod/web=1");
+    }
+
+    [Fact]
+    public async Task A_PUT_to_the_collection_without_a_scope_changes_a_replicant_and_creates_here()
+    {
+        await using var pair = await StartWithJobAsync();
+        await pair.AskAsync("PUT", "/jobs", Json, Job(5));
+        await pair.AskAsync("PUT", "/jobs", Json, Job(1, "own"));
+        await HaveAsync(pair, "default/own=1 default/web=5", "default/web=5");
+        var listed = JsonNode.Parse((await pair.AskAsync("GET", "/all", Both)).Content)!.AsArray();
+        Assert.Equal(["own", "web"], listed.Select(static job => $"{job!["name"]}").Order());
+    }
+
+    [Fact]
+    public async Task Without_a_profile_the_list_of_jobs_becomes_no_replicant()
+    {
+        await using var pair = await StartAsync(null, _first.Respond, _second.Respond);
+        var response = await pair.AskAsync("PUT", "/v1/jobs", Both + Json, Job(1));
+        Assert.Equal(422, StatusOf(response));
+        Assert.Contains("createdBy", response.Content, StringComparison.Ordinal);
+        await HaveAsync(pair, "", "");
+    }
+
+    [Fact]
+    public async Task A_PUT_whose_path_has_no_GET_holds_up_no_later_change()
+    {
+        await using var pair = await StartWithJobAsync();
+        await pair.AskAsync("PUT", "/job/web/plan", Json, Job(9));
+        await pair.AskAsync("PUT", "/job/web", Json, Job(2));
+        await HaveAsync(pair, "default/web=2", "default/web=2");
+    }
+
+    private static string Job(int count, string name = "web") => $$"""{"name":"{{name}}","count":{{count}}}""";
+
+    private async Task<PairOfSites> StartWithJobAsync()
+    {
+        var pair = await StartAsync(Jobs, _first.Respond, _second.Respond);
+        Assert.Equal(200, StatusOf(await pair.AskAsync("PUT", "/jobs", Both + Json, Job(1))));
+        await HaveAsync(pair, "default/web=1", "default/web=1");
+        return pair;
+    }
+
+    private async Task HaveAsync(PairOfSites pair, string first, string second)
+    {
+        await pair.Sites.PassAsync(2_000);
+        Assert.Equal((first, second), (_first.State, _second.State));
+    }
+
+    private sealed class JobService
+    {
+        private int _reads;
+
+        public SortedDictionary<string, int> Counts { get; } = new(StringComparer.Ordinal);
+
+        public string State => string.Join(' ', Counts.Select(static job => $"{job.Key}={job.Value}"));
+
+        public string Respond(Asked asked)
+        {
+            var (method, target) = (asked.FirstLine.Split(' ')[0], asked.FirstLine.Split(' ')[1].Split('?', '='));
+            var tenant = target is [_, "namespace", var named] ? named : asked.Field("X-Job-Namespace") ?? "default";
+            return (method, target[0].Replace("/v1", "", StringComparison.Ordinal).Split('/')) switch
+            {
+                ("GET", ["", "jobs" or "all"]) => Answer(200, $"[{string.Join(',', Counts.Keys.Select(Shown))}]"),
+                ("PUT", ["", "jobs"] or ["", "job", _]) => Put(tenant, JsonNode.Parse(asked.Content)!),
+                ("PUT", ["", "job", _, "plan"]) => Answer(200, "{}"),
+                (_, ["", "job", var name]) when !Counts.ContainsKey($"{tenant}/{name}") => Answer(404, "{}"),
+                ("GET", ["", "job", var name]) => Answer(200, Shown($"{tenant}/{name}")),
+                ("DELETE", ["", "job", var name]) when Counts.Remove($"{tenant}/{name}") => Answer(200, "{}"),
+                _ => Answer(405, "{}"),
+            };
+        }
+
+        private string Put(string tenant, JsonNode job)
+        {
+            Counts[$"{tenant}/{job["name"]}"] = (int)job["count"]!;
+            return Answer(200, "{}");
+        }
+
+        private string Shown(string key) =>
+            $$"""{"name":"{{key.Split('/')[1]}}","tenant":"{{key.Split('/')[0]}}","count":{{Counts[key]}},"reads":{{++_reads}}}""";
+    }
+}
