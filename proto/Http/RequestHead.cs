@@ -119,7 +119,7 @@ public sealed class RequestHead : MessageHead
         return method.SequenceEqual("CONNECT"u8) ? HttpRefusal.ConnectRefused : ParseTarget(rest[..versionSpace], space + 1);
     }
 
-    /// <summary>Makes <see cref="Method"/> POST, for a PUT that its service takes as one. The request is passed on as it was sent.</summary>
+    /// <summary>Makes <see cref="Method"/> POST, for a PUT that its service takes as one. It is passed on as it was sent.</summary>
     public void CountAsPost() => Method = HttpMethod.Post;
 
     private static HttpMethod ResolveMethod(ReadOnlySpan<byte> method)

@@ -4,7 +4,7 @@ using Cheops.Store;
 
 namespace Cheops.Agent.Cli.Core;
 
-/// <summary>Changes a file that a person keeps: whole or not at all, and with its owner and mode, also when another user changes it.</summary>
+/// <summary>Changes a file that a person keeps: whole or not at all. It keeps its owner and mode, whoever changes it.</summary>
 internal static class KeptFile
 {
     /// <summary>The full path of a file, or of what it links to.</summary>

@@ -69,7 +69,7 @@ internal sealed class Observation
     /// <summary>Whether <see cref="Item"/> is known to be the path of what the write has made or changed.</summary>
     public bool HasPath { get; set; }
 
-    /// <summary>Whether the item's path may end in another field than its id: some site shows that, or two fields have that value.</summary>
+    /// <summary>Whether the item's path may end in another field than its id: a site shows that, or two fields have the value.</summary>
     public bool HasUnclearId { get; set; }
 
     /// <summary>The id by which clients know the item; empty for none.</summary>
@@ -77,6 +77,9 @@ internal sealed class Observation
 
     /// <summary>The item's id at this site; empty for none.</summary>
     public string LocalId { get; set; } = "";
+
+    /// <summary>Whether an action has made a resource below its item, with an id that the service has chosen.</summary>
+    public bool HasMadePart { get; set; }
 
     public bool IsCreate { get; set; }
 

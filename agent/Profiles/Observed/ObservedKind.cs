@@ -27,6 +27,7 @@ internal sealed class ObservedKind
         _view = _known?.View ?? found;
         if (_known is null) AddPaths(item);
         if (_known is null) NoteKeptByDeletion();
+        if (_known?.RenamedBy is null) NoteRenaming();
         if (found is not null) AddView(found);
         else if (_view is null && writes.Exists(ObservedForm.IsReadInList)) Members["read"] = new JsonObject();
         if (_known is not { Revision: not null } and not { Traits.HasVersionInBody: true }) AddRevision();
@@ -70,6 +71,12 @@ internal sealed class ObservedKind
             return;
         Notes.Add($"{Name}: a read still shows it after its DELETE, which ends its replication. If it can be changed again afterwards, "
             + "add \"operations\": {\"stop\": {\"method\": \"DELETE\", \"keeps\": true}}");
+    }
+
+    private void NoteRenaming()
+    {
+        if (_writes.Exists(static write => write is { Method: "PATCH" or "PUT", Before.Status: 200, Here.Status: 404 }))
+            Notes.Add($"{Name}: after a change it is gone from its path. If a field of the request moves it, name that in \"renamedBy\"");
     }
 
     private void AddCreates()

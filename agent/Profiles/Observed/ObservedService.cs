@@ -25,6 +25,7 @@ internal sealed class ObservedService
         foreach (var write in requests.Where(IsUnexplained)) AddUnfound(write);
         foreach (var write in requests.Where(MayCreateByPut)) AddCreateByPut(write);
         foreach (var creates in requests.Where(IsUnplaced).GroupBy(static create => create.Kind!.Name)) AddItemOfKnown(creates);
+        foreach (var write in requests.Where(static one => one is { HasMadePart: true, Kind: not null })) AddPart(write);
         RemoveActions();
         foreach (var request in requests)
         {
@@ -160,6 +161,15 @@ internal sealed class ObservedService
         if ((found is null && write.Here.Status == 405) || AddCollection(write.Path) is not { } name) return;
         _resources[name]!["createdBy"] = "PUT";
         if (found is not null) AddFound(name, write, found.Value);
+    }
+
+    private void AddPart(Observation write)
+    {
+        var item = write.Kind!.Item.Text.TrimEnd('/').Replace("{id}", "{parent}", StringComparison.Ordinal);
+        var below = ObservedPaths.SegmentsOf(_paths.TemplateOf(write.Path)).Skip(ObservedPaths.SegmentsOf(item).Length);
+        var template = $"{item}/{string.Join('/', below)}{(write.Path.EndsWith('/') ? "/" : "")}";
+        if (Find(template) is null && PathTemplate.Parse(template, out _) is not null)
+            _resources[NameOf(template)] = new JsonObject { ["collection"] = template, ["belongsTo"] = "parent" };
     }
 
     private static bool IsUnplaced(Observation write) => write is { IsCreate: true, HasPath: false, Kind.Id: null };

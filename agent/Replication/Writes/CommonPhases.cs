@@ -123,6 +123,7 @@ internal static class CommonPhases
             steps.WarnOfRuns,
             steps.WarnOfContainer,
             steps.WarnOfOtherTenant,
+            steps.WarnOfUndescribedPart,
             WriteSteps.WarnOfOpenTask,
             steps.WarnOfFinding,
             steps.LookBesideWrite,

@@ -75,6 +75,9 @@ internal sealed class WriteObserver(WriteParts parts, WriteContext write, Observ
         if (write.Shape.Resource.HasNoItems) (seen.Ending, seen.Difference) = (Ending.Unknown, NoItems);
         else await ObserveItemAsync(operation);
 
+        seen.HasMadePart = UndescribedParts.IdOf(operation, response, seen.LocalId) is not null;
+        if (seen.HasMadePart) (seen.Ending, seen.Difference) = (Ending.Unknown, "it has made a resource of no kind below the item");
+
         // A site that has left a request out may have what it names under an id of its own, which no comparison finds.
         if (seen.Ending == Ending.Equal && lacking.Length > 0)
             (seen.Ending, seen.Difference) = (Ending.Different, $"it is not applied at {lacking}");

@@ -64,7 +64,7 @@ internal sealed class WriteSteps(WriteParts parts, VerbatimParts verbatim, Func<
 
     public IWriteStep ChangeOnly => parts.ChangeOnly;
 
-    public OtherTenantsResource OtherTenantsResource => new(Context.Site, Instance.Tenants);
+    public OtherTenantsResource OtherTenantsResource => new(Site, Instance.Tenants);
 
     public OtherUsersResource OtherUsersResource => new(Context, Index, Instance);
 
@@ -156,7 +156,9 @@ internal sealed class WriteSteps(WriteParts parts, VerbatimParts verbatim, Func<
 
     public WarnOfContainer WarnOfContainer => new(Index);
 
-    public WarnOfOtherTenant WarnOfOtherTenant => new(Context.Site, Instance.Tenants);
+    public WarnOfOtherTenant WarnOfOtherTenant => new(Site, Instance.Tenants);
+
+    public WarnOfUndescribedPart WarnOfUndescribedPart => new(Site);
 
     public static WarnOfOpenTask WarnOfOpenTask => new();
 

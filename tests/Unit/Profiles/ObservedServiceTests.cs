@@ -143,6 +143,20 @@ public class ObservedServiceTests
         Assert.Equal(["seen"], RequestBodies.AsChosen(kind, withPreferred: false).SiteSpecific.Select(static field => field.Text));
     }
 
+    [Fact]
+    public void An_action_that_makes_a_resource_gets_a_kind_and_a_change_that_moves_one_a_question()
+    {
+        See("PUT", "/v1/repos/r", "{'a':1}", "/v1/repos/r", "{'name':'r','a':1}");
+        See("PATCH", "/v1/repos/r", "{'name':'s'}", "/v1/repos/r");
+        Assert.Contains(new ObservedService(_requests).Notes, note => note.Contains("renamedBy", StringComparison.Ordinal));
+
+        var repos = Profile().Resources["repos"];
+        _requests.Clear();
+        var label = See("POST", "/v1/repos/r/labels", "{}", "/v1/repos/r", "{'name':'r'}");
+        (label.Kind, label.HasMadePart) = (repos, true);
+        Assert.Equal("/v1/repos/{parent}/labels", $"{new ObservedService(_requests).Members["resources"]!["labels"]!["collection"]}");
+    }
+
     private static byte[] Json(string text) => Encoding.UTF8.GetBytes(text.Replace('\'', '"'));
 
     private Observation See(string method, string target, string sent = "", string item = "", string? read = null)

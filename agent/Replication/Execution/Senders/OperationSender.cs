@@ -37,6 +37,15 @@ internal sealed class OperationSender(LocalInstance instance, RequestBuilder req
         return new(ReplyKind.Responded, new BufferedResponse(422, default, Encoding.UTF8.GetBytes(reason)), "");
     }
 
+    // A path without a GET has nothing to keep. Any other refusal counts as the operation's: waiting for it to pass would hold up every
+    // later change for ever.
+    private static ServiceReply? WhyNotReplaced(ServiceReply read) => read.Response?.Status switch
+    {
+        200 or 404 or 405 or 501 => null,
+        { } status when ServiceStatus.IsRefusal(status) => read,
+        _ => new ServiceReply(ReplyKind.Unreachable, null, $"what is to be replaced cannot be read: {read.Describe()}"),
+    };
+
     private async Task<ServiceReply> SendFittedAsync(ExecutionJob job, IExecutionContext execution, CancellationToken cancellation)
     {
         var operation = job.Operation;
@@ -44,17 +53,8 @@ internal sealed class OperationSender(LocalInstance instance, RequestBuilder req
         if (!job.Decides && RequestBuilder.NeedsReplica(operation))
         {
             var read = await replicas.ReadTargetAsync(operation, cancellation);
-
-            // A path without a GET has nothing to keep. Any other refusal counts as the operation's: waiting for it to pass would hold up
-            // every later change for ever.
-            if (read.Response is not { Status: 200 or 404 or 405 or 501 })
-            {
-                return read.Response is { } refusal && ServiceStatus.IsRefusal(refusal.Status)
-                    ? read
-                    : new ServiceReply(ReplyKind.Unreachable, null, $"what is to be replaced cannot be read: {read.Describe()}");
-            }
-
-            if (read.Response.Status == 200) replica = read.Response.Body;
+            if (WhyNotReplaced(read) is { } obstacle) return obstacle;
+            if (read.Response!.Status == 200) replica = read.Response.Body;
             job = WithRevisions(job, read.Response);
         }
         else if (job.IsTagDemanded || (!job.Decides && operation.NamedRevision() is not null))

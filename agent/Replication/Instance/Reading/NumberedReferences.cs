@@ -152,6 +152,10 @@ internal sealed class NumberedReferences(ReplicationContext context, ReplicaRead
         {
             foreach (var below in match.Resource!.IdsBelow.Where(below => below.Path == action[..last]))
                 Add(referents, operation, below.Service, below.Resource, action[(last + 1)..], below.Path);
+
+            // No kind translates this number. Only a deletion is compared, since any other change alters what it would be compared by.
+            if (referents.Count == 0 && operation.Method == "DELETE" && IdShape.IsCounted(action[(last + 1)..]))
+                referents.Add(new(new(service, path[..path.LastIndexOf('/')], action[(last + 1)..]), None, None));
         }
 
         // The last segment is the collection's name, or the id of the operation's own resource.

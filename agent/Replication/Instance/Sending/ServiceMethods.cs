@@ -16,7 +16,8 @@ internal static class ServiceMethods
             && !kind.Operations.Any(static declared => declared is { Method: "PUT", Action: "" })
             && MatchOf(operation, request).Kind == PathKind.Item => request with { Method = "POST" },
         "POST" when operation.Profile.Paths.Has(PathFeatures.Aliases)
-            && MatchOf(operation, request) is { Kind: PathKind.Collection, Resource.IsCreatedByPut: true } => request with { Method = "PUT" },
+            && MatchOf(operation, request) is { Kind: PathKind.Collection, Resource.IsCreatedByPut: true } =>
+            request with { Method = "PUT" },
         _ => request,
     };
 

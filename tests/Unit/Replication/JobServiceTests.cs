@@ -4,9 +4,9 @@ using static Cheops.Tests.Unit.Replication.PairOfSites;
 
 namespace Cheops.Tests.Unit.Replication;
 
-/// <summary>A service whose tenants have the same paths, and that creates by a PUT to the collection.</summary>
+/// <summary>A service like Nomad: its tenants have the same paths, it creates by a PUT to the collection, and it has odd actions.</summary>
 [InSimulatedTime]
-public class TenantTests
+public class JobServiceTests
 {
     private const string Jobs = """
         "jobs": { "collection": "/jobs", "item": "/job/{id}", "id": "name", "idChosenBy": "client", "createdBy": "PUT",
@@ -80,6 +80,28 @@ public class TenantTests
         await HaveAsync(pair, "default/web=2", "default/web=2");
     }
 
+    [Theory]
+    [InlineData("{}", true)]
+    [InlineData("""{"id":7}""", false)]
+    public async Task An_action_that_makes_a_resource_with_an_id_of_its_site_gets_a_warning(string body, bool isWarned)
+    {
+        await using var pair = await StartWithJobAsync();
+        var response = await pair.AskAsync("POST", "/job/web/notes", Json, body);
+        Assert.Equal((201, isWarned), (StatusOf(response), response.Head.Contains("each site has chosen", StringComparison.Ordinal)));
+    }
+
+    [Theory]
+    [InlineData("tea", 200)]
+    [InlineData("coffee", 409)]
+    public async Task A_deletion_by_a_number_below_the_item_reaches_no_other_resource(string atSecond, int status)
+    {
+        await using var pair = await StartWithJobAsync();
+        (_first.Note, _second.Note) = ("tea", atSecond);
+        Assert.Equal(status, StatusOf(await pair.AskAsync("DELETE", "/job/web/notes/7")));
+        await pair.Sites.PassAsync(2_000);
+        Assert.Equal(status == 200 ? (null, null) : ("tea", atSecond), (_first.Note, _second.Note));
+    }
+
     private static string Job(int count, string name = "web") => $$"""{"name":"{{name}}","count":{{count}}}""";
 
     private async Task<PairOfSites> StartWithJobAsync()
@@ -102,6 +124,8 @@ public class TenantTests
 
         public SortedDictionary<string, int> Counts { get; } = new(StringComparer.Ordinal);
 
+        public string? Note { get; set; }
+
         public string State => string.Join(' ', Counts.Select(static job => $"{job.Key}={job.Value}"));
 
         public string Respond(Asked asked)
@@ -113,6 +137,9 @@ public class TenantTests
                 ("GET", ["", "jobs" or "all"]) => Answer(200, $"[{string.Join(',', Counts.Keys.Select(Shown))}]"),
                 ("PUT", ["", "jobs"] or ["", "job", _]) => Put(tenant, JsonNode.Parse(asked.Content)!),
                 ("PUT", ["", "job", _, "plan"]) => Answer(200, "{}"),
+                ("POST", ["", "job", _, "notes"]) => Answer(201, """{"id":7}"""),
+                ("GET", ["", "job", _, "notes", "7"]) => Answer(Note is null ? 404 : 200, $$"""{"id":7,"text":"{{Note}}"}"""),
+                ("DELETE", ["", "job", _, "notes", "7"]) => DeleteNote(),
                 (_, ["", "job", var name]) when !Counts.ContainsKey($"{tenant}/{name}") => Answer(404, "{}"),
                 ("GET", ["", "job", var name]) => Answer(200, Shown($"{tenant}/{name}")),
                 ("DELETE", ["", "job", var name]) when Counts.Remove($"{tenant}/{name}") => Answer(200, "{}"),
@@ -123,6 +150,12 @@ public class TenantTests
         private string Put(string tenant, JsonNode job)
         {
             Counts[$"{tenant}/{job["name"]}"] = (int)job["count"]!;
+            return Answer(200, "{}");
+        }
+
+        private string DeleteNote()
+        {
+            Note = null;
             return Answer(200, "{}");
         }
 

@@ -1,0 +1,31 @@
+using System.Text;
+using Cheops.Agent.Interception;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Translation.Json;
+
+namespace Cheops.Agent.Replication.Model;
+
+/// <summary>
+/// Tells the actions that are creates of a kind which the profile lacks. Each site gives such a resource an id of its own, and no later
+/// request has that translated.
+/// </summary>
+internal static class UndescribedParts
+{
+    private static readonly FieldPath Id = FieldPath.Parse("id")!;
+
+    /// <summary>The id of what a POST below an item has made; null for any other request, and for a path that the profile names.</summary>
+    /// <param name="operation">The request.</param>
+    /// <param name="response">Its response at this site.</param>
+    /// <param name="itemId">The item's local id. Some actions respond with their item.</param>
+    public static string? IdOf(DecodedOperation operation, BufferedResponse? response, string? itemId)
+    {
+        if (operation is not { Method: "POST", Match: { Kind: PathKind.Action, Resource: { } kind } } || response is not { Status: 201 })
+            return null;
+        var action = Encoding.UTF8.GetString(operation.Match.Action).TrimEnd('/');
+        if (kind.Actions.ContainsKey(action) || kind.Operations.Any(named => named.Action == action)) return null;
+
+        // An id that the client has sent is the same at all sites.
+        var id = JsonFields.Read(Id, response.Body.Span);
+        return id is null or "" or "null" || id == itemId || id == JsonFields.Read(Id, operation.Body.Span) ? null : id;
+    }
+}

@@ -1,0 +1,20 @@
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Writes.Context;
+
+namespace Cheops.Agent.Replication.Writes.Report;
+
+/// <summary>Tells the client that the id in its response holds at this site alone (<see cref="UndescribedParts"/>).</summary>
+internal sealed class WarnOfUndescribedPart(string site) : IWriteStep
+{
+    public bool AppliesTo(WriteContext write) => write is { IsAccepted: true, Sites.Length: > 1 };
+
+    public ValueTask<WriteOutcome?> RunAsync(WriteContext write)
+    {
+        var itemId = write.Replicant?.AddressAt(site)?.Id;
+        if (UndescribedParts.IdOf(write.Operation, write.Result.Submission.Response, itemId) is null) return default;
+        write.Warn($"{ReplicaWarnings.NameOf(write.Progress.Key)}: each site has chosen the id of what this has made below it, so a change "
+            + "by that id may reach another resource at other sites. The profile needs a kind with this path as its 'collection'");
+        return default;
+    }
+}
