@@ -154,7 +154,7 @@ internal sealed class NumberedReferences(ReplicationContext context, ReplicaRead
                 Add(referents, operation, below.Service, below.Resource, action[(last + 1)..], below.Path);
 
             // No kind translates this number. Only a deletion is compared, since any other change alters what it would be compared by.
-            if (referents.Count == 0 && operation.Method == "DELETE" && IdShape.IsCounted(action[(last + 1)..]))
+            if (referents.Count == 0 && operation.Method == "DELETE" && IdShape.IsCounted(action.AsSpan(last + 1)))
                 referents.Add(new(new(service, path[..path.LastIndexOf('/')], action[(last + 1)..]), None, None));
         }
 

@@ -40,8 +40,9 @@ internal sealed class RecordReferences(string site, ResourceIndex index, GroupRe
         write.Operation = recorded;
         return null;
 
+        // The index also finds a replicant by a path below it.
         bool IsShared(ReplicantKey key) =>
-            index.FindByMetaId(key.Service, Encoding.ASCII.GetBytes(key.ItemPath())) is { } record
+            index.FindByMetaId(key.Service, Encoding.ASCII.GetBytes(key.ItemPath())) is { } record && record.Key.MetaId == key.MetaId
             && sites.All(one => record.LocalIds.ContainsKey(one) || IsLeftOut(one)
                 || groups.Find(record.Group)?.BacklogOf(record.Key).IsAwaitedAt(one) == true);
 
