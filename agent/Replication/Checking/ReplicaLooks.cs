@@ -91,7 +91,10 @@ internal sealed class ReplicaLooks(
     /// Whether the baseline has had every effect. A crash loses its latest renewals, and the log then shows a later operation.
     /// </summary>
     public bool IsTrusted(Look look) => look.Note.HasBaseline && !look.Note.Has(NoteMarks.Unsure) && !IsIncomplete(look.Record)
-        && LastAppliedUnixMs(look.Record) <= look.Note.ChangedUnixMs;
+        && !IsOutdated(look);
+
+    /// <summary>Whether this site has applied a later operation than its note knows of, as after a crash.</summary>
+    public bool IsOutdated(Look look) => LastAppliedUnixMs(look.Record) > look.Note.ChangedUnixMs;
 
     public long LastAppliedUnixMs(ReplicantRecord record) => groups.Find(record.Group)?.LastAppliedUnixMs(record.Key, _site) ?? 0;
 

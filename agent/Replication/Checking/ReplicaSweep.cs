@@ -197,9 +197,11 @@ internal sealed class ReplicaSweep
         if (note.Finding is not null) _index.Notes.Recall(look.Record);
         var isNews = look.IsSuspect != (note.Finding?.Sites.Contains(_context.Site) == true) && !note.Has(NoteMarks.Unsure);
         var isRoutine = note.Finding is not null || look.IsSuspect || sites.Intersect(_returned).Any()
-            || (_context.AreAllChecking(sites) ? look.State == LookState.Present && !note.HasBaseline : isSample);
+            || (_context.AreAllChecking(sites) ? NeedsBaseline(look) : isSample);
         if (isNews && look.IsSuspect) _suspicions.Raise(key);
         else if (isNews || (isRoutine && (isHourly || !_context.Mesh.Sites.Any(site => site.IsMetered && sites.Contains(site.Name)))))
             _suspicions.Raise(key, note.Finding is null ? Suspicions.PauseMs : 0);
     }
+
+    private bool NeedsBaseline(Look look) => look.State == LookState.Present && (!look.Note.HasBaseline || _looks.IsOutdated(look));
 }

@@ -278,10 +278,11 @@ internal sealed class MergeGroup : ISiteGroup
 
     public ImmutableArray<OperationView> History() => _backlog.History();
 
+    // The site's stamp outlasts the requests and actions that are pruned.
     public long LastAppliedUnixMs(ReplicantKey key, string site) => Store.Read(() => Store.Find(key)?.Record is not { } record ? 0 :
         record.Edits.Where(change => change is { Kind: ChangeKind.Values or ChangeKind.Action, Request: not null }
             && record.ProgressOf(site).Holds(change))
-            .Select(static change => change.Request!.AtUnixMs).DefaultIfEmpty().Max());
+            .Select(static change => change.Request!.AtUnixMs).Append(record.ProgressOf(site).Stamp / 1000).Max());
 
     public string? WhyWaiting(OperationId id) =>
         Store.Read(() => _backlog.Locate(id)?.Slot ?? Store.Slots.FirstOrDefault(slot => slot.Intent?.Request.Id == id)) is { } waiting
