@@ -57,6 +57,15 @@ public sealed record ResourceView
     public static JsonNode? DocumentIn(ReadOnlySpan<byte> response) =>
         JsonTree.TryParse(response) is var document && document is JsonArray and [JsonObject only] ? only : document;
 
+    /// <summary>
+    /// Whether a body is one resource, and what its path shows is a list of others. Some stores wrap the item of a name in a list, and some
+    /// lists are written within an object.
+    /// </summary>
+    public static bool AddsToList(ReadOnlySpan<byte> body, ReadOnlySpan<byte> read, string name) =>
+        JsonTree.TryParse(body) is JsonObject sent && !sent.Any(static member => member.Value is JsonArray)
+        && JsonTree.TryParse(read) is JsonArray list && list.All(static element => element is JsonObject)
+        && !(list is [JsonObject only] && only.Any(member => JsonTree.TextOf(member.Value).Split('/')[^1] == name));
+
     /// <summary>Whether the body of a 404 shows that the resource exists.</summary>
     public bool ShowsExistence(ReadOnlySpan<byte> response) =>
         ExistsIf is not null && JsonTree.At(DocumentIn(response), ExistsIf.Segments) is not null;

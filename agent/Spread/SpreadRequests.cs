@@ -133,13 +133,12 @@ internal sealed class SpreadRequests(
 
     private Task<bool> TryItemAsync(PlannedRequest request, TargetSites sites, Plan first, byte[]? parent)
     {
-        return _items.TryAsync(request, sites, WhereNoneHasAsync, parent);
+        return _items.TryAsync(request, sites, WhereNoneHasAsync, parent, async () => await _lists.TryAsync(request, sites));
 
         // A service may show a resource only in a form that the agent has not asked for. So each site gets a deletion, until one has it.
         async ValueTask WhereNoneHasAsync()
         {
             if (request.Exchange.Request.Method == HttpMethod.Delete) await _unjoined.TryAsync(request, sites);
-            else if (request.Exchange.Request.Method == HttpMethod.Get) await _lists.TryAsync(request, sites);
             else await _new.RunAsync(request, first);
         }
     }

@@ -54,6 +54,7 @@ internal sealed class ObservedKind
         var slash = !isSlashed && create.Path.EndsWith('/') ? "/" : "";
         Members["collection"] = item[..item.LastIndexOf('/')] + slash;
         if (isSlashed || slash.Length > 0) Members["item"] = item + slash;
+
         // Without an id, the agent goes on to verify the path of each new item.
         var id = _writes.Exists(static write => write.HasUnclearId) ? null : IdOf(create, item);
         var isAtItem = create.Item == create.Path.TrimEnd('/');

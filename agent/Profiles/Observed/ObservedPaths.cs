@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using Cheops.Agent.Translation.Json;
-using Cheops.Agent.Translation.Resources;
 
 namespace Cheops.Agent.Profiles.Observed;
 
@@ -51,7 +50,7 @@ internal sealed class ObservedPaths
 
     /// <summary>Whether a PUT's path has no read, or shows a list of others.</summary>
     public static bool MayBeToCollection(Observation put) =>
-        put.Here.Status == 405 || PathCandidates.AddsToList(put.Sent.Span, put.Here.Body.Span, SegmentsOf(put.Path)[^1]);
+        put.Here.Status == 405 || ResourceView.AddsToList(put.Sent.Span, put.Here.Body.Span, SegmentsOf(put.Path)[^1]);
 
     /// <summary>The template of an item's path.</summary>
     public string ItemOf(Observation item)

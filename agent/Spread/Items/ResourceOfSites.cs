@@ -25,12 +25,14 @@ internal sealed class ResourceOfSites(string site, SiteClient siteClient, IRepli
 {
     /// <summary>Responds to the request, unless none of the sites has the resource and there are alternatives.</summary>
     /// <param name="make">
-    /// Responds to a request that creates or deletes the resource, or reads below it, where no site has it; null for the first site.
+    /// Responds to a request that creates or deletes the resource, where no site has it; null for the first site.
     /// </param>
     /// <param name="parent">
     /// The path of the resource below which the request acts (<see cref="ItemPaths.ParentOf"/>); null for none.
     /// </param>
-    public async Task<bool> TryAsync(PlannedRequest request, TargetSites sites, Func<ValueTask>? make = null, byte[]? parent = null)
+    /// <param name="join">Responds with the sites' lists as one; null where none are joined.</param>
+    public async Task<bool> TryAsync(
+        PlannedRequest request, TargetSites sites, Func<ValueTask>? make = null, byte[]? parent = null, Func<ValueTask>? join = null)
     {
         var exchange = request.Exchange;
         var path = parent ?? exchange.ResourcePath.ToArray();
@@ -55,8 +57,28 @@ internal sealed class ResourceOfSites(string site, SiteClient siteClient, IRepli
 
         if (above is not null) return await TryAsync(request, sites, null, above);
         if (decision.Action == ItemAction.NextAlternative) return false;
-        await (decision.Action == ItemAction.Create ? make!() : HandOnAsync(request, facts, decision, local.Replicant));
+        var mayList = join is not null && sites.Names.Length > 1 && decision is { Action: ItemAction.Forward, Site.HasNone: true }
+            && exchange.Request is { Method: HttpMethod.Get, IsUpgrade: false, Framing: BodyFraming.None };
+        await (decision.Action == ItemAction.Create ? make!()
+            : mayList ? ReadWithoutItemAsync(request, decision.Site!.Site, join!)
+            : HandOnAsync(request, facts, decision, local.Replicant));
         return true;
+    }
+
+    // What a profile takes for a path below an item may be a list that needs no such item. One site's response shows that.
+    private async ValueTask ReadWithoutItemAsync(PlannedRequest request, string at, Func<ValueTask> join)
+    {
+        using (var asked = new AskedSite(at, await siteClient.TryAsync(request, at)))
+        {
+            if (!asked.Has)
+            {
+                await ReadResponder.RelayAsync(asked);
+                return;
+            }
+        }
+
+        request.Exchange.ClearEditsButWarnings();
+        await join();
     }
 
     // False where the observed responses do not serve the client.
@@ -134,10 +156,8 @@ internal sealed class ResourceOfSites(string site, SiteClient siteClient, IRepli
         };
     }
 
-    // What a profile takes for a path below an item may be a list that needs no such item.
     private static bool NeedsNoResource(Exchange exchange, in PathMatch match, TargetSites sites) =>
         (sites.Names.Length > 1 && RequestPlanner.MayCreate(exchange, match))
-        || (sites.Names.Length > 1 && match.Kind == PathKind.Action && exchange.Request is { Method: HttpMethod.Get, IsUpgrade: false })
         || (match.Kind == PathKind.Convention && exchange.Request.Method == HttpMethod.Delete);
 
     private static Question QuestionFor(in PlannedRequest request, ItemFacts facts, byte[] path)

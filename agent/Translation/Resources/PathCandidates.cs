@@ -1,6 +1,5 @@
 using System.Text;
 using System.Text.Json;
-using System.Text.Json.Nodes;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Translation.Ids;
 using Cheops.Agent.Translation.Json;
@@ -23,15 +22,6 @@ public static class PathCandidates
     /// <summary>The id that a client has given in a body. Stores of documents keep theirs apart from the user's fields.</summary>
     public static string? IdInRequest(ResourceProfile resource, ReadOnlySpan<byte> body) =>
         JsonFields.Read(FieldPath.Parse("_id")!, body) ?? IdIn(resource, body);
-
-    /// <summary>
-    /// Whether a body is one resource, and what its path shows is a list of others. Some stores wrap the item of a name in a list, and some
-    /// lists are written within an object.
-    /// </summary>
-    public static bool AddsToList(ReadOnlySpan<byte> body, ReadOnlySpan<byte> read, string name) =>
-        JsonTree.TryParse(body) is JsonObject sent && !sent.Any(static member => member.Value is JsonArray)
-        && JsonTree.TryParse(read) is JsonArray list && list.All(static element => element is JsonObject)
-        && !(list is [JsonObject only] && only.Any(member => JsonTree.TextOf(member.Value).Split('/')[^1] == name));
 
     /// <summary>The id by which a path is guessed. A profile that names another field has come after the guess.</summary>
     public static string? GuessedIdIn(ResourceProfile resource, ReadOnlySpan<byte> body)

@@ -29,12 +29,11 @@ internal sealed class TenantLook(ReplicationContext context, ReplicaReader reade
             return null;
         }
 
-        if (plain.Status != meant.Status) return marks;
-        if (plain.Status == 404 || plain.Body.Span.SequenceEqual(meant.Body.Span)) return null;
+        if (plain.Status == meant.Status && (plain.Status == 404 || plain.Body.Span.SequenceEqual(meant.Body.Span))) return null;
 
-        // What differs between two equal requests proves nothing.
-        var again = await ReadAsync(unmarked, target);
-        return again is { Status: 200 } && Differences(plain, meant).Except(Differences(plain, again)).Any() ? marks : null;
+        // What differs between two equal requests proves nothing: the resource may be changing just now.
+        if (await ReadAsync(unmarked, target) is not { } again || again.Status != plain.Status) return null;
+        return plain.Status != meant.Status || Differences(plain, meant).Except(Differences(plain, again)).Any() ? marks : null;
     }
 
     private static IEnumerable<string> Differences(BufferedResponse one, BufferedResponse other) =>

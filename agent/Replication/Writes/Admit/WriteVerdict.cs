@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Interception;
+using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Execution.Senders;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
@@ -10,7 +11,6 @@ using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Agent.Replication.Writes.Context;
-using Cheops.Agent.Translation.Resources;
 using Cheops.Proto.Problems;
 
 namespace Cheops.Agent.Replication.Writes.Admit;
@@ -35,7 +35,7 @@ internal sealed class WriteVerdict(
     /// <inheritdoc/>
     public Problem? WhyNoItem(Original original) =>
         write is { Operation: { Method: "PUT" } put, Shape.Resource.Collection.IsConvention: true }
-        && PathCandidates.AddsToList(put.Body.Span, original.Read!.Reply.Response!.Body.Span, put.Replicant.MetaId)
+        && ResourceView.AddsToList(put.Body.Span, original.Read!.Reply.Response!.Body.Span, put.Replicant.MetaId)
             ? ReplicationProblems.NotReplicable(
                 $"PUT {put.Path} sends one resource, and a read there shows a list. Nothing was changed. If such a request creates a "
                 + $"resource, a profile needs \"collection\": \"{put.Path}\", \"createdBy\": \"PUT\"")
