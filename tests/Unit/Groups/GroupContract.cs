@@ -274,7 +274,15 @@ public abstract partial class GroupContract : IAsyncLifetime
         await cluster.ProposeAsync(group, "missed");
         var cutOff = cluster.Host("B").Find(id)!;
         await cluster.ProposeAsync(cutOff, "from B");
-        Assert.Equal("D", cutOff.Status.Leader);
+        var taken = cluster.Host("D").Find(id)!.Status;
+        Assert.Equal("D", taken.Leader);
+
+        // B campaigns for its lost leader. A campaign that meets D's election makes it forget D until the next heartbeat.
+        foreach (var site in new[] { "A", "B", "C", "E" })
+        {
+            var member = cluster.Host(site).Find(id)!;
+            await cluster.UntilAsync(() => member.Status is { Leader: "D" } status && status.Term == taken.Term, $"{site} follows D");
+        }
     }
 
     [Fact]
