@@ -39,6 +39,20 @@ internal static class ListChoice
         sites.Missing.Any(one => refusesPartial || query.Version.IsSpecific || one.Site == page.Leading
             || page.PlaceOf(one.Site) is { HasBegun: true } or { Version.Length: > 0 });
 
+    /// <summary>The warning for joined responses that differ in a further array; null for none. A table's columns are fitted.</summary>
+    public static string? WarningOfOtherArrays(ListSurvey[] joined, ListProfile lists)
+    {
+        var names = joined.SelectMany(static survey => survey.OtherArrays.Keys).Where(name => name != lists.Table?.Columns);
+        return names.FirstOrDefault(Differs) is { } other
+            ? $"only '{joined[0].Name}' is joined: '{other}' differs between the sites, and shows one site's elements. "
+                + "Name one site in the scope to read it"
+            : null;
+
+        // A long response may have the array after what was read of it.
+        bool Differs(string name) => joined.Select(survey => survey.OtherArrays.GetValueOrDefault(name, survey.IsComplete ? "[]" : ""))
+            .Where(static array => array.Length > 0).Distinct().Count() > 1;
+    }
+
     /// <summary>Why responses of which not all are lists cannot be given as the nearest site's; null when they can.</summary>
     public static Problem? ProblemOfUnjoined(ListSurvey[] surveys, ListSurvey nearest)
     {

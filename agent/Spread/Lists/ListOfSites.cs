@@ -70,10 +70,10 @@ internal sealed class ListOfSites(string site, SiteClient siteClient, IReplicant
 
         // A response that is unclear by itself is a list if another site's of the same form is.
         string[] names = [.. _surveys.Where(static one => one.Verdict == ListVerdict.List).Select(static one => one.Name)];
-        var isFormWithArrays = _surveys.Any(static one => one is { Verdict: ListVerdict.List, HasOtherArrays: true });
+        var isFormWithArrays = _surveys.Any(static one => one is { Verdict: ListVerdict.List, OtherArrays.Count: > 0 });
         _joined = [.. _surveys.Where(one => one.Verdict == ListVerdict.List
             || (one is { Verdict: ListVerdict.Unclear, Name.Length: > 0 } && names.Contains(one.Name)
-                && (!one.HasOtherArrays || isFormWithArrays)))];
+                && (one.OtherArrays.Count == 0 || isFormWithArrays)))];
         return Lists.Next is not null ? null : await new PagePlanner(Query, Lists, _joined, Asking.ProbeAsync)
             .CorrectionAsync(sites.NearestFirst().Where(name => Asked.All.Any(one => one.Site == name && !one.IsMissing)));
     }
@@ -165,6 +165,8 @@ internal sealed class ListOfSites(string site, SiteClient siteClient, IReplicant
         if (merger.IsEmpty && MaySearchOn) return default;
         NotePlan(Asked.Warnings(site, "list").Concat(aggregates?.Warnings(site) ?? []));
         if (once.OfNamesakes is { } namesakes) ReadResponder.Add(request.Exchange, ResponseNote.Warning(site, namesakes));
+        if (ListChoice.WarningOfOtherArrays(_joined, Lists) is { } unjoined)
+            ReadResponder.Add(request.Exchange, ResponseNote.Warning(site, unjoined));
         return await SendAsync(merger, body, page);
     }
 

@@ -147,9 +147,11 @@ internal sealed class ListSigns
             .FirstOrDefault(static name => !OfNotes.Contains(name) && !IsOfEnvelope(Plain(name)), NestedIn(frame));
     }
 
-    /// <summary>Whether an object has another array than one member, apart from those of an envelope.</summary>
-    public static bool HasArrayBeside(string name, JsonElement frame) => frame.EnumerateObject().Any(member =>
-        member.Value.ValueKind == JsonValueKind.Array && member.Name != name && !IsOfEnvelope(Plain(member.Name)));
+    /// <summary>An object's other arrays than one member, apart from those of an envelope, as JSON by their names.</summary>
+    public static Dictionary<string, string> ArraysBeside(string name, JsonElement frame) => frame.EnumerateObject()
+        .Where(member => member.Value.ValueKind == JsonValueKind.Array && member.Name != name && !IsOfEnvelope(Plain(member.Name)))
+        .DistinctBy(static member => member.Name)
+        .ToDictionary(static member => member.Name, static member => member.Value.GetRawText());
 
     private bool HasList(JsonElement frame) => ListIn(frame) is not null;
 

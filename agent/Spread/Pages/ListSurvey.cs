@@ -32,8 +32,8 @@ internal sealed class ListSurvey(ListPlace place, HeldBody body)
     /// <summary>The member that a profile would name for the elements, where the response is no clear list; else empty.</summary>
     public string Candidate { get; private set; } = "";
 
-    /// <summary>Whether the response has a further array, which a join would show of the first site alone.</summary>
-    public bool HasOtherArrays { get; private set; }
+    /// <summary>The response's further arrays as JSON, by their names. A join shows them of one site alone.</summary>
+    public Dictionary<string, string> OtherArrays { get; private set; } = [];
 
     /// <summary>The response without its elements, as far as it was read.</summary>
     public byte[] Frame { get; private set; } = "[]"u8.ToArray();
@@ -142,7 +142,7 @@ internal sealed class ListSurvey(ListPlace place, HeldBody body)
             }
 
             Verdict = reader.IsList ? signs.OfObjectWith(Name, frame.RootElement, FirstId is not null) : signs.OfObject(frame.RootElement);
-            HasOtherArrays = ListSigns.HasArrayBeside(Name, frame.RootElement);
+            OtherArrays = ListSigns.ArraysBeside(Name, frame.RootElement);
             if (Verdict == ListVerdict.Unclear) Candidate = reader.IsList ? Name : signs.NestedIn(frame.RootElement);
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)

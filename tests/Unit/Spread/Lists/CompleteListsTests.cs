@@ -27,6 +27,17 @@ public sealed class CompleteListsTests : ListingSites
     }
 
     [Theory]
+    [InlineData("""["red"]""", false)]
+    [InlineData("""["red","blue"]""", true)]
+    public async Task A_further_array_beside_the_elements_gets_a_warning_where_it_differs(string atSecond, bool isWarned)
+    {
+        AllSay("items", """{"products":[{"id":"SITE"}],"colours":["red"]}""");
+        Says("Site2", "items", $$"""{"products":[{"id":"b"}],"colours":{{atSecond}}}""");
+        var answer = await GetAsync("/v1/products");
+        Assert.Equal((200, isWarned), (Status(answer), answer.Head.Contains("'colours' differs", StringComparison.Ordinal)));
+    }
+
+    [Theory]
     [InlineData("", 422)]
     [InlineData("?per_page=5", 200)]
     public async Task A_page_that_only_a_header_leads_to_is_not_left_out_in_silence(string query, int status)
