@@ -50,15 +50,16 @@ public class DeclaredResultTests
     }
 
     [Theory]
-    [InlineData(200, false)]
-    [InlineData(403, true)]
-    public async Task A_task_that_its_user_may_not_read_gets_a_warning(int status, bool isWarned)
+    [InlineData(200, 200, false)]
+    [InlineData(403, 403, true)]
+    [InlineData(200, 403, true)]
+    public async Task A_task_that_its_user_may_not_read_gets_a_warning(int atFirst, int atSecond, bool isWarned)
     {
-        await using var pair = await StartAsync(WithTask, Respond, Respond);
+        await using var pair = await StartAsync(WithTask, asked => Respond(asked, atFirst), asked => Respond(asked, atSecond));
         var response = await pair.AskAsync("PUT", "/items/tea", Both + Json, "{}");
         Assert.Equal((202, isWarned), (StatusOf(response), response.Head.Contains("its task may still fail", StringComparison.Ordinal)));
 
-        string Respond(Asked asked) => IsPut(asked) ? Answer(202, """{"task":7}""")
+        static string Respond(Asked asked, int status) => IsPut(asked) ? Answer(202, """{"task":7}""")
             : asked.FirstLine.StartsWith("GET /tasks/7 ", StringComparison.Ordinal) ? Answer(status, """{"state":"done"}""")
             : Answer(404, "{}");
     }

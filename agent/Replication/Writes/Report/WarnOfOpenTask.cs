@@ -6,7 +6,8 @@ namespace Cheops.Agent.Replication.Writes.Report;
 /// <summary>Tells the client that its change counts as accepted although its task was not seen to end.</summary>
 internal sealed class WarnOfOpenTask : IWriteStep
 {
-    public bool AppliesTo(WriteContext write) => write.IsAccepted && DeclaredResults.HasOpenTask(write.Result.Submission.Response);
+    public bool AppliesTo(WriteContext write) =>
+        write.IsAccepted && (DeclaredResults.HasOpenTask(write.Result.Submission.Response) || IsOpenAtAnotherSite(write));
 
     public ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
@@ -14,4 +15,9 @@ internal sealed class WarnOfOpenTask : IWriteStep
             + "tasks or it has run for an hour; 'cheops replicants check' shows the result");
         return default;
     }
+
+    // A task that has ended turns its 202 into a 200.
+    private static bool IsOpenAtAnotherSite(WriteContext write) =>
+        write is { Shape.Resource.Task: not null, Result.Submission.Response.Status: not 202 }
+        && write.Progress.Sites.Any(site => write.Progress.ResultAt(site) is { Status: 202 });
 }
