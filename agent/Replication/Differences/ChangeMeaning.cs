@@ -75,12 +75,12 @@ internal sealed class ChangeMeaning(
     // A site that lacks such an element would make one of that part alone.
     private List<string> EditedElements()
     {
-        const string Effect = "would make an element that it lacks of this patch's part alone";
+        const string Effect = "adds an incomplete list element if it lacks one that this patch edits";
         List<string> edited = [.. body.MergedElements.Where(IsPartOfElement)];
         if (edited.Count > 0) WarnOfOldAgents(PeerFeature.Positions, Effect);
         if (edited.Count <= EditedElementsMax) return edited;
 
-        write.Warn($"other sites check only the first {EditedElementsMax} list elements that this patch edits, and each {Effect}");
+        write.Warn($"other sites check only the first {EditedElementsMax} list elements that this patch edits. Beyond those, a site {Effect}");
         return edited[..EditedElementsMax];
     }
 

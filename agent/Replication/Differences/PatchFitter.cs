@@ -75,7 +75,7 @@ internal sealed class PatchFitter(DifferenceParts parts) : IReplicaVariant
         var read = await parts.Documents.ReadAsync(record, job.Operation);
 
         if (MustWait(attempt, read)) return AttemptResult.RetryLater;
-        if (read.HasOwnWayOn) return await run(attempt);
+        if (read.IsGoneOrUnauthorized) return await run(attempt);
 
         var form = await parts.Documents.FormOfAsync(job.Operation, [.. job.BodyHolders]);
         if (form.Body is not JsonArray steps) return await run(attempt);
@@ -96,7 +96,7 @@ internal sealed class PatchFitter(DifferenceParts parts) : IReplicaVariant
 
     private static bool MustWait(Attempt attempt, ReplicaRead read)
     {
-        if (read.HasOwnWayOn || !read.IsTransient) return false;
+        if (read.IsGoneOrUnauthorized || !read.IsTransient) return false;
         attempt.Context.ReportWaiting(read.Reply.Describe());
         return true;
     }

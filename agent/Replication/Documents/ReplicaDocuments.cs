@@ -35,7 +35,7 @@ internal sealed record ReplicaRead(ServiceReply Reply, Document? Document = null
     public bool IsGone => IsAnother || Reply.Response is { Status: 404 or 410 };
 
     /// <summary>Whether the replica is lost or the credential refused. The change then gets the same, and has rules for it.</summary>
-    public bool HasOwnWayOn => IsGone || Reply.Response is { Status: 401 };
+    public bool IsGoneOrUnauthorized => IsGone || Reply.Response is { Status: 401 };
 
     /// <summary>Whether a later read may show more.</summary>
     public bool IsTransient => Reply.Response is not { } response || (ServiceStatus.IsTransient(response.Status) && response.Status != 501);

@@ -37,7 +37,7 @@ internal sealed class RemoteValues(StepParts parts)
         if (elements.Count == 0) return null;
 
         var read = await parts.Documents.ReadAsync(attempt.Replicant!, request);
-        return !read.HasOwnWayOn && read.Final().Document is { } replica ? PatchFitter.WhyUnfit(replica, elements) : null;
+        return !read.IsGoneOrUnauthorized && read.Final().Document is { } replica ? PatchFitter.WhyUnfit(replica, elements) : null;
     }
 
     private bool IsChangedConcurrently(ChangeAttempt attempt, string element) => attempt.IsConcurrent && _store.Read(() =>
