@@ -88,7 +88,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         (instance.Contents.OwnFields, instance.Copier.Notes) = (keeper, Index.Notes);
         var probe = new ReplicaProbe(context, new ReplicaComparer(context, groups, Index, instance, variants));
         var dryRuns = new DryRuns(context, instance, sender);
-        var names = new NameConflictCheck(context, Index, instance.Reader, instance.Ids);
+        var names = new NameConflictCheck(context, Index, instance.Reader, instance.Ids, instance.Tenants);
         var preflight = new Preflight(
             context, groups, dryRuns, names, instance.References, instance.Variables, instance.Client, instance.StandIns, variants);
 

@@ -2,6 +2,7 @@ using System.Text;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Translation.Json;
+using Cheops.Agent.Translation.Text;
 
 namespace Cheops.Agent.Replication.Model;
 
@@ -27,5 +28,21 @@ internal static class UndescribedParts
         // An id that the client has sent is the same at all sites.
         var id = JsonFields.Read(Id, response.Body.Span);
         return id is null or "" or "null" || id == itemId || id == JsonFields.Read(Id, operation.Body.Span) ? null : id;
+    }
+
+    /// <summary>The id by which a PUT or a PATCH below an item has changed such a resource; null for any other request.</summary>
+    public static string? ChangedIdOf(DecodedOperation operation, BufferedResponse? response)
+    {
+        if (operation is not { Method: "PUT" or "PATCH", Match: { Kind: PathKind.Action, Resource: { } kind } }
+            || response is not { Status: 200 })
+        {
+            return null;
+        }
+
+        var action = Encoding.UTF8.GetString(operation.Match.Action).TrimEnd('/');
+        var last = action.LastIndexOf('/');
+        if (last <= 0 || kind.IdsBelow.Any(below => below.Path == action[..last])) return null;
+        var id = action[(last + 1)..];
+        return IdShape.IsCounted(id) && id == JsonFields.Read(Id, response.Body.Span) ? id : null;
     }
 }

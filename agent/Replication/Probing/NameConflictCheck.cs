@@ -12,7 +12,8 @@ namespace Cheops.Agent.Replication.Probing;
 /// Checks by reading that a create's name is free at this site: an id that the client chooses, or a natural key that the profile calls
 /// unique. Names are compared exactly, whatever the service takes for equal.
 /// </summary>
-internal sealed class NameConflictCheck(ReplicationContext context, ResourceIndex index, ReplicaReader reader, ReplicaIds ids)
+internal sealed class NameConflictCheck(
+    ReplicationContext context, ResourceIndex index, ReplicaReader reader, ReplicaIds ids, TenantLook tenants)
 {
     /// <summary>Whether another resource could have the create's name.</summary>
     public bool MayConflict(DecodedOperation create) => HasChosenName(create) || HasUniqueKey(create);
@@ -36,6 +37,14 @@ internal sealed class NameConflictCheck(ReplicationContext context, ResourceInde
             if (RefusalOfUser(create, read) is { } stranger) return stranger;
             if (read.Response is { Status: 200 })
                 return new PreflightRefusal(site, 409, $"{site} has a {key.MetaId} of its own already", AlreadyExists: true);
+
+            // Such a resource can become no replica, however equal it is.
+            if (TenantMarks.Of(create) is { } marks
+                && (await tenants.ReadAsync(create, marks, key.ItemPath(), cancellation)).Response is { Status: 200 })
+            {
+                var taken = $"{site} has a {key.MetaId} of its own already, in the tenant that {marks} chooses";
+                return new PreflightRefusal(site, 409, taken, AlreadyExists: true) { HasAnotherId = true };
+            }
         }
 
         if (!HasUniqueKey(create) || ids.NaturalKeyOf(create) is not { Key.IsWhole: true } search) return null;

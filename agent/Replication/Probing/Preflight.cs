@@ -67,7 +67,8 @@ internal sealed class Preflight(
         var asked = Askable(create, sites).Where(site => !HasPrerequisiteLeft(site.Name, create));
 
         // A look at the name needs no body, which would cross the line twice. An objection is asked again, with all of the request.
-        var isByName = create.IsOptimistic() && context.ProfileOf(create.Replicant).Trial is null && !names.HasUniqueKey(create);
+        var isByName = create.IsOptimistic() && context.ProfileOf(create.Replicant).Trial is null && !names.HasUniqueKey(create)
+            && TenantMarks.Of(create) is not { AreGuessed: true };
         var request = new ProposedEntry(isByName ? create.WithBody(default) : create).Encode();
         var refusals = await ThatCountAsync(create, await Task.WhenAll(asked.Select(site => AskAsync(site.Name, "/", request, responded))));
 

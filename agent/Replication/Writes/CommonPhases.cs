@@ -56,10 +56,10 @@ internal static class CommonPhases
         // Which sites does the operation concern? Perhaps this one alone.
         .With(
             Phase.Place,
+            steps.ResolveSites,
             steps.OtherTenantsResource,
             steps.ChangeOnly,
             steps.OtherUsersResource,
-            steps.ResolveSites,
             steps.RequireUserName)
 
         // Will each site have the bytes? Verbatim resources end here: they are never adopted, filtered or repaired.

@@ -68,7 +68,7 @@ internal sealed class WriteSteps(WriteParts parts, VerbatimParts verbatim, Func<
 
     public OtherUsersResource OtherUsersResource => new(Context, Index, Instance);
 
-    public ResolveSites ResolveSites => new(Site, Index, Groups, parts.Deletions, parts.Policies, OperationCapture, Instance.Tenants);
+    public ResolveSites ResolveSites => new(Site, Index, Groups, parts.Deletions, parts.Policies, OperationCapture);
 
     public RequireUserName RequireUserName => new(Instance.Naming, Instance.NamingSites);
 

@@ -18,19 +18,70 @@ public class JobServiceTests
     private readonly JobService _second = new();
 
     [Theory]
-    [InlineData("?namespace=prod", "")]
-    [InlineData("", "X-Job-Namespace: prod\r\n")]
-    public async Task A_change_in_another_tenant_leaves_the_resources_of_other_sites_alone(string query, string header)
+    [InlineData("?namespace=prod", "", "&")]
+    [InlineData("?namespace=prod", "", "&~")]
+    [InlineData("?namespace=prod", "", "&&")]
+    [InlineData("?shop=prod", "", "&")]
+    [InlineData("", "X-Job-Namespace: prod\r\n", "&")]
+    public async Task A_change_in_another_tenant_leaves_the_resources_of_other_sites_alone(string query, string header, string by)
     {
-        await using var pair = await StartWithJobAsync();
+        var both = $"Scope: Site1 {by} Site2\r\n";
+        await using var pair = await StartWithJobAsync(both);
         (_first.Counts["prod/web"], _second.Counts["prod/web"]) = (1, 8);
         var unscoped = await pair.AskAsync("PUT", $"/job/web{query}", header + Json, Job(2));
         Assert.Contains("executed at Site1 alone", unscoped.Field("Warning"), StringComparison.Ordinal);
-        Assert.Equal(422, StatusOf(await pair.AskAsync("PUT", $"/job/web{query}", header + Both + Json, Job(3))));
+        Assert.Equal(422, StatusOf(await pair.AskAsync("PUT", $"/job/web{query}", header + both + Json, Job(3))));
         Assert.Equal(200, StatusOf(await pair.AskAsync("PUT", $"/jobs{query}", header + Json, Job(4))));
         await HaveAsync(pair, "default/web=1 prod/web=4", "default/web=1 prod/web=8");
         Assert.Equal(200, StatusOf(await pair.AskAsync("DELETE", $"/job/web{query}", header)));
         await HaveAsync(pair, "default/web=1", "default/web=1 prod/web=8");
+    }
+
+    [Theory]
+    [InlineData(503, 503, 1, "")]
+    [InlineData(403, 200, 1, "executed at Site1 alone")]
+    [InlineData(400, 200, 2, "no read shows whether ?namespace")]
+    public async Task A_read_that_fails_in_the_tenant_lets_no_change_through_in_silence(int read, int status, int atSecond, string warning)
+    {
+        await using var pair = await StartWithJobAsync();
+        (_second.Counts["prod/web"], _first.StatusInProd) = (1, read);
+        var response = await pair.AskAsync("PUT", "/job/web?namespace=prod", Json, Job(2));
+        await pair.Sites.PassAsync(2_000);
+        Assert.Equal((status, atSecond), (StatusOf(response), _second.Counts["prod/web"]));
+        Assert.Contains(warning, response.Head, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("?namespace=prod", """{"name":"web","count":1}""")]
+    [InlineData("", """{"name":"web","namespace":"prod","count":1}""")]
+    public async Task A_create_in_another_tenant_overwrites_no_resource_of_another_site(string query, string job)
+    {
+        await using var pair = await StartAsync(Jobs, _first.Respond, _second.Respond);
+        _second.Counts["prod/web"] = 8;
+        Assert.Equal(409, StatusOf(await pair.AskAsync("PUT", $"/jobs{query}", Both + Json, job)));
+        await HaveAsync(pair, "", "prod/web=8");
+    }
+
+    [Fact]
+    public async Task A_tenant_in_the_body_makes_no_change_of_the_default_tenants_replicant()
+    {
+        await using var pair = await StartWithJobAsync();
+        _second.Counts["prod/web"] = 8;
+        var response = await pair.AskAsync("PUT", "/jobs", Json, """{"name":"web","namespace":"prod","count":2}""");
+        Assert.Contains("executed at Site1 alone: with the body's namespace=prod", response.Head, StringComparison.Ordinal);
+        await pair.AskAsync("PUT", "/jobs", Json, """{"name":"web","namespace":"default","count":3}""");
+        await HaveAsync(pair, "default/web=3 prod/web=2", "default/web=3 prod/web=8");
+    }
+
+    [Theory]
+    [InlineData("?namespace=prod", "default/web=1 prod/web=1", "default/web=1 prod/web=8")]
+    [InlineData("?namespace=default", "prod/web=1", "prod/web=8")]
+    public async Task The_deletion_of_a_collection_reaches_other_sites_only_in_the_default_tenant(string query, string first, string second)
+    {
+        await using var pair = await StartWithJobAsync();
+        (_first.Counts["prod/web"], _second.Counts["prod/web"]) = (1, 8);
+        Assert.Equal(202, StatusOf(await pair.AskAsync("DELETE", $"/jobs{query}")));
+        await HaveAsync(pair, first, second);
     }
 
     [Fact]
@@ -102,12 +153,22 @@ public class JobServiceTests
         Assert.Equal(status == 200 ? (null, null) : ("tea", atSecond), (_first.Note, _second.Note));
     }
 
+    [Theory]
+    [InlineData("7", true)]
+    [InlineData("first", false)]
+    public async Task A_change_by_a_number_below_the_item_gets_a_warning(string note, bool isWarned)
+    {
+        await using var pair = await StartWithJobAsync();
+        var response = await pair.AskAsync("PATCH", $"/job/web/notes/{note}", Json, """{"text":"tea"}""");
+        Assert.Equal((200, isWarned), (StatusOf(response), response.Head.Contains("is not translated", StringComparison.Ordinal)));
+    }
+
     private static string Job(int count, string name = "web") => $$"""{"name":"{{name}}","count":{{count}}}""";
 
-    private async Task<PairOfSites> StartWithJobAsync()
+    private async Task<PairOfSites> StartWithJobAsync(string scope = Both)
     {
-        var pair = await StartAsync(Jobs, _first.Respond, _second.Respond);
-        Assert.Equal(200, StatusOf(await pair.AskAsync("PUT", "/jobs", Both + Json, Job(1))));
+        var pair = await StartAsync(Jobs, _first.Respond, _second.Respond, """ "tenants": ["?shop"], """);
+        Assert.Equal(200, StatusOf(await pair.AskAsync("PUT", "/jobs", scope + Json, Job(1))));
         await HaveAsync(pair, "default/web=1", "default/web=1");
         return pair;
     }
@@ -126,14 +187,20 @@ public class JobServiceTests
 
         public string? Note { get; set; }
 
+        /// <summary>The status of every read in the tenant <c>prod</c>; null where reads work.</summary>
+        public int? StatusInProd { get; set; }
+
         public string State => string.Join(' ', Counts.Select(static job => $"{job.Key}={job.Value}"));
 
         public string Respond(Asked asked)
         {
             var (method, target) = (asked.FirstLine.Split(' ')[0], asked.FirstLine.Split(' ')[1].Split('?', '='));
-            var tenant = target is [_, "namespace", var named] ? named : asked.Field("X-Job-Namespace") ?? "default";
+            var tenant = target is [_, "namespace" or "shop", var named] ? named : asked.Field("X-Job-Namespace") ?? "default";
             return (method, target[0].Replace("/v1", "", StringComparison.Ordinal).Split('/')) switch
             {
+                ("GET", _) when tenant == "prod" && StatusInProd is { } status => Answer(status, "{}"),
+                ("DELETE", ["", "jobs"]) => Answer(202, "{}"),
+                ("PATCH", ["", "job", _, "notes", _]) => Answer(200, """{"id":7}"""),
                 ("GET", ["", "jobs" or "all"]) => Answer(200, $"[{string.Join(',', Counts.Keys.Select(Shown))}]"),
                 ("PUT", ["", "jobs"] or ["", "job", _]) => Put(tenant, JsonNode.Parse(asked.Content)!),
                 ("PUT", ["", "job", _, "plan"]) => Answer(200, "{}"),
@@ -149,7 +216,7 @@ public class JobServiceTests
 
         private string Put(string tenant, JsonNode job)
         {
-            Counts[$"{tenant}/{job["name"]}"] = (int)job["count"]!;
+            Counts[$"{job["namespace"] ?? tenant}/{job["name"]}"] = (int)job["count"]!;
             return Answer(200, "{}");
         }
 

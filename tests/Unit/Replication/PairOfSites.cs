@@ -15,9 +15,9 @@ internal sealed class PairOfSites : IAsyncDisposable
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("cheops-unit-");
     private readonly CredentialSeal _seal;
 
-    private PairOfSites(string resources)
+    private PairOfSites(string resources, string members)
     {
-        var text = $$"""{ "profile": "app", "services": { "app": { "resources": { {{resources}} } } } }""";
+        var text = $$"""{ "profile": "app", "services": { "app": { {{members}} "resources": { {{resources}} } } } }""";
         Assert.True(ProfileLoader.TryRead(Encoding.UTF8.GetBytes(text), out var profile, out var mistakes), string.Join('\n', mistakes));
         Sites = new SimulatedSites(profile!, new MemoryBodyStore(), "Site1", "Site2", "Site3");
         _seal = CredentialSeal.Open(Path.Combine(_directory.FullName, "key"));
@@ -28,9 +28,11 @@ internal sealed class PairOfSites : IAsyncDisposable
     /// <param name="resources">The members of the profile's <c>resources</c>; null for the REST convention.</param>
     /// <param name="first">Site1's service.</param>
     /// <param name="second">Site2's service.</param>
-    public static async Task<PairOfSites> StartAsync(string? resources, Func<Asked, string?> first, Func<Asked, string?> second)
+    /// <param name="members">Further members of the service, each with a comma after it.</param>
+    public static async Task<PairOfSites> StartAsync(
+        string? resources, Func<Asked, string?> first, Func<Asked, string?> second, string members = "")
     {
-        var pair = new PairOfSites(resources ?? """ "resources": { "collection": "/{path+}", "item": "/{path+}/{id}" } """);
+        var pair = new PairOfSites(resources ?? """ "resources": { "collection": "/{path+}", "item": "/{path+}/{id}" } """, members);
         pair.Sites["Site1"].Services["app"] = asked => Task.FromResult(first(asked));
         pair.Sites["Site2"].Services["app"] = asked => Task.FromResult(second(asked));
         await pair.Sites.ReplicateAsync(1, pair._seal);

@@ -3,9 +3,31 @@ using System.Text.Json.Nodes;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Profiles.Observed;
+using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
 
 namespace Cheops.Agent.Replication.Instance.Reading;
+
+/// <summary>Whose resource a write means.</summary>
+internal enum Tenant
+{
+    /// <summary>The default tenant's, which its path alone names.</summary>
+    Default,
+
+    Other,
+
+    /// <summary>The service refuses the reads that would show it.</summary>
+    Unknown,
+
+    /// <summary>The service cannot be asked now.</summary>
+    Unavailable,
+}
+
+/// <summary>What <see cref="TenantLook"/> has found.</summary>
+/// <param name="Tenant">Whose resource the write means.</param>
+/// <param name="Marks">What may choose another tenant; null when the write has nothing of the kind.</param>
+/// <param name="Failure">Why the tenant is not known, for a person; else empty.</param>
+internal readonly record struct TenantFinding(Tenant Tenant, TenantMarks? Marks, string Failure = "");
 
 /// <summary>
 /// Finds out whether a request's <see cref="TenantMarks"/> give its path another resource. A replicant is known by its path alone, so it is
@@ -13,27 +35,52 @@ namespace Cheops.Agent.Replication.Instance.Reading;
 /// </summary>
 internal sealed class TenantLook(ReplicationContext context, ReplicaReader reader)
 {
-    /// <summary>The marks by which a write means another resource than its item's path does; null unless reads show that.</summary>
+    /// <summary>Reads a write's item with and without its marks. A write without marks costs no request.</summary>
     /// <param name="write">The write, whose user reads.</param>
     /// <param name="path">The item's path at this site.</param>
-    public async ValueTask<TenantMarks?> FindOtherAsync(DecodedOperation write, string path)
+    public async ValueTask<TenantFinding> FindAsync(DecodedOperation write, string path)
     {
-        if (TenantMarks.Of(write) is not { } marks) return null;
+        if (TenantMarks.Of(write) is not { } marks) return default;
         var unmarked = write with { Headers = HeaderLines.Where(write.Headers.Span, name => !marks.Headers.Contains(name)) };
+        var target = TargetOf(write, path);
+        var meant = await ReadAsync(write, marks, path, context.Closing);
 
-        // The reader unwraps only what it reads without a query, so all of these reads have one.
-        var target = $"{ResourcePaths.ReadPathOf(write.MatchedPath.MatchOf(Encoding.UTF8.GetBytes(path))) ?? path}?";
-        if (await ReadAsync(unmarked, target) is not { Status: 200 or 403 or 404 } plain
-            || await ReadAsync(write, target + string.Join('&', marks.Parameters)) is not { Status: 200 or 404 } meant)
-        {
-            return null;
-        }
-
-        if (plain.Status == meant.Status && (plain.Status == 404 || plain.Body.Span.SequenceEqual(meant.Body.Span))) return null;
+        // The parameter for a field of the body may be unknown to the service.
+        if (marks.AreGuessed && meant.Response is not { Status: 200 or 404 }) return default;
+        var plain = await ReadAsync(unmarked, target, context.Closing);
+        if (WhyUnclear(plain, meant) is { } unclear) return unclear with { Marks = marks };
+        var (first, marked) = (plain.Response!, meant.Response!);
+        if (first.Status == marked.Status && (first.Status == 404 || first.Body.Span.SequenceEqual(marked.Body.Span))) return default;
 
         // What differs between two equal requests proves nothing: the resource may be changing just now.
-        if (await ReadAsync(unmarked, target) is not { } again || again.Status != plain.Status) return null;
-        return plain.Status != meant.Status || Differences(plain, meant).Except(Differences(plain, again)).Any() ? marks : null;
+        var reread = await ReadAsync(unmarked, target, context.Closing);
+        if (reread.Response is not { } again || again.Status != first.Status)
+            return new(Tenant.Unavailable, marks, "the resource has changed between two reads");
+        var isOther = first.Status != marked.Status || Differences(first, marked).Except(Differences(first, again)).Any();
+        return isOther ? new(Tenant.Other, marks) : default;
+    }
+
+    /// <summary>Reads an item in the tenant that a write's marks choose.</summary>
+    public Task<ServiceReply> ReadAsync(DecodedOperation write, TenantMarks marks, string path, CancellationToken cancellation) =>
+        ReadAsync(write, TargetOf(write, path) + string.Join('&', marks.Parameters), cancellation);
+
+    // The reader unwraps only what it reads without a query, so all of these reads have one.
+    private static string TargetOf(DecodedOperation write, string path) =>
+        $"{ResourcePaths.ReadPathOf(write.MatchedPath.MatchOf(Encoding.UTF8.GetBytes(path))) ?? path}?";
+
+    // A 403 for only one of the two reads shows two resources as well. A 500 may be all that a path ever answers to a GET.
+    private static TenantFinding? WhyUnclear(ServiceReply plain, ServiceReply meant)
+    {
+        ServiceReply[] both = [plain, meant];
+        foreach (var reply in both)
+        {
+            if (reply.Response is not { } response || (ServiceStatus.IsBusy(response.Status) && response.Status is not (500 or 501)))
+                return new(Tenant.Unavailable, null, reply.Describe());
+        }
+
+        var isRefusedAlike = plain.Response!.Status == meant.Response!.Status;
+        return Array.FindAll(both, reply => reply.Response!.Status is not (200 or 404) && (reply.Response.Status != 403 || isRefusedAlike))
+            is [var refused, ..] ? new(Tenant.Unknown, null, refused.Describe()) : null;
     }
 
     private static IEnumerable<string> Differences(BufferedResponse one, BufferedResponse other) =>
@@ -41,6 +88,6 @@ internal sealed class TenantLook(ReplicationContext context, ReplicaReader reade
             ? Leaves.Differing(first, [second]).Select(Leaves.TextOf)
             : one.Body.Span.SequenceEqual(other.Body.Span) ? [] : [""];
 
-    private async Task<BufferedResponse?> ReadAsync(DecodedOperation user, string target) =>
-        (await reader.GetAsync(user, target, ReadOptions.WithHeaders | ReadOptions.Outline, context.Closing)).Response;
+    private Task<ServiceReply> ReadAsync(DecodedOperation user, string target, CancellationToken cancellation) =>
+        reader.GetAsync(user, target, ReadOptions.WithHeaders | ReadOptions.Outline, cancellation);
 }

@@ -1,3 +1,6 @@
+using System.Collections.Immutable;
+using Cheops.Agent.Calls;
+using Cheops.Agent.Planning;
 using Cheops.Agent.Replication.Execution.Ordering;
 using Cheops.Agent.Replication.Execution.Senders;
 using Cheops.Agent.Replication.Index;
@@ -49,6 +52,9 @@ internal sealed class DeleteCollection(
         });
 
         var meant = write.Members.RemoveAll(member => member.Record!.AddressAt(site) is not { } address || !listed.Has(address.Id));
+        if (await WithoutOtherTenantsAsync(operation, meant) is not { } ofDefault)
+            return CallProblems.NotConnected(site, write.Request.Service, new IOException("no read shows which tenant the request means"));
+        meant = ofDefault;
         WriteOutcome result = new WriteOutcome.RunLocally();
         var candidates = meant;
         if (!listed.IsWhole || list.Response?.Status != 200 || await dryRuns.RunAsync(operation, asSent: true) is not { Status: 200 })
@@ -95,6 +101,22 @@ internal sealed class DeleteCollection(
 
         await WarnOfRemainingAsync(write, accepted);
         return result;
+    }
+
+    // Another tenant's list may have a replicant's name. Null when the service cannot be asked now.
+    private async Task<ImmutableArray<Replicant>?> WithoutOtherTenantsAsync(DecodedOperation operation, ImmutableArray<Replicant> listed)
+    {
+        if (TenantMarks.Of(operation) is null) return listed;
+        var ofDefault = ImmutableArray.CreateBuilder<Replicant>();
+        foreach (var member in listed)
+        {
+            var path = member.Record!.Key.ItemPath(member.Record.LocalIds[context.Site]);
+            var tenant = (await instance.Tenants.FindAsync(operation with { Replicant = member.Record.Key }, path)).Tenant;
+            if (tenant == Tenant.Unavailable) return null;
+            if (tenant != Tenant.Other) ofDefault.Add(member);
+        }
+
+        return ofDefault.ToImmutable();
     }
 
     private static string QueryOfMembers(WriteContext write) =>

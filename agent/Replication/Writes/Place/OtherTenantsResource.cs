@@ -1,3 +1,4 @@
+using Cheops.Agent.Calls;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance.Reading;
 using Cheops.Agent.Replication.Model;
@@ -12,14 +13,23 @@ namespace Cheops.Agent.Replication.Writes.Place;
 internal sealed class OtherTenantsResource(string site, TenantLook tenants) : IWriteStep
 {
     public bool AppliesTo(WriteContext write) =>
-        write.Source is SiteSource.Plan or SiteSource.Only && !write.Shape.Resource.HasNoItems
+        write.Source != SiteSource.Collection && !write.Shape.Resource.HasNoItems
         && write.Operation.Replicant.MetaId.Length > 0 && (write.Replicant is not null || !write.IsDeletion);
 
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
         var key = write.Replicant?.Key ?? write.Operation.Replicant;
         var path = key.ItemPath(write.Replicant?.LocalIds.GetValueOrDefault(site) ?? key.MetaId);
-        if (await tenants.FindOtherAsync(write.Operation, path) is not { } marks) return null;
+        var (tenant, marks, failure) = await tenants.FindAsync(write.Operation, path);
+        if (tenant == Tenant.Default) return null;
+        if (tenant != Tenant.Other)
+        {
+            var doubt = $"no read shows whether {marks} makes {key.DisplayPath()} another tenant's resource ({failure})";
+            if (tenant == Tenant.Unavailable) return CallProblems.NotConnected(site, write.Request.Service, new IOException(doubt));
+            write.Warn($"{doubt}. It is executed at all its sites, as a change in the default tenant");
+            return null;
+        }
+
 
         var reason = $"with {marks}, {key.DisplayPath()} is another tenant's resource, and only those of the default tenant are replicated";
         if (write.NamesSites || write.Request.Exchange.Origin.Link is not null)

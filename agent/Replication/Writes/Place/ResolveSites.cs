@@ -1,7 +1,6 @@
 using System.Text;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Replication.Index;
-using Cheops.Agent.Replication.Instance.Reading;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Capture;
 using Cheops.Agent.Replication.Writes.Context;
@@ -21,8 +20,7 @@ internal sealed class ResolveSites(
     GroupRegistry groups,
     RecentDeletions deletions,
     OperatorPolicies policies,
-    OperationCapture capture,
-    TenantLook tenants) : IWriteStep
+    OperationCapture capture) : IWriteStep
 {
     public bool AppliesTo(WriteContext write) => write.Source == SiteSource.Unresolved;
 
@@ -30,7 +28,7 @@ internal sealed class ResolveSites(
     {
         var key = write.Operation.Replicant;
         write.NameAddress = deletions.NameAddressOfCreate(write);
-        if (await ReplacedByAsync(write) is { } replaced)
+        if (ReplacedBy(write) is { } replaced)
         {
             write.Place(SiteSource.Replaced, groups.SitesOf(replaced.Group), policies.Of((ReplicationOperator)replaced.Operator), site);
         }
@@ -62,10 +60,9 @@ internal sealed class ResolveSites(
     }
 
     // A service that creates by a PUT to the collection changes its resources in the same way.
-    private async ValueTask<ReplicantRecord?> ReplacedByAsync(WriteContext write) =>
+    private ReplicantRecord? ReplacedBy(WriteContext write) =>
         write is { Shape.Resource.IsCreatedByPut: true, Operation.Replicant: { MetaId.Length: > 0 } key }
-        && index.Find(key) is { IsTerminating: false } record && record.LocalIds.TryGetValue(site, out var localId)
-        && await tenants.FindOtherAsync(write.Operation, key.ItemPath(localId)) is null
+        && index.Find(key) is { IsTerminating: false } record && record.LocalIds.ContainsKey(site)
             ? record
             : null;
 

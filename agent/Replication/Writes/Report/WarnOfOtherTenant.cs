@@ -15,7 +15,7 @@ internal sealed class WarnOfOtherTenant(string site, TenantLook tenants) : IWrit
     {
         var key = write.Progress.Key;
         var localId = write.Progress.ResultAt(site)?.LocalId is { Length: > 0 } made ? made : key.MetaId;
-        if (await tenants.FindOtherAsync(write.Operation, key.ItemPath(localId)) is { } marks)
+        if (await tenants.FindAsync(write.Operation, key.ItemPath(localId)) is (Tenant.Other, var marks, _))
         {
             write.Warn($"{ReplicaWarnings.NameOf(key)}: made, but later changes are not replicated: with {marks} it is in another tenant "
                 + "than the default one");

@@ -11,6 +11,12 @@ internal sealed class WarnOfUndescribedPart(string site) : IWriteStep
 
     public ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
+        if (UndescribedParts.ChangedIdOf(write.Operation, write.Result.Submission.Response) is { } id)
+        {
+            write.Warn($"{ReplicaWarnings.NameOf(write.Progress.Key)}: the id {id} below it is not translated, so this may have changed "
+                + "another resource at other sites. The profile needs a kind with this path as its 'item'");
+        }
+
         var itemId = write.Replicant?.AddressAt(site)?.Id;
         if (UndescribedParts.IdOf(write.Operation, write.Result.Submission.Response, itemId) is null) return default;
         write.Warn($"{ReplicaWarnings.NameOf(write.Progress.Key)}: each site has chosen the id of what this has made below it, so a change "
