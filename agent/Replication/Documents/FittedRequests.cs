@@ -62,6 +62,7 @@ internal sealed class FittedRequests
     /// </summary>
     public List<Func<MadeRequest>> Candidates(string itemPath)
     {
+        if (HiddenItems.IsHidden(Kind, _target)) return [() => HiddenItems.Hiding(itemPath)];
         List<Func<MadeRequest>> forms = [.. OwnForms(itemPath), .. PatchForms(itemPath)];
         if (!IsUserPut && !Kind.Traits.TakesPatches)
             forms.Add(() => Made("PUT", itemPath, _wrapper is null ? Whole(isComplete: true) : Patch(isDeep: false), Json));

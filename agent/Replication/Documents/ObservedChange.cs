@@ -25,7 +25,8 @@ internal sealed class ObservedChange
     private bool EchoesWrites => _form.Shape.Traits.EchoesWrites;
 
     /// <inheritdoc cref="RequestEffect.Touched"/>
-    public List<string> Touched() => _ofUser.FindAll(field => !_form.Marked(field).IsQuiet).ConvertAll(field => field.Path);
+    public List<string> Touched() =>
+        [.. _ofUser.Concat(ClearedMembers()).Where(field => !_form.Marked(field).IsQuiet).Select(static field => field.Path)];
 
     public RequestEffect AsAction() => new([], Touched(), IsAction: true);
 
@@ -65,6 +66,14 @@ internal sealed class ObservedChange
         if (values.Count + unread.Count == 0) return AsEditWithoutValues();
         return new([.. values.Select(_form.Marked), .. unread], instructs ? Touched() : []);
     }
+
+    // An object has no content of its own, so only its members show that another site still has it.
+    private IEnumerable<Field> ClearedMembers() =>
+        from cleared in _ofUser
+        where cleared is { Kind: FieldKind.Leaf, Content: "null" }
+        from member in _before.Fields.All
+        where member.Kind == FieldKind.Leaf && FieldPointer.IsBelow(member.Path, cleared.Path) && !_form.Shape.LooksSiteOwn(member)
+        select member;
 
     private List<Field> AskedValues(AskedFields asked, List<Field> unread)
     {

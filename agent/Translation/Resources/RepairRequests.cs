@@ -26,6 +26,7 @@ internal sealed class RepairRequests(ResourceProfile resource, string path, stri
     public List<MadeRequest> ForItem(ResourceContent own, ContentComparison comparison)
     {
         var (whole, patch) = comparison.Edit();
+        if (HiddenItems.IsHidden(resource, whole)) return [HiddenItems.Hiding(path)];
         var merged = RequestBodies.WithoutSiteSpecific(resource, "application/json", JsonTree.BytesOf(patch));
 
         // A list is replaced as a whole, and its elements may have values of the other site.

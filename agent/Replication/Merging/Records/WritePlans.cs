@@ -11,13 +11,17 @@ internal static class WritePlans
     /// <param name="site">The site.</param>
     /// <param name="changes">The changes. The first lends its request.</param>
     /// <param name="restoresWinners">Whether their losing values may be in the replica, so that the winners are written again.</param>
-    public static ValueWrite OfChanges(MergeRecord record, string site, List<Change> changes, bool restoresWinners = false)
+    /// <param name="isHidden">Whether the replica has no value now, so that any write must bring all of them.</param>
+    public static ValueWrite OfChanges(
+        MergeRecord record, string site, List<Change> changes, bool restoresWinners = false, bool isHidden = false)
     {
         var (merged, progress) = (new MergedDocument(record), record.ProgressOf(site));
         var paths = changes.SelectMany(change => change.Values
             .Where(value => restoresWinners || value.Kind == FieldKind.Order || merged.Shows(change, value))
             .Select(static value => value.Path));
         var values = merged.ToWrite(paths, MayWrite);
+        if (isHidden && values.Count > 0 && changes[0].Kind == ChangeKind.Values)
+            values = merged.ToWrite(merged.Shown.Select(static value => value.Field.Path), MayWrite);
         var elements = values.FindAll(static value => value is { Kind: FieldKind.Element, Content: not null });
         var awaited = merged.Shown.Where(value => !MayWrite(value.Change)).Select(static value => value.Field.Path)
             .Where(path => elements.Exists(element => FieldPointer.IsBelow(path, element.Path)));

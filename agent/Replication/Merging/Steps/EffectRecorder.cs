@@ -61,7 +61,7 @@ internal sealed class EffectRecorder(StepParts parts, Deletions deletions, Actio
         if (status != 0 && before is not null && form is { Request.Method: "PATCH", Sent: not null }) before = WithoutDrift(before);
 
         var effect = RequestEffect.Of(form, before, after, Recorded, isDeferred: status == 202);
-        return effect ?? (_store.Sites.Any(form.Request.TiesAt) ? new([], []) : null);
+        return effect ?? (_store.Sites.Any(form.Request.TiesAt) || AddsNamedRevision(form) ? new([], []) : null);
 
         // Whoever sets what somebody has put into the replica past the agent changes nothing here, and still means it for all sites.
         Document WithoutDrift(Document read)
@@ -141,6 +141,10 @@ internal sealed class EffectRecorder(StepParts parts, Deletions deletions, Actio
         var own = replicant.WithReplicaOf(_site, replicant.LocalIds[_site], replicant.Identities.GetValueOrDefault(_site, ""));
         edit.Replica = new(own, earlier.Add(edit.Make(create).Dot));
     }
+
+    // A write that changes no value still adds a revision, and later requests name revisions by their numbers.
+    private static bool AddsNamedRevision(RequestForm form) => form is { EditsItem: true, Shape.Kind.Revision: not null }
+        && form.Request.Profile.Resources.Values.Any(static kind => kind.About is { NeedsSameRevision: true });
 
     // A request may send back what its replica has past the record. Repeated as it came, it would bring that to some sites only.
     private bool CarriesDrift(RecordSlot slot, RequestForm form, Change change)

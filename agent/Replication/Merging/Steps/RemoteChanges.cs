@@ -99,7 +99,10 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
         var (slot, change, made) = (attempt.Slot, attempt.Change, attempt.Change.Replicant!);
         var tied = made.LocalIds.GetValueOrDefault(_site);
         if (change.Kind == ChangeKind.Copy && !_store.Read(() => change.Creates.Any(slot.Record.IsLive))) return attempt.Pass();
-        if (attempt.Replica is { Replicant: var own } && (own.IsTerminating || (change.Kind == ChangeKind.Copy && tied is null)))
+
+        // A service may have deleted the replica together with another resource, here as at the site that has created it again.
+        if (attempt.Replica is { Replicant: var own } && (own.IsTerminating || (tied is null && change.Request is not null)
+            || (change.Kind == ChangeKind.Copy && tied is null)))
         {
             var reader = change.Request is null ? null : parts.Documents.Admit(change.Request, slot.Key);
             if ((await parts.Documents.ReadAnyhowAsync(own, reader)).Final().IsGone)

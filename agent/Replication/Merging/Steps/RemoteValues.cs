@@ -8,6 +8,7 @@ using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Documents;
+using Cheops.Agent.Translation.Resources;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
@@ -96,18 +97,21 @@ internal sealed class RemoteValues(StepParts parts)
                 other is { Kind: ChangeKind.Values, Request: not null, Values: not [{ IsOpaque: true }] }
                 && parts.Instance.Client.IsSameUser(request, other.Request))
             .Prepend(change).ToList());
-        if (batch.Count > 1 && await FitAsync(attempt, request, _ => Plan(batch)) is { IsDone: true })
+        if (batch.Count > 1 && await FitAsync(attempt, request, read => Plan(batch, held: read)) is { IsDone: true })
             return attempt.Pass(edit => batch.ForEach(one => Merged(attempt, edit).Pass(one)));
 
         var write = Plan([change], isSent);
         if (write.Values.Count == 0) return attempt.Pass(edit => Merged(attempt, edit));
 
-        var result = await FitAsync(attempt, request, _ => write = Plan([change], isSent));
+        var result = await FitAsync(attempt, request, read => write = Plan([change], isSent, read));
         return await JudgeAsync(attempt, result, write.Values);
 
-        ValueWrite Plan(List<Change> changes, bool restoresWinners = false) =>
-            _store.Read(() => WritePlans.OfChanges(slot.Record, _site, changes, restoresWinners));
+        ValueWrite Plan(List<Change> changes, bool restoresWinners = false, Document? held = null) =>
+            _store.Read(() => WritePlans.OfChanges(slot.Record, _site, changes, restoresWinners, IsHidden(replica.Replicant, held)));
     }
+
+    private bool IsHidden(ReplicantRecord replicant, Document? replica) =>
+        replica is not null && parts.Context.ResourceOf(replicant) is { } kind && HiddenItems.IsHidden(kind, replica.Json);
 
     /// <summary>Lets the replica stand for another create too, or for one less, and brings it to the latest.</summary>
     public async Task<bool> RebaseAsync(ChangeAttempt attempt, bool isNeeded)

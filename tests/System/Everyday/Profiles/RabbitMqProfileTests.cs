@@ -45,6 +45,21 @@ public sealed class RabbitMqProfileTests(BrokerServers servers) : BuiltInProfile
     }
 
     [Fact]
+    public async Task ABindingThatWentWithItsQueueIsMadeAgainAtBothSites()
+    {
+        await StartAsync();
+        const string Prefix = "--path-prefix=/@Site1&~Site2";
+        for (var time = 0; time < 2; time++)
+        {
+            await AdminAsync(Prefix, "declare", "queue", $"name={Name}");
+            await AdminAsync(Prefix, "declare", "binding", "source=amq.topic", $"destination={Name}", "routing_key=a/b c");
+            await BothShowAsync($"/api/queues/%2F/{Name}/bindings", static read => $"{read.Json.GetArrayLength()}", "2");
+            await AdminAsync("delete", "queue", $"name={Name}");
+            await BothShowAsync($"/api/queues/%2F/{Name}", static _ => "it", "nothing");
+        }
+    }
+
+    [Fact]
     public async Task APasswordAndTagsThatWereChangedApartMerge()
     {
         await StartAsync();

@@ -68,20 +68,76 @@ public sealed class VaultProfileTests(VaultServers servers) : BuiltInProfileTest
         Assert.Equal("no conflicts\n", (await Sites.Mesh[1].CheopsAsync("conflicts")).Output);
     }
 
-    [Fact]
-    public async Task ADeletedVersionAndANewKeyEndAlikeWithAConflict()
+    [Theory]
+    [InlineData(true, """{"port":"1","user":"ann"}""")]
+    [InlineData(false, "nothing")]
+    public async Task TheLaterOfADeletedVersionAndANewKeyWinsWholeWithAConflict(bool isDeletedFirst, string secret)
     {
         await StartAsync();
         await MountedAsync();
         var path = $"/v1/secret/data/{Name}/db";
-        await SendAsync(1, "Site1 &~ Site2", "PUT", path, new { data = new { user = "ann" } });
+        await SendAsync(1, "Site1 &~ Site2", "PUT", path, new { data = new { old = "key" } });
+        await SendAsync(1, null, "DELETE", path);
+        await SendAsync(1, null, "PUT", path, new { data = new { user = "ann" } });
         await ShowsAsync(path, """{"user":"ann"}""");
-        await ApartAsync(
-            () => SendAsync(1, null, "DELETE", path),
-            () => SendAsync(2, null, "PUT", path, new { data = new { user = "ann", port = "1" } }));
-        await ShowsAsync(path, """{"port":"1"}""");
+        await ApartAsync(() => ChangeAsync(1, isDeletedFirst), () => ChangeAsync(2, !isDeletedFirst));
         await Wait.UntilAsync("the conflict is shown", async () =>
             (await Sites.Mesh[1].CheopsAsync("conflicts")).Output.Contains("port", StringComparison.Ordinal));
+        await ShowsAsync(path, secret);
+
+        Task ChangeAsync(int site, bool deletes) => deletes
+            ? SendAsync(site, null, "DELETE", path)
+            : SendAsync(site, null, "PUT", path, new { data = new { user = "ann", port = "1" } });
+    }
+
+    [Fact]
+    public async Task ARepairDeletesTheVersionThatIsDeletedAtItsSource()
+    {
+        await StartAsync();
+        await MountedAsync();
+        var path = $"/v1/secret/data/{Name}/db";
+        await SendAsync(1, Both, "PUT", path, new { data = new { user = "ann" } });
+        await SendAsync(1, null, "DELETE", path);
+        await ShowsAsync(path, "nothing");
+        await DirectAsync(2, "PUT", $"/v1/secret/undelete/{Name}/db", new { versions = new[] { "1" } });
+        (await ReplicantsAsync("repair", path, "--from", "Site1")).Succeeded();
+        await ShowsAsync(path, "nothing");
+
+        // A copy would be a live version without keys.
+        await DirectAsync(2, "DELETE", $"/v1/secret/metadata/{Name}/db");
+        Assert.Contains("its value is deleted", (await ReplicantsAsync("repair", path, "--from", "Site1")).All, StringComparison.Ordinal);
+        await ShowsAsync(path, "nothing");
+    }
+
+    [Fact]
+    public async Task AnUnchangedSecretAddsAVersionAtBothSitesAndNoMergeWritesAnEmptyOne()
+    {
+        await StartAsync();
+        await MountedAsync();
+        var (secret, path) = ($"secret/{Name}/db", $"/v1/secret/data/{Name}/db");
+        await VaultAsync("Site1 &~ Site2", "put", secret, "user=ann");
+        await VaultAsync(null, "delete", secret);
+        await VaultAsync(null, "undelete", "-versions=1", secret);
+        await ShowsAsync(path, """{"user":"ann"}""");
+        await VaultAsync(null, "put", secret, "user=ann");
+        await BothShowAsync(path, static read => $"{read.Json.GetProperty("data").GetProperty("metadata").GetProperty("version")}", "2");
+
+        // Site2 refuses the number of Site1's version, and follows what it has done.
+        await DirectAsync(2, "PUT", path, new { data = new { user = "ann" } });
+        await VaultAsync(null, "delete", "-versions=2", secret);
+        await ShowsAsync(path, "nothing");
+    }
+
+    [Fact]
+    public async Task AUserIsDeletedAtBothSitesByTheNameThatVaultLists()
+    {
+        await StartAsync();
+        await MountedAsync();
+        foreach (var site in new[] { 1, 2 }) await DirectAsync(site, "POST", $"/v1/sys/auth/{Name}", new { type = "userpass" });
+        await SendAsync(1, Both, "PUT", $"/v1/auth/{Name}/users/Max", new { password = "secret" });
+        await BothShowAsync($"/v1/auth/{Name}/users/max", static _ => "the user", "the user");
+        await SendAsync(1, null, "DELETE", $"/v1/auth/{Name}/users/max");
+        await BothShowAsync($"/v1/auth/{Name}/users/max", static _ => "the user", "nothing");
     }
 
     [Fact]
