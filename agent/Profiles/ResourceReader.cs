@@ -79,6 +79,7 @@ internal sealed class ResourceReader
             RenamedBy = ReadField(document, "renamedBy") ?? otherwise.RenamedBy,
             IdChosenBy = document.Choice("idChosenBy", otherwise.IdChosenBy, ("service", IdChooser.Service), ("client", IdChooser.Client)),
             HasUuids = document.Choice("idShape", otherwise.HasUuids, ("any", false), ("uuid", true)),
+            HasLooseIds = document.Choice("idSpelling", otherwise.HasLooseIds, ("exact", false), ("loose", true)),
             NaturalKey = ReadFields(document, "naturalKey", otherwise.NaturalKey),
             SharesNames = document.Choice("names", otherwise.SharesNames, ("unique", false), ("shared", true)),
             HasUniqueNames = document.Has("names") ? document.Text("names") == "unique" : otherwise.HasUniqueNames,

@@ -104,6 +104,8 @@ internal sealed class PathTranslator(IdTranslator ids, int depth = 0)
                 var collection = ResourceNames.CollectionOf(normalized);
                 return !collection.IsEmpty
                     && ids.TryTranslateSegment(service, Encoding.UTF8.GetString(collection), match.Id, normalized, out address);
+            case PathKind.Collection when ItemAtFurtherPath(match, normalized) is { } item:
+                return ids.Match(item).Kind == PathKind.Item && TryItem(item, out address) && address.Kind != AddressKind.Elsewhere;
             case PathKind.Action when match.Action.LastIndexOf((byte)'/') is > 0 and var last:
                 var below = Encoding.UTF8.GetString(match.Action[..last]);
                 foreach (var other in match.Resource!.IdsBelow)
@@ -120,6 +122,13 @@ internal sealed class PathTranslator(IdTranslator ids, int depth = 0)
                 return false;
         }
     }
+
+    // The item of which a path is a further one, if both end in its id; else null.
+    private static byte[]? ItemAtFurtherPath(in PathMatch match, ReadOnlySpan<byte> path) =>
+        match.Resource!.About is { } about && match.Template!.Segments[^1] == PathTemplate.VariableSegment && !about.NeedsBody(match)
+        && about.ItemOf(match, default) is { } item && item.AsSpan().EndsWith(path[path.LastIndexOf((byte)'/')..])
+            ? item
+            : null;
 
     // The recorded path has meta-ids for its parents, which may be at other paths themselves.
     private void WriteElsewhere(ReadOnlySpan<byte> path, ArrayBufferWriter<byte> output)

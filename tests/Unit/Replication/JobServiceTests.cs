@@ -163,6 +163,40 @@ public class JobServiceTests
         Assert.Equal((200, isWarned), (StatusOf(response), response.Head.Contains("is not translated", StringComparison.Ordinal)));
     }
 
+    [Theory]
+    [InlineData("tea", false)]
+    [InlineData("coffee", true)]
+    public async Task A_list_below_a_replicant_gets_a_warning_where_its_sites_differ(string atSecond, bool isWarned)
+    {
+        await using var pair = await StartWithJobAsync();
+        (_first.Note, _second.Note) = ("tea", atSecond);
+        var response = await pair.AskAsync("GET", "/job/web/notes", "Scope: Site1 + Site2\r\n");
+        Assert.Equal((200, isWarned), (StatusOf(response), response.Head.Contains("this list is one site's", StringComparison.Ordinal)));
+    }
+
+    [Theory]
+    [InlineData("&")]
+    [InlineData("&~")]
+    public async Task A_further_path_of_an_item_gets_each_sites_id(string by)
+    {
+        const string Documents = """
+            "docs": { "collection": "/doc", "id": "id" },
+            "updates": { "collection": "/update/{name}", "about": { "item": "/doc/{name}" } }
+            """;
+        await using var pair = await StartAsync(Documents, asked => Respond(asked, "one"), asked => Respond(asked, "two"));
+        var id = JsonNode.Parse((await pair.AskAsync("POST", "/doc", $"Scope: Site1 {by} Site2\r\n" + Json, "{}")).Content)!["id"];
+        await pair.Sites.PassAsync(2_000);
+        Assert.Equal(200, StatusOf(await pair.AskAsync("POST", $"/update/{id}", Json, "{}")));
+        await pair.Sites.PassAsync(2_000);
+        Assert.Contains(pair.Got("Site2"), static asked => asked.FirstLine.StartsWith("POST /update/two ", StringComparison.Ordinal));
+
+        static string Respond(Asked asked, string own) => asked.FirstLine.Split(' ')[1] switch
+        {
+            "/doc" => asked.FirstLine[0] == 'P' ? Answer(201, $$"""{"id":"{{own}}"}""") : Answer(200, "[]"),
+            var path => Answer(path.EndsWith(own, StringComparison.Ordinal) ? 200 : 404, $$"""{"id":"{{own}}"}"""),
+        };
+    }
+
     private static string Job(int count, string name = "web") => $$"""{"name":"{{name}}","count":{{count}}}""";
 
     private async Task<PairOfSites> StartWithJobAsync(string scope = Both)
@@ -206,6 +240,7 @@ public class JobServiceTests
                 ("PUT", ["", "job", _, "plan"]) => Answer(200, "{}"),
                 ("POST", ["", "job", _, "notes"]) => Answer(201, """{"id":7}"""),
                 ("GET", ["", "job", _, "notes", "7"]) => Answer(Note is null ? 404 : 200, $$"""{"id":7,"text":"{{Note}}"}"""),
+                ("GET", ["", "job", _, "notes"]) => Answer(200, $$"""[{"id":7,"text":"{{Note}}"}]"""),
                 ("DELETE", ["", "job", _, "notes", "7"]) => DeleteNote(),
                 (_, ["", "job", var name]) when !Counts.ContainsKey($"{tenant}/{name}") => Answer(404, "{}"),
                 ("GET", ["", "job", var name]) => Answer(200, Shown($"{tenant}/{name}")),

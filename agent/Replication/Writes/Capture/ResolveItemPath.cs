@@ -61,6 +61,12 @@ internal sealed class ResolveItemPath(ReplicationContext context, LocalInstance 
         // An item's path without the meta-id may name another resource at another site, so it is replaced as a whole.
         var isShared = write.Request.Exchange.About is not null
             || (Uri.UnescapeDataString(item[(slash + 1)..]) == key.MetaId && record.AddressAt(context.Site)?.Kind != AddressKind.Elsewhere);
+        if (write.Request.Exchange.About is not null && record.AddressAt(context.Site)?.Id is { } local && local != key.MetaId
+            && Uri.UnescapeDataString(item[(slash + 1)..]) == local)
+        {
+            item = item[..(slash + 1)] + Uri.EscapeDataString(key.MetaId);
+        }
+
         var shared = !isShared ? PathAtAllSites(write, record)
             : slash > 0 ? instance.Ids.MetaPathOf(key, item[..slash]) + item[slash..]
             : item;

@@ -11,8 +11,8 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Writes.Guard;
 
 /// <summary>
-/// Recognizes a replicant's path in another spelling: in another case, with a format suffix, parameters or leading zeros, or with empty
-/// and dot segments. Only the service knows whether it reads both alike, so both are read as the user.
+/// Recognizes a replicant's path in another spelling: in another case, without a domain's last dot, with a format suffix, parameters or
+/// leading zeros, or with empty and dot segments. Only the service knows whether it reads both alike, so both are read as the user.
 /// </summary>
 internal sealed class PathSpellings(WriteParts parts)
 {
@@ -61,6 +61,7 @@ internal sealed class PathSpellings(WriteParts parts)
     {
         if (other is not { Status: 200 } || replica is not { Status: 200 }) return null;
         if (request.Profile.Paths.Match(Encoding.ASCII.GetBytes(own)).Resource is not { } kind) return null;
+        if (kind.HasLooseIds && DiffersInIdCase(asSpelled, asOwn)) return true;
         if (PathCandidates.AreSame(kind, PathCandidates.IdIn(kind, replica.Body.Span) ?? "", replica.Body, other.Body) == false)
             return false;
 
@@ -74,6 +75,9 @@ internal sealed class PathSpellings(WriteParts parts)
             || values.Contains(Uri.UnescapeDataString(segment))) ? true : null;
     }
 
+    private static bool DiffersInIdCase(string path, string other) => path.Equals(other, StringComparison.OrdinalIgnoreCase)
+        && path.AsSpan().CommonPrefixLength(other) > other.LastIndexOf('/');
+
     // The deepest replicant that a normalized path leads through, and spells in another way; null for none.
     private Spelling? Find(string service, string path)
     {
@@ -86,10 +90,10 @@ internal sealed class PathSpellings(WriteParts parts)
             if (segment is "" or "." or "..") continue;
 
             var (item, bare) = ($"{above}/{segment}", $"{above}/{Bare(segment)}");
-            var hints = _store.Hints;
+            var (hints, dotted) = (_store.Hints, segment.Contains('.', StringComparison.Ordinal) ? $"{Lower(item)}." : null);
             above = item;
             foreach (var candidate in (string?[])[
-                item, Lower(item), hints.WithCapitals(service, item), bare, Lower(bare), hints.WithCapitals(service, bare)])
+                item, Lower(item), hints.WithCapitals(service, item), dotted, bare, Lower(bare), hints.WithCapitals(service, bare)])
             {
                 if (candidate is null || _store.AtItem(service, Encoding.ASCII.GetBytes(candidate)) is not { } record) continue;
                 var asGiven = found is null ? path[..end] : found.Own + path[found.Spelled.Length..end];

@@ -106,7 +106,8 @@ internal sealed class UnknownPaths(WriteParts parts)
         _store.MayHaveUncertain(request.Service, collection) || HasOtherPaths(request, collection);
 
     private bool HasOtherPaths(in PlannedRequest request, string collection) => _store.Hints.HasEarlier(request.Service, collection)
-        || (HasNameForId(request) && _store.IsCollection(request.Service, Encoding.UTF8.GetBytes(collection)));
+        || (HasNameForId(request)
+            && (request.Match.Resource!.HasLooseIds || _store.IsCollection(request.Service, Encoding.UTF8.GetBytes(collection))));
 
     private static bool HasNameForId(in PlannedRequest request) =>
         request.Match is { Kind: PathKind.Item or PathKind.Action } match

@@ -40,6 +40,19 @@ public sealed class PowerDnsProfileTests(DnsServers servers) : BuiltInProfileTes
     }
 
     [Fact]
+    public async Task AnotherSpellingOfAZoneChangesNoSiteAlone()
+    {
+        await CreateAsync(Both);
+        await SendAsync(1, null, "PATCH", Zone.TrimEnd('.'), Order("www", "10.0.0.1"));
+        await ShowsAsync("www=10.0.0.1");
+
+        // The id has the underscore as =5F.
+        await SendAsync(1, Both, "POST", Zones, $$"""{"name":"_{{Name}}.org.","kind":"Native"}""");
+        var byName = await Sites.SendAsync(1, null, "DELETE", $"{Zones}/_{Name}.org.", null);
+        Assert.Contains("its path on record is", byName.Body, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task RecordsThatWereChangedApartMerge()
     {
         await CreateAsync("Site1 &~ Site2");
