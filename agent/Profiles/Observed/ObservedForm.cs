@@ -81,11 +81,12 @@ internal static class ObservedForm
     // The place of a read at which most sent values are. A body whose values all have one member above them has a wrapper of its own.
     private static ResourceView? WrapperIn(Observation write)
     {
-        var (sent, read) = (Sent(write), write.Here.Document);
+        // A member that is named after the item is another one for each.
+        var (sent, read, name) = (Sent(write), write.Here.Document, Uri.UnescapeDataString(ObservedPaths.SegmentsOf(write.Item)[^1]));
         var inner = sent.Where(static leaf => leaf.Path.Length > 1).GroupBy(static leaf => leaf.Path[0]).Select(static top => top.Key);
         var outers = Leaves.Of(read).SelectMany(
             static leaf => Enumerable.Range(1, leaf.Path.Length - 1).Select(length => leaf.Path[..length]))
-            .DistinctBy(Leaves.TextOf).ToList();
+            .DistinctBy(Leaves.TextOf).Where(outer => !outer.Contains(name)).ToList();
         var places = from wrapper in inner.Select(static name => ImmutableArray.Create(name)).Append([])
                      from outer in outers
                      select (Wrapper: wrapper, Outer: outer, Shown: Shown(sent, read, wrapper, outer));

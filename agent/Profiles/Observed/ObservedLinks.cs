@@ -33,6 +33,24 @@ internal static class ObservedLinks
         return found.FirstOrDefault() ?? ByMetaId(create, later);
     }
 
+    /// <summary>The field with an id that a service has chosen, and that a later request sends outside its path; null for none.</summary>
+    public static string? IdSentBack(Observation create, IEnumerable<Observation> later) =>
+        (from id in IdsIn(create.Response)
+         where !IdsIn(create.Sent).Any(sent => sent.Value == id.Value)
+         from request in later
+         from sent in IdsIn(request.Sent).Concat(request.Query.Select(static one => (Field: one.Name, one.Value)))
+         where sent.Value == id.Value && sent.Field.Split('.')[^1] == id.Field.Split('.')[^1]
+         select id.Field).FirstOrDefault();
+
+    /// <summary>A later request whose path ends in the last word of a create's path, and in the id that its client has got.</summary>
+    public static Observation? RequestForMade(Observation create, IEnumerable<Observation> later)
+    {
+        var id = create.HasMadePart ? IdsIn(create.Response).FirstOrDefault(static one => one.Field == "id").Value : create.MetaId;
+        var word = ObservedPaths.SegmentsOf(create.Path)[^1];
+        return later.FirstOrDefault(request => ObservedPaths.SegmentsOf(request.Path) is [.., var above, var last]
+            && (above, last) == (word, id) && !request.Path.StartsWith(create.Path, StringComparison.Ordinal));
+    }
+
     // No other resource has the id that the agent has given the client, so any path with it is the item's.
     private static (string, string, bool)? ByMetaId(Observation create, IEnumerable<Observation> later) =>
         (from id in IdsIn(create.Status == 202 ? default : create.Response)

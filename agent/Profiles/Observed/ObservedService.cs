@@ -25,7 +25,11 @@ internal sealed class ObservedService
         foreach (var write in requests.Where(IsUnexplained)) AddUnfound(write);
         foreach (var write in requests.Where(MayCreateByPut)) AddCreateByPut(write);
         foreach (var creates in requests.Where(IsUnplaced).GroupBy(static create => create.Kind!.Name)) AddItemOfKnown(creates);
-        foreach (var write in requests.Where(static one => one is { HasMadePart: true, Kind: not null })) AddPart(write);
+        foreach (var write in requests.Where(MayCreateBelowItem))
+        {
+            if (!TryAddSecondCollection(write) && write is { HasMadePart: true, Kind: not null }) AddPart(write);
+        }
+
         RemoveActions();
         foreach (var request in requests)
         {
@@ -148,6 +152,11 @@ internal sealed class ObservedService
         {
             Notes.Add($"POST {path}: no read shows what it makes. If it makes a resource, give it a kind with \"item\" and \"id\". "
                 + "If each site is only to repeat it, say \"items\": \"none\". If it signs in or searches, say \"visibility\": \"none\"");
+            if (ObservedLinks.IdSentBack(write, After(write)) is { } id)
+            {
+                Notes.Add($"POST {path}: later requests send its '{id}' in a body or a query, where no site translates it. They may "
+                    + "reach another resource at other sites, also with \"items\": \"none\". Send them to one site, unless ids are equal");
+            }
         }
     }
 
@@ -163,6 +172,24 @@ internal sealed class ObservedService
         if (found is not null) AddFound(name, write, found.Value);
     }
 
+    private bool MayCreateBelowItem(Observation write) => write.HasMadePart
+        || (write is { Method: "POST", IsCreate: true, Kind: null, Here.Status: 404 } && _paths.IsBelowItem(write.Path));
+
+    // What /posts/1/comments has made may be an item of /comments. Only a kind whose first collection is the nested one keeps its items
+    // at one path.
+    private bool TryAddSecondCollection(Observation create)
+    {
+        if (ObservedLinks.RequestForMade(create, After(create)) is not { } later) return false;
+        var above = _paths.TemplateOf(later.Path[..later.Path.TrimEnd('/').LastIndexOf('/')]);
+        var known = later.Kind is { AlsoAt.IsEmpty: true } kind && kind.Item.Text == $"{above}/{{id}}" && kind.Collection.Text == above;
+        var nested = _paths.TemplateOf(create.Path);
+        if ((known ? later.Kind!.Name : Find(above)?.GetPropertyName()) is not { } name || nested == above || Find(nested) is not null)
+            return Find(nested) is not null;
+        var lines = (_resources[name] ??= new JsonObject()).AsObject();
+        (lines["collection"], lines["alsoAt"], lines["item"]) = (nested, above, $"{above}/{{id}}");
+        return true;
+    }
+
     private void AddPart(Observation write)
     {
         var item = write.Kind!.Item.Text.TrimEnd('/').Replace("{id}", "{parent}", StringComparison.Ordinal);
@@ -172,7 +199,8 @@ internal sealed class ObservedService
             _resources[NameOf(template)] = new JsonObject { ["collection"] = template, ["belongsTo"] = "parent" };
     }
 
-    private static bool IsUnplaced(Observation write) => write is { IsCreate: true, HasPath: false, Kind.Id: null };
+    private static bool IsUnplaced(Observation write) =>
+        write is { IsCreate: true, Kind.Id: null } and ({ HasPath: false } or { Method: "POST", Here.Status: 404, Status: not 202 });
 
     // The run that has found such a collection has made nothing in it, so only the next one may show its items.
     private void AddItemOfKnown(IGrouping<string, Observation> creates)

@@ -157,6 +157,38 @@ public class ObservedServiceTests
         Assert.Equal("/v1/repos/{parent}/labels", $"{new ObservedService(_requests).Members["resources"]!["labels"]!["collection"]}");
     }
 
+    [Fact]
+    public void A_create_below_an_item_whose_result_is_in_another_collection_is_one_of_that_kind()
+    {
+        See("POST", "/posts", "{'a':1}", "/posts/1929220131120248", "{'id':1929220131120248,'a':1}");
+        See("POST", "/comments", "{'b':1}", "/comments/2929220131120248", "{'id':2929220131120248,'b':1}");
+        See("POST", "/posts/1929220131120248/comments", "{'b':2}", "/posts/1929220131120248/comments/3").MetaId = "3929220131120248";
+        See("GET", "/comments/3929220131120248");
+        var paths = Profile().Paths;
+        Assert.Equal(PathKind.Collection, paths.Match("/posts/1/comments"u8).Kind);
+        Assert.Equal(PathKind.Collection, paths.Match("/comments"u8).Kind);
+        Assert.Equal("/comments/{id}", paths.Match("/posts/1/comments"u8).Resource!.Item.Text);
+    }
+
+    [Fact]
+    public void A_member_that_is_named_after_its_item_is_no_wrapper()
+    {
+        See("PUT", "/pipelines/p8", "{'text':'d'}", "/pipelines/p8", "{'p8':{'text':'d'}}");
+        Assert.Null(Profile().Resources["pipelines"].View?.Field);
+    }
+
+    [Theory]
+    [InlineData("2", true)]
+    [InlineData("3", false)]
+    public void An_id_that_later_requests_send_in_their_bodies_gets_a_note(string sent, bool isNoted)
+    {
+        var create = See("POST", "/experiments/create", "{'name':'e'}", "/experiments/create");
+        (create.HasPath, create.Response) = (false, Json("{'experiment_id':'2'}"));
+        See("POST", "/experiments/delete", $"{{'experiment_id':'{sent}'}}");
+        var notes = new ObservedService(_requests).Notes;
+        Assert.Equal(isNoted, notes.Exists(note => note.Contains("'experiment_id'", StringComparison.Ordinal)));
+    }
+
     private static byte[] Json(string text) => Encoding.UTF8.GetBytes(text.Replace('\'', '"'));
 
     private Observation See(string method, string target, string sent = "", string item = "", string? read = null)
