@@ -35,7 +35,7 @@ internal static class WorkflowFields
         sent.Add(new OutgoingField(Scope, workflow.Scope.ToString()));
         AddTrace(sent, workflow, id, fields);
         sent.Add(new OutgoingField(BaggageName, MemberList.Put(fields.Find(BaggageName), BaggageKey, id, BaggageCountMax, BaggageLengthMax)));
-        if (!IsAlias(fields.Find(RequestIdName)))
+        if (!IsAlias(fields.Find(RequestIdName)) && !correlation.Send.Any(static field => field.Name == RequestIdName))
             sent.Add(new OutgoingField(RequestIdName, UuidFormat.Write(id)));
         foreach (var field in correlation.Send)
         {

@@ -35,6 +35,15 @@ public class WorkflowTableTests
     }
 
     [Fact]
+    public void A_profile_gives_the_request_id_another_format()
+    {
+        var profile = Profiles.ProfileReaderTests.Read(
+            """{"profile": "app", "services": {"app": {"correlate": {"send": {"X-Request-Id": "<hex>"}}}}}""").Services["app"];
+        var (workflow, set) = _table.Begin(Scope("Site2"), profile, Fields.None);
+        Assert.Equal($"{workflow.Id}", Assert.Single(set, static field => field.Name == "x-request-id").Value);
+    }
+
+    [Fact]
     public void What_the_client_brought_is_kept()
     {
         var client = new Fields(
