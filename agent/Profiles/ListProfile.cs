@@ -12,9 +12,9 @@ public sealed record ListProfile
     {
         Counts = FieldConventions.Paths(
             "count", "total", "total_count", "totalCount", "total_rows", "total_items", "totalItems", "totalElements", "meta.count",
-            "meta.total", "meta.total_count", "pagination.total"),
+            "meta.total", "meta.total_count", "pagination.total", "hits.total.value"),
         Offset = ["offset", "skip", "$skip", "page[offset]"],
-        Page = ["page", "page_number", "pageNumber", "page[number]", "pageNo", "pageNum", "pageIndex", "currentPage"],
+        Page = ["page", "page_number", "pageNumber", "page[number]", "pageNo", "pageNum", "pageIndex", "currentPage", "_page"],
     };
 
     /// <summary>
@@ -28,7 +28,7 @@ public sealed record ListProfile
 
     /// <summary>The parameter that says how many elements a page may have, the first that a request has; the first is used where it has none.</summary>
     public ImmutableArray<string> Limit { get; init; } =
-        ["limit", "per_page", "page_size", "perPage", "pageSize", "$top", "page[limit]", "page[size]"];
+        ["limit", "per_page", "page_size", "perPage", "pageSize", "$top", "page[limit]", "page[size]", "_limit", "_per_page"];
 
     /// <summary>The parameters that say how many elements come before a page.</summary>
     public ImmutableArray<string> Offset { get; init; } = [];

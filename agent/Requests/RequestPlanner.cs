@@ -53,6 +53,10 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
         && (method.SequenceEqual("PROPFIND"u8) || method.SequenceEqual("REPORT"u8) || method.SequenceEqual("SEARCH"u8)
             || method.SequenceEqual("QUERY"u8) || IsList(head));
 
+    /// <summary>Whether a GET has a body that may select what it reads. Some clients send <c>{}</c> or <c>null</c> with each.</summary>
+    public static bool HasQueryInBody(RequestHead head) =>
+        head is { Method: HttpMethod.Get, Framing: not BodyFraming.None } and not { Framing: BodyFraming.Length, ContentLength: <= 4 };
+
     /// <summary>Whether a request has the method LIST, which some services offer beside a GET with a parameter.</summary>
     public static bool IsList(RequestHead head) => head.MethodBytes.SequenceEqual("LIST"u8);
 

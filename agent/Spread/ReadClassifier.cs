@@ -3,6 +3,7 @@ using Cheops.Agent.Calls;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Requests;
 using Cheops.Agent.Spread.Items;
+using Cheops.Agent.Spread.Lists;
 using Cheops.Agent.Spread.Pages;
 using Cheops.Proto.Http;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
@@ -75,6 +76,9 @@ internal readonly ref struct ReadRequest
 
     public bool IsUpgrade { get; init; }
 
+    /// <inheritdoc cref="RequestPlanner.HasQueryInBody"/>
+    public bool HasQueryInBody { get; init; }
+
     /// <summary>Whether another site's agent has sent it.</summary>
     public bool IsFromSite { get; init; }
 
@@ -95,6 +99,7 @@ internal readonly ref struct ReadRequest
         IsListMethod = RequestPlanner.IsList(request.Exchange.Request),
         IsRead = RequestPlanner.IsRead(request.Exchange, request.Profile),
         IsUpgrade = request.Exchange.Request.IsUpgrade,
+        HasQueryInBody = RequestPlanner.HasQueryInBody(request.Exchange.Request),
         IsFromSite = request.Exchange.Origin.Link is not null,
         IsForJoining = request.ForJoining,
         IsOfOwnUser = request.Workflow is null && request.Profile.IsOfSite(request.User?.Name),
@@ -139,7 +144,8 @@ internal static class ReadClassifier
     private static ReadClass OfRead(in ReadRequest request, ReadKind kind) => kind switch
     {
         ReadKind.One => new(ReadWay.Item),
-        ReadKind.OfEverySite => OfEverySite(request),
+        ReadKind.OfEverySite when !IsSearchByGet(request) => OfEverySite(request),
+        _ when request.HasQueryInBody => new(ReadWay.Unjoined),
         _ when request.IsListMethod && request.Profile.Lists.ListQuery.Length > 0 => OfList(request),
         _ when request.Method == HttpMethod.Get => OfList(request) with { MayBeItem = kind == ReadKind.Unknown },
         _ => new(ReadWay.Unjoined),
@@ -174,6 +180,12 @@ internal static class ReadClassifier
         HttpMethod.Get when request.Profile.IsDiscovery(request.Path) => new(ReadWay.Discovery, ReadWay.Nearest),
         _ => new(ReadWay.Nearest),
     };
+
+    // A profile names a search for its POST, and the service may take a GET there too.
+    private static bool IsSearchByGet(in ReadRequest request) =>
+        request.Method == HttpMethod.Get
+        && request.Profile.Paths.Match(request.Path) is { Kind: PathKind.Collection, Resource.Visibility: Visibility.None }
+        && PostSearches.IsNamedLikeSearch(request.Path);
 
     private static bool KeepsNothing(in ReadRequest request) =>
         request.Profile.Paths.Match(request.Path).Resource?.Visibility == Visibility.None;

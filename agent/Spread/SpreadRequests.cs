@@ -36,6 +36,7 @@ internal sealed class SpreadRequests(
 
     private readonly JoinedLists _lists = new(site, siteClient, replicants.Index);
     private readonly JoinedWatches _watches = new(site, siteClient, mesh, replicants.Index);
+    private readonly ListsBelowReplicants _below = new(site, siteClient, replicants.Index);
     private readonly Searches _searches = new(siteClient);
     private readonly PostSearches _postSearches = new(site, siteClient, bodies);
     private readonly UnjoinedReads _unjoined = new(site, siteClient, bodies, new JoinedLists(site, siteClient, replicants.Index));
@@ -131,9 +132,10 @@ internal sealed class SpreadRequests(
         return true;
     }
 
-    private Task<bool> TryItemAsync(PlannedRequest request, TargetSites sites, Plan first, byte[]? parent)
+    private async Task<bool> TryItemAsync(PlannedRequest request, TargetSites sites, Plan first, byte[]? parent)
     {
-        return _items.TryAsync(request, sites, WhereNoneHasAsync, parent, async () => await _lists.TryAsync(request, sites));
+        if (first is SpreadPlan && sites.IsLast) await _below.WarnAsync(request, sites);
+        return await _items.TryAsync(request, sites, WhereNoneHasAsync, parent, async () => await _lists.TryAsync(request, sites));
 
         // A service may show a resource only in a form that the agent has not asked for. So each site gets a deletion, until one has it.
         async ValueTask WhereNoneHasAsync()

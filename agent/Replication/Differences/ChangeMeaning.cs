@@ -80,7 +80,8 @@ internal sealed class ChangeMeaning(
         if (edited.Count > 0) WarnOfOldAgents(PeerFeature.Positions, Effect);
         if (edited.Count <= EditedElementsMax) return edited;
 
-        write.Warn($"other sites check only the first {EditedElementsMax} list elements that this patch edits. Beyond those, a site {Effect}");
+        write.Warn($"other sites check only the first {EditedElementsMax} list elements that this patch edits. "
+            + $"Beyond those, a site {Effect}");
         return edited[..EditedElementsMax];
     }
 

@@ -129,7 +129,7 @@ internal sealed class ResourceOfSites(string site, SiteClient siteClient, IRepli
         var match = profile.Paths.Match(path);
         var isDivided = AggregateResponses.DivisionOf(replicants, request.Service, path) is not null;
         var isPlainGet = exchange is { Request: { Method: HttpMethod.Get, IsUpgrade: false }, About: null }
-            && (match.Kind == PathKind.Item || isDivided);
+            && (match.Kind == PathKind.Item || isDivided) && !RequestPlanner.HasQueryInBody(exchange.Request);
         var hasRules = RestStatus.RulesOf(profile, match.Resource) is not null;
         var reads = hasRules && AcceptedTypes.MayBeJson(exchange.Request) ? sites.Aggregates : null;
         var isApplied = !isParent && exchange.Origin.Link is null && RequestPlanner.SetsState(exchange, profile);

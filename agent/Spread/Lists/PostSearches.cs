@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Sites;
-using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Spread.Asking;
 using Cheops.Agent.Spread.Pages;
@@ -58,7 +57,7 @@ internal sealed class PostSearches(string site, SiteClient siteClient, IBodyStor
             if (one.HasNone || (one.IsMissing && asked.All.Length > 1)) continue;
             if (results is null && (one.Status != 200 || !MayBeJson(one.Call.Answer))) return (one, null);
             results = AllThatIsFound(results, await SurveyAsync(request, one));
-            if (!IsList(results) && !IsNamedLikeSearch(request.Exchange)) break;
+            if (!IsList(results) && !IsNamedLikeSearch(request.Exchange.Path)) break;
         }
 
         return (null, results);
@@ -67,8 +66,8 @@ internal sealed class PostSearches(string site, SiteClient siteClient, IBodyStor
     private static bool IsList(ListSurvey survey) => survey.Verdict is ListVerdict.List or ListVerdict.Unclear;
 
     // Some services leave an empty array out, and a response without one may as well be that of a login.
-    private static bool IsNamedLikeSearch(Exchange exchange) =>
-        ListSigns.Plain(Encoding.ASCII.GetString(exchange.Path).TrimEnd('/').Split('/')[^1]) is var name
+    public static bool IsNamedLikeSearch(ReadOnlySpan<byte> path) =>
+        ListSigns.Plain(Encoding.ASCII.GetString(path).TrimEnd('/').Split('/')[^1]) is var name
         && Array.Exists(SearchWords, word => name.Contains(word, StringComparison.Ordinal));
 
     private static ListSurvey AllThatIsFound(ListSurvey? before, ListSurvey next)

@@ -53,8 +53,8 @@ internal sealed class UnjoinedReads(string site, SiteClient siteClient, IBodySto
         return await lists.TryAsync(request, sites);
     }
 
-    // A read with a method other than GET may list resources, as WebDAV's do.
-    private static bool MayList(RequestHead head) => RequestPlanner.IsQuery(head)
+    // A read with a body, or with a method other than GET, may list resources, as WebDAV's do.
+    private static bool MayList(RequestHead head) => (RequestPlanner.IsQuery(head) || RequestPlanner.HasQueryInBody(head))
         && !(head.TryGet("depth"u8, out var depth) && head.Value(depth).SequenceEqual("0"u8) && IsOfProperties(head));
 
     private static bool IsOfProperties(RequestHead head) => head.MethodBytes.SequenceEqual("PROPFIND"u8);
@@ -91,7 +91,7 @@ internal sealed class UnjoinedReads(string site, SiteClient siteClient, IBodySto
         var method = Encoding.ASCII.GetString(exchange.Request.MethodBytes);
         var problem = SpreadProblems.NotJoined(
             $"{string.Join(" and ", asked.Having.Select(static one => one.Site))} respond to this {method} differently, and only "
-            + "the JSON of a GET is joined. Name one site in the scope");
+            + "the JSON of a GET without a body is joined. Name one site in the scope");
         BufferedResponse? first = null;
         var (areSame, areSingle) = (true, IsOfProperties(exchange.Request));
         try

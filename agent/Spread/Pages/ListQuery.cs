@@ -119,6 +119,9 @@ public sealed class ListQuery
     /// <summary>A parameter that is an offset in some services and a filter in others; null for none.</summary>
     public string? PossibleOffset { get; private set; }
 
+    /// <summary>Whether the request has a limit, or a parameter that is one in some services.</summary>
+    public bool MayHaveLimit => Limit is not null || _others.Any(static one => one.Name == "size");
+
     /// <summary>Whether the request asks for a descending order.</summary>
     public bool IsDescending { get; private set; }
 

@@ -175,7 +175,7 @@ internal sealed class PagePlanner(ListQuery query, ListProfile lists, ListSurvey
 
     // A filter, such as a year, gives the same first element for 1 and for 2.
     private async Task<bool> HasUnknownOffsetAsync(string site) =>
-        query is { PossibleOffset: not null, Limit: not null, Position: null, IsFirstPage: true } && surveys.Length > 1
+        query is { PossibleOffset: not null, MayHaveLimit: true, Position: null, IsFirstPage: true } && surveys.Length > 1
         && (await probe(site, query.QueryStartingAt(1)))?.First != (await probe(site, query.QueryStartingAt(2)))?.First;
 
     private bool BeginsBeforeMarker(ListSurvey survey) =>

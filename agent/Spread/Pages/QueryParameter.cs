@@ -18,6 +18,8 @@ internal readonly record struct QueryParameter(string Name, string Value)
     private static readonly string[] Cursors =
         ["cursor", "pagecursor", "startcursor", "nextcursor", "pagetoken", "nexttoken", "continuationtoken", "skiptoken", "bookmark"];
 
+    private static readonly string[] Positions = ["page", "pagenum", "pagenumber", "currentpage", "offset", "pageoffset"];
+
     /// <summary>The value, where it has only digits; else null.</summary>
     public long? Number => NumberOf(Value);
 
@@ -32,6 +34,8 @@ internal readonly record struct QueryParameter(string Name, string Value)
 
     public bool AsksForDescending =>
         Value != "false" && $"{Name}={Value}".Split('=', ':', ',', ' ').Any(static word => word is "desc" or "descending");
+
+    private bool IsNamedLikePosition => Number > 0 && Positions.Contains(ListSigns.Plain(Name));
 
     /// <summary>Reads a parameter as it was sent.</summary>
     public static QueryParameter Of(string text) => text.IndexOf('=', StringComparison.Ordinal) is >= 0 and var equals
@@ -51,7 +55,8 @@ internal readonly record struct QueryParameter(string Name, string Value)
     /// </summary>
     public bool IsSitesPosition(ListProfile lists) => NamesPosition(lists)
         ? Value is "" or "first" or "last" or "end" || Value.Any(char.IsAsciiDigit)
-        : Value.Length > 0 && Cursors.Contains(ListSigns.Plain(Name)) && (Number is not null || !ListSigns.IsId(Value));
+        : IsNamedLikePosition
+            || (Value.Length > 0 && Cursors.Contains(ListSigns.Plain(Name)) && (Number is not null || !ListSigns.IsId(Value)));
 
     public bool AsksToWatch(ListProfile lists) =>
         lists.Watch.Contains(Name) && Value != "0" && !Value.Equals("false", StringComparison.OrdinalIgnoreCase);

@@ -48,6 +48,7 @@ internal sealed class SiteList : IListed
     private byte[]? _firstFrame;
     private string? _firstName;
     private string? _firstOfPage;
+    private byte[] _firstElement = [];
     private int _inPage;
     private string _beginsAfter = "";
     private bool _isUnlimited;
@@ -224,10 +225,17 @@ internal sealed class SiteList : IListed
     private bool IsRepeated()
     {
         if (_inPage > 1 || (Pages is null && _lists.Next is not { IsMarker: true })) return false;
-        var before = _firstOfPage;
-        _firstOfPage = Identity();
+        var (before, earlier) = (_firstOfPage, _firstElement);
+        (_firstOfPage, _firstElement) = (Identity(), Pages is null ? [] : Element.ToArray());
         if (_isUnlimited) Place = Place with { After = Id() ?? "" };
-        return Pages is { IsGuess: true } && _skip == 0 && before == _firstOfPage;
+        if (Pages is not { IsGuess: true } || _skip > 0 || before != _firstOfPage) return false;
+
+        // The elements of a list across parents may have equal ids.
+        if (!Pages.IsShortOfTotal) return true;
+        return Element.Span.SequenceEqual(earlier)
+            ? throw new NotJoinedException($"{Site} has further elements, and its next page begins like the one before. "
+                + "Ask for a page that holds all elements, or name one site")
+            : false;
     }
 
     // Of a page in which the one before ended, what was shown then: by its order, since others may have come or gone since.

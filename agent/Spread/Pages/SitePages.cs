@@ -41,6 +41,9 @@ internal sealed class SitePages(ListQuery query, bool hasLinks)
     /// </summary>
     public bool IsDoubtful { get; private set; }
 
+    /// <summary>Whether the site has stated more elements than its pages have had so far.</summary>
+    public bool IsShortOfTotal { get; private set; }
+
     /// <summary>Whether a status says that the page that was guessed does not exist.</summary>
     public bool IsPastEnd(int status) => IsGuess && (status is 404 or 416 || (status is 400 or 422 && query.IsByPage));
 
@@ -50,7 +53,7 @@ internal sealed class SitePages(ListQuery query, bool hasLinks)
     {
         _pages++;
         _received += count;
-        (IsGuess, IsDoubtful) = (false, false);
+        (IsGuess, IsDoubtful, IsShortOfTotal) = (false, false, PageNumbers.TotalOf(frame, body) > _received);
         var next = NextUrl.Of(frame, body);
         _hasLinks |= next.HasLinks;
         if (next.Query is { } linked)

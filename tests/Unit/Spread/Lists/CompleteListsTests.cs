@@ -49,6 +49,55 @@ public sealed class CompleteListsTests : ListingSites
         Assert.Contains("Site2 has further pages", answer.Head + answer.Content, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("{}", 200)]
+    [InlineData("""{"name":"tea"}""", 422)]
+    public async Task A_GET_with_a_query_in_its_body_gets_no_list_that_ignores_it(string body, int status)
+    {
+        AllSay("items", """[{"id":"SITE"}]""");
+        var answer = await Sites.WithTimeAsync(Sites["Site1"].AskAsync("items", "GET", "/v1/search", "Scope: everywhere\r\n" + Json, body));
+        Assert.Equal(status, Status(answer));
+    }
+
+    [Fact]
+    public async Task A_GET_of_a_search_that_the_profile_names_is_joined()
+    {
+        AllSay("shop", """{"orders":[{"id":"SITE","name":"SITE"}]}""");
+        Assert.Equal(Names, NamesIn(await GetAsync("/v1/find?text=a", "shop")));
+    }
+
+    [Theory]
+    [InlineData("page", "limit", """{"id":"ID","of":"OF"}""", 200)]
+    [InlineData("_page", "_limit", """{"id":"ID","of":"OF"}""", 200)]
+    [InlineData("page", "limit", """{"id":"ID"}""", 422)]
+    [InlineData("page_num", "limit", """{"id":"ID","of":"OF"}""", 422)]
+    public async Task No_page_leaves_out_elements_whose_ids_repeat(string page, string limit, string element, int status)
+    {
+        foreach (var name in Names) Sites[name].Services["items"] = asked => Task.FromResult<string?>(PageOf(name, asked));
+        var shown = new List<string>();
+        for (var number = 1; number <= 6; number++)
+        {
+            var answer = await GetAsync($"/v1/queues?{page}={number}&{limit}=2");
+            if (Status(answer) == status && status != 200) return;
+            shown.AddRange(ElementsOf(answer).Select(static one => $"{one!["id"]} {one["of"]}"));
+        }
+
+        Assert.Equal((200, 12), (status, shown.Distinct().Count()));
+
+        // Each site has 'a' and 'b' of two parents.
+        string PageOf(string site, Asked asked)
+        {
+            var query = asked.FirstLine.Split(' ')[1].Split('?', '&').Select(static text => text.Split('=')).ToList();
+            var (number, size) = (NumberOf(page) ?? 1, NumberOf(limit) ?? 4);
+            var elements = Enumerable.Range(0, 4).Skip((number - 1) * size).Take(size).Select(at => element
+                .Replace("ID", at % 2 == 0 ? "a" : "b", StringComparison.Ordinal)
+                .Replace("OF", $"{site}-{at / 2}", StringComparison.Ordinal));
+            return SimulatedSites.Answer(200, $$"""{"items":[{{string.Join(',', elements)}}],"total":4}""", Json);
+
+            int? NumberOf(string name) => query.Find(one => one[0] == name) is [_, var value] ? value[0] - '0' : null;
+        }
+    }
+
     [Fact]
     public async Task A_list_below_an_item_that_no_site_has_is_joined()
     {
