@@ -176,9 +176,10 @@ public sealed class ListQuery
         return other;
     }
 
-    /// <summary>The query for one element, with another number in <see cref="PossibleOffset"/>.</summary>
+    /// <summary>The query for one element, if it has a limit, with another number in <see cref="PossibleOffset"/>.</summary>
     public string QueryStartingAt(int number) => string.Join('&', _others.Where(one => one.Name != PossibleOffset)
-        .Select(static one => one.Text).Append($"{Encode(_limitName)}=1").Append($"{PossibleOffset}={Text(number)}"));
+        .Select(static one => one.Text).Concat(Limit is null ? [] : [$"{Encode(_limitName)}=1"])
+        .Append($"{PossibleOffset}={Text(number)}"));
 
     /// <summary>The same request without <see cref="SitesPosition"/>.</summary>
     public ListQuery WithoutSitesPosition() => new(Join(_path, _parameters.Where(text => text != SitesPosition)), _lists);

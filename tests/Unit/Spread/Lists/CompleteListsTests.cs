@@ -60,6 +60,21 @@ public sealed class CompleteListsTests : ListingSites
     }
 
     [Fact]
+    public async Task An_offset_beside_a_size_is_not_applied_at_each_site()
+    {
+        foreach (var name in Names)
+        {
+            Sites[name].Services["items"] = asked => Task.FromResult<string?>(asked.FirstLine.Split(' ')[1].Split('?', '&', '=') switch
+            {
+                [_, "size", _, "from", var from] => SimulatedSites.Answer(200, $$"""[{"id":"{{name}}-{{from}}"}]""", Json),
+                _ => SimulatedSites.Answer(400, "{}", Json),
+            });
+        }
+
+        Assert.Equal(422, Status(await GetAsync("/v1/hits?size=1&from=1")));
+    }
+
+    [Fact]
     public async Task A_GET_of_a_search_that_the_profile_names_is_joined()
     {
         AllSay("shop", """{"orders":[{"id":"SITE","name":"SITE"}]}""");
