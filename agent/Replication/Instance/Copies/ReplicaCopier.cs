@@ -122,7 +122,7 @@ internal sealed class ReplicaCopier(
             : Termination.IsTerminating(resource.Rules.Resources, body) ? "it is being deleted"
             : resource.Rest is { } rest && ResourceReadiness.Of(rest, body) is { Kind: not ReadinessKind.Ready } state
                 ? $"it is {state.Said}. Repeat this when its service has finished it"
-            : content.IsJson && HiddenItems.IsHidden(resource, content.Item) ? "its value is deleted. Restore it, or write a new one, first"
+            : HiddenItems.IsHidden(resource, content.Item) ? "its value is deleted. Restore it, or write a new one, first"
             : copy.RefusedWith.FirstOrDefault(content.Has) is { } value
                 ? $"no request gives a copy {value.Field}={value.Value}. Change that first"
             : copy.Parts.FirstOrDefault(part => part.Add.IsEmpty && content.ElementsOf(part).Count > 0) is { } part

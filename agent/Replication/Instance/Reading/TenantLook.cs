@@ -47,6 +47,9 @@ internal sealed class TenantLook(ReplicationContext context, ReplicaReader reade
 
         // The parameter for a field of the body may be unknown to the service.
         if (marks.AreGuessed && meant.Response is not { Status: 200 or 404 }) return default;
+
+        // The service refuses the write itself, in its own words.
+        if (meant.Response is { Status: 401 }) return default;
         var plain = await ReadAsync(unmarked, target, context.Closing);
         if (WhyUnclear(plain, meant) is { } unclear) return unclear with { Marks = marks };
         var (first, marked) = (plain.Response!, meant.Response!);

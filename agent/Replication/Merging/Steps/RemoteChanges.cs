@@ -101,8 +101,8 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
         if (change.Kind == ChangeKind.Copy && !_store.Read(() => change.Creates.Any(slot.Record.IsLive))) return attempt.Pass();
 
         // A service may have deleted the replica together with another resource, here as at the site that has created it again.
-        if (attempt.Replica is { Replicant: var own } && (own.IsTerminating || (tied is null && change.Request is not null)
-            || (change.Kind == ChangeKind.Copy && tied is null)))
+        var mayBeGone = tied is null && (change.Kind == ChangeKind.Copy || (change.Request is not null && !attempt.IsConcurrent));
+        if (attempt.Replica is { Replicant: var own } && (own.IsTerminating || mayBeGone))
         {
             var reader = change.Request is null ? null : parts.Documents.Admit(change.Request, slot.Key);
             if ((await parts.Documents.ReadAnyhowAsync(own, reader)).Final().IsGone)

@@ -51,10 +51,8 @@ internal sealed class DeleteCollection(
             return default;
         });
 
-        var meant = write.Members.RemoveAll(member => member.Record!.AddressAt(site) is not { } address || !listed.Has(address.Id));
-        if (await WithoutOtherTenantsAsync(operation, meant) is not { } ofDefault)
+        if (await FindMeantAsync(write, listed) is not { } meant)
             return CallProblems.NotConnected(site, write.Request.Service, new IOException("no read shows which tenant the request means"));
-        meant = ofDefault;
         WriteOutcome result = new WriteOutcome.RunLocally();
         var candidates = meant;
         if (!listed.IsWhole || list.Response?.Status != 200 || await dryRuns.RunAsync(operation, asSent: true) is not { Status: 200 })
@@ -103,9 +101,11 @@ internal sealed class DeleteCollection(
         return result;
     }
 
-    // Another tenant's list may have a replicant's name. Null when the service cannot be asked now.
-    private async Task<ImmutableArray<Replicant>?> WithoutOtherTenantsAsync(DecodedOperation operation, ImmutableArray<Replicant> listed)
+    // The listed replicants. Another tenant's list may have their names too. Null when the service cannot be asked now.
+    private async Task<ImmutableArray<Replicant>?> FindMeantAsync(WriteContext write, ListedIds ids)
     {
+        var operation = write.Operation;
+        var listed = write.Members.RemoveAll(member => member.Record!.AddressAt(context.Site) is not { } address || !ids.Has(address.Id));
         if (TenantMarks.Of(operation) is null) return listed;
         var ofDefault = ImmutableArray.CreateBuilder<Replicant>();
         foreach (var member in listed)
