@@ -16,6 +16,7 @@ internal sealed partial class Daemon : IAsyncDisposable
     public const int SigStop = 19;
     public const int SigCont = 18;
     private const int LogLengthMax = 4 * 1024 * 1024;
+    private const long ExecutablePagesSize = 18 * 1024 * 1024;
 
     private readonly Process _process;
     private readonly StringBuilder _log = new();
@@ -96,10 +97,17 @@ internal sealed partial class Daemon : IAsyncDisposable
         .Select(directory => int.TryParse(Path.GetFileName(directory), out var pid) ? pid : 0)
         .Where(pid => pid > 0 && ParentOf(pid) == Pid)];
 
-    /// <summary>Resident memory in bytes.</summary>
-    public long Memory() => long.Parse(
-        File.ReadLines($"/proc/{Pid}/status").First(line => line.StartsWith("VmRSS:", StringComparison.Ordinal)).Split(' ', StringSplitOptions.RemoveEmptyEntries)[1],
-        global::System.Globalization.CultureInfo.InvariantCulture) * 1024;
+    /// <summary>Resident memory in bytes, with the pages of the executable at a fixed size.</summary>
+    /// <remarks>The kernel maps the 18 MiB that an agent uses, or all of the file, depending on how the page cache holds it.</remarks>
+    public long Memory()
+    {
+        var status = File.ReadAllLines($"/proc/{Pid}/status");
+        return ExecutablePagesSize + BytesOf("RssAnon:") + BytesOf("RssShmem:");
+
+        long BytesOf(string name) => 1024 * long.Parse(
+            status.First(line => line.StartsWith(name, StringComparison.Ordinal))[name.Length..^"kB".Length],
+            global::System.Globalization.CultureInfo.InvariantCulture);
+    }
 
     public async ValueTask DisposeAsync()
     {
