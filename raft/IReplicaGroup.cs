@@ -54,6 +54,10 @@ public interface IReplicaGroup
     /// <exception cref="GroupException">The log does not hold it any more, or cannot be read.</exception>
     ValueTask<ReadOnlyMemory<byte>> ReadAsync(long index, CancellationToken cancellation = default);
 
+    /// <summary>Shows the proposed entries that the log holds, or was taking, and that the machine had not applied at the call.</summary>
+    /// <exception cref="GroupException">An entry cannot be read, or was replaced meanwhile.</exception>
+    Task VisitUnappliedAsync(Action<ReadOnlyMemory<byte>> visit, CancellationToken cancellation = default);
+
     /// <summary>Completes when this site's machine has applied everything that was committed before the call.</summary>
     /// <exception cref="GroupException">No majority answers.</exception>
     ValueTask BarrierAsync(CancellationToken cancellation = default);
@@ -131,6 +135,13 @@ public interface IGroupMachine
     void Reported(string site, ReadOnlyMemory<byte> entry)
     {
     }
+
+    /// <summary>The form in which this site's disk gets a proposed entry. It is called at any time.</summary>
+    /// <exception cref="IOException">The entry must not be stored now.</exception>
+    ReadOnlyMemory<byte> ToStored(ReadOnlyMemory<byte> entry) => entry;
+
+    /// <summary>Undoes <see cref="ToStored"/>. The entry may lack what no member needs any more.</summary>
+    ReadOnlyMemory<byte> FromStored(ReadOnlyMemory<byte> stored) => stored;
 
     /// <summary>Called once after a start, when everything that was known as committed has been replayed.</summary>
     /// <param name="seenUntil">

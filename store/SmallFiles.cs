@@ -6,6 +6,12 @@ namespace Cheops.Store;
 /// <param name="path">The directory, made with the first file; null for memory.</param>
 public sealed class SmallFiles(string? path)
 {
+    /// <summary>Makes the bytes that the disk gets of a file's content.</summary>
+    public Func<byte[], byte[]> ToStored { get; init; } = static content => content;
+
+    /// <summary>Undoes <see cref="ToStored"/>.</summary>
+    public Func<byte[], byte[]> FromStored { get; init; } = static stored => stored;
+
     private readonly ConcurrentDictionary<string, byte[]> _inMemory = new(StringComparer.Ordinal);
 
     /// <summary>The names of all.</summary>
@@ -19,7 +25,7 @@ public sealed class SmallFiles(string? path)
         if (path is null) return _inMemory.GetValueOrDefault(name, []);
         try
         {
-            return File.ReadAllBytes(Path.Combine(path, name));
+            return FromStored(File.ReadAllBytes(Path.Combine(path, name)));
         }
         catch (Exception e) when (e is FileNotFoundException or DirectoryNotFoundException)
         {
@@ -38,7 +44,7 @@ public sealed class SmallFiles(string? path)
         }
 
         LinuxFile.MakeDirectory(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
-        LinuxFile.Replace(Path.Combine(path, name), content);
+        LinuxFile.Replace(Path.Combine(path, name), ToStored(content.ToArray()));
     }
 
     /// <summary>Removes a file; after a crash it may be there again.</summary>

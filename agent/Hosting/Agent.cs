@@ -21,7 +21,6 @@ using Cheops.Agent.Transport;
 using Cheops.Agent.Trying;
 using Cheops.Agent.Workflows;
 using Cheops.Proto;
-using Cheops.Store;
 using Cheops.Store.Bodies;
 using Microsoft.Extensions.Logging;
 
@@ -37,6 +36,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
     private const int WorkflowSweepMs = 10_000;
 
     private readonly AgentContext _context;
+    private readonly SiteSecrets _secrets;
     private readonly ILogger _log;
     private readonly Deadlines _deadlines;
     private readonly ProfileSet _profiles;
@@ -80,6 +80,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
         if (!mistakes.IsEmpty) throw new IOException(string.Join("; ", mistakes.Select(mistake => mistake.ToString())));
 
         var policy = _settings.Policy with { StandIns = StandInSettings.Read(_settings, _profiles) };
+        _secrets = new SiteSecrets(context.Data, context.Credentials);
         _deadlines = new Deadlines(context.Time);
         _connectors = _settings.Services.ToFrozenDictionary(service => service.Name, service => new ServiceConnector(service));
         _services = _settings.Services.ToFrozenDictionary(
@@ -114,7 +115,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
         var client = new LocalServiceClient(_settings.Site, _services);
         _tokens = new TokenUsers(client, context.Time);
         _known = new Mirroring(
-            _settings.Site, _profiles, _mesh.Node, new SmallFiles(context.Data.PathOf("known")), _tokens, _deadlines, context.Time, Warn);
+            _settings.Site, _profiles, _mesh.Node, _secrets.FilesIn("known"), _tokens, _deadlines, context.Time, Warn);
         _credentials = SiteCredentials.Make(() => _settings, _deadlines, context.Time);
         _versions = new VersionWatch(
             _services.Values.Select(service => service.Profile.Named(service.Name)), client, context.Time, _mesh.Node.SetServices);
@@ -132,6 +133,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
             context, _profiles, _mesh.Node, _services, _credentials, _deadlines, Warn, detail => Recovered(_log, detail))
         {
             Members = _members,
+            Secrets = _secrets,
             LongCommands = new LongCommands(_settings.Site, context.Time),
             Workflows = _workflows,
             Loans = _loans.Book,
@@ -348,6 +350,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
         if (_tracing is not null) await _tracing.DisposeAsync();
         _deadlines.Dispose();
         _membership.Dispose();
+        _secrets.Dispose();
     }
 
     // ---- status -------------------------------------------------------------------------------------------------

@@ -44,7 +44,15 @@ public sealed partial class AgentProcess(Func<AgentContext, IAgent> compose, Tim
             using var data = DataDirectory.Open(settings.DataDirectory);
             DataOwner.Claim(data, settings.Site);
             using var start = new LongStart(manager, settings.Site, time);
-            await using var agent = compose(new AgentContext { Settings = settings, Log = logs, Time = time, Data = data, Recovering = start.Step });
+            await using var agent = compose(new AgentContext
+            {
+                Settings = settings,
+                Log = logs,
+                Time = time,
+                Data = data,
+                Credentials = environment.GetValueOrDefault("CREDENTIALS_DIRECTORY"),
+                Recovering = start.Step,
+            });
             await agent.StartAsync(CancellationToken.None);
             start.Dispose();
             Started(log, settings.Site, string.Join(",", settings.Services.Select(service => service.Name)), settings.Mesh.Peers.Length, AgentVersion.Text, data.Incarnation);

@@ -43,7 +43,6 @@ internal sealed class AgentReplication(
 {
     private readonly string _site = context.Settings.Site;
     private readonly ILogger _log = context.Log.CreateLogger("agent");
-    private CredentialSeal? _seal;
     private ReplicationStores? _stores;
     private volatile IApiSection? _api;
 
@@ -56,6 +55,8 @@ internal sealed class AgentReplication(
 
     /// <summary>The invited sites: who is gone for good is removed from among them, and from the groups here.</summary>
     public required Members Members { get; init; }
+
+    public required SiteSecrets Secrets { get; init; }
 
     public required WorkflowTable Workflows { get; init; }
 
@@ -79,10 +80,10 @@ internal sealed class AgentReplication(
     public async Task OpenAsync(bool mayHaveReplicants = false)
     {
         var unreported = mayHaveReplicants ? new UnreportedMark(context.Data, warn) : null;
-        _seal ??= CredentialSeal.Open(context.Data.PathOf("sealing.key"));
+        var (seal, keyring) = (Secrets.Seal, Secrets.Keyring);
         _stores ??= await ReplicationStores.OpenAsync(
-            context.Data, context.Time, tell, TellDamage, context.Recovering, () => unreported?.Set());
-        mesh.SetData(context.Data.Incarnation, _seal.PublicKey);
+            context.Data, context.Time, tell, TellDamage, context.Recovering, () => unreported?.Set(), keyring);
+        mesh.SetData(context.Data.Incarnation, seal.PublicKey);
         var transport = new MeshGroupTransport(_site, context.Data.Incarnation, mesh, () => Members.Gone)
         {
             LinkOnDemand = (site, other) =>
@@ -110,7 +111,8 @@ internal sealed class AgentReplication(
             Service = new PooledReplicaService(_site, services),
             Credentials = credentials,
             Tokens = new TokenUsers(new LocalServiceClient(_site, services), context.Time),
-            Seal = _seal,
+            Seal = seal,
+            Keyring = keyring,
             SiteKeys = new SiteKeys(context.Data.Read("sites.keys"), text => context.Data.Keep("sites.keys", text), warn),
             SiteVersions = new SiteKeys(context.Data.Read("sites.versions"), text => context.Data.Keep("sites.versions", text), warn, "what other sites' agents understand"),
             SiteUsers = new SiteKeys(
@@ -136,6 +138,7 @@ internal sealed class AgentReplication(
             Warn = (name, line) => _log.Event(LogLevel.Warning, name, line),
         });
         Opened = opened;
+        StoreKeyring(keyring);
         mesh.HoldsReplicants = () => opened.Index.Any;
         mesh.Partners = () => opened.Administration.Members;
         _api = opened.Api;
@@ -145,6 +148,19 @@ internal sealed class AgentReplication(
     {
         _log.Event(LogLevel.Warning, nameof(DataDamaged), what);
         Incidents.Raise(what, what);
+    }
+
+    // The disk may be full by the first change, which the log's reserve would still take. An agent must start on a full disk too.
+    private void StoreKeyring(Keyring keyring)
+    {
+        try
+        {
+            keyring.RequireStored();
+        }
+        catch (IOException e)
+        {
+            warn($"the file 'keyring' cannot be written, and no replicated change is stored until it can: {e.Message}");
+        }
     }
 
     // An agent must start on a full disk too.
@@ -168,8 +184,8 @@ internal sealed class AgentReplication(
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
+        if (Opened is not null) await Opened.Keys.SweepAtEndAsync();
         if (Opened is not null) await Opened.DisposeAsync();
         if (_stores is not null) await _stores.DisposeAsync();
-        _seal?.Dispose();
     }
 }

@@ -41,6 +41,9 @@ public sealed record AgentContext
     /// <summary>Its durable state.</summary>
     public required DataDirectory Data { get; init; }
 
+    /// <summary>The directory of the credentials that systemd gives it; null for none.</summary>
+    public string? Credentials { get; init; }
+
     /// <summary>Told again and again while it reads what it has kept, from any thread: its start gets on.</summary>
     public Action Recovering { get; init; } = static () => { };
 }

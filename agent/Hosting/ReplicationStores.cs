@@ -3,6 +3,7 @@ using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Support;
 using Cheops.Proto.Operations;
 using Cheops.Raft;
+using Cheops.Store;
 using Cheops.Store.Contents;
 using Cheops.Store.Log;
 using Cheops.Store.Table;
@@ -38,9 +39,11 @@ internal sealed class ReplicationStores : IAsyncDisposable
     /// <param name="warn">Told what is found damaged, also after the start.</param>
     /// <param name="step">Called again and again as long as it gets on.</param>
     /// <param name="beforeLoss">Called before a log is begun anew, or loses a part.</param>
+    /// <param name="keys">Has the keys of large bodies.</param>
     /// <exception cref="IOException">Something cannot be opened; the message says what and what to do.</exception>
     public static async ValueTask<ReplicationStores> OpenAsync(
-        DataDirectory data, TimeProvider time, Action<string> tell, Action<string> warn, Action step, Action? beforeLoss = null)
+        DataDirectory data, TimeProvider time, Action<string> tell, Action<string> warn, Action step, Action? beforeLoss = null,
+        IFileKeys? keys = null)
     {
         var begun = time.GetTimestamp();
         var (log, groups, journal) = OpenLog();
@@ -62,7 +65,8 @@ internal sealed class ReplicationStores : IAsyncDisposable
         {
             if (table.Count > 0) data.CloseToEarlierVersions();
         };
-        var stores = new ReplicationStores(log, groups, journal, table, new FileContentStore(data.PathOf("contents"), time));
+        var contents = new FileContentStore(data.PathOf("contents"), time, keys: keys);
+        var stores = new ReplicationStores(log, groups, journal, table, contents);
         tell(
             $"recovered {log.Recovery.Records} records of the operation log ({log.DiskBytes >> 20} MiB), groups: {groups.GroupCount}, "
             + $"and {table.Count} entries of the replicant table ({table.DiskBytes >> 20} MiB) in {time.GetElapsedTime(begun).TotalMilliseconds:F0} ms");

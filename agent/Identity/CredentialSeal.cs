@@ -14,7 +14,7 @@ namespace Cheops.Agent.Identity;
 /// <remarks>A sealed credential is the ephemeral public key (65 bytes), the tag (16 bytes) and the cipher text.</remarks>
 public sealed class CredentialSeal : IDisposable
 {
-    private const int PointSize = 65;
+    internal const int PointSize = 65;
     private const int TagSize = 16;
 
     private static readonly byte[] Info = "cheops credential 1"u8.ToArray();
@@ -55,6 +55,43 @@ public sealed class CredentialSeal : IDisposable
         }
     }
 
+    /// <summary>Reads a private key of P-256, in PKCS #8 or in PEM.</summary>
+    /// <exception cref="CryptographicException">The bytes are none.</exception>
+    public static CredentialSeal Read(byte[] bytes)
+    {
+        var key = ECDiffieHellman.Create();
+        try
+        {
+            if (bytes.AsSpan().IndexOf("-----BEGIN"u8) >= 0) key.ImportFromPem(Encoding.UTF8.GetString(bytes));
+            else key.ImportPkcs8PrivateKey(bytes, out _);
+            return key.ExportParameters(includePrivateParameters: true).Curve.Oid?.Value == ECCurve.NamedCurves.nistP256.Oid.Value
+                ? new CredentialSeal(key)
+                : throw new CryptographicException("its curve is not P-256");
+        }
+        catch (Exception e) when (e is CryptographicException or ArgumentException)
+        {
+            key.Dispose();
+            throw new CryptographicException(e.Message, e);
+        }
+    }
+
+    /// <summary>A key that no disk gets.</summary>
+    public static CredentialSeal CreateEphemeral() => new(ECDiffieHellman.Create(ECCurve.NamedCurves.nistP256));
+
+    /// <summary>The secret of 256 bits that this key shares with a public key, for one purpose; null when that key is none.</summary>
+    public byte[]? Agree(string publicKey, byte[] salt, byte[] purpose)
+    {
+        try
+        {
+            using var other = Import(Convert.FromBase64String(publicKey));
+            return KeyOf(_key, other, salt, purpose);
+        }
+        catch (Exception e) when (e is CryptographicException or FormatException)
+        {
+            return null;
+        }
+    }
+
     /// <summary>Seals for a site.</summary>
     /// <param name="credential">The credential's field lines.</param>
     /// <param name="publicKey">The site's public key.</param>
@@ -69,7 +106,7 @@ public sealed class CredentialSeal : IDisposable
             var point = Point(ephemeral.ExportParameters(false).Q);
             var sealedBytes = new byte[PointSize + TagSize + credential.Length];
             point.CopyTo(sealedBytes, 0);
-            using var cipher = new AesGcm(KeyOf(ephemeral, site, point), TagSize);
+            using var cipher = new AesGcm(KeyOf(ephemeral, site, point, Info), TagSize);
             cipher.Encrypt(Nonce, credential, sealedBytes.AsSpan(PointSize + TagSize), sealedBytes.AsSpan(PointSize, TagSize), ContextOf(operation));
             return sealedBytes;
         }
@@ -87,7 +124,7 @@ public sealed class CredentialSeal : IDisposable
         {
             var bytes = sealedCredential.Span;
             using var ephemeral = Import(bytes[..PointSize].ToArray());
-            using var cipher = new AesGcm(KeyOf(_key, ephemeral, bytes[..PointSize].ToArray()), TagSize);
+            using var cipher = new AesGcm(KeyOf(_key, ephemeral, bytes[..PointSize].ToArray(), Info), TagSize);
             var opened = new byte[bytes.Length - PointSize - TagSize];
             cipher.Decrypt(Nonce, bytes[(PointSize + TagSize)..], bytes.Slice(PointSize, TagSize), opened, ContextOf(operation));
             return opened;
@@ -134,10 +171,10 @@ public sealed class CredentialSeal : IDisposable
         return context;
     }
 
-    private static byte[] KeyOf(ECDiffieHellman own, ECDiffieHellman other, byte[] ephemeralPoint)
+    private static byte[] KeyOf(ECDiffieHellman own, ECDiffieHellman other, byte[] ephemeralPoint, byte[] purpose)
     {
         var secret = own.DeriveRawSecretAgreement(other.PublicKey);
-        return HKDF.DeriveKey(HashAlgorithmName.SHA256, secret, 32, ephemeralPoint, Info);
+        return HKDF.DeriveKey(HashAlgorithmName.SHA256, secret, 32, ephemeralPoint, purpose);
     }
 
     private static byte[] Point(ECPoint point) => [4, .. point.X!, .. point.Y!];

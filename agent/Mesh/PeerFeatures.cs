@@ -67,6 +67,9 @@ public enum PeerFeature
 
     /// <summary>Finds the elements that a JSON Patch's positions mean at its origin.</summary>
     Positions,
+
+    /// <summary>Reads entries whose requests and responses are sealed, and drops the keys of finished requests.</summary>
+    Sealing,
 }
 
 /// <summary>Agents announce one number, the newest version of log entries that they read. This table says what it implies.</summary>
@@ -91,6 +94,7 @@ public static class PeerFeatures
         PeerFeature.OwnFields => 8,
         PeerFeature.Loans => 8,
         PeerFeature.Checks or PeerFeature.Positions => Proto.Operations.GroupEntry.Effects,
+        PeerFeature.Sealing => Proto.Operations.GroupEntry.Sealing,
         _ => throw new ArgumentOutOfRangeException(nameof(feature)),
     };
 

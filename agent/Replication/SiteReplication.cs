@@ -14,6 +14,7 @@ using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Merging;
+using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Needs;
 using Cheops.Agent.Replication.Probing;
@@ -72,7 +73,7 @@ internal sealed class SiteReplication : IAsyncDisposable
 
         // The index, the way to the services, and execution.
         var groups = new GroupRegistry(context);
-        Index = new ResourceIndex(parts.Site, parts.Profiles, parts.Table, groups);
+        Index = new ResourceIndex(parts.Site, parts.Profiles, parts.Table, groups, parts.Keyring);
         Ids = new IdTranslation(Index.Store);
         var workflows = parts.Workflows is null ? null : new OperationWorkflows(context, parts.Workflows, parts.Loans);
         var instance = new LocalInstance(
@@ -105,6 +106,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             Table = parts.Table,
             Index = Index,
             Blobs = parts.Blobs,
+            Keyring = parts.Keyring,
             Instance = instance,
             Executor = new(context, instance, requests, parts.Journal, variants, probe.IsNoStrangerAsync, containers, effects),
             Runs = new(waits, context.Time),
@@ -117,7 +119,8 @@ internal sealed class SiteReplication : IAsyncDisposable
         Protocol = parts.Protocol(shared);
         var checks = new ReplicaChecks(context, groups, instance, probe);
         var deletions = new PendingDeletions(context, groups, Index, instance);
-        Merging = new MergeProtocol(shared, parts.MergeStorage, new(parts.MergeStorage, parts.Seal, parts.Random), requests, sender)
+        var mergeLog = new MergeLog(parts.MergeStorage, parts.Seal, parts.Random, parts.Keyring);
+        Merging = new MergeProtocol(shared, parts.MergeStorage, mergeLog, requests, sender)
         {
             Checks = checks,
             Deleted = deletions,
@@ -220,11 +223,13 @@ internal sealed class SiteReplication : IAsyncDisposable
             Policies = policies,
         };
 
+        Keys = new KeySweep(context, parts.Keyring, [Merging, Protocol], parts.Blobs, Index.Differences, parts.KeySweepPeriod);
         _housekeeping = new Housekeeping(
             context,
             [Merging, Protocol],
             instance.Credentials.RememberKeys,
             versions.Tick,
+            Keys.Tick,
             silent.Tick,
             deletions.Tick,
             retrier.Tick,
@@ -246,6 +251,8 @@ internal sealed class SiteReplication : IAsyncDisposable
     public MergeProtocol Merging { get; }
 
     public SiteAdministration Administration { get; }
+
+    public KeySweep Keys { get; }
 
     public ResourceIndex Index { get; }
 
@@ -286,6 +293,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         replication.Index.Store.AddCommonPaths();
         await replication.Merging.StartAsync();
         await replication.Protocol.StartAsync();
+        if (replication.Index.Differences.DropUnreadable() is { } lost) replication._context.Events.Publish(new DataDamaged(lost));
         replication._running = replication._housekeeping.RunAsync();
         return replication;
     }
@@ -335,9 +343,11 @@ internal sealed class SiteReplication : IAsyncDisposable
         _closing.Cancel();
         await _running;
         await _collecting;
+        await Keys.Idle;
         await Merging.DisposeAsync();
         await Protocol.DisposeAsync();
         await _table.DisposeAsync();
+        _writes.Instance.Envelopes.Dispose();
         _closing.Dispose();
     }
 

@@ -42,6 +42,11 @@ internal sealed class SiteReplicationParts
 
     public required CredentialSeal Seal { get; init; }
 
+    public required Keyring Keyring { get; init; }
+
+    /// <summary>The time between two sweeps of <see cref="Keyring"/>.</summary>
+    public TimeSpan KeySweepPeriod { get; init; } = KeySweep.Period;
+
     /// <summary>The stored sealing keys of other sites, for those that are not heard now.</summary>
     public required SiteKeys SiteKeys { get; init; }
 

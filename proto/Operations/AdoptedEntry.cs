@@ -18,6 +18,10 @@ public sealed record AdoptedEntry(ReplicantRecord Record, ImmutableArray<Operati
     /// <inheritdoc/>
     public override byte Needs => Record.LocalIds.IsEmpty ? (byte)4 : Record.Shares.Length == 0 ? (byte)2 : (byte)3;
 
+    /// <inheritdoc/>
+    public override GroupEntry Map(Func<Operation, Operation> request, Func<OperationId, ServiceResult, ServiceResult> response) =>
+        this with { Copies = [.. Copies.Select(request)] };
+
     private protected override void Write(EntryWriter writer)
     {
         writer.Bytes(Record.Encode(ReplicantRecord.ReadWith(writer.Version)).Span);

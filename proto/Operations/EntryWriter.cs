@@ -101,6 +101,9 @@ public ref struct EntryReader(ReadOnlyMemory<byte> bytes)
     /// <summary>Whether everything was read and nothing is left.</summary>
     public readonly bool IsWhole => !Failed && _rest.IsEmpty;
 
+    /// <summary>What is not read yet.</summary>
+    public readonly ReadOnlyMemory<byte> Rest => _rest;
+
     /// <summary>Fails the whole unless what was read is valid.</summary>
     public void Require(bool isValid) => Failed |= !isValid;
 

@@ -1,3 +1,5 @@
+using System.Collections.Immutable;
+
 namespace Cheops.Proto.Operations;
 
 /// <summary>What the deciding site made of an operation.</summary>
@@ -30,7 +32,7 @@ public enum SiteResult : byte
 public abstract record GroupEntry
 {
     /// <summary>The newest version that this agent reads; older ones it reads too. Each site tells its own in its heartbeats.</summary>
-    public const byte Newest = 9;
+    public const byte Newest = 10;
 
     /// <summary>The first version whose readers assert every user as it is (<see cref="UserNames"/>).</summary>
     public const byte WideUsers = 5;
@@ -40,6 +42,9 @@ public abstract record GroupEntry
 
     /// <summary>The first version whose outcomes have an effect (<see cref="ServiceResult.Effect"/>).</summary>
     public const byte Effects = 9;
+
+    /// <summary>The first version that has <see cref="Parts"/>.</summary>
+    public const byte Sealing = 10;
 
     private protected GroupEntry()
     {
@@ -53,14 +58,25 @@ public abstract record GroupEntry
     /// <summary>Whether it names a user who needs <see cref="WideUsers"/>. It is never written in an older version.</summary>
     public virtual bool HasWideUser => false;
 
+    /// <summary>What is sealed of its requests and responses. An entry with any is never written in an older version.</summary>
+    public ImmutableArray<SealedPart> Parts { get; init; } = [];
+
     private protected abstract void Write(EntryWriter writer);
+
+    /// <summary>The entry with other requests and responses, for sealing and opening them.</summary>
+    public virtual GroupEntry Map(Func<Operation, Operation> request, Func<OperationId, ServiceResult, ServiceResult> response) => this;
+
+    /// <summary>The sealed part of an operation's request or response; null for none.</summary>
+    public SealedPart? PartOf(OperationId id, bool isResponse) =>
+        Parts.FirstOrDefault(part => part.Id == id && part.IsResponse == isResponse);
 
     /// <summary>Encodes it.</summary>
     /// <param name="read">The newest version that all members of the group read; what an older one has no place for is left out.</param>
     public ReadOnlyMemory<byte> Encode(byte read = Newest)
     {
-        var version = Math.Max(Math.Min(read, Needs), HasWideUser ? WideUsers : (byte)0);
+        var version = Math.Max(Math.Min(read, Needs), !Parts.IsEmpty ? Sealing : HasWideUser ? WideUsers : (byte)0);
         var writer = new EntryWriter { Version = version }.Byte(version).Byte(Tag);
+        if (version >= Sealing) SealedPart.Write(writer, Parts);
         Write(writer);
         return writer.Written;
     }
@@ -72,7 +88,20 @@ public abstract record GroupEntry
         var reader = new EntryReader(bytes);
         reader.Version = reader.Byte();
         if (reader.Version is 0 or > Newest) return null;
-        GroupEntry? entry = reader.Byte() switch
+        var tag = reader.Byte();
+        var parts = reader.Version >= Sealing ? SealedPart.Read(ref reader) : [];
+        var entry = Read(tag, ref reader);
+        if (!reader.IsWhole || entry is not { IsValid: true }) return null;
+        if (parts.IsEmpty) return entry;
+
+        entry = entry with { Parts = parts };
+        return entry.Map(
+            request => request with { IsSealed = entry.PartOf(request.Id, isResponse: false) is not null },
+            static (_, response) => response with { Effect = Absent.Bytes });
+    }
+
+    private static GroupEntry? Read(byte tag, ref EntryReader reader) =>
+        tag switch
         {
             1 => new ProposedEntry(Operation.Read(ref reader)),
             2 => OutcomeEntry.Read(ref reader),
@@ -93,8 +122,6 @@ public abstract record GroupEntry
                 ReplicantKey.Read(ref reader), reader.Text(Bounds.SiteNameLengthMax), reader.Text(Bounds.IdentitySizeMax)),
             _ => null,
         };
-        return reader.IsWhole && entry is { IsValid: true } ? entry : null;
-    }
 
     private protected abstract bool IsValid { get; }
 
@@ -143,6 +170,10 @@ public sealed record ProposedEntry(Operation Operation) : GroupEntry
     /// <inheritdoc/>
     public override byte Needs => Operation.Operator == Operation.Divided ? (byte)3 : (byte)1;
 
+    /// <inheritdoc/>
+    public override GroupEntry Map(Func<Operation, Operation> request, Func<OperationId, ServiceResult, ServiceResult> response) =>
+        this with { Operation = request(Operation) };
+
     private protected override void Write(EntryWriter writer) => Operation.Write(writer);
 
     private protected override bool IsValid => Operation is { IsValid: true, Kind: not OperationKind.Move };
@@ -167,6 +198,10 @@ public sealed record OutcomeEntry(OperationId Id, string Site, Decision Decision
 
     /// <inheritdoc/>
     public override byte Needs => Answer.Effect is null ? NeededFor(Answer) : Effects;
+
+    /// <inheritdoc/>
+    public override GroupEntry Map(Func<Operation, Operation> request, Func<OperationId, ServiceResult, ServiceResult> response) =>
+        this with { Answer = response(Id, Answer) };
 
     private protected override void Write(EntryWriter writer)
     {
@@ -202,6 +237,10 @@ public sealed record AppliedEntry(OperationId Id, string Site, SiteResult Result
 
     /// <inheritdoc/>
     public override byte Needs => NeededFor(Answer);
+
+    /// <inheritdoc/>
+    public override GroupEntry Map(Func<Operation, Operation> request, Func<OperationId, ServiceResult, ServiceResult> response) =>
+        this with { Answer = response(Id, Answer) };
 
     private protected override void Write(EntryWriter writer) => WriteResult(writer, Id, Site, (byte)Result, Answer);
 

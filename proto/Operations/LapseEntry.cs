@@ -16,6 +16,10 @@ public sealed record LapseEntry(Operation Operation, ServiceResult Answer) : Gro
     /// <inheritdoc/>
     public override byte Needs => 4;
 
+    /// <inheritdoc/>
+    public override GroupEntry Map(Func<Operation, Operation> request, Func<OperationId, ServiceResult, ServiceResult> response) =>
+        this with { Operation = request(Operation), Answer = response(Operation.Id, Answer) };
+
     private protected override void Write(EntryWriter writer)
     {
         Operation.Write(writer);

@@ -19,6 +19,10 @@ public sealed record ClosingEntry(Operation Move, ImmutableArray<string> Sites, 
     /// <summary>What a removed site carries out, where it deletes its replica.</summary>
     public Operation Deletion => Move with { Kind = OperationKind.Delete, RetrySafety = RetrySafety.Idempotent };
 
+    /// <inheritdoc/>
+    public override GroupEntry Map(Func<Operation, Operation> request, Func<OperationId, ServiceResult, ServiceResult> response) =>
+        this with { Move = request(Move) };
+
     private protected override void Write(EntryWriter writer)
     {
         Move.Write(writer);
@@ -59,6 +63,10 @@ public sealed record OpeningEntry(
 
     /// <summary>The sites that had it before and are none of <see cref="FromSites"/>, the one that was left out last at the end; at most <see cref="Bounds.FormerSitesMax"/>.</summary>
     public ImmutableArray<FormerSite> Former { get; init; } = [];
+
+    /// <inheritdoc/>
+    public override GroupEntry Map(Func<Operation, Operation> request, Func<OperationId, ServiceResult, ServiceResult> response) =>
+        this with { Copies = [.. Copies.Select(request)], Reason = response(Move, new(0, "", Reason)).Excerpt };
 
     private protected override void Write(EntryWriter writer)
     {

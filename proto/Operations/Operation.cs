@@ -68,6 +68,9 @@ public record Operation
     /// <summary>Whether the site that holds this object knows that the origin's service has accepted it. No entry records it.</summary>
     public bool IsAcceptedAtOrigin { get; init; }
 
+    /// <summary>Whether this object lacks the query, headers, body and credentials, which a <see cref="SealedPart"/> has.</summary>
+    public bool IsSealed { get; init; }
+
     /// <summary>The replicant; a create whose id the service chooses has an empty meta-id.</summary>
     public required ReplicantKey Replicant { get; init; }
 
@@ -143,7 +146,11 @@ public record Operation
         writer.Id(Id).Byte((byte)Kind).Byte(Operator).Byte((byte)RetrySafety).Byte(HasBody ? (byte)1 : (byte)0).Number(AtUnixMs).Text(Origin);
         Replicant.Write(writer);
         writer.Text(Resource).Text(Method).Text(Target).Bytes(Headers.Span).Bytes(Body.Span).Bytes(BodyHash.Span).Number(BodySize);
-        writer.Text(User).Texts(UserGroups);
+        WriteCredentials(writer.Text(User).Texts(UserGroups));
+    }
+
+    internal void WriteCredentials(EntryWriter writer)
+    {
         writer.Small(Credentials.Length);
         foreach (var (site, @sealed) in Credentials) writer.Text(site).Bytes(@sealed.Span);
     }
@@ -212,7 +219,7 @@ public record Operation
         return copies.ToImmutable();
     }
 
-    private static ImmutableArray<(string, ReadOnlyMemory<byte>)> ReadCredentials(ref EntryReader reader)
+    internal static ImmutableArray<(string, ReadOnlyMemory<byte>)> ReadCredentials(ref EntryReader reader)
     {
         var count = reader.Count(Bounds.GroupSitesReadMax);
         var credentials = ImmutableArray.CreateBuilder<(string, ReadOnlyMemory<byte>)>(count);

@@ -39,7 +39,12 @@ internal sealed class ReplicaGroup : IReplicaGroup
                 $"the machine of group {founding.Id} needs entry {machine.ReplayFrom}, but its log begins with {recovered.Entries.First}");
         }
 
-        _log = new GroupLog(founding.Id, site.Log, recovered, site.Budget, machine.ReplayFrom - 1) { Committed = OnCommitted };
+        _log = new GroupLog(founding.Id, site.Log, recovered, site.Budget, machine.ReplayFrom - 1)
+        {
+            Committed = OnCommitted,
+            ToStored = machine.ToStored,
+            FromStored = machine.FromStored,
+        };
         _applier = new Applier(_log, machine, site.Time, site.Closing) { IsPartial = !founding.Sites.Contains(site.Name) };
         var choice = new LeadChoice(site.Options);
         _members = new GroupMembers(site, record, _log, _applier);
@@ -130,6 +135,22 @@ internal sealed class ReplicaGroup : IReplicaGroup
         try
         {
             return (await _log.ReadAsync(index, cancellation)).Data;
+        }
+        catch (OperationLogException e)
+        {
+            throw GroupNode.Failure(e);
+        }
+    }
+
+    /// <inheritdoc/>
+    public async Task VisitUnappliedAsync(Action<ReadOnlyMemory<byte>> visit, CancellationToken cancellation = default)
+    {
+        try
+        {
+            for (long index = _applier.Index + 1, last = await _log.LastAfterAppendsAsync(cancellation); index <= last; index++)
+            {
+                if (await _log.ReadAsync(index, cancellation) is { Kind: EntryKind.Proposed } entry) visit(entry.Data);
+            }
         }
         catch (OperationLogException e)
         {

@@ -45,6 +45,12 @@ internal sealed class GroupLog
     /// <summary>Called, outside of any lock, when more is committed.</summary>
     public Action<long>? Committed { get; set; }
 
+    /// <inheritdoc cref="IGroupMachine.ToStored"/>
+    public Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> ToStored { get; init; } = static entry => entry;
+
+    /// <inheritdoc cref="IGroupMachine.FromStored"/>
+    public Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> FromStored { get; init; } = static stored => stored;
+
     /// <summary>The term.</summary>
     public long Term => _state.Vote.Term;
 
@@ -107,8 +113,16 @@ internal sealed class GroupLog
         var (held, position, term) = _state.Locate(index);
         if (held is { } entry) return entry;
         var record = await _log.ReadAsync(position, cancellation);
-        return LoggedEntry.Read(term, record.Payload)
+        return LoggedEntry.Read(term, LoggedEntry.Convert(record.Payload, FromStored))
             ?? throw new OperationLogException(OperationLogError.Damaged, $"entry {index} of group {Id} at position {position} is none");
+    }
+
+    /// <summary>Index of the last entry, once the appends that have begun are over.</summary>
+    public async ValueTask<long> LastAfterAppendsAsync(CancellationToken cancellation)
+    {
+        await _appending.EnterAsync(cancellation);
+        _appending.Release();
+        return LastIndex;
     }
 
     /// <summary>
@@ -244,7 +258,7 @@ internal sealed class GroupLog
             for (long index = first, until = _state.LastBefore(before); index <= until; index++)
             {
                 var entry = await ReadAsync(index);
-                last = await AgainAsync(GroupRecordKind.EntryAgain, index, entry.Term, entry.Bytes);
+                last = await AgainAsync(GroupRecordKind.EntryAgain, index, entry.Term, StoredFormOf(entry));
                 _state.Move(index, last);
             }
         }
@@ -271,15 +285,28 @@ internal sealed class GroupLog
         // The five records that tell of the group itself.
         var size = 5L * LogRecordOverhead;
         for (long index = _state.FirstNeeded(neededFrom), until = _state.LastBefore(before); index <= until && size <= max; index++)
-            size += (await ReadAsync(index)).Bytes.Length + LogRecordOverhead;
+            size += StoredFormOf(await ReadAsync(index)).Length + LogRecordOverhead;
         return size;
     }
 
     private async ValueTask AppendAsync(long index, LoggedEntry entry, RoomFor room, CancellationToken cancellation)
     {
-        var position = await WriteAsync(GroupRecordKind.Entry, index, entry.Term, entry.Bytes, room, cancellation);
+        var position = await WriteAsync(GroupRecordKind.Entry, index, entry.Term, StoredFormOf(entry), room, cancellation);
         _state.Append(index, entry, position, _log.DurableUntil);
         _recordedCommit = Math.Max(_recordedCommit, entry.CommitIndex);
+    }
+
+    private ReadOnlyMemory<byte> StoredFormOf(LoggedEntry entry)
+    {
+        try
+        {
+            return LoggedEntry.Convert(entry.Bytes, ToStored);
+        }
+        catch (IOException e)
+        {
+            // Nothing was appended, and the next attempt may succeed, as on a full disk.
+            throw new OperationLogException(OperationLogError.Full, e.Message, e);
+        }
     }
 
     // The change is made before any other record is written, and the record is durable when this completes.

@@ -50,6 +50,14 @@ internal sealed class LoggedEntry
         return new LoggedEntry(term, bytes);
     }
 
+    /// <summary>The bytes of an entry with other data, if it is a proposed one.</summary>
+    public static ReadOnlyMemory<byte> Convert(ReadOnlyMemory<byte> bytes, Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> convert)
+    {
+        if (bytes.Length < HeaderSize || bytes.Span[0] != (byte)EntryKind.Proposed) return bytes;
+        var data = convert(bytes[HeaderSize..]);
+        return data.Equals(bytes[HeaderSize..]) ? bytes : (byte[])[.. bytes.Span[..HeaderSize], .. data.Span];
+    }
+
     /// <summary>An entry from its bytes, which must not change; null when they are none.</summary>
     public static LoggedEntry? Read(long term, ReadOnlyMemory<byte> bytes)
     {

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Security.Cryptography;
 using Cheops.Proto;
 using Microsoft.Win32.SafeHandles;
 
@@ -6,7 +7,8 @@ namespace Cheops.Store.Bodies;
 
 /// <summary>
 /// Bodies in pooled memory up to <see cref="Bounds.BodyMemorySizeMax"/>, then in a file without a name: it is unlinked
-/// as soon as it is open, so the kernel gives its room back however the process ends.
+/// as soon as it is open, so the kernel gives its room back however the process ends. The file's key is in memory alone, since its
+/// blocks stay on the disk.
 /// </summary>
 /// <param name="directory">Where files are made; created when first needed.</param>
 /// <param name="memorySizeMax">Bytes of one body kept in memory.</param>
@@ -63,6 +65,7 @@ public sealed class FileBodyStore(
         private byte[] _memory = [];
         private int _inMemory;
         private SafeFileHandle? _file;
+        private KeyStream? _cipher;
         private long _inFile;
 
         public override long Length => _inMemory + _inFile;
@@ -90,7 +93,8 @@ public sealed class FileBodyStore(
             try
             {
                 _file ??= store.OpenUnlinked();
-                await RandomAccess.WriteAsync(_file, data, _inFile, cancellation);
+                _cipher ??= new KeyStream(RandomNumberGenerator.GetBytes(32));
+                await _cipher.WriteAsync(_file, data, _inFile, _inFile, cancellation);
                 _inFile += data.Length;
             }
             catch (Exception e)
@@ -116,6 +120,7 @@ public sealed class FileBodyStore(
             try
             {
                 var read = await RandomAccess.ReadAsync(_file, destination, offset - _inMemory, cancellation);
+                _cipher!.Apply(destination.Span[..read], offset - _inMemory);
                 return read > 0 || destination.IsEmpty
                     ? read
                     : throw new BodyStoreException(BodyStoreError.Failed, "a kept body is shorter on disk than what was written");
@@ -151,8 +156,9 @@ public sealed class FileBodyStore(
             if (_file is not null)
             {
                 _file.Dispose();
+                _cipher?.Dispose();
                 store.Release(_inFile);
-                _file = null;
+                (_file, _cipher) = (null, null);
                 _inFile = 0;
             }
 

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Cheops.Proto;
 
 namespace Cheops.Store.Contents;
@@ -23,16 +24,21 @@ public sealed class FileContentStore : IContentStore
     private readonly Dictionary<ContentHash, ContentInfo> _whole = [];
     private readonly Dictionary<ContentHash, long> _partial = [];
     private readonly HashSet<ContentHash> _busy = [];
+    private readonly IFileKeys? _keys;
+
+    // The name of the key of each sealed file, by its path. Files are renamed under the gate, so that a look sees every name.
+    private readonly ConcurrentDictionary<string, UInt128> _keyNames = new(StringComparer.Ordinal);
     private long _used;
 
     /// <summary>Opens the store in a directory.</summary>
     /// <param name="directory">Where it is; created when missing.</param>
     /// <param name="time">Tells when bodies are completed and opened.</param>
     /// <param name="totalMax">Bytes of all bodies together, whole and partial.</param>
+    /// <param name="keys">Has a key for each file; null to store bodies in clear.</param>
     /// <exception cref="ContentException">The directory cannot be used.</exception>
-    public FileContentStore(string directory, TimeProvider time, long totalMax = ContentTotalMax)
+    public FileContentStore(string directory, TimeProvider time, long totalMax = ContentTotalMax, IFileKeys? keys = null)
     {
-        (_time, _totalMax) = (time, totalMax);
+        (_time, _totalMax, _keys) = (time, totalMax, keys);
         try
         {
             _directory = LinuxFile.MakeDirectory(directory);
@@ -59,9 +65,28 @@ public sealed class FileContentStore : IContentStore
 
         var isPart = file.Name.EndsWith(PartEnding, StringComparison.Ordinal);
         if (!ContentHash.TryParse(file.Name.AsSpan()[..^(isPart ? PartEnding.Length : 0)], out var hash)) return;
-        if (isPart) _partial[hash] = file.Length;
-        else _whole[hash] = new ContentInfo(hash, file.Length, new DateTimeOffset(file.LastWriteTimeUtc));
-        _used += file.Length;
+
+        // A part in clear would be continued in clear. Like a body whose key is gone, it is fetched again.
+        if (ContentFile.KeyNameOf(file.FullName, _keys) is not { } name || (isPart && name == 0 && _keys is not null))
+        {
+            file.Delete();
+            return;
+        }
+
+        var size = file.Length - (name == 0 ? 0 : ContentFile.HeaderSize);
+        if (name != 0) _keyNames[Path.Combine(_directory, file.Name)] = name;
+        if (isPart) _partial[hash] = size;
+        else _whole[hash] = new ContentInfo(hash, size, new DateTimeOffset(file.LastWriteTimeUtc));
+        _used += size;
+    }
+
+    /// <inheritdoc/>
+    public IReadOnlyCollection<UInt128> KeyNames
+    {
+        get
+        {
+            lock (_gate) return [.. _keyNames.Values];
+        }
     }
 
     /// <inheritdoc/>
@@ -93,7 +118,7 @@ public sealed class FileContentStore : IContentStore
             {
                 var file = File.OpenHandle(PathOf(hash), FileMode.Open, FileAccess.Read, FileShare.Read | FileShare.Delete, FileOptions.Asynchronous);
                 Touch(info);
-                return new FileContentReader(file, info.Size);
+                return new FileContentReader(new ContentFile(file, KeyOf(PathOf(hash))), info.Size);
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
@@ -109,7 +134,7 @@ public sealed class FileContentStore : IContentStore
         {
             try
             {
-                if (_whole.ContainsKey(hash)) File.Delete(PathOf(hash));
+                if (_whole.ContainsKey(hash)) Delete(PathOf(hash));
                 if (_whole.Remove(hash, out var info)) Release(info.Size);
                 if (!_busy.Contains(hash)) RemovePartial(hash);
             }
@@ -125,6 +150,34 @@ public sealed class FileContentStore : IContentStore
     {
         lock (_gate) return [.. _whole.Values];
     }
+
+    /// <summary>Opens the file of a body that is being received. A new one gets a key of its own.</summary>
+    internal ContentFile OpenToWrite(string path)
+    {
+        UInt128 name = 0;
+        if (_keys is not null && !_keyNames.TryGetValue(path, out name)) _keyNames[path] = name = _keys.NewStoredName();
+        var handle = File.OpenHandle(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.Read, FileOptions.Asynchronous);
+        var file = new ContentFile(handle, KeyOf(path));
+        try
+        {
+            if (name != 0) file.WriteHeader(name);
+            return file;
+        }
+        catch
+        {
+            file.Dispose();
+            throw;
+        }
+    }
+
+    /// <summary>Deletes the file of a body, whose key is not needed from now on.</summary>
+    internal void Delete(string path)
+    {
+        File.Delete(path);
+        _keyNames.TryRemove(path, out _);
+    }
+
+    private byte[]? KeyOf(string path) => _keyNames.TryGetValue(path, out var name) ? _keys!.KeyOf(name) : null;
 
     /// <summary>Takes room for bytes that are about to be written.</summary>
     internal void Reserve(long count)
@@ -152,7 +205,7 @@ public sealed class FileContentStore : IContentStore
             {
                 if (_whole.TryGetValue(hash, out var info))
                 {
-                    File.Delete(path);
+                    Delete(path);
                     Release(size);
                     Touch(info);
                     return;
@@ -160,13 +213,18 @@ public sealed class FileContentStore : IContentStore
             }
 
             File.Move(path, PathOf(hash), overwrite: true);
+            lock (_gate)
+            {
+                if (_keyNames.TryRemove(path, out var name)) _keyNames[PathOf(hash)] = name;
+            }
+
             try
             {
                 LinuxFile.SyncDirectory(_directory);
             }
             catch (IOException)
             {
-                File.Delete(PathOf(hash));
+                Delete(PathOf(hash));
                 throw;
             }
 
@@ -200,7 +258,7 @@ public sealed class FileContentStore : IContentStore
     private void RemovePartial(ContentHash hash)
     {
         if (!_partial.TryGetValue(hash, out var length)) return;
-        File.Delete(PathOf(hash) + PartEnding);
+        Delete(PathOf(hash) + PartEnding);
         _partial.Remove(hash);
         Release(length);
     }

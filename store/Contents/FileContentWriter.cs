@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Security.Cryptography;
-using Microsoft.Win32.SafeHandles;
 
 namespace Cheops.Store.Contents;
 
@@ -17,7 +16,7 @@ internal sealed class FileContentWriter(FileContentStore store, string path, Con
     private const int BufferSize = 64 * 1024;
 
     private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-    private SafeFileHandle? _file;
+    private ContentFile? _file;
     private long _hashed;
     private long _length = length;
     // Bytes whose room is this writer's.
@@ -36,7 +35,7 @@ internal sealed class FileContentWriter(FileContentStore store, string path, Con
         try
         {
             var file = await OpenAsync(cancellation);
-            await RandomAccess.WriteAsync(file, data, _length, cancellation);
+            await file.WriteAsync(data, _length, cancellation);
         }
         catch (Exception e)
         {
@@ -64,8 +63,7 @@ internal sealed class FileContentWriter(FileContentStore store, string path, Con
         {
             var file = await OpenAsync(cancellation);
             // :: Step 1
-            RandomAccess.SetLength(file, _length);
-            await Task.Run(() => LinuxFile.Sync(file), cancellation);
+            await Task.Run(() => file.Finish(_length), cancellation);
             // :: Step 2
             var hash = ContentHash.Read(_hash.GetCurrentHash());
             if (promised is { } expected && (hash != expected || _length != sizeMax))
@@ -87,9 +85,9 @@ internal sealed class FileContentWriter(FileContentStore store, string path, Con
     }
 
     /// <summary>Opens the file, and hashes what is there from an earlier attempt.</summary>
-    private async ValueTask<SafeFileHandle> OpenAsync(CancellationToken cancellation)
+    private async ValueTask<ContentFile> OpenAsync(CancellationToken cancellation)
     {
-        _file ??= File.OpenHandle(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None, FileOptions.Asynchronous);
+        _file ??= store.OpenToWrite(path);
         if (_hashed == _length) return _file;
         var buffer = ArrayPool<byte>.Shared.Rent(BufferSize);
         try
@@ -97,7 +95,7 @@ internal sealed class FileContentWriter(FileContentStore store, string path, Con
             while (_hashed < _length)
             {
                 var wanted = (int)Math.Min(buffer.Length, _length - _hashed);
-                var count = await RandomAccess.ReadAsync(_file, buffer.AsMemory(0, wanted), _hashed, cancellation);
+                var count = await _file.ReadAsync(buffer.AsMemory(0, wanted), _hashed, cancellation);
                 if (count == 0) throw new IOException($"{path} is shorter than it was");
                 _hash.AppendData(buffer, 0, count);
                 _hashed += count;
@@ -125,7 +123,7 @@ internal sealed class FileContentWriter(FileContentStore store, string path, Con
 
     private void Drop()
     {
-        File.Delete(path);
+        store.Delete(path);
         store.Release(_held);
         _held = 0;
     }
@@ -145,7 +143,7 @@ internal sealed class FileContentWriter(FileContentStore store, string path, Con
 }
 
 /// <summary>A kept body, open.</summary>
-internal sealed class FileContentReader(SafeFileHandle file, long size) : ContentReader
+internal sealed class FileContentReader(ContentFile file, long size) : ContentReader
 {
     public override long Size => size;
 
@@ -156,7 +154,7 @@ internal sealed class FileContentReader(SafeFileHandle file, long size) : Conten
         if (destination.Length > left) destination = destination[..(int)left];
         try
         {
-            var count = await RandomAccess.ReadAsync(file, destination, offset, cancellation);
+            var count = await file.ReadAsync(destination, offset, cancellation);
             return count > 0 ? count : throw new ContentException(ContentError.Failed, "a kept body is shorter on disk than what was written");
         }
         catch (Exception e) when (e is IOException and not ContentException)

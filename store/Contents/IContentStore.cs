@@ -26,6 +26,9 @@ public interface IContentStore : IAsyncDisposable
 
     /// <summary>The bodies kept whole, with the time of their last completion or opening; for finding those that nobody needs.</summary>
     IReadOnlyCollection<ContentInfo> List();
+
+    /// <summary>The names of the keys that its bodies need (<see cref="IFileKeys"/>).</summary>
+    IReadOnlyCollection<UInt128> KeyNames => [];
 }
 
 /// <summary>A body that is kept.</summary>

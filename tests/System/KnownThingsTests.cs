@@ -38,8 +38,9 @@ public sealed class KnownThingsTests : IAsyncLifetime
         Assert.Equal((200, "Site1", false), (made.Status, made.Plan, made.Fields.ContainsKey("Warning")));
         Assert.Equal("""{"id":"7","v":1}""", (await Client.GetAsync(_mesh[2].Of("shop"), "/things/7")).Body);
         Assert.Equal(200, (await Client.SendAsync(HttpMethod.Put, _mesh[2].Of("shop"), "/things/7", null, """{"id":"7","v":2}""")).Status);
-        await Wait.UntilAsync("Site2 has heard the change", () => Task.FromResult(
-            Directory.GetFiles(_mesh[2].Directory, "*", SearchOption.AllDirectories).Any(file => file.Contains("/known/", StringComparison.Ordinal) && File.ReadAllText(file).Contains("\"v\":2", StringComparison.Ordinal))));
+        await Wait.UntilAsync(
+            "Site2 has heard the change",
+            async () => (await StolenDisk.OfAsync(_mesh[2])).OpenKnown().Contains("\"v\":2", StringComparison.Ordinal));
 
         await _mesh[1].KillAsync();
         await _mesh[2].KillAsync();

@@ -51,6 +51,9 @@ internal sealed class GroupInfo
 
     public string? Problem { get; set; }
 
+    /// <summary>The members that run an earlier release, or were never heard. Only a group with any has it.</summary>
+    public string[]? UnsealedBy { get; set; }
+
     /// <summary>An agent before 0.2.0 does not report them.</summary>
     public Dictionary<string, GroupMemberInfo>? Members { get; set; }
 }

@@ -79,6 +79,11 @@ internal static class GroupCommands
 
     public static bool LacksWitness(GroupInfo group) => group is { Witness: null, Sites.Length: 2 } && !Merges(group);
 
+    /// <summary>What a group's disks give away because of an earlier release; null for nothing.</summary>
+    public static string? WhyUnsealed(GroupInfo group) => group.UnsealedBy is not { Length: > 0 } old ? null
+        : Merges(group) ? $"not sealed: finished requests stay readable at {string.Join(" and ", old)} until the upgrade from 0.2.0"
+        : $"not sealed: all members store requests in clear until they have heard {string.Join(" and ", old)} run a release after 0.2.0";
+
     private static string GroupsTable(GroupsResponse list) => TextTable.Format(
         ["GROUP", "WITNESS", "LEADER", "STATE", "TERM", "COMMITTED", "APPLIED", "OPEN", "DIVERGED", "PROBLEM"],
         [.. list.Groups.Select(group => new[]
@@ -92,6 +97,6 @@ internal static class GroupCommands
             Number(group.AppliedIndex),
             Number(group.OpenOperations),
             Number(group.DivergedOperations),
-            Text(group.Problem),
+            Text(WhyUnsealed(group) is not { } unsealed ? group.Problem : $"{group.Problem}; {unsealed}".TrimStart(';', ' ')),
         })]);
 }

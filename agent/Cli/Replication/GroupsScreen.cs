@@ -71,6 +71,7 @@ internal static class GroupsScreen
         if (group.Members is null && open + diverged > 0)
             row.Note($"{Screen.Count(open, "open operation")}, {diverged} diverged", diverged > 0 ? Style.Error : Style.Warning);
         if (GroupCommands.LacksWitness(group)) row.Note("no witness: a change needs both sites", Style.Quiet);
+        if (GroupCommands.WhyUnsealed(group) is { } unsealed) row.Note(unsealed, Style.Warning);
         if (group.Problem is { } problem) row.Note(problem, Style.Error);
     }
 }

@@ -43,6 +43,9 @@ internal sealed class BlobStore(string site, IContentStore store, IMesh mesh, De
     /// <summary>The blobs that are being sent, and the data that are being read for copies and comparisons.</summary>
     public Transfers Transfers { get; } = new();
 
+    /// <inheritdoc cref="IContentStore.KeyNames"/>
+    public IReadOnlyCollection<UInt128> KeyNames => store.KeyNames;
+
     public ContentWriter Create() => store.Create();
 
     /// <summary>Makes a blob durable, and takes a reference to it.</summary>

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Consensus.Groups;
 using Cheops.Agent.Replication.Consensus.Moves;
 using Cheops.Agent.Replication.Model;
@@ -104,6 +105,7 @@ internal sealed class RaftAdministration(string site, ReplicaGroups groups, Move
             OpenOperations = open,
             DivergedOperations = diverged,
             Outage = all[0].Length > 0 || status.IsElecting ? "" : status.Problem,
+            Unsealed = runner.Replicas.MembersLacking(PeerFeature.Sealing),
             IsRemoved = status.Removed.Contains(site),
             LagEntries = runner.Group.LagEntries,
             Problem = string.Join("; ", all.Where(problem => problem.Length > 0)),

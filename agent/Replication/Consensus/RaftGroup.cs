@@ -71,7 +71,8 @@ internal sealed class RaftGroup(
     public string? WhyWaiting(OperationId id) => StateOf(id) is { } operation ? runner.WhyWaiting(operation) : null;
 
     /// <inheritdoc/>
-    public async Task<Operation?> ReadRequestAsync(OperationId id) => StateOf(id) is { } state ? await runner.ReadAsync(state) : null;
+    public async Task<Operation?> ReadRequestAsync(OperationId id) =>
+        StateOf(id) is { } state ? await runner.Payloads.TryReadAsync(state) : null;
 
     /// <inheritdoc/>
     public async Task<Submission> SubmitAsync(DecodedOperation operation, Reissue? reissue, CancellationToken cancellation)

@@ -69,7 +69,7 @@ internal sealed class RaftProtocol : IOrderedProtocol
     public IEnumerable<ISiteGroup> Groups => Runners.Select(GroupOf);
 
     /// <inheritdoc/>
-    public IEnumerable<IAgentService> Services => [_moveRpc];
+    public IEnumerable<IAgentService> Services => [_moveRpc, _parts.Keys];
 
     // A group without a leader is everybody's: proposing wakes it.
     private IEnumerable<GroupRunner> LedHere => Runners.Where(runner => (runner.Group!.Status.Leader ?? _parts.Site) == _parts.Site);
@@ -127,6 +127,17 @@ internal sealed class RaftProtocol : IOrderedProtocol
         var (changes, rewrites) = (_parts.Index.UnloggedChanges, _parts.Index.Rewrites);
         await Runners.CheckpointAsync(evenIfUnchanged: changes != _durableChanges || rewrites != _durableRewrites);
         (_durableChanges, _durableRewrites) = (changes, rewrites);
+    }
+
+    /// <inheritdoc/>
+    public async Task<bool> FindNeededKeysAsync(NeededKeys needed)
+    {
+        foreach (var runner in Runners.All)
+        {
+            if (!await runner.FindNeededKeysAsync(needed)) return false;
+        }
+
+        return true;
     }
 
     /// <inheritdoc/>

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Cheops.Agent.Identity;
 using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Execution.Ordering;
@@ -20,6 +21,8 @@ internal sealed record ProtocolParts
     public required ResourceIndex Index { get; init; }
 
     public required BlobStore Blobs { get; init; }
+
+    public required Keyring Keyring { get; init; }
 
     public required LocalInstance Instance { get; init; }
 

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Cheops.Agent.Identity;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Store.Table;
@@ -42,6 +43,9 @@ internal sealed class DifferenceEntry(ReplicantKey key, OperationId createdBy)
     /// <summary>The names of each site's own fields, for people.</summary>
     public Dictionary<string, string[]> Names { get; set; } = [];
 
+    /// <summary>The name of the key that locks it in the table; 0 for an entry of an earlier release.</summary>
+    public UInt128 KeyName { get; set; }
+
     public bool HasOwn => Fields.Count > 0 || Before.Length > 0;
 
     public DifferenceEntry Copy() => new(key, createdBy)
@@ -55,21 +59,25 @@ internal sealed class DifferenceEntry(ReplicantKey key, OperationId createdBy)
 }
 
 /// <summary>The intended differences of replicants. No log has them, so the table stores them, and memory has a copy.</summary>
+/// <remarks>Each version of an entry is locked with a key of its own, since the table keeps replaced bytes for long.</remarks>
 internal sealed class DifferenceTable
 {
-    private const byte Format = 1;
+    private const byte Format = 1, LockedFormat = 2;
 
     private readonly IReplicantTable _table;
     private readonly ConcurrentDictionary<ReplicantKey, DifferenceEntry> _entries = new();
     private readonly Lock _gate = new();
+    private readonly Keyring _keyring;
+    private readonly List<byte[]> _unreadable = [];
 
-    public DifferenceTable(IReplicantTable table)
+    public DifferenceTable(IReplicantTable table, Keyring keyring)
     {
-        _table = table;
+        (_table, _keyring) = (table, keyring);
         if (!table.MayHold(Flag)) return;
-        table.Visit(Flag, (_, value) =>
+        table.Visit(Flag, (key, value) =>
         {
-            if (Decode(value.ToArray()) is { } entry) _entries[entry.Key] = entry;
+            if (Unlock(value.ToArray()) is { } entry) _entries[entry.Key] = entry;
+            else if (value is [LockedFormat, ..]) _unreadable.Add(key.ToArray());
             return true;
         });
         Count = _entries.Count;
@@ -114,7 +122,7 @@ internal sealed class DifferenceTable
             }
 
             if (Count == 0) _table.Put(Flag, [0]);
-            _table.Put(IndexKeys.Hashed('O', entry.Key), Encode(entry).Span);
+            _table.Put(IndexKeys.Hashed('O', entry.Key), Lock(entry).Span);
             _entries[entry.Key] = entry;
             (Count, Changes) = (_entries.Count, Changes + 1);
         }
@@ -130,6 +138,61 @@ internal sealed class DifferenceTable
             _entries.TryRemove(entry.Key, out _);
             (Count, Changes) = (_entries.Count, Changes + 1);
         }
+    }
+
+    /// <summary>The names of the keys that the entries need.</summary>
+    public List<UInt128> KeyNames()
+    {
+        lock (_gate) return [.. _entries.Values.Select(static entry => entry.KeyName)];
+    }
+
+    /// <summary>Removes the entries whose keys were missing at the start.</summary>
+    /// <returns>What is lost, for a person; null for nothing.</returns>
+    public string? DropUnreadable()
+    {
+        if (_unreadable.Count == 0) return null;
+        var lost = $"the 'only' values of {_unreadable.Count} replicants cannot be read, since 'keyring' or 'sealing.key' is lost or "
+            + "is not of the same time as 'table': set this site's own fields again";
+        lock (_gate)
+        {
+            try
+            {
+                foreach (var key in _unreadable) _table.Remove(key);
+            }
+            catch (TableException e) when (e.Error == TableError.Full)
+            {
+                // An agent must start on a full disk too. The next start reports the rest again.
+            }
+
+            _unreadable.Clear();
+            Changes++;
+        }
+
+        return lost;
+    }
+
+    private ReadOnlyMemory<byte> Lock(DifferenceEntry entry)
+    {
+        try
+        {
+            entry.KeyName = _keyring.NewStoredName();
+        }
+        catch (IOException e)
+        {
+            throw new TableException(TableError.Full, e.Message, e);
+        }
+
+        return new EntryWriter().Byte(LockedFormat).Id(new(entry.KeyName)).Append(_keyring.Lock(entry.KeyName, Encode(entry).Span)).Written;
+    }
+
+    private DifferenceEntry? Unlock(ReadOnlyMemory<byte> bytes)
+    {
+        var reader = new EntryReader(bytes);
+        if (reader.Byte() != LockedFormat) return Decode(bytes);
+        var name = reader.Id().Value;
+        var entry = _keyring.Unlock(name, reader.Rest.Span) is { } clear ? Decode(clear) : null;
+        entry?.KeyName = name;
+        return entry;
     }
 
     public static ReadOnlyMemory<byte> Encode(DifferenceEntry entry)

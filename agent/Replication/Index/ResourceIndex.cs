@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Text;
+using Cheops.Agent.Identity;
 using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Model;
@@ -27,14 +28,14 @@ internal sealed class ResourceIndex : IReplicantIndex
     private int _takenAlong;
     private int _mirrored;
 
-    public ResourceIndex(string site, ProfileSet profiles, IReplicantTable table, IGroupProgress groups)
+    public ResourceIndex(string site, ProfileSet profiles, IReplicantTable table, IGroupProgress groups, Keyring? keyring = null)
     {
         (_site, _profiles, _table, _groups) = (site, profiles, table, groups);
         Unverified = new UnverifiedReplicas(table);
         Handovers = new HandoverGate(table);
         Kept = new KeptReplicas(site, table);
         Skipped = new SkippedChanges(table);
-        Differences = new DifferenceTable(table);
+        Differences = new DifferenceTable(table, keyring ?? Keyring.InMemory());
         Store = new ReplicantStore(site, profiles, table, Unverified);
         Sweep = new SweepOrder(table);
         Expected = new ExpectedReplicants(profiles);

@@ -29,6 +29,7 @@ internal sealed class LocalInstance
         (Workflows, Reliances) = (workflows, reliances);
         keys ??= SiteKeys.InMemory();
         Signer = new SiteSigner(context.Site, seal, context.Mesh, keys);
+        Envelopes = new Envelopes(seal);
         NamingSites = new NamingSites(context.Mesh, siteUsers ?? SiteKeys.InMemory());
         Credentials = new SealedCredentials(context, seal, Signer, keys, NamingSites);
         var signatures = new NameSignatures(Signer);
@@ -58,6 +59,8 @@ internal sealed class LocalInstance
     public Reliances? Reliances { get; }
 
     public SiteSigner Signer { get; }
+
+    public Envelopes Envelopes { get; }
 
     public SealedCredentials Credentials { get; }
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Merging.Moves;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Operations;
@@ -20,6 +21,7 @@ internal sealed class MergeAdministration(string self, MergeProtocol protocol, R
             OpenOperations = group.Open(static _ => true).Length,
             DivergedOperations = group.Diverged().Length,
             Outage = group.Store.Problem?.Message ?? (group.Roster.IsOut(self) ? group.Roster.Problem! : ""),
+            Unsealed = group.MembersLacking(PeerFeature.Sealing),
             IsRemoved = group.Roster.IsOut(self),
             Problem = group.Store.Problem?.Message ?? group.Roster.Problem ?? group.Partners.DescribeCut()
                 ?? group.Peers.Select(static peer => peer.Problem).FirstOrDefault(static text => text.Length > 0, ""),

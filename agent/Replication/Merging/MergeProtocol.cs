@@ -88,8 +88,9 @@ internal sealed class MergeProtocol : IReplicationProtocol
 
     public Task StartAsync()
     {
-        var recovery = new MergeRecovery(_parts.Context, id => FindGroup(id)?.Store, sites => Open(sites).Store);
+        var recovery = new MergeRecovery(_parts.Context, _parts.Keyring, id => FindGroup(id)?.Store, sites => Open(sites).Store);
         var isDamaged = recovery.Run(_log);
+        _compactor.HasUnlockedFrames = recovery.HasUnlockedFrames;
         foreach (var (id, reason) in recovery.Unreadable) SetAside(id, reason);
         foreach (var ofOne in recovery.Salvaged.GroupBy(static one => one.Group)) FindGroup(ofOne.Key)?.Salvaged.Keep(ofOne);
         foreach (var store in All.Select(static group => group.Store))
@@ -120,11 +121,12 @@ internal sealed class MergeProtocol : IReplicationProtocol
         if (_upkeep.IsCompleted) _upkeep = ReportAsync(TickGroupsAsync());
         if (_mayCompact && _compaction.IsCompleted && _compactor.IsDue) _compaction = ReportAsync(_compactor.CompactAsync(Stores));
         return Task.CompletedTask;
+    }
 
-        IEnumerable<RecordStore> Stores()
-        {
-            lock (_gate) return All.Select(static group => group.Store);
-        }
+    public async Task<bool> FindNeededKeysAsync(NeededKeys needed)
+    {
+        if (_mayCompact) await _compactor.FindNeededKeysAsync(Stores, needed);
+        return _mayCompact;
     }
 
     public Task CheckpointAsync() => _log.SyncAsync();
@@ -180,6 +182,11 @@ internal sealed class MergeProtocol : IReplicationProtocol
             All = All.Insert(All.Count(other => other.Id < group.Id), group);
             return _groups[group.Id] = group;
         }
+    }
+
+    private IEnumerable<RecordStore> Stores()
+    {
+        lock (_gate) return All.Select(static group => group.Store);
     }
 
     private void SetAside(GroupId id, string reason)

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Cheops.Agent.Identity;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Steps;
 using Cheops.Agent.Replication.Merging.Storage;
@@ -10,10 +11,20 @@ namespace Cheops.Agent.Replication.Merging;
 
 /// <summary>Reads the log of <c>&amp;~</c> at a start, and finds out what of it is damaged or cannot be read.</summary>
 internal sealed class MergeRecovery(
-    ReplicationContext context, Func<GroupId, RecordStore?> find, Func<ImmutableArray<string>, RecordStore> open)
+    ReplicationContext context, Keyring keyring, Func<GroupId, RecordStore?> find, Func<ImmutableArray<string>, RecordStore> open)
 {
     /// <summary>Replicants that an incident names.</summary>
     private const int IncidentNamesMax = 10;
+
+    // The groups that lack a frame or a record since their last count.
+    private readonly HashSet<GroupId> _incomplete = [];
+
+    // The groups whose first frames are of a compaction, with no count to show that it is there in full.
+    private readonly HashSet<GroupId> _uncounted = [];
+    private readonly HashSet<(GroupId, Dot)> _salvaged = [];
+
+    /// <inheritdoc cref="LogCompactor.HasUnlockedFrames"/>
+    public bool HasUnlockedFrames { get; private set; }
 
     /// <summary>The groups that have a frame which cannot be read, with the first reason.</summary>
     public Dictionary<GroupId, string> Unreadable { get; } = [];
@@ -23,35 +34,82 @@ internal sealed class MergeRecovery(
 
     /// <returns>Whether frames may be lost that were durable.</returns>
     /// <exception cref="IOException">The log cannot be opened, or is of a newer version.</exception>
-    public bool Run(MergeLog log) => log.Recover(Replay, Salvage);
+    public bool Run(MergeLog log)
+    {
+        var isDamaged = log.Recover(Replay, Salvage);
+        if (isDamaged) _incomplete.UnionWith(_uncounted);
+        var stores = _incomplete.Where(id => !Unreadable.ContainsKey(id)).Order().Select(find).OfType<RecordStore>().ToList();
+        if (stores.Count > 0 && !isDamaged)
+        {
+            context.Events.Publish(new DataDamaged(
+                "records of '&~' cannot be read, since 'keyring' is lost or is not of the same time as 'merge': the other sites send "
+                + "theirs, and changes that only this site had may be lost"));
+        }
 
-    private void Replay(ReadOnlyMemory<byte> frame)
+        foreach (var store in stores) BeginAnew(store);
+        return isDamaged || stores.Count > 0;
+    }
+
+    private void BeginAnew(RecordStore store)
+    {
+        foreach (var slot in store.Slots) NoteOwn(store.Id, slot.Key, slot.Record.Changes);
+        store.BeginAnew();
+    }
+
+    private void Replay(ReadOnlyMemory<byte> stored)
     {
         try
         {
-            StoreFrames.Replay(frame, find, open);
+            var group = StoreFrames.GroupOf(stored);
+            var (frame, keyName) = StoreFrames.Unlock(stored, keyring);
+            if (frame.IsEmpty) _incomplete.Add(group);
+            else if (StoreFrames.CountIn(frame) is { } count) Compare(group, count);
+            else Replay(group, frame, keyName);
         }
         catch (Exception e) when (e is not IOException)
         {
             var reason = e is InvalidDataException ? e.Message : $"a frame in 'merge' fails with {e.GetType().Name}";
-            Unreadable.TryAdd(StoreFrames.GroupOf(frame), reason);
+            Unreadable.TryAdd(StoreFrames.GroupOf(stored), reason);
         }
+    }
+
+    private void Replay(GroupId group, ReadOnlyMemory<byte> frame, UInt128 keyName)
+    {
+        var isFirst = find(group) is null;
+        var slot = StoreFrames.Replay(frame, find, open);
+        if (find(group) is not { } store) return;
+        if (isFirst && !store.Seen.Dots.IsEmpty) _uncounted.Add(group);
+        if (slot is null) return;
+
+        (slot.HasHistory, slot.KeyName) = (slot.KeyName == keyName || !StoreFrames.IsWholeRecord(frame), keyName);
+        HasUnlockedFrames |= keyName == 0;
+        store.IsUnsettled = true;
+    }
+
+    // The frames before a count may have lost their keys, as long as all its records are there.
+    private void Compare(GroupId group, int count)
+    {
+        if (find(group) is not { } store) return;
+        _uncounted.Remove(group);
+        if (store.RecordCount >= count) _incomplete.Remove(group);
+        else _incomplete.Add(group);
+        store.IsUnsettled = store.Slots.Any(static slot => slot.HasHistory);
     }
 
     private void Salvage(LogDamage damage, List<ReadOnlyMemory<byte>> behind)
     {
-        var known = new HashSet<(GroupId, Dot)>();
-        foreach (var frame in behind)
+        foreach (var stored in behind)
         {
-            if (StoreFrames.DeltaIn(frame) is not { } delta) continue;
-
-            var group = StoreFrames.GroupOf(frame);
-            var own = delta.Added.OfType<Change>().Where(change => change.Site == context.Site && known.Add((group, change.Dot)));
-            Salvaged.AddRange(own.Select(change => new SalvagedChange(group, delta.Key, change)));
+            if (StoreFrames.Unlock(stored, keyring).Frame is { IsEmpty: false } frame && StoreFrames.DeltaIn(frame) is { } delta)
+                NoteOwn(StoreFrames.GroupOf(frame), delta.Key, delta.Added.OfType<Change>());
         }
 
         context.Events.Publish(new DataDamaged(Describe(damage)));
     }
+
+    private void NoteOwn(GroupId group, ReplicantKey key, IEnumerable<Change> changes) => Salvaged.AddRange(changes
+        .Where(change => change.Site == context.Site && _salvaged.Add((group, change.Dot)))
+        .Select(change => new SalvagedChange(group, key, change)));
 
     private string Describe(LogDamage damage)
     {

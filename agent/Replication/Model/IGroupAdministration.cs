@@ -35,6 +35,9 @@ internal sealed record GroupView(GroupId Id, ImmutableArray<string> Sites)
     /// <summary>Why the group accepts no changes here; empty when it does, and after a narrowing.</summary>
     public string Outage { get; init; } = "";
 
+    /// <summary>The members that are not known to seal requests and to drop their keys.</summary>
+    public string[] Unsealed { get; init; } = [];
+
     /// <summary>Whether this site was removed from the group.</summary>
     public bool IsRemoved { get; init; }
 

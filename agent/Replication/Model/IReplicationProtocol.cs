@@ -43,6 +43,11 @@ internal interface IReplicationProtocol : IAsyncDisposable
     /// <exception cref="IOException">The table cannot be written.</exception>
     Task CheckpointAsync();
 
+    /// <summary>Names the keys of all that it has stored and still needs. No crash may bring back a need for another.</summary>
+    /// <returns>False when it cannot tell now.</returns>
+    /// <exception cref="IOException">Its log cannot be read or written.</exception>
+    Task<bool> FindNeededKeysAsync(NeededKeys needed) => Task.FromResult(true);
+
     /// <summary>Waits, within a bound, until it is known whether a path names a replicant. After a start the index may lag.</summary>
     /// <returns>Null when the request may go on; else the reason, for a person.</returns>
     Task<string?> WaitForRecoveryAsync(string service, ReadOnlyMemory<byte> path, bool isRead);

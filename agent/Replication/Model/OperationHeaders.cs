@@ -230,6 +230,10 @@ internal static class OperationHeaders
     private static List<string> PathsIn(string listed) =>
         [.. listed.Split(',').Select(Uri.UnescapeDataString).Where(static path => path.StartsWith('/'))];
 
+    /// <summary>The header lines that a group's state needs at every member, so that they are not sealed.</summary>
+    public static ReadOnlyMemory<byte> OfGroupState(Operation operation) =>
+        SharesOf(operation).Length + AwaitedBy(operation).Length == 0 ? default : HeaderLines.Pick(operation.Headers, [Shares, Awaits]);
+
     /// <summary>Whether a recorded header is for agents only.</summary>
     public static bool IsForAgents(string name) => name.StartsWith(Prefix, StringComparison.Ordinal);
 

@@ -24,6 +24,7 @@ internal static class GroupInfos
         OpenOperations = group.OpenOperations,
         DivergedOperations = group.DivergedOperations,
         Problem = Omitted.IfEmpty(group.Problem),
+        UnsealedBy = group.Unsealed is [] ? null : group.Unsealed,
         Members = members.ToDictionary(static member => member.Site, member => new GroupMemberInfo
         {
             Role = RoleOf(group, member.Site),

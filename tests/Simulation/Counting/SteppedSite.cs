@@ -81,6 +81,7 @@ internal sealed class SteppedSite(int number) : IRequestLog
             Service = new PooledReplicaService(Name, services),
             Seal = seal,
             Credentials = NoServiceCredentials.Instance,
+            Keyring = Keyring.InMemory(),
             SiteKeys = SiteKeys.InMemory(),
             Deadlines = deadlines,
             Time = time,

@@ -73,6 +73,9 @@ internal sealed class RecordedGroups(IGroupHost inner, Func<GroupId, SiteLog> lo
         public ValueTask<ReadOnlyMemory<byte>> ReadAsync(long index, CancellationToken cancellation = default) =>
             inner.ReadAsync(index, cancellation);
 
+        public Task VisitUnappliedAsync(Action<ReadOnlyMemory<byte>> visit, CancellationToken cancellation = default) =>
+            inner.VisitUnappliedAsync(visit, cancellation);
+
         public ValueTask BarrierAsync(CancellationToken cancellation = default) => log.BarrierAsync(inner, cancellation);
 
         public ValueTask LeadAsync(string site, CancellationToken cancellation = default) => inner.LeadAsync(site, cancellation);
@@ -84,7 +87,7 @@ internal sealed class RecordedGroups(IGroupHost inner, Func<GroupId, SiteLog> lo
 
         public async ValueTask ApplyAsync(long index, ReadOnlyMemory<byte> entry, bool isReplay)
         {
-            log.OnGiven(founding, index, entry.Span);
+            log.OnGiven(founding, index, entry);
             await inner.ApplyAsync(index, entry, isReplay);
             log.OnTaken(index);
         }
@@ -94,6 +97,10 @@ internal sealed class RecordedGroups(IGroupHost inner, Func<GroupId, SiteLog> lo
         public ValueTask ReplayedAsync(long seenUntil) => inner.ReplayedAsync(seenUntil);
 
         public void Reported(string site, ReadOnlyMemory<byte> entry) => inner.Reported(site, entry);
+
+        public ReadOnlyMemory<byte> ToStored(ReadOnlyMemory<byte> entry) => inner.ToStored(entry);
+
+        public ReadOnlyMemory<byte> FromStored(ReadOnlyMemory<byte> stored) => inner.FromStored(stored);
 
         public void Forgot(long until) => inner.Forgot(until);
 

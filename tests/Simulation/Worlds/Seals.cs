@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Cheops.Agent.Identity;
+using Cheops.Proto.Operations;
 
 namespace Cheops.Tests.Simulation.Worlds;
 
@@ -7,9 +8,23 @@ namespace Cheops.Tests.Simulation.Worlds;
 internal static class Seals
 {
     private static readonly ConcurrentDictionary<int, Lazy<CredentialSeal>> Made = new();
+    private static readonly ConcurrentDictionary<int, Envelopes> Readers = new();
 
     /// <summary>The key of a site.</summary>
     public static CredentialSeal Of(int number) => Made.GetOrAdd(number, static _ => new Lazy<CredentialSeal>(Make)).Value;
+
+    /// <summary>An entry as somebody reads it who has the keys of all sites.</summary>
+    public static GroupEntry? Open(ReadOnlyMemory<byte> bytes)
+    {
+        var entry = GroupEntry.Decode(bytes);
+        return entry?.Map(
+            request => Open(entry.PartOf(request.Id, isResponse: false)) is { } clear ? SealedPart.Complete(request, clear)! : request,
+            (id, response) => Open(entry.PartOf(id, isResponse: true)) is { } clear ? SealedPart.Complete(response, clear)! : response);
+    }
+
+    private static byte[]? Open(SealedPart? part) => part is null ? null : Made.Keys
+        .Select(number => Readers.GetOrAdd(number, static site => new Envelopes(Of(site))).Open(part))
+        .FirstOrDefault(static clear => clear is not null);
 
     private static CredentialSeal Make()
     {

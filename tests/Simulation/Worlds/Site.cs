@@ -255,6 +255,10 @@ internal sealed partial class Site
                 Blobs = contents,
                 Service = new PooledReplicaService(name, services),
                 Seal = seal,
+                Keyring = _site._disk.OpenKeyring(),
+
+                // Worlds are short, so in two of three the keys of finished requests are dropped early.
+                KeySweepPeriod = _world.Scenario.Seed % 3 == 0 ? KeySweep.Period : TimeSpan.FromSeconds(3),
                 Credentials = _world.Vaults?.CredentialsWith(credentials) ?? credentials,
                 SiteKeys = _site._disk.SiteKeys,
                 SiteVersions = _world.Stores is null ? SiteKeys.InMemory() : _site._disk.SiteVersions,

@@ -18,6 +18,8 @@ internal sealed class SiteDisk(World world, Random chance)
     private readonly LifeClock _clock = world.Clock;
     private MemoryOperationLog? _log;
     private MemoryOperationLog? _merges;
+    private byte[]? _keyring;
+    private int _starts;
     private bool _isFull;
 
     /// <summary>How often the data have lost what others were told of. They have another incarnation each time.</summary>
@@ -59,6 +61,15 @@ internal sealed class SiteDisk(World world, Random chance)
         }
     }
 
+    /// <summary>The keyring of one start. An agent that has ended stores nothing more.</summary>
+    public Keyring OpenKeyring()
+    {
+        var start = _starts;
+        var keyring = new Keyring(_keyring, bytes => _keyring = start == _starts ? bytes : throw new IOException("the agent has ended"));
+        keyring.RequireStored();
+        return keyring;
+    }
+
     /// <summary>The log of <c>&amp;~</c>. Worlds are short, so in half of them it is compacted early, and whole records travel.</summary>
     public MergeStorage OpenMerges()
     {
@@ -87,7 +98,8 @@ internal sealed class SiteDisk(World world, Random chance)
     {
         _log?.Fail();
         _merges?.Fail();
-        if (loss == DataLoss.Everything) _merges = null;
+        _starts++;
+        if (loss == DataLoss.Everything) (_merges, _keyring) = (null, null);
         Table = loss == DataLoss.Everything ? new MemoryReplicantTable { Capacity = Table.Capacity } : Table.Crash(loss == DataLoss.Table ? "a block was not what was written" : null);
         Contents = loss == DataLoss.Everything ? new MemoryContentStore(_clock) : Contents.Crash(chance);
         if (loss == DataLoss.Everything) _log = null;

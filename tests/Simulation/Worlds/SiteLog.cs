@@ -14,10 +14,10 @@ internal sealed class SiteLog(World world, string site, LogHistory history)
     public void OnOpened(long from) => Until = from - 1;
 
     /// <summary>The machine is given an entry.</summary>
-    public void OnGiven(GroupFounding founding, long index, ReadOnlySpan<byte> entry)
+    public void OnGiven(GroupFounding founding, long index, ReadOnlyMemory<byte> entry)
     {
-        history.OnGiven(site, Until, index, LogHistory.NameOf(entry));
-        world.Groups.OnGiven(founding, index, entry);
+        history.OnGiven(site, Until, index, NameOf(entry));
+        world.Groups.OnGiven(founding, index, entry.Span);
     }
 
     /// <summary>It has taken it.</summary>
@@ -35,7 +35,7 @@ internal sealed class SiteLog(World world, string site, LogHistory history)
     {
         world.OnProposed(entry);
         world.LeaderLosses.OnProposed(group);
-        var call = history.OnCalled(site, LogHistory.NameOf(entry.Span));
+        var call = history.OnCalled(site, NameOf(entry));
         try
         {
             var index = await propose();
@@ -56,4 +56,8 @@ internal sealed class SiteLog(World world, string site, LogHistory history)
         await group.BarrierAsync(cancellation);
         history.OnAnswered(call, Until);
     }
+
+    // A site may have dropped the keys of an entry, which is the same entry then.
+    private static string NameOf(ReadOnlyMemory<byte> entry) =>
+        LogHistory.NameOf(SealedPart.ReplaceKeys(entry, static (_, _) => default).Span);
 }

@@ -34,7 +34,7 @@ internal sealed partial class World
     /// <summary>An entry is proposed: an operation in it has a name in the history.</summary>
     public void OnProposed(ReadOnlyMemory<byte> entry)
     {
-        if (GroupEntry.Decode(entry) is not ProposedEntry { Operation: var operation }) return;
+        if (Seals.Open(entry) is not ProposedEntry { Operation: var operation }) return;
         if (operation.Replicant.Service != Service) Depots?.OnProposed(operation);
         else if (GroupLogs.NameOf(operation) is { } name) Name(operation, name);
     }

@@ -19,7 +19,7 @@ internal sealed class WorldGroups(Func<IEnumerable<Site>> sites)
 
     /// <summary>The entries that some machine was given, and so are committed.</summary>
     public IEnumerable<GroupLog> Logs => _committed.Values.Select(log =>
-        new GroupLog(log.Sites, log.Entries.Select(bytes => bytes is null ? null : GroupEntry.Decode(bytes))));
+        new GroupLog(log.Sites, log.Entries.Select(bytes => bytes is null ? null : Seals.Open(bytes))));
 
     /// <summary>Whether every voter that is not lost knows the newest roster, and has the data that it names.</summary>
     public bool AreRostersSettled => Rosters.All(roster => sites()

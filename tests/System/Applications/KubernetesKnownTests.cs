@@ -18,8 +18,9 @@ public sealed partial class KubernetesReplicationTests
         Assert.Equal("grey", await SkyAsync(""));
 
         // That was Site1's own answer. What is read while it is away has been told a moment later.
-        var heard = Path.Combine(sites.Mesh[2].Directory, "data", "known");
-        await Wait.UntilAsync("Site2 has heard of it", () => Directory.EnumerateFiles(heard).Any(static file => File.ReadAllText(file).Contains("grey", StringComparison.Ordinal)));
+        await Wait.UntilAsync(
+            "Site2 has heard of it",
+            async () => (await StolenDisk.OfAsync(sites.Mesh[2])).OpenKnown().Contains("grey", StringComparison.Ordinal));
 
         var frozen = sites.Mesh[2].NatsServer();
         Daemon.Signal(frozen, Daemon.SigStop);

@@ -97,16 +97,24 @@ internal sealed partial class Daemon : IAsyncDisposable
         .Select(directory => int.TryParse(Path.GetFileName(directory), out var pid) ? pid : 0)
         .Where(pid => pid > 0 && ParentOf(pid) == Pid)];
 
-    /// <summary>Resident memory in bytes, with the pages of the executable at a fixed size.</summary>
-    /// <remarks>The kernel maps the 18 MiB that an agent uses, or all of the file, depending on how the page cache holds it.</remarks>
+    /// <summary>Resident memory in bytes. The executable's unchanged pages count up to the size that an agent uses of them.</summary>
+    /// <remarks>The kernel maps those 18 MiB, or all of the file, depending on how the page cache holds it.</remarks>
     public long Memory()
     {
-        var status = File.ReadAllLines($"/proc/{Pid}/status");
-        return ExecutablePagesSize + BytesOf("RssAnon:") + BytesOf("RssShmem:");
+        var executable = new FileInfo($"/proc/{Pid}/exe").LinkTarget!;
+        var (all, ofExecutable, isOfExecutable) = (0L, 0L, false);
+        foreach (var line in File.ReadLines($"/proc/{Pid}/smaps"))
+        {
+            var words = line.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+            if (!words[0].EndsWith(':')) isOfExecutable = line.EndsWith(executable, StringComparison.Ordinal);
+            if (words is not ["Rss:" or "Anonymous:", var size, "kB"]) continue;
 
-        long BytesOf(string name) => 1024 * long.Parse(
-            status.First(line => line.StartsWith(name, StringComparison.Ordinal))[name.Length..^"kB".Length],
-            global::System.Globalization.CultureInfo.InvariantCulture);
+            var bytes = 1024 * long.Parse(size, global::System.Globalization.CultureInfo.InvariantCulture);
+            if (words[0] == "Rss:") all += bytes;
+            if (isOfExecutable) ofExecutable += words[0] == "Rss:" ? bytes : -bytes;
+        }
+
+        return all - Math.Max(0, ofExecutable - ExecutablePagesSize);
     }
 
     public async ValueTask DisposeAsync()

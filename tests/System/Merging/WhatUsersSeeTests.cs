@@ -48,7 +48,8 @@ public sealed class WhatUsersSeeTests : ShopSites
 
         // Names are not sealed, which shows that the search finds.
         Assert.NotEmpty(await FilesWithAsync("Site2"));
-        await Wait.UntilAsync("the large bodies are gone", async () => await FilesWithAsync("marker-large") is []);
+        await Wait.UntilAsync("the large bodies are gone", () =>
+            Mesh.Sites.All(site => Directory.GetFiles(Path.Combine(site.Directory, "data", "contents")) is []));
         Assert.Empty(await FilesWithAsync("marker-"));
         Assert.DoesNotContain("marker-", Mesh.Logs(), StringComparison.Ordinal);
     }

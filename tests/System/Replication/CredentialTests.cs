@@ -87,11 +87,9 @@ public sealed class CredentialTests
 
     private static async Task AssertNotInClearAsync(NumbersSites sites)
     {
-        // What is no credential is found: so the search finds.
-        Assert.NotEmpty(await FilesWithAsync(sites, "marker-of-nothing"));
-        Assert.NotEmpty(await FilesWithAsync(sites, "marker-of-a-key"));
-        Assert.Empty(await FilesWithAsync(sites, "marker-of-a-user"));
-        Assert.Empty(await FilesWithAsync(sites, ServiceToken));
+        // A path is found: so the search finds.
+        Assert.NotEmpty(await FilesWithAsync(sites, "/v1/things"));
+        Assert.Empty(await FilesWithAsync(sites, "marker-"));
     }
 
     // By a program, since agents have their files locked against readers that ask.

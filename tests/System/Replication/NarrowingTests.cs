@@ -80,7 +80,7 @@ public sealed class NarrowingTests : IAsyncDisposable
         await sites.QuietAsync(1, 3);
         await sites.AssertReplicatedAsync("kept", id, 1, 3);
         Assert.Equal(["0"], sites.Of(2).ValuesOf("kept"));
-        Assert.False(await HoldsAsync(sites.Mesh[2], "a-secret"));
+        Assert.False(await HoldsAsync(sites.Mesh[2], changed));
 
         sites.Mesh[1].Reload(Allow, null);
         await ShowsAsync(sites, 1, id, "Site2=behind");
@@ -112,7 +112,8 @@ public sealed class NarrowingTests : IAsyncDisposable
         await sites.QuietAsync();
         await NarrowAsync(sites, 1, "CHEOPS_ALLOW_NUMBERS", "Site2=read,Site3=write", 2, 3);
         AssertRefused(await sites.CreateAsync(3, "new"), "CHEOPS_ALLOW_NUMBERS at Site1 would need Site2=write");
-        Assert.Equal(200, (await sites.PutAsync(1, id, "kept", "a-secret")).Status);
+        var changed = await sites.PutAsync(1, id, "kept", "a-secret");
+        Assert.Equal(200, changed.Status);
         var letter = await Client.PostAsync(sites.Mesh[2].Of(Letters), "/v1/things", """{"key":"letter","value":"0"}""", sites.Scope);
         Assert.Equal(201, letter.Status);
         await sites.QuietAsync();
@@ -120,8 +121,8 @@ public sealed class NarrowingTests : IAsyncDisposable
         await sites.AssertReplicatedAsync("kept", id, 1, 3);
         Assert.Equal(["0"], sites.Of(2).ValuesOf("kept"));
         Assert.All(_letters, letters => Assert.Single(letters.Things, thing => thing.Key == "letter"));
-        Assert.False(await HoldsAsync(sites.Mesh[2], "a-secret"));
-        Assert.True(await HoldsAsync(sites.Mesh[3], "a-secret"));
+        Assert.False(await HoldsAsync(sites.Mesh[2], changed));
+        Assert.True(await HoldsAsync(sites.Mesh[3], changed));
 
         sites.Mesh[1].Reload("CHEOPS_ALLOW_NUMBERS", null);
         await Wait.UntilAsync("all may write", async () => (await sites.CreateAsync(3, "new")).Status == 201, more: sites.Mesh.Logs);
@@ -187,14 +188,15 @@ public sealed class NarrowingTests : IAsyncDisposable
         await WitnessIsAsync(sites, "Site3");
         sites.Mesh[2].Reload("CHEOPS_ALLOW_LETTERS", "Site1=write,Site4=write");
         await WitnessIsAsync(sites, null);
-        Assert.Equal(200, (await sites.PutAsync(1, id, "kept", "a-secret")).Status);
+        var changed = await sites.PutAsync(1, id, "kept", "a-secret");
+        Assert.Equal(200, changed.Status);
 
         await sites.Mesh[4].StartAsync();
         await WitnessIsAsync(sites, "Site4");
         sites.Mesh[4].Reload(Allow, "Site1=write");
         await WitnessIsAsync(sites, null);
         Assert.Equal(200, (await sites.PutAsync(2, id, "kept", "2")).Status);
-        Assert.False(await HoldsAsync(sites.Mesh[3], "a-secret"));
+        Assert.False(await HoldsAsync(sites.Mesh[3], changed));
 
         sites.Mesh[2].Reload("CHEOPS_ALLOW_LETTERS", null);
         await WitnessIsAsync(sites, "Site3");
@@ -345,6 +347,6 @@ public sealed class NarrowingTests : IAsyncDisposable
         Assert.Contains(reason, answer.Json.GetProperty("detail").GetString(), StringComparison.Ordinal);
     }
 
-    private static async Task<bool> HoldsAsync(Site site, string text) =>
-        (await Commands.RunAsync(["grep", "-rqaF", text, Path.Combine(site.Directory, "data")])).ExitCode == 0;
+    private static async Task<bool> HoldsAsync(Site site, Answer change) =>
+        (await StolenDisk.OfAsync(site)).HasOperation(change.Fields["Cheops-Operation"]);
 }

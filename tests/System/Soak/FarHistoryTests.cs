@@ -70,7 +70,7 @@ public sealed class FarHistoryTests(ITestOutputHelper output)
 
     // An optimistic write shows only by a header of its operation in the log.
     private static async Task<bool> HasOptimisticWriteAsync(SoakSites sites, int site) =>
-        (await Commands.RunAsync(["grep", "-rqF", "Cheops-Asks", Path.Combine(sites.DiskOf(site), "data", "log")])).ExitCode == 0;
+        (await StolenDisk.OfAsync(Path.Combine(sites.DiskOf(site), "data"))).OpenLog().Contains("Cheops-Asks", StringComparison.Ordinal);
 
     private static async Task WorkUnderFaultsAsync(
         SoakSites sites, SoakClients eventual, StrongClients strong, MergingClients merging, int seed, int rounds)

@@ -122,6 +122,8 @@ internal sealed class SimulatedSites : IAsyncDisposable
     /// <summary>After how long a silence a site's share of what is divided is taken over, where they replicate from now on.</summary>
     public TimeSpan? TakeOverAfter { get; set; }
 
+    public TimeSpan KeySweepPeriod { get; set; } = KeySweep.Period;
+
     /// <summary>Sites that have told nothing of themselves since the others' start.</summary>
     public HashSet<string> Unheard { get; } = [];
 
@@ -215,6 +217,9 @@ internal sealed class SimulatedSites : IAsyncDisposable
         /// <summary>The services for which sites that are not heard have stand-ins.</summary>
         public SiteKeys SiteUsers { get; } = SiteKeys.InMemory();
 
+        /// <summary>The file of its keyring; null for none.</summary>
+        public byte[]? StoredKeyring { get; set; }
+
         /// <summary>The site's own credentials for its services.</summary>
         public IServiceCredentials Credentials { get; set; } = NoServiceCredentials.Instance;
 
@@ -275,6 +280,8 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 Loans = _parts.Loans,
                 Service = new PooledReplicaService(Name, _parts.Services),
                 Seal = seal,
+                Keyring = new Keyring(StoredKeyring, bytes => StoredKeyring = bytes),
+                KeySweepPeriod = _all.KeySweepPeriod,
                 SiteKeys = SiteKeys,
                 SiteUsers = SiteUsers,
                 Credentials = Credentials,

@@ -187,11 +187,28 @@ public sealed class EntryFormatTests
     }
 
     [Fact]
+    public void Sealed_parts_stand_behind_the_tag_in_version_10()
+    {
+        var entry = new AppliedEntry(Seven, "Site2", SiteResult.Failed, new(409, "", ""))
+        {
+            Parts = [new(Seven, IsResponse: true, (byte[])[1, 2], (byte[])[3])],
+        };
+        byte[] rest = [.. Bytes([3]), .. Id(7), .. Text("Site2"), 2, .. Int(409), .. Text(""), .. Text(""), .. Text("")];
+        byte[] bytes = [10, 3, 1, .. Id(7), 1, .. Bytes([1, 2]), .. rest];
+        Assert.Equal(bytes, entry.Encode().ToArray());
+        Assert.Equal(bytes, GroupEntry.Decode(bytes)!.Encode(read: 1).ToArray());
+        Assert.Equal([10, 3, 1, .. Id(7), 1, .. Int(0), .. rest], SealedPart.ReplaceKeys(bytes, static (_, _) => default).ToArray());
+        var response = entry.Answer with { Excerpt = "no", Effect = (byte[])[4] };
+        Assert.Equal([.. Text("no"), 1, .. Bytes([4])], SealedPart.ContentOf(response).ToArray());
+        for (var size = 0; size < bytes.Length; size++) Assert.Null(GroupEntry.Decode(bytes.AsMemory(0, size)));
+    }
+
+    [Fact]
     public void Other_versions_and_tags_are_not_read()
     {
         Assert.NotNull(GroupEntry.Decode((byte[])[3, 9, .. Text("Site3")]));
         Assert.Null(GroupEntry.Decode((byte[])[0, 9, .. Text("Site3")]));
-        Assert.Null(GroupEntry.Decode((byte[])[10, 9, .. Text("Site3")]));
+        Assert.Null(GroupEntry.Decode((byte[])[11, 9, 0, .. Text("Site3")]));
         Assert.Null(GroupEntry.Decode((byte[])[1, 12, .. Text("Site3")]));
         Assert.Null(ReplicantRecord.Decode((byte[])[1, .. Version2[1..]]));
         Assert.Null(ReplicantRecord.Decode((byte[])[7, .. Version4[1..]]));

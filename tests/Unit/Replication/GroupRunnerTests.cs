@@ -301,7 +301,7 @@ public sealed class GroupRunnerTests(ITestOutputHelper output)
         Assert.Equal(4, again.ReplayFrom);
         Assert.Equal(["Site1=applied; Site2=pending; Site3=pending", "Site1=pending; Site2=pending; Site3=pending"], again.Read(state => state.Open.Select(one => one.View.Describe()).ToArray()));
         Assert.Equal("17", replicants.Find(again.Founding.Id, new ReplicantKey("numbers", "/v1/things", "m"))?.LocalIds["Site1"]);
-        Assert.Equal(new OperationId(2), (await again.ReadAsync(again.Read(state => state.Open.Last()))).Id);
+        Assert.Equal(new OperationId(2), (await again.Payloads.ReadAsync(again.Read(state => state.Open.Last()))).Id);
 
         // As long as something of it is open it is kept with the table.
         await again.ApplyAsync(4, new OutcomeEntry(new OperationId(2), "Site1", Decision.Accepted, "", new ServiceResult(200, "", "")).Encode(), true);

@@ -44,6 +44,9 @@ internal sealed class HeldBarrier : IGroupHost, IReplicaGroup
 
     public ValueTask<ReadOnlyMemory<byte>> ReadAsync(long index, CancellationToken cancellation = default) => throw new NotSupportedException();
 
+    public Task VisitUnappliedAsync(Action<ReadOnlyMemory<byte>> visit, CancellationToken cancellation = default) =>
+        throw new NotSupportedException();
+
     public ValueTask LeadAsync(string site, CancellationToken cancellation = default) => throw new NotSupportedException();
 
     public ValueTask<string?> ChooseWitnessAsync(ImmutableArray<string> sites, ImmutableArray<string> candidates, CancellationToken cancellation = default) =>

@@ -570,7 +570,7 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
     private async Task<string> OpenRecordAsync()
     {
         var runner = _sites["Site1"].Replication!.Groups.Single();
-        var operation = await runner.ReadAsync(runner.Read(state => state.Open.Single()));
+        var operation = await runner.Payloads.ReadAsync(runner.Read(state => state.Open.Single()));
         return Encoding.Latin1.GetString(new ProposedEntry(operation).Encode().Span);
     }
 

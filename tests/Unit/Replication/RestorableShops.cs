@@ -30,6 +30,7 @@ internal sealed class RestorableShops : IAsyncDisposable
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("cheops-unit-");
     private readonly Dictionary<string, Shop> _shops = [];
     private readonly CredentialSeal _seal;
+    private readonly Dictionary<string, CredentialSeal> _ownSeals = [];
     private int _starts;
 
     private RestorableShops(IBodyStore bodies)
@@ -50,6 +51,21 @@ internal sealed class RestorableShops : IAsyncDisposable
         await shops.Sites.ReplicateAsync(1, shops._seal);
         return shops;
     }
+
+    /// <summary>Starts sites that have a key each, and sweep their keyrings with some period.</summary>
+    public static async Task<RestorableShops> StartSealedAsync(TimeSpan sweepPeriod)
+    {
+        var shops = new RestorableShops(new MemoryBodyStore());
+        shops.Sites.KeySweepPeriod = sweepPeriod;
+        foreach (var name in Names) shops.ReplaceKey(name);
+        await shops.Sites.ReplicateAsync(1, shops.SealOf);
+        return shops;
+    }
+
+    public CredentialSeal SealOf(string site) => _ownSeals.GetValueOrDefault(site, _seal);
+
+    /// <summary>Gives a site's next start a new sealing key, which opens no keyring.</summary>
+    public void ReplaceKey(string site) => (_ownSeals[site], Sites[site].StoredKeyring) = (CredentialSeal.CreateEphemeral(), null);
 
     public static int Status(Asked response) => int.Parse(response.FirstLine.Split(' ')[1], CultureInfo.InvariantCulture);
 
@@ -124,14 +140,14 @@ internal sealed class RestorableShops : IAsyncDisposable
         else Sites.Groups!.Restore(site, data.Log, isNoticed: false);
         Sites[site].Table = data?.Table.Crash() ?? new MemoryReplicantTable();
         Sites.Down.Remove(site);
-        await Sites[site].ReplicateAsync(Sites.Groups, _seal, new Random(100 + ++_starts));
+        await Sites[site].ReplicateAsync(Sites.Groups, SealOf(site), new Random(100 + ++_starts));
     }
 
     public async ValueTask DisposeAsync()
     {
         foreach (var name in Names) Assert.Empty(Sites[name].Errors);
         await Sites.DisposeAsync();
-        _seal.Dispose();
+        foreach (var seal in _ownSeals.Values.Append(_seal)) seal.Dispose();
         _directory.Delete(recursive: true);
     }
 

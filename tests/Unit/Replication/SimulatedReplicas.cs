@@ -43,6 +43,7 @@ internal sealed class SimulatedReplicas : IDisposable
     private readonly MemoryGroups _groups;
     private readonly Random _chance;
     private readonly CredentialSeal _seal;
+    private readonly Keyring _keyring = Keyring.InMemory();
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("cheops-unit-");
 
     public SimulatedReplicas(int seed, bool forgetsCommit = false)
@@ -255,6 +256,7 @@ internal sealed class SimulatedReplicas : IDisposable
                 Table = _table!,
                 Index = Index,
                 Blobs = contents,
+                Keyring = all._keyring,
                 Instance = instance,
                 Executor = new OperationExecutor(context, instance, requests, journal, new ReplicaVariants()),
                 Journal = journal,

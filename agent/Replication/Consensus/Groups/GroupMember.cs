@@ -21,6 +21,8 @@ internal sealed class GroupMember(GroupFounding founding, GroupRunnerParts parts
     /// <summary>The Raft group; null before it is open.</summary>
     public IReplicaGroup? Group => _group ??= parts.Groups.Host.IsCompletedSuccessfully ? parts.Groups.Host.Result.Find(founding.Id) : null;
 
+    public EntrySeals Seals { get; } = new(founding, parts);
+
     /// <summary>Whether <see cref="IsRemoved"/> has found this site removed, and the site has not come back.</summary>
     public bool WasRemoved => _isRemoved && IsRemoved();
 
@@ -128,8 +130,9 @@ internal sealed class GroupMember(GroupFounding founding, GroupRunnerParts parts
             throw new GroupException(GroupError.TooOld, UserNames.UpgradeFirst(string.Join(" and ", old)));
 
         // Every member would pass over an entry that it cannot read.
-        var bytes = parts.Shared.Instance.Origins.Sign(entry).Encode(GroupReplicas.EntryVersionOf(founding, parts));
-        return GroupEntry.Decode(bytes) is not null
+        var (signed, version) = (parts.Shared.Instance.Origins.Sign(entry), GroupReplicas.EntryVersionOf(founding, parts));
+        return (version < GroupEntry.Sealing ? signed : Seals.Seal(signed))?.Encode(version) is { } bytes
+            && GroupEntry.Decode(bytes) is not null
             ? bytes
             : throw GroupException.NotReadable((entry as ProposedEntry)?.Operation.ExceededLimit(), isOfExecuted);
     }

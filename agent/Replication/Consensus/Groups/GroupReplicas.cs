@@ -39,7 +39,11 @@ internal sealed class GroupReplicas(GroupFounding founding, GroupRunnerParts par
     ];
 
     /// <summary>The sites that are in Raft's roster: they get the log, and any of them may lead.</summary>
-    public ImmutableArray<string> Members => founding.Sites.RemoveAll(site => IsRemoved(founding, parts, site));
+    public ImmutableArray<string> Members => MembersOf(founding, parts);
+
+    /// <inheritdoc cref="Members"/>
+    public static ImmutableArray<string> MembersOf(GroupFounding founding, GroupRunnerParts parts) =>
+        founding.Sites.RemoveAll(site => IsRemoved(founding, parts, site));
 
     /// <summary>Why nothing of a service may be written into the log, which all members read; null when it may.</summary>
     public string? WhyNotAllowed(string service) => Mesh.IsNarrowed() ? Mesh.WhyNotTogether(service, Members) : null;

@@ -34,6 +34,9 @@ internal sealed class GroupRunner : IGroupMachine
     private long _stateIndex;
     private long _replayFrom;
 
+    // Whether a snapshot is being stored. The state does not show its operations yet.
+    private volatile bool _isRestoring;
+
     // The entry that has thrown an exception which no disk explains; 0 for none.
     private long _failedIndex;
 
@@ -47,7 +50,7 @@ internal sealed class GroupRunner : IGroupMachine
         _state = new GuardedState(new GroupState(parts.Site, founding.Sites, storedMoves, removed, absences));
         _member = new GroupMember(founding, parts, _state);
         _payloads = new OperationPayloadCache(founding, parts, _state, _member);
-        _snapshots = new GroupSnapshots(founding, parts, _state, _payloads);
+        _snapshots = new GroupSnapshots(founding, parts, _state, _payloads, _member.Seals);
         _start = new GroupStart(founding, parts, _state, _member);
         _undecided = new UndecidedCreates(founding.Id, parts, _state);
         Replicas = new GroupReplicas(founding, parts, _state);
@@ -68,6 +71,8 @@ internal sealed class GroupRunner : IGroupMachine
     public GroupProposer Proposer { get; }
 
     public GroupReplicas Replicas { get; }
+
+    public OperationPayloadCache Payloads => _payloads;
 
     /// <inheritdoc/>
     public long ReplayFrom => Interlocked.Read(ref _replayFrom);
@@ -96,9 +101,6 @@ internal sealed class GroupRunner : IGroupMachine
     /// <inheritdoc cref="GuardedState.WaitAsync"/>
     public Task<OperationState> WaitAsync(OperationId id, Func<OperationState, bool> until, CancellationToken cancellation) =>
         _state.WaitAsync(id, until, cancellation);
-
-    /// <inheritdoc cref="OperationPayloadCache.ReadAsync"/>
-    public ValueTask<Operation> ReadAsync(OperationState operation) => _payloads.ReadAsync(operation);
 
     /// <summary>Why this site has not executed an operation yet; null when nothing is wrong.</summary>
     public string? WhyWaiting(OperationState operation) =>
@@ -143,7 +145,9 @@ internal sealed class GroupRunner : IGroupMachine
 
     private void Apply(long index, ReadOnlyMemory<byte> entry, bool isReplay)
     {
+        // The state keeps a closing entry as it is recorded, since snapshots pass it on.
         var decoded = GroupEntry.Decode(entry.ToArray());
+        if (decoded is not (null or ClosingEntry)) decoded = _member.Seals.Open(decoded);
         lock (_state.Gate)
         {
             // A snapshot that could not be made durable still stands for its entries, should another leader send them.
@@ -345,6 +349,42 @@ internal sealed class GroupRunner : IGroupMachine
     /// <inheritdoc cref="GroupStart.WhyNotRecoveredAsync"/>
     public Task<string?> WhyNotRecoveredAsync(TimeSpan bound) => _start.WhyNotRecoveredAsync(bound);
 
+    // ---- keys ----
+
+    /// <inheritdoc/>
+    public ReadOnlyMemory<byte> ToStored(ReadOnlyMemory<byte> entry) => _member.Seals.ToStored(entry);
+
+    /// <inheritdoc/>
+    public ReadOnlyMemory<byte> FromStored(ReadOnlyMemory<byte> stored) => _member.Seals.FromStored(stored);
+
+    /// <inheritdoc cref="IReplicationProtocol.FindNeededKeysAsync"/>
+    /// <remarks>
+    /// A replay may find a finished operation open again. It is not begun before a quorum has shown how far the log is committed.
+    /// </remarks>
+    public async Task<bool> FindNeededKeysAsync(NeededKeys needed)
+    {
+        if (Group is not { } group || _isRestoring) return false;
+
+        // The log comes first, since its entries pass into the state meanwhile.
+        await group.VisitUnappliedAsync(
+            entry =>
+            {
+                needed.HasUnapplied = true;
+                foreach (var part in GroupEntry.Decode(entry)?.Parts ?? []) needed.Add(part.Id.Value);
+            },
+            _parts.Closing);
+
+        // A removed site never hears that its operations are finished, and executes none of them.
+        if (_member.IsRemoved()) return true;
+        lock (_state.Gate)
+        {
+            foreach (var operation in _state.Now.Open) needed.Add(operation.Id.Value);
+            foreach (var move in _state.Now.Moving) needed.Add(move.Id.Value);
+        }
+
+        return true;
+    }
+
     // ---- checkpoints and snapshots ----
 
     /// <summary>The index from which entries must be applied again to the table as it is now.</summary>
@@ -380,7 +420,20 @@ internal sealed class GroupRunner : IGroupMachine
     /// <inheritdoc/>
     public async ValueTask RestoreAsync(long index, IAsyncEnumerable<ReadOnlyMemory<byte>> pieces, CancellationToken cancellation = default)
     {
-        var snapshot = await _snapshots.ReadAsync(index, pieces, cancellation);
+        _isRestoring = true;
+        try
+        {
+            await ReplaceStateAsync(await _snapshots.ReadAsync(index, pieces, cancellation));
+        }
+        finally
+        {
+            _isRestoring = false;
+        }
+    }
+
+    private async Task ReplaceStateAsync(GroupSnapshots.Snapshot snapshot)
+    {
+        var index = snapshot.Index;
         lock (_state.Gate)
         {
             // The table comes first, since it may be full. The state is replaced only when the table has everything.

@@ -14,6 +14,8 @@ internal sealed record GroupRunnerParts(ProtocolParts Shared, ReplicaGroups Grou
 {
     public GroupNotes Notes { get; } = new(Shared.Table);
 
+    public KeyCalls Keys => LazyInitializer.EnsureInitialized(ref field, () => new(this));
+
     public RequestsInFlight InFlight => Shared.Instance.Client.InFlight;
 
     public string Site => Shared.Context.Site;

@@ -11,7 +11,8 @@ namespace Cheops.Agent.Replication.Consensus.Groups;
 /// No entry of this site's log has the content of a restored snapshot. So the table stores the pieces of its open operations and moves
 /// until they are over.
 /// </remarks>
-internal sealed class GroupSnapshots(GroupFounding founding, GroupRunnerParts parts, GuardedState group, OperationPayloadCache payloads)
+internal sealed class GroupSnapshots(
+    GroupFounding founding, GroupRunnerParts parts, GuardedState group, OperationPayloadCache payloads, EntrySeals seals)
 {
     /// <summary>A snapshot that was read and is not in force yet.</summary>
     /// <param name="Index">The index of the last entry that it covers.</param>
@@ -31,12 +32,14 @@ internal sealed class GroupSnapshots(GroupFounding founding, GroupRunnerParts pa
     {
         // All pieces show one moment. Entries that are applied while they travel follow the snapshot, and do nothing to a state that
         // has them already.
-        ImmutableArray<(OperationState State, ReadOnlyMemory<byte> Exported)> open;
+        ImmutableArray<(OperationState State, ReadOnlyMemory<byte> Exported, ReadOnlyMemory<byte> Excerpts)> open;
         ImmutableArray<MoveState> moves;
         var pieces = new List<ReadOnlyMemory<byte>>();
+        var isSealing = seals.IsSealing;
         lock (group.Gate)
         {
-            (open, moves) = ([.. group.Now.Open.Select(operation => (operation, operation.Export()))], [.. group.Now.Moving]);
+            open = [.. group.Now.Open.Select(one => (one, one.Export(!isSealing), isSealing ? one.ExportExcerpts() : default))];
+            moves = [.. group.Now.Moving];
             foreach (var (site, index) in group.Now.Removed) pieces.Add(SnapshotPiece.Of(site, index));
             parts.Index.Visit(record =>
             {
@@ -48,11 +51,24 @@ internal sealed class GroupSnapshots(GroupFounding founding, GroupRunnerParts pa
 
         foreach (var move in moves) pieces.Add(SnapshotPiece.Of(move.Closing, move.Index));
         foreach (var piece in pieces) yield return piece;
-        foreach (var (operation, exported) in open)
+        foreach (var (operation, exported, excerpts) in open)
         {
             cancellation.ThrowIfCancellationRequested();
-            yield return SnapshotPiece.Of(await payloads.ReadAsync(operation), exported);
+            var entry = await EntryOfAsync(operation, isSealing);
+            if (!excerpts.IsEmpty) entry = entry with { Parts = entry.Parts.Add(seals.Seal(operation.Id, isResponse: true, excerpts)) };
+            yield return SnapshotPiece.Of(entry, exported);
         }
+    }
+
+    // A request is sealed anew, since the site that needs a snapshot has often lost its key too.
+    private async ValueTask<GroupEntry> EntryOfAsync(OperationState operation, bool isSealing)
+    {
+        var (request, part) = group.Read(_ => payloads.Find(operation.Id)) is { } cached
+            ? (cached, null)
+            : await payloads.ReadRecordedAsync(operation);
+        if (seals.Open(request, part) is not { } whole) return new ProposedEntry(request) { Parts = [part!] };
+        return !isSealing ? new ProposedEntry(whole)
+            : seals.Seal(new ProposedEntry(whole)) ?? throw new IOException($"operation {operation.Id} cannot be sealed");
     }
 
     /// <summary>Reads a snapshot, and stores its operations and moves. They count only after <see cref="WriteToTable"/>.</summary>
@@ -69,7 +85,7 @@ internal sealed class GroupSnapshots(GroupFounding founding, GroupRunnerParts pa
             var id = Import(piece.ToArray(), state, records);
             if (piece.Span[0] is not ((byte)'O' or (byte)'C')) continue;
             if (id is { } operation) pieceNumbers[operation] = count;
-            notes.SaveRestoredPiece(founding.Id, index, count++, piece.Span);
+            notes.SaveRestoredPiece(founding.Id, index, count++, SnapshotPiece.Convert(piece, seals.ToStored).Span);
         }
 
         return new Snapshot(index, state, records, pieceNumbers, count);
@@ -105,14 +121,15 @@ internal sealed class GroupSnapshots(GroupFounding founding, GroupRunnerParts pa
         var pieceNumbers = new Dictionary<OperationId, int>();
         for (var number = 0; number < restored.Count; number++)
         {
-            if (Import(parts.Notes.RestoredPiece(founding.Id, restored.Index, number), group.Now, []) is { } id) pieceNumbers[id] = number;
+            var piece = SnapshotPiece.Convert(parts.Notes.RestoredPiece(founding.Id, restored.Index, number), seals.FromStored);
+            if (Import(piece, group.Now, []) is { } id) pieceNumbers[id] = number;
         }
 
         payloads.Restored(restored.Index, pieceNumbers);
     }
 
     // Returns the id of the operation whose request the piece carries; null for other pieces.
-    private OperationId? Import(byte[] piece, GroupState state, List<ReplicantRecord> records)
+    private OperationId? Import(ReadOnlyMemory<byte> piece, GroupState state, List<ReplicantRecord> records)
     {
         switch (SnapshotPiece.Decode(piece, founding.Sites))
         {
@@ -130,9 +147,11 @@ internal sealed class GroupSnapshots(GroupFounding founding, GroupRunnerParts pa
                 state.Import(move.Index, move.Closing);
                 return move.Closing.Deletion.Id;
             case SnapshotPiece.OpenOperation open:
+                if (seals.Open(open.Parts.FirstOrDefault(static part => part.IsResponse)) is { } texts) open.State.ImportExcerpts(texts);
+                var request = seals.Open(open.Operation, open.Parts.FirstOrDefault(static part => !part.IsResponse));
                 lock (group.Gate)
                 {
-                    payloads.Add(open.Operation);
+                    payloads.Add(request ?? open.Operation);
                     state.Import(open.State);
                     return open.State.Id;
                 }

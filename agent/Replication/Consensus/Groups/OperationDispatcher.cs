@@ -258,13 +258,38 @@ internal sealed class OperationDispatcher
     }
 
     private async Task<ServiceResult?> FindExecutedAsync(Run run) =>
-        run.MayBeExecuted ? await _parts.Shared.Executor.FindExecutedAsync(run, OutcomeOf(run.State.Id)) : null;
+        !run.MayBeExecuted ? null
+        : await WhyUnreadableAsync(run) is { } lost ? ExecutionOutcome.InDoubt($"it may have been executed: {lost}").Result
+        : await _parts.Shared.Executor.FindExecutedAsync(run, OutcomeOf(run.State.Id));
+
+    // Waits while another member may have the request's key. Null when the request can be read.
+    private async ValueTask<string?> WhyUnreadableAsync(Run run)
+    {
+        if (_group.Read(_ => _payloads.Find(run.State.Id)) is not null) return null;
+        for (var retry = new RetryState(_parts.Time.GetTimestamp(), run.MayBeExecuted); ;)
+        {
+            try
+            {
+                await _payloads.ReadAsync(run.State);
+                return null;
+            }
+            catch (KeyMissingException e)
+            {
+                if (!run.IsDue) throw new OperationCanceledException();
+                if (e.IsLost) return e.Message;
+                run.ReportWaiting(e.Message);
+            }
+
+            await Task.Delay(TimeSpan.FromMilliseconds(retry.NextPauseMs()), _parts.Time, _parts.Closing);
+        }
+    }
 
     private async Task<ExecutionOutcome> ExecuteAsync(Run run)
     {
         var id = run.State.Id;
         if (_outcomes.TryGetValue(id, out var known) && known.Kind == OutcomeKind.Done) return known;
         if (run.WhyNotAllowed is { } reason) return Refuse(run, reason, 403);
+        if (await WhyUnreadableAsync(run) is { } lost) return Refuse(run, lost, 0);
         if (await (run.Decides ? PrepareToDecideAsync(run) : PrepareToFollowAsync(run)) is { } unsent) return unsent;
         if (await _deletions.PassAsync(run.State, run) is { } outOfOrder) return outOfOrder;
         _waits.TryRemove(id, out _);
@@ -439,7 +464,10 @@ internal sealed class OperationDispatcher
         {
             var operations = new List<Operation>();
             foreach (var later in Group.Read(now => AcceptedSuccessors(now).TakeLast(LaterCredentialsMax).Reverse().ToArray()))
-                operations.Add(await dispatcher._payloads.ReadAsync(later));
+            {
+                if (await dispatcher._payloads.TryReadAsync(later) is { } request) operations.Add(request);
+            }
+
             return operations;
         }
 

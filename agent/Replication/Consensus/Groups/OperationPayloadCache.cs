@@ -18,6 +18,9 @@ internal sealed class OperationPayloadCache(GroupFounding founding, GroupRunnerP
 
     // For each operation that a snapshot brought, the number of its piece in the table.
     private readonly Dictionary<OperationId, int> _pieceNumbers = [];
+
+    // The wrapped keys that other members have given, in the place of those that this site could not open.
+    private readonly Dictionary<OperationId, ReadOnlyMemory<byte>> _fetched = [];
     private long _cachedSize;
 
     /// <summary>The index of the snapshot whose pieces are still needed; 0 for none. This site's log lacks the entries up to it.</summary>
@@ -28,7 +31,7 @@ internal sealed class OperationPayloadCache(GroupFounding founding, GroupRunnerP
     {
         parts.Blobs.Retain(operation.BodyHash);
         var size = SizeOf(operation);
-        if (_cachedSize + size > OperationsKeptSizeMax || !_cached.TryAdd(operation.Id, operation)) return;
+        if (operation.IsSealed || _cachedSize + size > OperationsKeptSizeMax || !_cached.TryAdd(operation.Id, operation)) return;
         _cachedSize += size;
     }
 
@@ -47,6 +50,7 @@ internal sealed class OperationPayloadCache(GroupFounding founding, GroupRunnerP
     {
         if (!operation.IsDiverged)
             parts.Blobs.Release(operation.View.BodyHash, isKept: operation.Decision == Decision.Moved && isAwaited);
+        if (!operation.IsDiverged) _fetched.Remove(operation.Id);
         if (_cached.Remove(operation.Id, out var cached)) _cachedSize -= SizeOf(cached);
     }
 
@@ -56,17 +60,57 @@ internal sealed class OperationPayloadCache(GroupFounding founding, GroupRunnerP
     public Operation? Find(OperationId id) => _cached.GetValueOrDefault(id);
 
     /// <summary>Reads an operation's request.</summary>
+    /// <exception cref="KeyMissingException">The request is sealed, and this site cannot open it.</exception>
     /// <exception cref="IOException">The group's log does not hold it any more, or cannot be read.</exception>
     public async ValueTask<Operation> ReadAsync(OperationState operation)
     {
         lock (group.Gate)
         {
             if (_cached.TryGetValue(operation.Id, out var cached)) return cached;
-            if (_pieceNumbers.TryGetValue(operation.Id, out var number))
-                return OperationIn(parts.Notes.RestoredPiece(founding.Id, RestoredAt, number));
         }
 
-        var found = GroupEntry.Decode(await member.ReadAsync(operation.Index)) switch
+        var (request, part) = await ReadRecordedAsync(operation);
+        return await OpenAsync(request, part);
+    }
+
+    /// <summary>Reads an operation's request; null when this site cannot open it.</summary>
+    /// <exception cref="IOException">The group's log does not hold it any more, or cannot be read.</exception>
+    public async ValueTask<Operation?> TryReadAsync(OperationState operation)
+    {
+        try
+        {
+            return await ReadAsync(operation);
+        }
+        catch (KeyMissingException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Reads the request of a move that is under way.</summary>
+    /// <exception cref="KeyMissingException">The request is sealed, and this site cannot open it.</exception>
+    public ValueTask<Operation> ReadAsync(MoveState move) => OpenAsync(move.Closing.Move, move.Closing.PartOf(move.Id, isResponse: false));
+
+    /// <summary>The request of an open operation or move as it is recorded; null when there is none, or it is not sealed.</summary>
+    /// <exception cref="IOException">The group's log cannot be read.</exception>
+    public async ValueTask<(Operation Outline, SealedPart Part)?> ReadSealedAsync(OperationId id)
+    {
+        var (operation, move) = group.Read(now => (OpenIn(now, id), now.Moving.FirstOrDefault(open => open.Id == id)));
+        var (outline, part) = operation is not null
+            ? await ReadRecordedAsync(operation)
+            : (move?.Closing.Move, move?.Closing.PartOf(id, isResponse: false));
+        return part is null ? null : (outline!, WithFetched(part));
+    }
+
+    /// <summary>Reads an operation's request as it is recorded, with its sealed part if it has one.</summary>
+    /// <exception cref="IOException">The group's log does not hold it any more, or cannot be read.</exception>
+    public async ValueTask<(Operation Request, SealedPart? Part)> ReadRecordedAsync(OperationState operation)
+    {
+        var piece = group.Read(_ =>
+            _pieceNumbers.TryGetValue(operation.Id, out var number) ? parts.Notes.RestoredPiece(founding.Id, RestoredAt, number) : null);
+        var entry = GroupEntry.Decode(
+            piece is null ? await member.ReadAsync(operation.Index) : member.Seals.FromStored(SnapshotPiece.EntryIn(piece)));
+        var found = entry switch
         {
             ProposedEntry proposed => proposed.Operation,
             LapseEntry lapse => lapse.Operation,
@@ -76,16 +120,29 @@ internal sealed class OperationPayloadCache(GroupFounding founding, GroupRunnerP
             _ => null,
         };
         return found?.Id == operation.Id
-            ? found
+            ? (found, entry!.PartOf(found.Id, isResponse: false))
             : throw new IOException($"entry {operation.Index} of the group's log is not the operation {operation.Id}");
     }
 
-    private Operation OperationIn(byte[] piece) => SnapshotPiece.Decode(piece, founding.Sites) switch
+    private async ValueTask<Operation> OpenAsync(Operation request, SealedPart? part)
     {
-        SnapshotPiece.OpenOperation open => open.Operation,
-        SnapshotPiece.OpenMove leaving => leaving.Closing.Deletion,
-        _ => throw new IOException("a piece of a snapshot is not understood"),
-    };
+        if (part is null) return request;
+        if (member.Seals.Open(request, WithFetched(part)) is { } opened) return opened;
+        if (!member.Seals.IsReader || group.Read(now => OpenIn(now, part.Id) is null && now.Moving.All(move => move.Id != part.Id)))
+            throw new KeyMissingException($"{parts.Site} has no key of the request of operation {part.Id}", isLost: true);
+
+        var members = GroupReplicas.MembersOf(founding, parts).Append(parts.Groups.WitnessOf(founding)).OfType<string>();
+        var fetched = await parts.Keys.FetchAsync(founding.Id, members, part);
+        lock (group.Gate) _fetched[part.Id] = fetched.Keys;
+        return member.Seals.Open(request, fetched)
+            ?? throw new KeyMissingException($"the sealed request of operation {part.Id} is malformed", isLost: true);
+    }
+
+    private SealedPart WithFetched(SealedPart part) =>
+        group.Read(_ => _fetched.TryGetValue(part.Id, out var keys) ? part with { Keys = keys } : part);
+
+    private static OperationState? OpenIn(GroupState now, OperationId id) =>
+        now.TryFind(id, out var found) && (!found.IsFinished || found.IsDiverged) ? found : null;
 
     // ---- the pieces of a snapshot ----
 

@@ -302,9 +302,19 @@ internal sealed class Mover
 
         string[] added = [.. move.To.Except(move.From)];
         var (instance, context) = (_parts.Shared.Instance, _parts.Shared.Context);
-        var copy = Array.TrueForAll(added, move.Closing.Move.TiesAt)
+        Operation request;
+        try
+        {
+            request = added.Length == 0 ? move.Closing.Move : await from.Payloads.ReadAsync(move);
+        }
+        catch (KeyMissingException e) when (e.IsLost)
+        {
+            return Cancellation("no site has the key of its request any more");
+        }
+
+        var copy = Array.TrueForAll(added, request.TiesAt)
             ? new CopyResult([], "")
-            : await instance.Copier.CopyAsync(context.Decode(instance.Origins.TakeOver(move.Closing.Move)), record, lease, _parts.Closing);
+            : await instance.Copier.CopyAsync(context.Decode(instance.Origins.TakeOver(request)), record, lease, _parts.Closing);
         if (copy.Refusal.Length > 0) return Cancellation(copy.Refusal);
 
         // The new group may have another machine of a removed site's name, where the old ids mean nothing.

@@ -129,7 +129,8 @@ public sealed class OperationState
     private bool IsTakenOver(string decider, long claim) => claim > 0 && decider != (Sites.Contains(View.Origin) ? View.Origin : Sites[0]);
 
     /// <summary>The state as a snapshot stores it.</summary>
-    internal ReadOnlyMemory<byte> Export()
+    /// <param name="hasExcerpts">False when they are sealed apart (<see cref="ExportExcerpts"/>).</param>
+    internal ReadOnlyMemory<byte> Export(bool hasExcerpts = true)
     {
         var writer = new EntryWriter().Number(Index).Small(Part).Id(Makes).Text(Decider).Number(Claim);
         writer.Byte((byte)(Decision ?? 0)).Text(Key.MetaId).Small(Sites.Length);
@@ -137,10 +138,24 @@ public sealed class OperationState
         {
             var result = View.Results[i];
             writer.Text(Sites[i]).Byte((byte)Steps[i]).Byte(result is null ? (byte)0 : (byte)1);
-            writer.Small(result?.Status ?? 0).Text(result?.LocalId ?? "").Text(result?.Excerpt ?? "");
+            writer.Small(result?.Status ?? 0).Text(result?.LocalId ?? "").Text(hasExcerpts ? result?.Excerpt ?? "" : "");
         }
 
         return writer.Written;
+    }
+
+    /// <summary>The excerpts of the sites' responses; empty when there is none.</summary>
+    internal ReadOnlyMemory<byte> ExportExcerpts() => View.Results.All(static result => result is not { Excerpt.Length: > 0 })
+        ? default
+        : new EntryWriter().Texts([.. View.Results.Select(static result => result?.Excerpt ?? "")]).Written;
+
+    /// <summary>Takes what <see cref="ExportExcerpts"/> wrote.</summary>
+    internal void ImportExcerpts(ReadOnlyMemory<byte> bytes)
+    {
+        foreach (var (site, excerpt) in Sites.Zip(new EntryReader(bytes).Texts(Bounds.GroupSitesMax, Bounds.ResponseExcerptSizeMax)))
+        {
+            if (ResultAt(site) is { } result) Set(site, StepAt(site), result with { Excerpt = excerpt });
+        }
     }
 
     /// <summary>Reads what <see cref="Export"/> wrote; null when it is malformed.</summary>

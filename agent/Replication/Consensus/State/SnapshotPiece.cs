@@ -23,7 +23,11 @@ internal abstract record SnapshotPiece
     internal sealed record OpenMove(ClosingEntry Closing, long Index) : SnapshotPiece;
 
     /// <summary>An open operation, with its progress.</summary>
-    internal sealed record OpenOperation(Operation Operation, OperationState State) : SnapshotPiece;
+    internal sealed record OpenOperation(Operation Operation, OperationState State) : SnapshotPiece
+    {
+        /// <summary>The sealed request, and the sealed excerpts of the sites' responses.</summary>
+        public ImmutableArray<SealedPart> Parts { get; init; } = [];
+    }
 
     /// <summary>Encodes a replicant so that members who read entries up to <paramref name="entryVersion"/> understand it.</summary>
     public static ReadOnlyMemory<byte> Of(ReplicantRecord replicant, byte entryVersion = GroupEntry.Newest) =>
@@ -39,7 +43,22 @@ internal abstract record SnapshotPiece
 
     /// <summary>Encodes an operation, with the progress that <see cref="OperationState.Export"/> wrote at the snapshot's moment.</summary>
     public static ReadOnlyMemory<byte> Of(Operation operation, ReadOnlyMemory<byte> exported) =>
-        new EntryWriter().Byte((byte)'O').Bytes(new ProposedEntry(operation).Encode().Span).Append(exported.Span).Written;
+        Of(new ProposedEntry(operation), exported);
+
+    /// <summary>The same for an entry that may have sealed parts.</summary>
+    public static ReadOnlyMemory<byte> Of(GroupEntry proposed, ReadOnlyMemory<byte> exported) =>
+        new EntryWriter().Byte((byte)'O').Bytes(proposed.Encode().Span).Append(exported.Span).Written;
+
+    /// <summary>The entry in the piece of an operation or a move.</summary>
+    public static ReadOnlyMemory<byte> EntryIn(ReadOnlyMemory<byte> piece) => new EntryReader(piece[1..]).Bytes(int.MaxValue);
+
+    /// <summary>The piece of an operation or a move with its entry in another form.</summary>
+    public static ReadOnlyMemory<byte> Convert(ReadOnlyMemory<byte> piece, Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> convert)
+    {
+        var reader = new EntryReader(piece);
+        var writer = new EntryWriter(piece.Length).Byte(reader.Byte()).Bytes(convert(reader.Bytes(int.MaxValue)).Span);
+        return writer.Append(reader.Rest.Span).Written;
+    }
 
     /// <summary>Decodes a piece; null when it is malformed. The result refers into <paramref name="bytes"/>.</summary>
     public static SnapshotPiece? Decode(ReadOnlyMemory<byte> bytes, ImmutableArray<string> sites)
@@ -53,8 +72,10 @@ internal abstract record SnapshotPiece
             (byte)'M' when ReplicantMoves.Decode(part) is { } moves => new MoveMarks(moves),
             (byte)'X' when IsSiteName(part.Span) => new Removed(Encoding.ASCII.GetString(part.Span), reader.Number()),
             (byte)'C' when GroupEntry.Decode(part) is ClosingEntry closing => new OpenMove(closing, reader.Number()),
-            (byte)'O' when GroupEntry.Decode(part) is ProposedEntry { Operation: var operation } =>
-                OperationState.Import(ref reader, operation, sites) is { } state ? new OpenOperation(operation, state) : null,
+            (byte)'O' when GroupEntry.Decode(part) is ProposedEntry { Operation: var operation, Parts: var parts } =>
+                OperationState.Import(ref reader, operation, sites) is { } state
+                    ? new OpenOperation(operation, state) { Parts = parts }
+                    : null,
             _ => null,
         };
         return reader.IsWhole ? piece : null;

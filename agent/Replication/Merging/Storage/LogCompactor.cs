@@ -1,47 +1,70 @@
+using Cheops.Agent.Replication.Model;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Replication.Merging.Storage;
 
-/// <summary>Keeps the log at twice the size of the records at most: it writes them all again, and lets go of what was before.</summary>
+/// <summary>Appends whole records, so that the disk or the keys of the frames before them are not needed.</summary>
 /// <remarks>Changes go on meanwhile. Each record's frame replaces whatever the deltas before it have made of that record.</remarks>
 internal sealed class LogCompactor(MergeLog log)
 {
     private long _liveSize;
 
+    /// <summary>Whether the log is more than twice as large as the records.</summary>
     public bool IsDue => log.Problem is null && log.Size > _liveSize + Math.Max(_liveSize, log.Storage.LogSlack);
 
+    /// <summary>Whether the log has frames of an earlier release. They outlive any key, and would bring a deleted record back.</summary>
+    public bool HasUnlockedFrames { get; set; }
+
+    /// <summary>Writes all records again, and lets go of what was before.</summary>
     /// <exception cref="IOException">The log cannot be written.</exception>
     public async Task CompactAsync(Func<IEnumerable<RecordStore>> stores)
     {
         // A batch of its own marks the new beginning, since the last one may be large.
         stores().FirstOrDefault()?.SaveGroup();
         await log.SyncAsync();
-        var (begin, size, synced) = (log.LastBatch, 0L, 0L);
+        var (begin, size) = (log.LastBatch, 0L);
         foreach (var store in stores())
         {
-            List<RecordSlot> slots = [];
-            store.Transact(() =>
-            {
-                store.SaveGroup();
-                slots.AddRange(store.Slots);
-            });
-            foreach (var listed in slots)
-            {
-                store.Transact(() =>
-                {
-                    var slot = store.Find(listed.Key) ?? listed;
-                    size += store.SaveRecord(slot, isChanged: false);
-                    if (slot.Intent is not null || slot.Begun is not null) store.SaveUnderWay(slot, slot.Intent, slot.Begun);
-                });
-                if (size - synced < Bounds.BodyHeadSizeMax) continue;
-
-                await log.SyncAsync();
-                synced = size;
-            }
+            store.SaveGroup();
+            size += await SaveAnewAsync(store, static _ => true);
+            store.SaveCount();
         }
 
         await log.SyncAsync();
         await log.TruncateAsync(begin);
-        _liveSize = size;
+        (_liveSize, HasUnlockedFrames) = (size, false);
+    }
+
+    /// <summary>Writes the records again that have changed, and names the keys that are needed from then on.</summary>
+    /// <exception cref="IOException">The log cannot be written.</exception>
+    public async Task FindNeededKeysAsync(Func<IEnumerable<RecordStore>> stores, NeededKeys needed)
+    {
+        if (HasUnlockedFrames) await CompactAsync(stores);
+        foreach (var store in stores())
+        {
+            await SaveAnewAsync(store, static slot => slot.HasHistory);
+            store.Transact(() =>
+            {
+                if (store.IsUnsettled) store.SaveCount();
+                foreach (var slot in store.Slots) needed.Add(slot.KeyName);
+            });
+        }
+
+        await log.SyncAsync();
+    }
+
+    private async Task<long> SaveAnewAsync(RecordStore store, Func<RecordSlot, bool> filter)
+    {
+        var (size, synced) = (0L, 0L);
+        foreach (var listed in store.Read(() => store.Slots.Where(filter).ToList()))
+        {
+            store.Transact(() => size += store.SaveAnew(store.Find(listed.Key) ?? listed));
+            if (size - synced < Bounds.BodyHeadSizeMax) continue;
+
+            await log.SyncAsync();
+            synced = size;
+        }
+
+        return size;
     }
 }

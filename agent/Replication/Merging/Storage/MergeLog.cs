@@ -12,7 +12,7 @@ namespace Cheops.Agent.Replication.Merging.Storage;
 /// Seals frames and makes them durable, in their order. They wait in memory until somebody needs them on the disk, and then go as one
 /// batch, which a crash leaves whole or not at all.
 /// </summary>
-internal sealed class MergeLog(MergeStorage storage, CredentialSeal seal, RandomBytes random) : IAsyncDisposable
+internal sealed class MergeLog(MergeStorage storage, CredentialSeal seal, RandomBytes random, Keyring keyring) : IAsyncDisposable
 {
     private const int PieceSize = 32 * 1024, NonceSize = 12, TagSize = 16;
     private const byte Piece = 4, First = 1, Last = 2;
@@ -32,6 +32,9 @@ internal sealed class MergeLog(MergeStorage storage, CredentialSeal seal, Random
     public long LastBatch { get; private set; }
 
     public MergeStorage Storage => storage;
+
+    /// <summary>Has the keys of the records' frames.</summary>
+    public Keyring Keyring => keyring;
 
     public long Size => _log is null ? 0 : _log.Tail - _log.Begin;
 
@@ -135,6 +138,7 @@ internal sealed class MergeLog(MergeStorage storage, CredentialSeal seal, Random
 
     private async Task<long> WriteAsync(List<ReadOnlyMemory<byte>> frames)
     {
+        keyring.RequireStored();
         _log ??= storage.Open(static (_, in _, _) => { }, null);
         var batch = new EntryWriter(frames.Sum(static frame => sizeof(int) + frame.Length));
         foreach (var frame in frames) batch.Bytes(frame.Span);

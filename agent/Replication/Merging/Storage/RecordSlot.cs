@@ -33,6 +33,12 @@ internal sealed class RecordSlot
     /// <summary>The unfinished changes that may have been sent. Another may come before them, and end the worker by a doubt.</summary>
     public ImmutableHashSet<Dot> Sent { get; set; } = [];
 
+    /// <summary>The name of the key that locks its frames; 0 while it has none.</summary>
+    public UInt128 KeyName { get; set; }
+
+    /// <summary>Whether that key opens more than its present state.</summary>
+    public bool HasHistory { get; set; }
+
     /// <summary>Whether a worker is taking its steps.</summary>
     public bool IsWorking { get; set; }
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Cheops.Agent.Identity;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
@@ -77,6 +78,11 @@ internal sealed class RecordStore
 
     public IReadOnlyCollection<RecordSlot> Slots => _slots.Values;
 
+    public int RecordCount => Slots.Count(static slot => !slot.Record.IsEmpty);
+
+    /// <summary>Whether the log has frames of records that no <see cref="SaveCount"/> stands for, or a record has history.</summary>
+    public bool IsUnsettled { get; set; }
+
     /// <summary>Why nothing can be recorded now; null when it can.</summary>
     public IOException? Problem => _log.Problem;
 
@@ -148,7 +154,7 @@ internal sealed class RecordStore
     {
         var frame = StoreFrames.OfDelta(Id, delta);
         if (delta.Dot.Writer == _writer && !StoreFrames.IsReadable(frame)) throw GroupException.NotReadable(null, isOfExecuted: true);
-        _frames.Add(frame);
+        Store(SlotOf(delta.Key), frame);
         _changed.Add(Replay(delta, frame[StoreFrames.HeadSize..].ToArray()));
     }
 
@@ -173,7 +179,7 @@ internal sealed class RecordStore
         Transact(() =>
         {
             if (isChanged) _changed.Add(slot);
-            _frames.Add(StoreFrames.OfRecord(Id, slot.Record));
+            Store(slot, StoreFrames.OfRecord(Id, slot.Record));
             size = _frames[^1].Length;
         });
         return size;
@@ -186,7 +192,45 @@ internal sealed class RecordStore
         if (slot.Intent is null && intent?.Request is { } request && !FactFormat.IsReadable(request))
             throw GroupException.NotReadable((request with { Body = default }).ExceededLimit(), isOfExecuted: false);
         (slot.Intent, slot.Begun) = (intent, begun);
-        _frames.Add(StoreFrames.OfUnderWay(Id, slot));
+        Store(slot, StoreFrames.OfUnderWay(Id, slot));
+    });
+
+    /// <summary>Stores a slot whole under a new key, so that its former frames are not needed. It returns the record's size.</summary>
+    public int SaveAnew(RecordSlot slot)
+    {
+        var size = 0;
+        Transact(() =>
+        {
+            slot.KeyName = 0;
+            size = SaveRecord(slot, isChanged: false);
+            if (slot.Intent is not null || slot.Begun is not null) SaveUnderWay(slot, slot.Intent, slot.Begun);
+            slot.HasHistory = false;
+        });
+        return size;
+    }
+
+    /// <summary>Stores the group's state and the number of its records. Then only the keys of the present slots are needed.</summary>
+    public void SaveCount() => Transact(() =>
+    {
+        SaveGroup();
+        _frames.Add(StoreFrames.OfCount(Id, RecordCount));
+        IsUnsettled = Slots.Any(static slot => slot.HasHistory);
+    });
+
+    /// <summary>Forgets all records, at a start that has found some of them missing. Other sites then send theirs.</summary>
+    /// <remarks>A site that has seen a record and lacks it would make the other sites drop it.</remarks>
+    public void BeginAnew() => Transact(() =>
+    {
+        foreach (var slot in Slots.ToList())
+        {
+            slot.Record.Clear();
+            SaveUnderWay(slot, null, null);
+            SaveRecord(slot, isChanged: true);
+        }
+
+        Seen = VersionVector.Empty;
+        Tail.DropWhile(static _ => true);
+        SaveCount();
     });
 
     /// <summary>Completes when all that was done so far is durable. It is not for a transaction.</summary>
@@ -196,6 +240,13 @@ internal sealed class RecordStore
         var seen = Read(() => Seen);
         await _log.SyncAsync();
         lock (Gate) Durable = Durable.With(seen);
+    }
+
+    private void Store(RecordSlot slot, ReadOnlyMemory<byte> frame)
+    {
+        if (slot.KeyName == 0) slot.KeyName = Keyring.NewName();
+        (slot.HasHistory, IsUnsettled) = (true, true);
+        _frames.Add(StoreFrames.Lock(frame, slot.KeyName, _log.Keyring));
     }
 
     private void Commit()

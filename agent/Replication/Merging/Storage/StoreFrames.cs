@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Cheops.Agent.Identity;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Translation.Json;
 using Cheops.Proto;
@@ -11,7 +12,7 @@ internal static class StoreFrames
 {
     public const int HeadSize = 1 + GroupId.Size;
 
-    private const byte GroupKind = 1, DeltaKind = 2, RecordKind = 3, UnderWayKind = 4;
+    private const byte GroupKind = 1, DeltaKind = 2, RecordKind = 3, UnderWayKind = 4, LockedKind = 5, CountKind = 6;
 
     public static ReadOnlyMemory<byte> OfGroup(RecordStore store)
     {
@@ -31,6 +32,31 @@ internal static class StoreFrames
         Head(UnderWayKind, group).Put(new Delta(slot.Key, slot.Begun is null ? [] : [slot.Begun], [])).Put(slot.Intent?.Request)
             .Text(slot.Intent?.Before?.ToJsonString() ?? "").Small(slot.Intent?.Status ?? 0).Written;
 
+    public static ReadOnlyMemory<byte> OfCount(GroupId group, int records) => Head(CountKind, group).Small(records).Written;
+
+    /// <summary>The number in a frame of <see cref="OfCount"/>; null for another frame.</summary>
+    public static int? CountIn(ReadOnlyMemory<byte> frame) =>
+        frame.Span[0] == CountKind && frame.Length == HeadSize + sizeof(int) ? new EntryReader(frame[HeadSize..]).Small() : null;
+
+    public static bool IsWholeRecord(ReadOnlyMemory<byte> frame) => frame.Span[0] == RecordKind;
+
+    /// <summary>A frame about a record, as the log gets it.</summary>
+    public static ReadOnlyMemory<byte> Lock(ReadOnlyMemory<byte> frame, UInt128 keyName, Keyring keyring)
+    {
+        var locked = keyring.Lock(keyName, frame.Span);
+        return new EntryWriter(HeadSize + OperationId.Size + locked.Length)
+            .Byte(LockedKind).Append(frame.Span[1..HeadSize]).Id(new(keyName)).Append(locked).Written;
+    }
+
+    /// <summary>The frame within a locked one, which is empty when its key is gone. Any other frame is itself, with the name 0.</summary>
+    public static (ReadOnlyMemory<byte> Frame, UInt128 KeyName) Unlock(ReadOnlyMemory<byte> frame, Keyring keyring)
+    {
+        if (frame.Span[0] != LockedKind) return (frame, 0);
+        var reader = new EntryReader(frame[HeadSize..]);
+        var name = reader.Id().Value;
+        return (keyring.Unlock(name, reader.Rest.Span), name);
+    }
+
     public static GroupId GroupOf(ReadOnlyMemory<byte> frame) => GroupId.Read(frame.Span[1..]);
 
     /// <summary>Whether a start could read a frame about a record.</summary>
@@ -44,9 +70,11 @@ internal static class StoreFrames
     /// <remarks>
     /// A compaction writes each group and then its records, so the frames before those may be skipped or come to nothing.
     /// </remarks>
+    /// <returns>The slot that the frame is about; null for none.</returns>
     /// <exception cref="IOException">The frame is of a newer version.</exception>
     /// <exception cref="InvalidDataException">The frame exceeds a limit of its reader. Its record, if it names one, has a slot.</exception>
-    public static void Replay(ReadOnlyMemory<byte> frame, Func<GroupId, RecordStore?> find, Func<ImmutableArray<string>, RecordStore> open)
+    public static RecordSlot? Replay(
+        ReadOnlyMemory<byte> frame, Func<GroupId, RecordStore?> find, Func<ImmutableArray<string>, RecordStore> open)
     {
         var kind = frame.Span[0];
         if (kind == GroupKind)
@@ -56,12 +84,12 @@ internal static class StoreFrames
             if (!ofGroup.Failed) ReadGroup(ref ofGroup, open(sites));
             RequireKnown(ofGroup);
             if (ofGroup.Failed) throw new InvalidDataException("its own state in 'merge' exceeds a limit");
-            return;
+            return null;
         }
 
         var reader = Read(frame, out var delta, out var intent);
         RequireKnown(reader);
-        if (find(GroupOf(frame)) is not { } store) return;
+        if (find(GroupOf(frame)) is not { } store) return null;
 
         var slot = store.SlotOf(delta.Key);
         if (reader.Failed) throw new InvalidDataException($"a change of {delta.Key} in 'merge' exceeds a limit");
@@ -81,6 +109,7 @@ internal static class StoreFrames
         }
 
         store.DropIfUnused(slot);
+        return slot;
     }
 
     public static ImmutableArray<string> ReadSites(ref EntryReader reader) =>
@@ -94,6 +123,7 @@ internal static class StoreFrames
         (store.Remaining, store.Seen) = (ReadSites(ref reader), FactFormat.ReadVector(ref reader));
         (store.Incarnation, var heard) = (FactFormat.ReadText(ref reader), reader.Small());
         store.Tail.Skip(store.Seen);
+        if (store.Seen.Dots.IsEmpty) store.Tail.DropWhile(static _ => true);
         store.HeardSinceLoss = heard < 0 ? null : new(StringComparer.Ordinal);
         for (; heard > 0 && !reader.Failed; heard--) store.HeardSinceLoss![FactFormat.ReadText(ref reader)] = reader.Number();
         for (var at = 0; at < store.Epochs.Length; at++) store.Epochs[at] = reader.Small();

@@ -27,7 +27,8 @@ public sealed class MergeFormatTests : IDisposable
 
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("cheops-unit-");
 
-    private static MergeLog Unwritten => new(new(static (_, _) => new MemoryOperationLog(), Exists: false), null!, null!);
+    private static MergeLog Unwritten =>
+        new(new(static (_, _) => new MemoryOperationLog(), Exists: false), null!, null!, Keyring.InMemory());
 
     public void Dispose() => _directory.Delete(recursive: true);
 
@@ -71,7 +72,8 @@ public sealed class MergeFormatTests : IDisposable
         await using (var log = Open(own)) Assert.False(log.Recover(bytes => read.Add(Encoding.ASCII.GetString(bytes.Span))));
         Assert.Equal([frame, "last"], read);
 
-        MergeLog Open(CredentialSeal seal) =>
-            new(new((visit, _) => FasterOperationLog.Open(path, visit, MergeStorage.Options), true), seal, Random.Shared.NextBytes);
+        MergeLog Open(CredentialSeal seal) => new(
+            new((visit, _) => FasterOperationLog.Open(path, visit, MergeStorage.Options), true), seal, Random.Shared.NextBytes,
+            Keyring.InMemory());
     }
 }

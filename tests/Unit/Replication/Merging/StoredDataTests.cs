@@ -18,7 +18,8 @@ public sealed class StoredDataTests : IDisposable
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("cheops-unit-");
     private readonly Dictionary<GroupId, RecordStore> _stores = [];
 
-    private static MergeLog Unwritten => new(new(static (_, _) => new MemoryOperationLog(), Exists: false), null!, null!);
+    private static MergeLog Unwritten =>
+        new(new(static (_, _) => new MemoryOperationLog(), Exists: false), null!, null!, Keyring.InMemory());
 
     private static Operation Request => new()
     {
@@ -42,7 +43,7 @@ public sealed class StoredDataTests : IDisposable
         using var seal = CredentialSeal.Open(Path.Combine(_directory.FullName, "sealing.key"));
         var path = Path.Combine(_directory.FullName, "merge");
         var storage = new MergeStorage((visit, lost) => FasterOperationLog.Open(path, visit, MergeStorage.Options, lost), Exists: true);
-        await using var log = new MergeLog(storage, seal, Random.Shared.NextBytes);
+        await using var log = new MergeLog(storage, seal, Random.Shared.NextBytes, Keyring.InMemory());
 
         Assert.False(log.Recover(Replay));
         var store = Assert.Single(_stores.Values);

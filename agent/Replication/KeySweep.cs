@@ -1,0 +1,90 @@
+using Cheops.Agent.Identity;
+using Cheops.Agent.Replication.Bodies;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Support;
+using Cheops.Proto;
+
+namespace Cheops.Agent.Replication;
+
+/// <summary>Drops the keys of what this site stores and no longer needs: finished requests, their bodies, and replaced values.</summary>
+internal sealed class KeySweep(
+    ReplicationContext context, Keyring keyring, IReplicationProtocol[] protocols, BlobStore blobs, DifferenceTable differences,
+    TimeSpan period)
+{
+    /// <summary>What is locked during a sweep goes with the next, and a body that nothing refers to with the third.</summary>
+    public static readonly TimeSpan Period = TimeSpan.FromMinutes(15);
+
+    /// <summary>The first sweep, and the next after a failure, come after this part of the period, so that restarts skip none.</summary>
+    private const int EarlyPart = 15;
+
+    /// <summary>How long an agent that stops waits for its last sweep.</summary>
+    private const int LastSweepMaxMs = 3_000;
+
+    private readonly Lock _gate = new();
+    private Task _sweep = Task.CompletedTask;
+    private long _endedAt = context.Time.GetTimestamp();
+    private int _failures;
+    private bool _hasSucceeded;
+    private bool _isEnding;
+
+    /// <summary>Completes when no sweep is under way.</summary>
+    public Task Idle => _sweep;
+
+    public void Tick()
+    {
+        lock (_gate)
+        {
+            var isDue = context.Time.GetElapsedTime(_endedAt) >= (_hasSucceeded ? period : period / EarlyPart);
+            if (_sweep.IsCompleted && isDue && !_isEnding) _sweep = SweepAsync();
+        }
+    }
+
+    /// <summary>Sweeps once more, since no key is dropped while the agent is off.</summary>
+    public async Task SweepAtEndAsync()
+    {
+        lock (_gate) (_isEnding, _sweep) = (true, SweepAfterAsync(_sweep));
+        await _sweep.OrCancelled(TimeSpan.FromMilliseconds(LastSweepMaxMs), context.Time, context.Closing).IgnoringErrors();
+
+        async Task SweepAfterAsync(Task running)
+        {
+            await running;
+            await SweepAsync();
+        }
+    }
+
+    private async Task SweepAsync()
+    {
+        await Scheduling.Yield();
+        var obstacle = "a group cannot be read, or does not get ready: see 'cheops groups'";
+        try
+        {
+            _hasSucceeded = !context.Unreadable.All.Any() && await keyring.SweepAsync(FindNeededAsync);
+        }
+        catch (Exception e) when (e is IOException or OperationCanceledException or ObjectDisposedException)
+        {
+            (_hasSucceeded, obstacle) = (false, e.Message);
+        }
+
+        (_endedAt, _failures) = (context.Time.GetTimestamp(), _hasSucceeded ? 0 : _failures + 1);
+        if (_failures == EarlyPart)
+            context.Events.Publish(new HousekeepingFailed($"finished requests stay readable, since no key can be dropped: {obstacle}"));
+    }
+
+    private async Task<bool> FindNeededAsync(HashSet<UInt128> needed)
+    {
+        var found = new NeededKeys(needed);
+        foreach (var protocol in protocols)
+        {
+            if (!await protocol.FindNeededKeysAsync(found)) return false;
+        }
+
+        if (!found.HasUnapplied) blobs.Sweep(2 * Period);
+        needed.UnionWith(blobs.KeyNames);
+        needed.UnionWith(differences.KeyNames());
+
+        // After a crash the table would else have a former value again, whose key is gone.
+        foreach (var protocol in protocols) await protocol.CheckpointAsync();
+        return true;
+    }
+}

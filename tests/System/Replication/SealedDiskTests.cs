@@ -1,0 +1,124 @@
+using System.Collections.Concurrent;
+using Cheops.Tests.System.Harness;
+using Cheops.Tests.System.Merging;
+
+namespace Cheops.Tests.System.Replication;
+
+/// <summary>What the disks of two executing sites and their witness give away.</summary>
+public sealed class SealedDiskTests : ShopSites
+{
+    private const string Secret = "planted";
+
+    private const string Profile = """
+        { "profile": "shop", "services": { "shop": { "resources": {
+            "items": { "collection": "/v1/items", "idChosenBy": "client", "createdBy": "PUT", "divisible": ["stock"] },
+            "orders": { "collection": "/v1/orders" } } } } }
+        """;
+
+    private static readonly (string, string)[] Headers =
+        [("api_key", $"{Secret}-1"), ("X-Access-Key", $"{Secret}-2"), ("Authorization", $"Bearer {Secret}-3")];
+
+    [Fact]
+    public async Task NoByteOfAnyDataDirectoryHasASecretUnderAnyOperator()
+    {
+        await StartShopsAsync();
+        string[] operators = ["&", "&&", "&~", "%"];
+        foreach (var (number, op) in operators.Index())
+        {
+            var (item, scope) = ($"/v1/items/item{number}", $"Site1 {op} Site2");
+            await PlantAsync(201, "PUT", item, Body("created"), scope);
+            await PlantAsync(200, "PATCH", item, Body("changed"));
+            await PlantAsync(422, "PATCH", item, $$"""{"min":2,"max":1,"note":"{{Secret}}-refused"}""");
+            await PlantAsync(201, "PUT", $"{item}-gone", Body("deleted"), scope);
+            await PlantAsync(200, "DELETE", $"{item}-gone", null);
+            await BothHaveAsync($"item{number}", $".*{Secret}-changed.*");
+            if (op is "&" or "&~") await PlantAsync(200, "PATCH", item, $$"""{"own":"{{Secret}}-own"}""", "only(Site2)");
+        }
+
+        foreach (var scope in (string[])["Site2 + Site1", "Site2 ; Site1"]) await PlantAsync(201, "POST", "/v1/orders", Body("one"), scope);
+        (await Mesh[1].CheopsAsync("replicants", "add-site", "/v1/items/item1", "Site3", "--wait")).Succeeded();
+
+        // These wait for Site2, and have large bodies.
+        await Mesh[2].EndAsync();
+        foreach (var number in (int[])[0, 2]) await PlantAsync(200, "PATCH", $"/v1/items/item{number}", Body(new string('x', 400_000)));
+        var first = await AssertNothingInClearAsync();
+        Assert.NotEmpty(Directory.GetFiles(Path.Combine(Mesh[1].Directory, "data", "contents")));
+        Assert.Contains($"{Secret}-one", first.OpenKnown(), StringComparison.Ordinal);
+        Assert.Contains($"{Secret}-2", first.OpenLog(), StringComparison.Ordinal);
+
+        await Mesh[2].StartAsync();
+        foreach (var number in (int[])[0, 2]) await BothHaveAsync($"item{number}", $".*{Secret}-xxxx.*");
+        foreach (var site in Mesh.Sites)
+            await Wait.UntilAsync($"{site.Name} has finished", async () => await SharedCut.ListAsync(site, "operations") is []);
+        foreach (var site in Mesh.Sites) await site.EndAsync();
+        await AssertNothingInClearAsync();
+        foreach (var site in Mesh.Sites) Assert.Equal("", (await StolenDisk.OfAsync(site)).OpenLog());
+    }
+
+    [Fact]
+    public async Task ASiteWithANewDiskGetsAWaitingRequestWithoutItsCredential()
+    {
+        await StartShopsAsync();
+        await PlantAsync(201, "PUT", "/v1/items/tea", Body("created"), "Site1 & Site2");
+        await BothHaveAsync("tea", $".*{Secret}-created.*");
+        await Mesh[2].EndAsync();
+        Directory.Delete(Path.Combine(Mesh[2].Directory, "data"), recursive: true);
+        await PlantAsync(200, "PUT", "/v1/items/tea", Body("waiting"));
+
+        var seen = new ConcurrentQueue<(string?, string?, string)>();
+        ShopOf(2).Executed = call =>
+        {
+            seen.Enqueue((call.Head["X-Access-Key"], call.Head["Authorization"], call.Target));
+            return Task.CompletedTask;
+        };
+        await Mesh[2].StartAsync();
+        await BothHaveAsync("tea", $".*{Secret}-waiting.*");
+        await Wait.UntilAsync("the service has noted it", () => !seen.IsEmpty);
+        Assert.Equal(($"{Secret}-2", null, $"/v1/items/tea?key={Secret}-4"), Assert.Single(seen));
+    }
+
+    [Fact]
+    public async Task TheKeyCanBeASystemdCredential()
+    {
+        await StartShopsAsync();
+        await PlantAsync(201, "PUT", "/v1/items/tea", Body("created"), "Site1 &~ Site2");
+        await Mesh[2].EndAsync();
+        await PlantAsync(200, "PATCH", "/v1/items/tea", Body("waiting"));
+        await Mesh[1].EndAsync();
+
+        var (key, credentials) = (Path.Combine(Mesh[1].Directory, "data", "sealing.key"), Places.NewDirectory());
+        File.Copy(key, Path.Combine(credentials, "sealing.key"));
+        Mesh[1].Surroundings["CREDENTIALS_DIRECTORY"] = credentials;
+        foreach (var site in Mesh.Sites.Take(2)) await site.StartAsync();
+        await BothHaveAsync("tea", $".*{Secret}-waiting.*");
+        Assert.StartsWith("outside ", await File.ReadAllTextAsync(key), StringComparison.Ordinal);
+
+        await Mesh[1].EndAsync();
+        var without = await Mesh[1].CheopsAsync("agent");
+        Assert.True(without.ExitCode == 1, without.All);
+        Assert.Contains("has not got the systemd credential 'sealing.key'", without.All, StringComparison.Ordinal);
+    }
+
+    private static string Body(string word) => $$"""{"stock":4,"note":"{{Secret}}-{{word}}"}""";
+
+    private Task StartShopsAsync() => StartAsync(3, site =>
+    {
+        File.WriteAllText(site.Settings["CHEOPS_PROFILES"] = Path.Combine(site.Directory, "shop.json"), Profile);
+    });
+
+    private async Task PlantAsync(int status, string method, string path, string? body, string? scope = null)
+    {
+        var answer = await Client.SendAsync(new HttpMethod(method), Mesh[1].Of("shop"), $"{path}?key={Secret}-4", scope, body, Headers);
+        Assert.True(answer.Status == status, $"{method} {path} with '{scope}': {answer.Status} {answer.Body}");
+    }
+
+    // Returns the disk of Site1.
+    private async Task<StolenDisk> AssertNothingInClearAsync()
+    {
+        var disks = await Task.WhenAll(Mesh.Sites.Select(StolenDisk.OfAsync));
+        Assert.All(disks, static disk => Assert.NotEmpty(disk.FilesWith("/v1/items/item0")));
+        Assert.All(disks, static disk => Assert.Empty(disk.FilesWith(Secret)));
+        Assert.DoesNotContain(Secret, Mesh.Logs(), StringComparison.Ordinal);
+        return disks[0];
+    }
+}

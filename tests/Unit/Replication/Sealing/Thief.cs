@@ -1,0 +1,54 @@
+using System.Text;
+using Cheops.Agent.Identity;
+using Cheops.Agent.Replication.Merging.Storage;
+using Cheops.Proto.Operations;
+using Cheops.Raft.Protocol;
+
+namespace Cheops.Tests.Unit.Replication.Sealing;
+
+/// <summary>Reads all that a site's disk gives away to somebody who also has the sealing keys of some sites.</summary>
+internal static class Thief
+{
+    public static string Read(RestorableShops shops, string site, params string[] keysOf)
+    {
+        var found = new StringBuilder();
+        var keyring = new Keyring(shops.Sites[site].StoredKeyring, static _ => { });
+        var readers = Array.ConvertAll(keysOf, other => (Seal: shops.SealOf(other), Envelopes: new Envelopes(shops.SealOf(other))));
+
+        shops.Sites.Groups!.Logs[site].Crash(new Random(1), (_, in record, payload) =>
+        {
+            Note(payload);
+            if (record.Kind is 1 or 2) ReadEntry(payload[LoggedEntry.HeaderSize..].ToArray());
+        });
+        shops.Sites[site].Table.Visit([], (key, value) =>
+        {
+            Note(value);
+            if (key is [(byte)'O', _, ..]) Note(keyring.Unlock(OperationId.Read(value[1..]).Value, value[(1 + OperationId.Size)..]));
+            return true;
+        });
+        if (shops.Sites[site].MergeLog is { } merges)
+        {
+            var storage = new MergeStorage((visit, _) => merges.Crash(new Random(1), visit), Exists: true);
+            new MergeLog(storage, shops.SealOf(site), null!, keyring).Recover(frame => Note(StoreFrames.Unlock(frame, keyring).Frame.Span));
+        }
+
+        return found.ToString();
+
+        void Note(ReadOnlySpan<byte> bytes) => found.Append(Encoding.Latin1.GetString(bytes));
+
+        void ReadEntry(byte[] stored)
+        {
+            var entry = GroupEntry.Decode(SealedPart.ReplaceKeys(stored, (id, keys) => keyring.Unlock(id.Value, keys.Span)));
+            foreach (var part in (entry?.Parts ?? []).Concat(GroupEntry.Decode(stored)?.Parts ?? []))
+            {
+                foreach (var (seal, envelopes) in readers)
+                {
+                    if (envelopes.Open(part) is not { } clear) continue;
+                    Note(clear);
+                    if (entry is not ProposedEntry proposed || SealedPart.Complete(proposed.Operation, clear) is not { } request) continue;
+                    foreach (var (_, credential) in request.Credentials) Note(seal.Open(credential, request.Id).Span);
+                }
+            }
+        }
+    }
+}
