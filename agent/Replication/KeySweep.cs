@@ -61,9 +61,11 @@ internal sealed class KeySweep(
         {
             _hasSucceeded = !context.Unreadable.All.Any() && await keyring.SweepAsync(FindNeededAsync);
         }
-        catch (Exception e) when (e is IOException or OperationCanceledException or ObjectDisposedException)
+#pragma warning disable CA1031 // A sweep that fails drops nothing, and the next one tries again.
+        catch (Exception e)
+#pragma warning restore CA1031
         {
-            (_hasSucceeded, obstacle) = (false, e.Message);
+            (_hasSucceeded, obstacle) = (false, e is IOException ? e.Message : e.ToString());
         }
 
         (_endedAt, _failures) = (context.Time.GetTimestamp(), _hasSucceeded ? 0 : _failures + 1);

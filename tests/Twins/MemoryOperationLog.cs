@@ -77,6 +77,12 @@ public sealed class MemoryOperationLog(bool syncsByItself = true) : IOperationLo
     public MemoryOperationLog Crash(Random chance, LogRecordVisitor? visit = null, LogDamage? damage = null)
     {
         Fail();
+        return Copy(chance, visit, damage);
+    }
+
+    /// <summary>What <see cref="Crash"/> would leave, while this log goes on.</summary>
+    public MemoryOperationLog Copy(Random chance, LogRecordVisitor? visit = null, LogDamage? damage = null)
+    {
         lock (_gate)
         {
             var kept = _records.Where(r => r.Key < DurableUntil).Concat(

@@ -16,11 +16,11 @@ internal sealed class MergeRecovery(
     /// <summary>Replicants that an incident names.</summary>
     private const int IncidentNamesMax = 10;
 
-    // The groups that lack a frame or a record since their last count.
+    // The groups that lack a frame, and have no later digest which shows that it is not needed.
     private readonly HashSet<GroupId> _incomplete = [];
 
-    // The groups whose first frames are of a compaction, with no count to show that it is there in full.
-    private readonly HashSet<GroupId> _uncounted = [];
+    // The groups whose first frames are of a compaction, with no digest to show that it is there in full.
+    private readonly HashSet<GroupId> _unfinished = [];
     private readonly HashSet<(GroupId, Dot)> _salvaged = [];
 
     /// <inheritdoc cref="LogCompactor.HasUnlockedFrames"/>
@@ -37,7 +37,7 @@ internal sealed class MergeRecovery(
     public bool Run(MergeLog log)
     {
         var isDamaged = log.Recover(Replay, Salvage);
-        if (isDamaged) _incomplete.UnionWith(_uncounted);
+        if (isDamaged) _incomplete.UnionWith(_unfinished);
         var stores = _incomplete.Where(id => !Unreadable.ContainsKey(id)).Order().Select(find).OfType<RecordStore>().ToList();
         if (stores.Count > 0 && !isDamaged)
         {
@@ -63,7 +63,7 @@ internal sealed class MergeRecovery(
             var group = StoreFrames.GroupOf(stored);
             var (frame, keyName) = StoreFrames.Unlock(stored, keyring);
             if (frame.IsEmpty) _incomplete.Add(group);
-            else if (StoreFrames.CountIn(frame) is { } count) Compare(group, count);
+            else if (StoreFrames.DigestIn(frame) is { } digest) Compare(group, digest);
             else Replay(group, frame, keyName);
         }
         catch (Exception e) when (e is not IOException)
@@ -78,7 +78,7 @@ internal sealed class MergeRecovery(
         var isFirst = find(group) is null;
         var slot = StoreFrames.Replay(frame, find, open);
         if (find(group) is not { } store) return;
-        if (isFirst && !store.Seen.Dots.IsEmpty) _uncounted.Add(group);
+        if (isFirst && !store.Seen.Dots.IsEmpty) _unfinished.Add(group);
         if (slot is null) return;
 
         (slot.HasHistory, slot.KeyName) = (slot.KeyName == keyName || !StoreFrames.IsWholeRecord(frame), keyName);
@@ -86,13 +86,12 @@ internal sealed class MergeRecovery(
         store.IsUnsettled = true;
     }
 
-    // The frames before a count may have lost their keys, as long as all its records are there.
-    private void Compare(GroupId group, int count)
+    // The frames before a digest may have lost their keys, as long as all its records are there.
+    private void Compare(GroupId group, UInt128 digest)
     {
         if (find(group) is not { } store) return;
-        _uncounted.Remove(group);
-        if (store.RecordCount >= count) _incomplete.Remove(group);
-        else _incomplete.Add(group);
+        _unfinished.Remove(group);
+        if (store.Digest == digest) _incomplete.Remove(group);
         store.IsUnsettled = store.Slots.Any(static slot => slot.HasHistory);
     }
 

@@ -1,3 +1,4 @@
+using Cheops.Proto.Operations;
 using Cheops.Raft.Groups;
 using Cheops.Raft.Protocol;
 
@@ -11,6 +12,13 @@ public sealed class OwnOperationTests : RecordedSites
     protected override Task BeforeStartAsync()
     {
         Sites.TakeOverAfter = TimeSpan.FromSeconds(2);
+        return Task.CompletedTask;
+    }
+
+    // Entries are not sealed for such peers, so all of their bytes can be pinned. Sealing only encrypts parts of the same fields.
+    protected override Task BeforeStartAsync()
+    {
+        Sites.EntryVersion = GroupEntry.Effects;
         return Task.CompletedTask;
     }
 

@@ -8,6 +8,13 @@ public sealed class StoredFormTests : RecordedSites
 {
     private static readonly GroupId Pair = GroupId.Read(Group("Site1", "Site2"));
 
+    // Entries are not sealed for such peers, so all of their bytes can be pinned. Sealing only encrypts parts of the same fields.
+    protected override Task BeforeStartAsync()
+    {
+        Sites.EntryVersion = GroupEntry.Effects;
+        return Task.CompletedTask;
+    }
+
     [Fact]
     public async Task The_table_has_replicants_under_their_names_paths_and_ids()
     {

@@ -27,7 +27,7 @@ internal sealed class LogCompactor(MergeLog log)
         {
             store.SaveGroup();
             size += await SaveAnewAsync(store, static _ => true);
-            store.SaveCount();
+            store.SaveDigest();
         }
 
         await log.SyncAsync();
@@ -45,7 +45,7 @@ internal sealed class LogCompactor(MergeLog log)
             await SaveAnewAsync(store, static slot => slot.HasHistory);
             store.Transact(() =>
             {
-                if (store.IsUnsettled) store.SaveCount();
+                if (store.IsUnsettled) store.SaveDigest();
                 foreach (var slot in store.Slots) needed.Add(slot.KeyName);
             });
         }

@@ -78,9 +78,11 @@ internal sealed class RecordStore
 
     public IReadOnlyCollection<RecordSlot> Slots => _slots.Values;
 
-    public int RecordCount => Slots.Count(static slot => !slot.Record.IsEmpty);
+    /// <summary>The exclusive or of the names of the records' keys. It shows whether a start has read the last version of each.</summary>
+    public UInt128 Digest =>
+        Slots.Where(static slot => !slot.Record.IsEmpty).Aggregate(UInt128.Zero, static (digest, slot) => digest ^ slot.KeyName);
 
-    /// <summary>Whether the log has frames of records that no <see cref="SaveCount"/> stands for, or a record has history.</summary>
+    /// <summary>Whether the log has frames of records that no <see cref="SaveDigest"/> stands for, or a record has history.</summary>
     public bool IsUnsettled { get; set; }
 
     /// <summary>Why nothing can be recorded now; null when it can.</summary>
@@ -209,11 +211,11 @@ internal sealed class RecordStore
         return size;
     }
 
-    /// <summary>Stores the group's state and the number of its records. Then only the keys of the present slots are needed.</summary>
-    public void SaveCount() => Transact(() =>
+    /// <summary>Stores the group's state and its <see cref="Digest"/>. Then only the keys of the present slots are needed.</summary>
+    public void SaveDigest() => Transact(() =>
     {
         SaveGroup();
-        _frames.Add(StoreFrames.OfCount(Id, RecordCount));
+        _frames.Add(StoreFrames.OfDigest(this));
         IsUnsettled = Slots.Any(static slot => slot.HasHistory);
     });
 
@@ -230,7 +232,7 @@ internal sealed class RecordStore
 
         Seen = VersionVector.Empty;
         Tail.DropWhile(static _ => true);
-        SaveCount();
+        SaveDigest();
     });
 
     /// <summary>Completes when all that was done so far is durable. It is not for a transaction.</summary>

@@ -12,7 +12,7 @@ internal static class StoreFrames
 {
     public const int HeadSize = 1 + GroupId.Size;
 
-    private const byte GroupKind = 1, DeltaKind = 2, RecordKind = 3, UnderWayKind = 4, LockedKind = 5, CountKind = 6;
+    private const byte GroupKind = 1, DeltaKind = 2, RecordKind = 3, UnderWayKind = 4, LockedKind = 5, DigestKind = 6;
 
     public static ReadOnlyMemory<byte> OfGroup(RecordStore store)
     {
@@ -32,11 +32,11 @@ internal static class StoreFrames
         Head(UnderWayKind, group).Put(new Delta(slot.Key, slot.Begun is null ? [] : [slot.Begun], [])).Put(slot.Intent?.Request)
             .Text(slot.Intent?.Before?.ToJsonString() ?? "").Small(slot.Intent?.Status ?? 0).Written;
 
-    public static ReadOnlyMemory<byte> OfCount(GroupId group, int records) => Head(CountKind, group).Small(records).Written;
+    public static ReadOnlyMemory<byte> OfDigest(RecordStore store) => Head(DigestKind, store.Id).Id(new(store.Digest)).Written;
 
-    /// <summary>The number in a frame of <see cref="OfCount"/>; null for another frame.</summary>
-    public static int? CountIn(ReadOnlyMemory<byte> frame) =>
-        frame.Span[0] == CountKind && frame.Length == HeadSize + sizeof(int) ? new EntryReader(frame[HeadSize..]).Small() : null;
+    /// <summary>What a frame of <see cref="OfDigest"/> says; null for another frame.</summary>
+    public static UInt128? DigestIn(ReadOnlyMemory<byte> frame) =>
+        frame.Span[0] == DigestKind && frame.Length == HeadSize + OperationId.Size ? OperationId.Read(frame.Span[HeadSize..]).Value : null;
 
     public static bool IsWholeRecord(ReadOnlyMemory<byte> frame) => frame.Span[0] == RecordKind;
 

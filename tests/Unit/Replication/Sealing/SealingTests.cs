@@ -97,7 +97,7 @@ public sealed class SealingTests : IAsyncLifetime
         await SweepsAsync();
         await _shops.StartAsync("Site2", await _shops.StopAsync("Site2"));
         await SweepsAsync();
-        Assert.Equal("{}", OpenAt("Site2")[0].ResultAt("Site2")!.Excerpt);
+        Assert.StartsWith("{}", OpenAt("Site2")[0].ResultAt("Site2")!.Excerpt, StringComparison.Ordinal);
 
         _atSite2.Clear();
         _shops["Site2"].RefusesDeletions = false;
@@ -114,7 +114,7 @@ public sealed class SealingTests : IAsyncLifetime
         await StartAsync();
         await SendAsync("POST", "/v1/names", "first", Pair);
         var away = await _shops.StopAsync("Site2");
-        await SendAsync("PATCH", Tea, "second");
+        await SendAsync("PUT", Tea, "second");
         _shops.ReplaceKey("Site2");
         await _shops.StartAsync("Site2", keepsData ? away : null);
 
@@ -178,8 +178,10 @@ public sealed class SealingTests : IAsyncLifetime
         await StartAsync();
         await SendAsync("POST", "/v1/names", "first", "Site1 &~ Site2");
         await SweepsAsync();
-        var (older, log) = (_shops.Sites["Site2"].StoredKeyring, _shops.Sites["Site2"].MergeLog!.Crash(new Random(1)));
+        var (older, log) = (_shops.Sites["Site2"].StoredKeyring, _shops.Sites["Site2"].MergeLog!.Copy(new Random(1)));
         await SendAsync("PATCH", Tea, "second");
+        await SweepsAsync();
+        await SendAsync("PATCH", Tea, "again");
         await SweepsAsync();
         var data = await _shops.StopAsync("Site2");
         if (keyring == "newer") _shops.Sites["Site2"].MergeLog = log;
@@ -206,12 +208,11 @@ public sealed class SealingTests : IAsyncLifetime
         await SweepsAsync();
         await _shops.StartAsync("Site2", await _shops.StopAsync("Site2"));
         await SweepsAsync();
-        var data = await _shops.StopAsync("Site2");
         Assert.Contains("own-value", Thief.Read(_shops, "Site2"), StringComparison.Ordinal);
 
         _shops.Sites["Site2"].StoredKeyring = null;
         Assert.DoesNotContain("own-value", Thief.Read(_shops, "Site2"), StringComparison.Ordinal);
-        await _shops.StartAsync("Site2", data);
+        await _shops.StartAsync("Site2", await _shops.StopAsync("Site2"));
         Assert.Contains("'only' values of 1 ", Assert.Single(_shops.Sites["Site2"].Incidents.All).Summary, StringComparison.Ordinal);
     }
 

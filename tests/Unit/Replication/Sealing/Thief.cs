@@ -1,5 +1,6 @@
 using System.Text;
 using Cheops.Agent.Identity;
+using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Proto.Operations;
 using Cheops.Raft.Protocol;
@@ -13,9 +14,9 @@ internal static class Thief
     {
         var found = new StringBuilder();
         var keyring = new Keyring(shops.Sites[site].StoredKeyring, static _ => { });
-        var readers = Array.ConvertAll(keysOf, other => (Seal: shops.SealOf(other), Envelopes: new Envelopes(shops.SealOf(other))));
+        var readers = Array.ConvertAll(keysOf, other => new Envelopes(shops.SealOf(other)));
 
-        shops.Sites.Groups!.Logs[site].Crash(new Random(1), (_, in record, payload) =>
+        shops.Sites.Groups!.Logs[site].Copy(new Random(1), (_, in record, payload) =>
         {
             Note(payload);
             if (record.Kind is 1 or 2) ReadEntry(payload[LoggedEntry.HeaderSize..].ToArray());
@@ -28,8 +29,14 @@ internal static class Thief
         });
         if (shops.Sites[site].MergeLog is { } merges)
         {
-            var storage = new MergeStorage((visit, _) => merges.Crash(new Random(1), visit), Exists: true);
-            new MergeLog(storage, shops.SealOf(site), null!, keyring).Recover(frame => Note(StoreFrames.Unlock(frame, keyring).Frame.Span));
+            var storage = new MergeStorage((visit, _) => merges.Copy(new Random(1), visit), Exists: true);
+            new MergeLog(storage, shops.SealOf(site), null!, keyring).Recover(stored =>
+            {
+                var frame = StoreFrames.Unlock(stored, keyring).Frame;
+                Note(frame.Span);
+                foreach (var change in frame.IsEmpty ? [] : StoreFrames.DeltaIn(frame)?.Added.OfType<Change>() ?? [])
+                    ReadCredentials(change.Request);
+            });
         }
 
         return found.ToString();
@@ -41,13 +48,19 @@ internal static class Thief
             var entry = GroupEntry.Decode(SealedPart.ReplaceKeys(stored, (id, keys) => keyring.Unlock(id.Value, keys.Span)));
             foreach (var part in (entry?.Parts ?? []).Concat(GroupEntry.Decode(stored)?.Parts ?? []))
             {
-                foreach (var (seal, envelopes) in readers)
+                foreach (var clear in readers.Select(reader => reader.Open(part)).OfType<byte[]>())
                 {
-                    if (envelopes.Open(part) is not { } clear) continue;
                     Note(clear);
-                    if (entry is not ProposedEntry proposed || SealedPart.Complete(proposed.Operation, clear) is not { } request) continue;
-                    foreach (var (_, credential) in request.Credentials) Note(seal.Open(credential, request.Id).Span);
+                    if (entry is ProposedEntry proposed) ReadCredentials(SealedPart.Complete(proposed.Operation, clear));
                 }
+            }
+        }
+
+        void ReadCredentials(Operation? request)
+        {
+            foreach (var (_, credential) in request?.Credentials ?? [])
+            {
+                foreach (var other in keysOf) Note(shops.SealOf(other).Open(credential, request!.Id).Span);
             }
         }
     }
