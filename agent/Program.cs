@@ -3,6 +3,7 @@ using System.Text;
 using Cheops.Agent.Cli;
 using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Hosting;
+using Cheops.Agent.Hosting.Systemd;
 
 // Strict UTF-8 without a byte order mark, written as lines come.
 var context = new CliContext
@@ -11,6 +12,8 @@ var context = new CliContext
     Error = new StreamWriter(Console.OpenStandardError(), new UTF8Encoding(false)) { AutoFlush = true },
     Environment = Environment.GetEnvironmentVariables().Cast<DictionaryEntry>().ToDictionary(pair => (string)pair.Key, pair => (string?)pair.Value ?? ""),
     InstalledSettings = "/etc/cheops/cheops.env",
+    UnitDirectories = UnitFile.Directories,
+    ChecksNetwork = true,
     Time = TimeProvider.System,
     Compose = static parts => new Agent(parts),
 };

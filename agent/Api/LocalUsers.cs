@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
+using System.Text;
 using Cheops.Agent.Support;
 
 namespace Cheops.Agent.Api;
@@ -29,7 +30,8 @@ internal static partial class LocalUsers
 
     private static IPEndPoint Mapped(IPEndPoint end) => new(end.Address.MapToIPv6(), end.Port);
 
-    private static byte[] Read(string table)
+    /// <summary>The text of a table in <c>/proc/net</c>; empty when there is none.</summary>
+    public static byte[] Read(string table)
     {
         try
         {
@@ -67,7 +69,36 @@ internal static partial class LocalUsers
         }
     }
 
-    private static unsafe uint? NumberOf(string group)
+    /// <summary>A user's number, name and first group; null when there is no such user.</summary>
+    /// <param name="user">Its name or number.</param>
+    public static unsafe (uint Id, string Name, uint Group)? Find(string user)
+    {
+        fixed (byte* strings = new byte[NameBufferSize])
+        {
+            User entry;
+            User* found;
+            var error = uint.TryParse(user, out var number)
+                ? GetUser(number, &entry, strings, NameBufferSize, &found)
+                : GetUser(user, &entry, strings, NameBufferSize, &found);
+            return error != 0 || found is null ? null : (entry.UserId, Marshal.PtrToStringUTF8((nint)entry.Name)!, entry.GroupId);
+        }
+    }
+
+    /// <summary>The groups of a process that starts as a user with a first group, as initgroups(3) sets them.</summary>
+    public static unsafe uint[] GroupsOf(string user, uint first)
+    {
+        var groups = new uint[GroupsMax];
+        var count = groups.Length;
+        fixed (byte* name = Encoding.UTF8.GetBytes(user + '\0'))
+        fixed (uint* list = groups)
+        {
+            return GetGroups(name, first, list, &count) >= 0 ? groups[..count] : [first];
+        }
+    }
+
+    /// <summary>A group's number; null when there is no such group.</summary>
+    /// <param name="group">Its name or number.</param>
+    public static unsafe uint? NumberOf(string group)
     {
         if (uint.TryParse(group, out var number)) return number;
         var buffer = new byte[NameBufferSize * 16];
@@ -102,6 +133,9 @@ internal static partial class LocalUsers
 
     [LibraryImport("libc", EntryPoint = "getpwuid_r")]
     private static unsafe partial int GetUser(uint id, User* entry, byte* buffer, nint size, User** found);
+
+    [LibraryImport("libc", EntryPoint = "getpwnam_r", StringMarshalling = StringMarshalling.Utf8)]
+    private static unsafe partial int GetUser(string name, User* entry, byte* buffer, nint size, User** found);
 
     [LibraryImport("libc", EntryPoint = "getgrnam_r", StringMarshalling = StringMarshalling.Utf8)]
     private static unsafe partial int GetGroup(string name, Group* entry, byte* buffer, nint size, Group** found);

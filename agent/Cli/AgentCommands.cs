@@ -2,9 +2,9 @@ using Cheops.Agent.Api;
 using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Hosting;
+using Cheops.Agent.Hosting.Systemd;
 using Cheops.Agent.Mesh.Nats;
 using Cheops.Agent.Settings;
-using Cheops.Agent.Support;
 using Microsoft.Extensions.Logging;
 
 namespace Cheops.Agent.Cli;
@@ -41,8 +41,12 @@ internal static partial class AgentCommands
     {
         Name = "check",
         Summary = "check the settings, with all mistakes at once",
-        Details = SettingsHelp + "\nFiles, keys and programs that the settings name are looked at too, and the nats-server that the agent"
-            + "\nwill start checks the configurations that it will get. Nothing is bound or changed.",
+        Details = SettingsHelp + "\n" + """
+            Files, keys and programs that the settings name are looked at too, also as the user and the sandbox
+            of cheops.service would see them, and the nats-server that the agent will start checks the
+            configurations that it will get. Lines without effect, taken ports, missing addresses and a wrong
+            password in CHEOPS_NATS_URL are warnings. Nothing is changed.
+            """,
         Options = [CommonOptions.EnvFile, CommonOptions.Output],
         Examples = ["cheops check", "cheops check --env-file site2.env", "cheops check --output json"],
         Run = RunCheckAsync,
@@ -97,31 +101,24 @@ internal static partial class AgentCommands
     {
         if (SettingsLoader.InstalledFile(invocation) is { } installed && File.Exists(installed))
             await invocation.Error.WriteLineAsync($"checking the installed settings, {installed}");
-        var settings = SettingsLoader.Load(invocation, out var mistakes);
-        ServerCheck.Findings? found = null;
-        if (settings is not null)
-        {
-            found = await ServerCheck.RunAsync(settings, invocation.Context.SearchPath, invocation.Context.Time);
-            mistakes = [.. found.Mistakes.Where(one => !one.IsWarning).Select(one => one.ToString())];
-            settings = mistakes.IsEmpty ? settings with { Warnings = [.. settings.Warnings, .. found.Mistakes] } : null;
-        }
-
-        if (settings?.Mesh.Tls is { } mesh && Posix.EffectiveUser() == 0 && UnitUser.Installed() is { } user)
-            settings = settings with { Warnings = [.. settings.Warnings, .. user.MistakesOf(mesh)] };
+        var report = await SettingsCheck.RunAsync(invocation);
         if (invocation.WantsJson)
         {
             invocation.Out.Write(ApiJson.Print(new SettingsCheckOutput
             {
-                Ok = settings is not null,
-                Mistakes = [.. mistakes],
-                Warnings = [.. (settings?.Warnings ?? []).Select(static warning => warning.ToString())],
+                Ok = report.Mistakes.Length == 0,
+                Mistakes = report.Mistakes,
+                Warnings = [.. report.Warnings, .. report.OfOtherUnit],
             }));
-            return settings is null ? ExitCode.Mistake : ExitCode.Ok;
+            return report.Mistakes.Length == 0 ? ExitCode.Ok : ExitCode.Mistake;
         }
 
-        if (settings is null) return FailAll(invocation, mistakes);
-        foreach (var warning in settings.Warnings) invocation.Error.WriteLine($"warning: {warning}");
-        invocation.Out.Write(Summary(settings, found!));
+        foreach (var warning in report.Warnings) await invocation.Error.WriteLineAsync($"warning: {warning}");
+        if (report is not { Mistakes: [], Settings: { } settings, Server: { } found }) return FailAll(invocation, report.Mistakes);
+        invocation.Out.Write(Summary(settings, found));
+        if (report.OfOtherUnit.Length == 0) return ExitCode.Ok;
+        await invocation.Out.WriteLineAsync($"\n{UnitFile.Name} has other settings. If it is to run these:");
+        foreach (var note in report.OfOtherUnit) await invocation.Out.WriteLineAsync(note);
         return ExitCode.Ok;
     }
 

@@ -26,6 +26,7 @@ internal sealed class StatusScreen(Screen screen, bool isWhole)
         _text.Line(Text(status.Summary), style).Line();
         AppendSites([.. sites.Sites], alerts);
         if (status.Checks is { } checks) AppendChecks(checks);
+        AppendSettings(status.SettingWarnings ?? []);
         AppendWaiting([.. status.Waiting]);
         AppendAlerts(alerts);
     }
@@ -71,6 +72,14 @@ internal sealed class StatusScreen(Screen screen, bool isWhole)
         var round = checks.RoundEndedAt == default ? "so far" : $"in the round that ended {screen.AgeOf(checks.RoundEndedAt)} ago";
         _text.Line().Line($"{Screen.Count((int)checks.Checked, "replica")} checked {round}");
         if (checks.Unchecked > 0) _text.Line($"{Number(checks.Unchecked)} unchecked: {Text(checks.Advice)}", Style.Warning);
+    }
+
+    private void AppendSettings(string[] warnings)
+    {
+        if (warnings.Length == 0) return;
+        _text.Line().Line("Settings:", Style.Strong);
+        foreach (var warning in warnings.Take(Most(AlikeMax))) _text.Append("  warning: ", Style.Warning).Line(Text(warning));
+        AppendMore("  ", warnings.Length, AlikeMax);
     }
 
     private void AppendWaiting(List<WaitingInfo> waiting)

@@ -12,6 +12,9 @@ internal sealed class StatusApi(string site, string version, Func<Vitals> vitals
 {
     public const string Path = "/_cheops/v1/status";
 
+    /// <summary>The warnings of the settings that were read last.</summary>
+    public Func<ImmutableArray<SettingMistake>> SettingWarnings { get; init; } = static () => [];
+
     /// <inheritdoc/>
     public ImmutableArray<string> Paths => [Path];
 
@@ -33,6 +36,7 @@ internal sealed class StatusApi(string site, string version, Func<Vitals> vitals
             Site = site,
             Time = now.At,
             Version = version,
+            SettingWarnings = SettingWarnings() is { IsEmpty: false } some ? [.. some.Select(static one => one.ToString())] : null,
             Ok = alerts.Count == 0,
             Summary = alerts.Count == 0 ? AllIsWell(now) : NeedsAttention(alerts),
             Waiting = now.Replication.Members.Where(static member => member.Pending.Count > 0).Select(member => new WaitingInfo

@@ -66,6 +66,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
     private readonly AgentHealth _health;
     private readonly AgentTracing? _tracing;
     private volatile AgentSettings _settings;
+    private volatile AgentSettings? _lastRead;
     private volatile bool _bound;
 
     /// <summary>Composes an agent.</summary>
@@ -167,7 +168,10 @@ public sealed partial class Agent : IAgent, IAgentStatus
 
     private DashboardHandler MakeApi()
     {
-        var status = new StatusApi(_settings.Site, AgentVersion.Text, _health.Read);
+        var status = new StatusApi(_settings.Site, AgentVersion.Text, _health.Read)
+        {
+            SettingWarnings = () => (_lastRead ?? _settings).Warnings,
+        };
         var commands = _replication.LongCommands;
         var members = new MembersApi(_settings.Site, _members, commands, _settings.Mesh.NatsUrl is not null, _context.Time);
         var ping = new PingApi(this, new LinkMeter(_mesh.Node, _deadlines, _context.Time), _membership.DialingOf);
@@ -239,6 +243,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
             }
         }
 
+        _lastRead = settings;
         _credentials.Files = SiteCredentials.FilesOf(settings);
 
         // A narrowing must not wait for the restart that another change needs.

@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.Net;
 using System.Security.Cryptography;
 using Cheops.Agent.Membership;
 using Cheops.Agent.Membership.State;
@@ -6,7 +7,6 @@ using Cheops.Agent.Mesh;
 using Cheops.Agent.Mesh.Nats;
 using Cheops.Agent.Settings;
 using Cheops.Agent.Support;
-using Cheops.Proto;
 
 namespace Cheops.Agent.Hosting;
 
@@ -21,8 +21,9 @@ internal static class ServerCheck
     /// <summary>What the check has found.</summary>
     /// <param name="Mistakes">What would keep this site from being linked. What only a first invitation would meet is a warning.</param>
     /// <param name="Invited">The other sites that are known by invitation.</param>
+    /// <param name="Listen">Where their links arrive; null for nowhere.</param>
     /// <param name="Server">Which server was asked, or that there is none, for a person.</param>
-    internal sealed record Findings(List<SettingMistake> Mistakes, List<string> Invited, string Server);
+    internal sealed record Findings(List<SettingMistake> Mistakes, List<string> Invited, IPEndPoint? Listen, string Server);
 
     /// <summary>Checks.</summary>
     /// <param name="settings">The settings, without a mistake so far.</param>
@@ -35,17 +36,12 @@ internal static class ServerCheck
         List<string> invited = [.. membership?.Others.Select(other => other.Site) ?? []];
         mistakes.AddRange(settings.Mesh.Peers.Select(peer => peer.Site).Intersect(invited)
             .Select(site => new SettingMistake(Variables.Peers, NamedPeers.InvitedWarning(site)) { IsWarning = true }));
-        if (settings.HeartbeatMax is { } most && most < settings.Mesh.Heartbeat)
-        {
-            var message = $"heartbeats come every {WrittenTime.Of(most)}, so that a silent site is missed in time: set "
-                + $"{Variables.TakeOverAfter} to {WrittenTime.Of(settings.Mesh.Heartbeat * Bounds.HeartbeatsPerTakeOverMin)} or more";
-            mistakes.Add(new SettingMistake(Variables.Heartbeat, message) { IsWarning = true });
-        }
-
+        var listen = IPEndPoint.TryParse(membership?.Listen ?? "", out var kept) ? kept : null;
         if (Programs.Find(settings.Mesh.NatsServer, searchPath) is not { } program)
         {
             if (membership is not null) mistakes.Add(new SettingMistake(Variables.NatsServer, SiteMesh.Missing(settings, searchPath)!));
-            return new Findings(mistakes, invited, $"{settings.Mesh.NatsServer} is not found: 'cheops invite' and 'cheops join' need it (apt-get install nats-server)");
+            const string Needed = "'cheops invite' and 'cheops join' need it (apt-get install nats-server)";
+            return new Findings(mistakes, invited, listen, $"{settings.Mesh.NatsServer} is not found: {Needed}");
         }
 
         DirectoryInfo? folder = null;
@@ -88,7 +84,7 @@ internal static class ServerCheck
             folder?.Delete(recursive: true);
         }
 
-        return new Findings(mistakes, invited, version is null ? $"nats-server: {program}" : $"nats-server {version}: {program}");
+        return new Findings(mistakes, invited, listen, version is null ? $"nats-server: {program}" : $"nats-server {version}: {program}");
     }
 
     private static SettingMistake Refused(string program, string whom, string why) =>

@@ -159,8 +159,10 @@ internal static class CredentialFile
     {
         try
         {
+            // systemd gives a credential to the unit's user by an access list, whose mask shows as the group's right to read.
+            var others = file.StartsWith("/run/credentials/", StringComparison.Ordinal) ? Others & ~UnixFileMode.GroupRead : Others;
             mistake = !File.Exists(file) ? $"{Shown.Of(file)} does not exist"
-                : (File.GetUnixFileMode(file) & Others) != 0
+                : (File.GetUnixFileMode(file) & others) != 0
                 ? $"{file} holds a secret, and others than its owner may use it: {Shell.Command("chmod 600", Shell.File(file))}"
                 : "";
             if (mistake.Length > 0) return null;

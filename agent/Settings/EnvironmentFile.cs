@@ -29,14 +29,22 @@ public static class EnvironmentFile
         out ImmutableArray<SettingMistake> mistakes,
         bool isScript = false)
     {
+        var lines = ReadLines(file, text, out mistakes, isScript);
+        variables = mistakes.IsEmpty ? SettingLine.Variables(lines) : null;
+        return variables is not null;
+    }
+
+    /// <summary>The lines that set a variable, in their order.</summary>
+    internal static ImmutableArray<SettingLine> ReadLines(
+        string file, string text, out ImmutableArray<SettingMistake> mistakes, bool isScript = false)
+    {
         var reader = new Reader(file, text.Replace("\r\n", "\n", StringComparison.Ordinal).Replace('\r', '\n'), isScript);
         if (text.Length > Bounds.EnvironmentFileSizeMax)
             reader.Wrong.Add(new SettingMistake(file, $"larger than {Bounds.EnvironmentFileSizeMax} bytes"));
         else
             reader.ReadLines();
         mistakes = [.. reader.Wrong];
-        variables = mistakes.IsEmpty ? reader.Found : null;
-        return variables is not null;
+        return [.. reader.Found];
     }
 
     /// <summary>Where a comment begins that follows a bare value; -1 for nowhere.</summary>
@@ -55,7 +63,7 @@ public static class EnvironmentFile
         private int _at;
         private int _line = 1;
 
-        public Dictionary<string, string> Found { get; } = [];
+        public List<SettingLine> Found { get; } = [];
 
         public List<SettingMistake> Wrong { get; } = [];
 
@@ -67,13 +75,14 @@ public static class EnvironmentFile
             {
                 var begins = _line;
                 SkipSpace();
-                if (Next is not ('#' or ';' or '\n') && ReadVariable() is { } wrong) Wrong.Add(new SettingMistake($"{file}:{begins}", wrong));
+                if (Next is not ('#' or ';' or '\n') && ReadVariable(begins) is { } wrong)
+                    Wrong.Add(new SettingMistake($"{file}:{begins}", wrong));
                 SkipLine();
             }
         }
 
         // What is wrong with the line; null for nothing.
-        private string? ReadVariable()
+        private string? ReadVariable(int line)
         {
             var rest = text.AsSpan(_at);
             var end = rest.IndexOf('\n') is >= 0 and var found ? found : rest.Length;
@@ -86,7 +95,7 @@ public static class EnvironmentFile
             if (Next is '“' or '”' or '‘' or '’' or '„') return $"{name} has typographic quotes; write \" or '";
             if ((Next is '"' or '\'' ? ReadQuoted(name, out var value) : ReadBare(name, out value)) is { } wrong) return wrong;
             if (value.Contains('\uFFFD', StringComparison.Ordinal)) return $"the value of {name} is not UTF-8; save the file as UTF-8";
-            Found[name] = value;
+            Found.Add(new(name, value, $"{file}:{line}"));
             return null;
         }
 

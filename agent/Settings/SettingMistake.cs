@@ -8,6 +8,13 @@ public sealed record SettingMistake(string Variable, string Message)
     /// <summary>Whether an agent runs all the same: a person should know of it, and mend it.</summary>
     public bool IsWarning { get; init; }
 
-    /// <summary>Name and message in one line.</summary>
-    public override string ToString() => $"{Variable}: {Message}";
+    /// <summary>The file and line that set the variable; empty when no file does.</summary>
+    public string Place { get; init; } = "";
+
+    /// <summary>The commands that mend it, and comments for what no command does.</summary>
+    internal IReadOnlyList<string> Remedy { get; init; } = [];
+
+    /// <summary>Place, name and message in one line, and below it the remedy.</summary>
+    public override string ToString() =>
+        $"{(Place.Length > 0 ? Place + ": " : "")}{Variable}: {Message}{string.Concat(Remedy.Select(static line => $"\n    {line}"))}";
 }

@@ -8,7 +8,8 @@ internal static class SettingsConsistency
     public static IEnumerable<SettingMistake> Check(AgentSettings settings) =>
         [.. Listeners(settings), .. Loops(settings), .. Peers(settings), .. Mesh(settings.Mesh)];
 
-    private static List<(string Variable, string What, IPEndPoint Address)> ListenersOf(AgentSettings settings)
+    /// <summary>All addresses at which the agent or its server listens.</summary>
+    public static List<(string Variable, string What, IPEndPoint Address)> ListenersOf(AgentSettings settings)
     {
         var all = new List<(string, string, IPEndPoint)>();
         foreach (var service in settings.Services)

@@ -102,10 +102,7 @@ public sealed class SettingsReader
 
     private void Mistake(string variable, string message) => _mistakes.Add(new SettingMistake(variable, message));
 
-    // Some programs that read files of variables, such as docker run --env-file, take the quotes for a part of the value.
-    private string Text(string name) =>
-        !_variables.TryGetValue(name, out var text) ? ""
-        : text.Trim() is [('"' or '\'') and var quote, .. var inner, var last] && last == quote ? inner.Trim() : text.Trim();
+    private string Text(string name) => Variables.Meant(_variables.GetValueOrDefault(name, ""));
 
     private string? OptionalText(string name) => Text(name) is { Length: > 0 } text ? text : null;
 

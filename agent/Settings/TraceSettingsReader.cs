@@ -21,6 +21,21 @@ internal sealed class TraceSettingsReader(Func<string, string> text, List<Settin
     private const string ParentBased = "parentbased_";
     private const int GrpcPort = 4317;
 
+    private static readonly string[] Options =
+        ["ENDPOINT", "HEADERS", "PROTOCOL", "COMPRESSION", "TIMEOUT", "CERTIFICATE", "CLIENT_CERTIFICATE", "CLIENT_KEY"];
+
+    /// <summary>All variables that may be read.</summary>
+    public static IEnumerable<string> Names =>
+    [
+        "OTEL_SDK_DISABLED", "OTEL_TRACES_EXPORTER", "OTEL_TRACES_SAMPLER", "OTEL_TRACES_SAMPLER_ARG", "OTEL_SERVICE_NAME",
+        "OTEL_RESOURCE_ATTRIBUTES", "OTEL_BSP_MAX_QUEUE_SIZE", "OTEL_BSP_EXPORT_TIMEOUT", "OTEL_BSP_SCHEDULE_DELAY",
+        "OTEL_BSP_MAX_EXPORT_BATCH_SIZE", .. Options.SelectMany(static option => new[] { General + option, OfTraces + option }),
+    ];
+
+    /// <summary>The variable for traces that takes precedence over one for all signals; any other name as it is.</summary>
+    public static string ForTraces(string name) =>
+        name.StartsWith(OfTraces, StringComparison.Ordinal) ? name : name.Replace(General, OfTraces, StringComparison.Ordinal);
+
     /// <summary>The settings; null when tracing is off.</summary>
     public TraceSettings? Read()
     {

@@ -79,11 +79,25 @@ public static class Variables
     /// <summary>A service's name as a suffix: capitals, and <c>_</c> for what a variable's name cannot have.</summary>
     public static string SuffixOf(string service) => Grant.SuffixOf(service);
 
+    /// <summary>A value as it is meant. Some programs that read files of variables, such as docker, leave the quotes in it.</summary>
+    internal static string Meant(string value) =>
+        value.Trim() is [('"' or '\'') and var quote, .. var inner, var last] && last == quote ? inner.Trim() : value.Trim();
+
+    /// <summary>All that a site with these services knows.</summary>
+    internal static HashSet<string> Known(IEnumerable<string> services) =>
+        [.. All, .. services.SelectMany(service => PerService.Select(name => $"{name}_{SuffixOf(service)}"))];
+
+    /// <summary>A variable's name without the suffix of a service.</summary>
+    internal static string WithoutSuffix(string name) =>
+        PerService.FirstOrDefault(one => name.StartsWith(one + "_", StringComparison.Ordinal)) ?? name;
+
+    /// <summary>Whether an agent passes over a variable though it has the prefix.</summary>
+    internal static bool IsOfScripts(string name) => OfScripts.Contains(name);
+
     /// <summary>Says what is wrong with every variable that begins with <c>CHEOPS_</c> and is not known.</summary>
     internal static IEnumerable<SettingMistake> Unknown(IEnumerable<string> names, IEnumerable<string> services)
     {
-        var suffixed = services.SelectMany(service => PerService.Select(name => $"{name}_{SuffixOf(service)}")).ToArray();
-        var known = All.Concat(suffixed).ToHashSet();
+        var known = Known(services);
         foreach (var name in names.Order(StringComparer.Ordinal))
         {
             if (!name.StartsWith(Prefix, StringComparison.Ordinal) || known.Contains(name) || OfScripts.Contains(name)) continue;

@@ -11,6 +11,8 @@ namespace Cheops.Agent.Support;
 public sealed class DataDirectory : IDisposable
 {
     private const int IncarnationLength = 32;
+    private const int Locked = 11; // EWOULDBLOCK
+    private const int ReadOnlyFileSystem = 30; // EROFS
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
     private const UnixFileMode FileOwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
@@ -61,6 +63,10 @@ public sealed class DataDirectory : IDisposable
         try
         {
             LinuxFile.MakeDirectory(path, OwnerOnly);
+        }
+        catch (IOException e) when (e.HResult == ReadOnlyFileSystem)
+        {
+            throw ReadOnly(path, e);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -131,7 +137,7 @@ public sealed class DataDirectory : IDisposable
 
     private static FileStream Lock(string path)
     {
-        var file = System.IO.Path.Combine(path, "lock");
+        var file = LockOf(path);
         try
         {
             // Locked by flock(2) for as long as it is open: a crash frees it.
@@ -148,12 +154,23 @@ public sealed class DataDirectory : IDisposable
             throw new IOException(
                 $"the data directory {path} may not be written by this user; give it to the agent's user, or set CHEOPS_DATA", e);
         }
-        catch (IOException e) when (File.Exists(file))
+        catch (IOException e) when (e.HResult == Locked)
         {
             throw new IOException(
                 $"the data directory {path} is in use by another agent; stop that one, or give this one its own in CHEOPS_DATA", e);
         }
+        catch (IOException e)
+        {
+            throw e.HResult == ReadOnlyFileSystem
+                ? ReadOnly(path, e)
+                : new IOException($"the data directory {path} cannot be locked: {e.Message}; check its disk, or set CHEOPS_DATA", e);
+        }
     }
+
+    private static IOException ReadOnly(string path, IOException cause) => new(
+        $"the data directory {path} is on a file system that is read-only for the agent; under systemd it needs ReadWritePaths=, "
+            + "and 'cheops check' prints the lines. Otherwise mount it for writing, or set CHEOPS_DATA",
+        cause);
 
     private static string ReadIncarnation(string path, out bool isNew)
     {
@@ -175,6 +192,9 @@ public sealed class DataDirectory : IDisposable
 
     /// <summary>Whether an agent has run with a directory.</summary>
     public static bool WasUsed(string path) => File.Exists(FileOf(path));
+
+    /// <summary>The file that a running agent holds locked.</summary>
+    public static string LockOf(string path) => System.IO.Path.Combine(path, "lock");
 
     private static string FileOf(string path) => System.IO.Path.Combine(path, "incarnation");
 

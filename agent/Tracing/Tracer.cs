@@ -83,7 +83,7 @@ internal sealed class Tracer(Sampler sampler, SpanQueue queue, TimeProvider time
 
     private void Place(TraceSpan span, TraceParent parent, ulong id)
     {
-        span.Context = new(parent.TraceId, id, sampler.Samples(parent) ? TraceParent.Sampled : default);
+        span.Context = parent.WithSampled(sampler.Samples(parent)) with { ParentId = id };
         (span.ParentId, span.HasRemoteParent) = (parent.ParentId, parent.ParentId != 0);
     }
 

@@ -21,25 +21,50 @@ internal static class MemberList
         return default;
     }
 
-    /// <summary>The list with our member in front, in place of an older one of the key. Members that would pass a bound are dropped from the end.</summary>
-    public static string Put(ReadOnlySpan<byte> list, string key, string value, int countMax, int lengthMax)
+    /// <summary>The list with our member in front, in place of an older one of the key.</summary>
+    /// <remarks>
+    /// A list that is too long first loses its members of more than <paramref name="longMember"/> characters, the longest first.
+    /// Then members are dropped from the end. W3C discourages any other order, since vendors would lose different members.
+    /// </remarks>
+    public static string Put(ReadOnlySpan<byte> list, string key, string value, int countMax, int lengthMax, int longMember = int.MaxValue)
     {
-        if (list.IsEmpty) return key + "=" + value;
-        var text = new StringBuilder(key, key.Length + 1 + value.Length).Append('=').Append(value);
+        var own = key + "=" + value;
+        if (list.IsEmpty) return own;
         Span<byte> keyBytes = stackalloc byte[key.Length];
         Encoding.ASCII.GetBytes(key, keyBytes);
-        for (var count = 1; count < countMax && !list.IsEmpty;)
+        var (others, length) = (new List<string>(), own.Length);
+
+        // A valid list has no more members than that, and the work stays bounded for any other.
+        while (!list.IsEmpty && others.Count < countMax)
         {
             var member = Next(ref list);
-            if (member.IsEmpty || IsOf(member, keyBytes) || !IsPrintable(member))
-                continue;
-            if (text.Length + 1 + member.Length > lengthMax)
-                break;
-            text.Append(',').Append(Encoding.ASCII.GetString(member));
-            count++;
+            if (member.IsEmpty || IsOf(member, keyBytes) || !IsPrintable(member)) continue;
+            others.Add(Encoding.ASCII.GetString(member));
+            length += 1 + member.Length;
         }
 
-        return text.ToString();
+        while (length > lengthMax && Longest(others, longMember) is >= 0 and var longest) Drop(longest);
+        while (others.Count > 0 && (length > lengthMax || others.Count >= countMax)) Drop(others.Count - 1);
+        others.Insert(0, own);
+        return string.Join(',', others);
+
+        void Drop(int at)
+        {
+            length -= 1 + others[at].Length;
+            others.RemoveAt(at);
+        }
+    }
+
+    // The last of the longest members, if they have more than so many characters; else -1.
+    private static int Longest(List<string> members, int moreThan)
+    {
+        var longest = -1;
+        for (var at = members.Count - 1; at >= 0; at--)
+        {
+            if (members[at].Length > moreThan) (longest, moreThan) = (at, members[at].Length);
+        }
+
+        return longest;
     }
 
     private static ReadOnlySpan<byte> Next(scoped ref ReadOnlySpan<byte> list)

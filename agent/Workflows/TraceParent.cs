@@ -14,6 +14,9 @@ public readonly record struct TraceParent(UInt128 TraceId, ulong ParentId, byte 
     /// <summary>The flag that says that the caller may have recorded the trace.</summary>
     public const byte Sampled = 1;
 
+    /// <summary>The flag that says that the trace id's last seven bytes are random (level 2). It lasts as long as that id.</summary>
+    public const byte RandomId = 2;
+
     private const int Length = 55;
 
     /// <summary>Whether the caller may have recorded the trace.</summary>
@@ -21,6 +24,9 @@ public readonly record struct TraceParent(UInt128 TraceId, ulong ParentId, byte 
 
     /// <summary>Whether an agent that does not trace has made it. It then names no span, and no sampler has decided.</summary>
     public bool IsMadeUp => ParentId == (ulong)TraceId && IsSampled;
+
+    /// <summary>The context to send on with a decision. Flags that W3C has not defined must be sent as zero.</summary>
+    public TraceParent WithSampled(bool isSampled) => this with { Flags = (byte)((Flags & RandomId) | (isSampled ? Sampled : 0)) };
 
     /// <summary>Reads a field's value.</summary>
     public static bool TryParse(ReadOnlySpan<byte> text, out TraceParent parent)

@@ -24,6 +24,7 @@ internal static class WorkflowFields
 
     private const int TraceStateCountMax = 32;
     private const int TraceStateLengthMax = 512;
+    private const int TraceStateLongMember = 128;
     private const int BaggageCountMax = 64;
     private const int BaggageLengthMax = 8192;
 
@@ -71,13 +72,14 @@ internal static class WorkflowFields
     public static TraceParent ParentIn(Workflow workflow, TraceParent context)
     {
         var (own, known) = (workflow.Id.SpanId, workflow.ParentId);
+        context = context.WithSampled(context.IsSampled);
         if (SpanFamily.AreSame(context.ParentId, own)) return context;
         return context with { ParentId = SpanFamily.AreSame(known, own) ? known : own };
     }
 
     /// <summary>A <c>tracestate</c> with our member first.</summary>
     public static string StateWith(ReadOnlySpan<byte> state, string value) =>
-        MemberList.Put(state, TraceStateKey, value, TraceStateCountMax, TraceStateLengthMax);
+        MemberList.Put(state, TraceStateKey, value, TraceStateCountMax, TraceStateLengthMax, TraceStateLongMember);
 
     /// <summary>A <c>tracestate</c> without our member, printable and within its bounds.</summary>
     public static string OthersIn(ReadOnlySpan<byte> state) =>

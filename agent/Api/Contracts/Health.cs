@@ -31,6 +31,9 @@ internal sealed class StatusResponse : ApiBody
 
     public string Summary { get; set; } = "";
 
+    /// <summary>What the agent has warned of when it last read its settings. Left out when there is nothing.</summary>
+    public string[]? SettingWarnings { get; set; }
+
     public IEnumerable<WaitingInfo> Waiting { get; set; } = [];
 
     [JsonRequired]

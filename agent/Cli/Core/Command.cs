@@ -114,6 +114,12 @@ internal sealed record CliContext
     /// <summary>The file with the settings of the agent that systemd runs; null where none is looked for.</summary>
     public string? InstalledSettings { get; init; }
 
+    /// <summary>Where systemd's units are, in the order of their precedence; empty where none is looked for.</summary>
+    public ImmutableArray<string> UnitDirectories { get; init; } = [];
+
+    /// <summary>Whether <c>cheops check</c> tries the machine's addresses and the server of <c>CHEOPS_NATS_URL</c>.</summary>
+    public bool ChecksNetwork { get; init; }
+
     /// <summary>Standard input, opened when it is asked for.</summary>
     public Func<TextReader> In { get; init; } = static () => Console.In;
 

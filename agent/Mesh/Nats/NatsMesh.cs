@@ -81,14 +81,11 @@ public sealed class NatsMesh : IAsyncDisposable
     private NatsSignIn SignIn(string peer, bool bulk) =>
         (IsMember(peer) ? _membersServer : _server)?.Access is { } access
             ? new NatsSignIn($"nats://127.0.0.1:{access.Port}", NatsAccess.User(peer, bulk), access.Password)
-            : OperatorsSignIn(peer, bulk);
+            : OperatorsSignIn(_options.NatsUrl ?? throw new InvalidOperationException("the server has not been started"), peer, bulk);
 
-    // An operator's server has the same accounts; its users are named as ours, with the password of the URL.
-    private NatsSignIn OperatorsSignIn(string peer, bool bulk)
-    {
-        var url = _options.NatsUrl ?? throw new InvalidOperationException("the server has not been started");
-        return new NatsSignIn($"{url.Scheme}://{url.Host}:{PortOf(url)}", NatsAccess.User(peer, bulk), PasswordOf(url));
-    }
+    /// <summary>An operator's server has the same accounts; its users are named as ours, with the password of the URL.</summary>
+    internal static NatsSignIn OperatorsSignIn(Uri url, string peer, bool bulk) =>
+        new($"{url.Scheme}://{url.Host}:{PortOf(url)}", NatsAccess.User(peer, bulk), PasswordOf(url));
 
     private static int PortOf(Uri url) => url.Port < 0 ? DefaultPort : url.Port;
 

@@ -75,9 +75,9 @@ internal sealed class OperationSpans(Tracer tracer)
             }
         }
 
-        if (!isWithinBound) span.Context = span.Context with { Flags = 0 };
+        if (!isWithinBound) span.Context = span.Context.WithSampled(false);
         span.Set(HttpSpans.OperationId, operation.Id.ToString()).Set(HttpSpans.Scope, workflow?.Scope.ToString() ?? "");
-        return new CallSpan(this, span, attempt) { Sent = isQuiet ? span.Context with { Flags = 0 } : span.Context };
+        return new CallSpan(this, span, attempt) { Sent = isQuiet ? span.Context.WithSampled(false) : span.Context };
     }
 
     private static bool IsShown(int number) => number <= TraceAttemptsShown || BitOperations.IsPow2(number);

@@ -48,7 +48,7 @@ internal sealed record OperationTrace(TraceParent Parent, string State)
         else if (request.TryGet(KnownField.TraceParent, out var line) && TraceParent.TryParse(request.Value(line), out var caller)
             && !caller.IsMadeUp)
         {
-            trace = new(caller, WorkflowFields.OthersIn(request.ListOf(KnownField.TraceState)));
+            trace = new(caller.WithSampled(caller.IsSampled), WorkflowFields.OthersIn(request.ListOf(KnownField.TraceState)));
         }
         else
         {

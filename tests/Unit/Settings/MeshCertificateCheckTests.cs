@@ -76,13 +76,4 @@ public sealed class MeshCertificateCheckTests
         using var orphan = Reissued(past);
         Assert.Contains("that of its authority is past its end", Check(orphan.ExportCertificatePem(), past), StringComparison.Ordinal);
     }
-
-    [Fact]
-    public void The_user_of_the_unit_is_the_last_that_it_names_unless_that_is_root()
-    {
-        Assert.Equal(new UnitUser("cheops", "mesh"), UnitUser.Of(["[Service]", "User=a", "User=cheops", "Group=mesh"]));
-        Assert.Equal(new UnitUser("cheops", "cheops"), UnitUser.Of(["User=cheops"]));
-        Assert.Null(UnitUser.Of(["User=root"]));
-        Assert.Null(UnitUser.Of(["#User=cheops"]));
-    }
 }

@@ -52,6 +52,33 @@ public sealed class SpanTests
         Assert.Equal(isSampled ? 1 : 0, _queue.Take(10).Count);
     }
 
+    [Theory]
+    [InlineData(0, true, "03", "03")]
+    [InlineData(1, true, "02", "02")]
+    [InlineData(0, false, "03", "02")]
+    [InlineData(1, false, "02", "03")]
+    [InlineData(1, true, "ff", "03")]
+    [InlineData(1, true, "fc", "00")]
+    public void The_random_flag_outlives_any_decision_and_unknown_flags_are_cleared(double ratio, bool follows, string got, string sent)
+    {
+        var tracer = new Tracer(new(ratio, follows), _queue, _time, NewId);
+        var server = tracer.BeginServer(Encoding.ASCII.GetBytes(Caller[..^2] + got), default);
+        var child = tracer.BeginChild(SpanKind.Client, server);
+        var later = tracer.Continue(SpanKind.Consumer, child.Context, "");
+        Assert.All([server, child, later], span => Assert.EndsWith($"-{sent}", span.Context.ToString(), StringComparison.Ordinal));
+        var export = Exports.FromProtobuf(Encoder("http/protobuf").Encode([server]).ToArray());
+        Assert.Equal(0x300u | Convert.ToUInt32(sent, 16), export.ResourceSpans[0].ScopeSpans[0].Spans[0].Flags);
+    }
+
+    [Theory]
+    [InlineData(0xff, "03")]
+    [InlineData(0x06, "02")]
+    public void An_agent_that_does_not_trace_keeps_the_known_flags(byte got, string sent)
+    {
+        var context = WorkflowFields.ParentIn(Begin("Site1", Caller).Workflow, new(1, 1, got));
+        Assert.EndsWith($"-{sent}", context.ToString(), StringComparison.Ordinal);
+    }
+
     [Fact]
     public void A_full_queue_drops_and_counts()
     {

@@ -83,6 +83,19 @@ public class TraceTests
     public void A_member_is_found(string list, string value) =>
         Assert.Equal(value, Encoding.ASCII.GetString(MemberList.Find(Encoding.ASCII.GetBytes(list), "k"u8)));
 
+    [Theory]
+    [InlineData("200 10 250 10", "abcd")]
+    [InlineData("200 10 256 10 129", "abde")]
+    [InlineData("250 256 10 255", "ac")]
+    [InlineData("129 128 128 128", "bcd")]
+    [InlineData("128 128 128 128 10", "abc")]
+    public void A_long_tracestate_loses_members_above_128_characters_longest_first_and_then_the_last(string lengths, string kept)
+    {
+        var members = lengths.Split(' ').Select((length, at) => $"{(char)('a' + at)}=".PadRight(int.Parse(length, null), 'x'));
+        var sent = WorkflowFields.StateWith(Encoding.ASCII.GetBytes(string.Join(',', members)), "none").Split(',');
+        Assert.Equal(("cheops=none", kept), (sent[0], string.Concat(sent[1..].Select(member => member[0]))));
+    }
+
     [Fact]
     public void A_list_stays_within_its_bounds_and_keeps_whole_members()
     {

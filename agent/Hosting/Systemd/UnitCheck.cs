@@ -1,0 +1,43 @@
+using Cheops.Agent.Settings;
+using Cheops.Agent.Support;
+
+namespace Cheops.Agent.Hosting.Systemd;
+
+/// <summary>For <c>cheops check</c>: all that would keep the installed unit from running some settings. It changes nothing.</summary>
+internal static class UnitCheck
+{
+    /// <param name="unit">The unit.</param>
+    /// <param name="source">The settings as they are written.</param>
+    /// <param name="isOwn">Whether they are the unit's. Otherwise only the files that they name are judged.</param>
+    /// <param name="isInside">Whether this process is one of the unit's.</param>
+    public static List<SettingMistake> Run(AgentUnit unit, SettingsSource source, bool isOwn, bool isInside)
+    {
+        var settings = SettingsReader.ReadWhatIsRight(source.Variables, out var wrong);
+        var found = new List<SettingMistake>();
+        var account = UnitAccount.Of(unit.File, found);
+        if (isOwn && !isInside) found.AddRange(unit.Mistakes());
+        if (account is null) return found;
+
+        var files = NamedFile.AllOf(settings, source);
+        if (isOwn && unit.SettingsFile is { } own) files.Insert(0, new(AgentUnit.SettingsOption, own));
+        if (ServerOf(settings, unit) is { } server) files.Add(server);
+        found.AddRange(files.Select(new FileAccessCheck(unit, account).MistakeOf).OfType<SettingMistake>());
+        if (wrong.Any(static mistake => mistake.Variable == Variables.Data)) return found;
+
+        var data = settings.DataDirectory;
+        if (new DataAccessCheck(unit, account).MistakeOf(data) is { } refused) found.Add(refused);
+        var mounts = new MountCheck(unit.File, AgentUnit.TextOf("/etc/fstab"), isInside ? "" : AgentUnit.TextOf("/proc/self/mounts"));
+        found.AddRange(mounts.MistakesOf(new PathWalk(data, unit.Sandbox, null).OnHost));
+        return found;
+    }
+
+    // A site without other sites starts without its server.
+    private static NamedFile? ServerOf(AgentSettings settings, AgentUnit unit)
+    {
+        var (mesh, name) = (settings.Mesh, settings.Mesh.NatsServer);
+        var path = name.Contains('/', StringComparison.Ordinal) ? name : Programs.Find(name, unit.SearchPath);
+        return path is null || mesh.NatsUrl is not null
+            ? null
+            : new(Variables.NatsServer, path, FileUse.Run) { IsOptional = mesh.Peers.IsEmpty && settings.Join is null };
+    }
+}
