@@ -91,9 +91,9 @@ internal static partial class AgentCommands
     [LoggerMessage(EventId = 10, EventName = "NotReloaded", Level = LogLevel.Error, Message = "the settings were not read again, the old ones hold: {Mistake}")]
     private static partial void NotReloaded(ILogger log, string mistake);
 
-    internal static int FailAll(Invocation invocation, IReadOnlyCollection<string> mistakes)
+    internal static int FailAll(Invocation invocation, IReadOnlyCollection<string> mistakes, params string[] warnings)
     {
-        foreach (var mistake in mistakes) invocation.Error.WriteLine(mistake);
+        foreach (var line in mistakes.Concat(warnings)) invocation.Error.WriteLine(line);
         return invocation.Fail(ExitCode.Mistake, mistakes.Count == 1 ? "1 mistake in the settings" : $"{mistakes.Count} mistakes in the settings");
     }
 
@@ -113,8 +113,10 @@ internal static partial class AgentCommands
             return report.Mistakes.Length == 0 ? ExitCode.Ok : ExitCode.Mistake;
         }
 
-        foreach (var warning in report.Warnings) await invocation.Error.WriteLineAsync($"warning: {warning}");
-        if (report is not { Mistakes: [], Settings: { } settings, Server: { } found }) return FailAll(invocation, report.Mistakes);
+        string[] warnings = [.. report.Warnings.Select(static warning => $"warning: {warning}")];
+        if (report is not { Mistakes: [], Settings: { } settings, Server: { } found })
+            return FailAll(invocation, report.Mistakes, warnings);
+        foreach (var warning in warnings) await invocation.Error.WriteLineAsync(warning);
         invocation.Out.Write(Summary(settings, found));
         if (report.OfOtherUnit.Length == 0) return ExitCode.Ok;
         await invocation.Out.WriteLineAsync($"\n{UnitFile.Name} has other settings. If it is to run these:");

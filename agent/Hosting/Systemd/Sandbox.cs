@@ -50,6 +50,9 @@ internal sealed class Sandbox
         AddListed(MountKind.Inaccessible, "Inaccessible");
         AddBinds();
         AddManaged();
+
+        // On the host these are closed. The unit gets new ones, with only its own directories in them.
+        if (isDynamic) Add(MountKind.Empty, "DynamicUser=yes", "/var/lib/private", "/var/cache/private", "/var/log/private");
     }
 
     public IReadOnlyList<SandboxMount> Mounts => _mounts;

@@ -21,7 +21,7 @@ public sealed class SettingLinesTests
     [InlineData("CHEOPS_ALLOW=*=read\nCHEOPS_ALLOW_SHOP=\"\"", "f:4: CHEOPS_ALLOW_SHOP: the value is empty", "*=write")]
     [InlineData("CHEOPS_ADMINS= # nobody", "f:3: CHEOPS_ADMINS: the value is empty", "write Site1")]
     [InlineData("CHEOPS_ADMIT=", "f:3: CHEOPS_ADMIT: the value is empty", "listed")]
-    [InlineData("CHEOPS_SERVICES=web@127.0.0.1:80=http://127.0.0.1:81", "f:2: CHEOPS_SERVICES: this line has no effect, since f:3", "commas")]
+    [InlineData("CHEOPS_SERVICES=web@127.0.0.1:80=http://web", "f:2: CHEOPS_SERVICES: this line has no effect, since f:3", "commas")]
     [InlineData("CHEOPS_LOG=\\\nwarn\nCHEOPS_LOG=info", "f:3: CHEOPS_LOG: this line has no effect, since f:5", "remove one")]
     [InlineData("CHEOPS_DATA=/srv/a \\\nCHEOPS_ALLOW=SECRET", "f:3: CHEOPS_DATA: CHEOPS_ALLOW= is part of this value", "own")]
     [InlineData("CHEOPS_DRIFT=repair\nCHEOPS_DRIFT_SHOP=off", "f:3: CHEOPS_DRIFT: it has no effect", "each service has its own")]
@@ -71,7 +71,8 @@ public sealed class SettingLinesTests
         var environment = variables.Select(one => one.Split('=', 2)).ToDictionary(pair => pair[0], pair => pair[1]);
         var source = new SettingsSource(EnvironmentFile.ReadLines("f", Start + lines, out var wrong), environment);
         Assert.Empty(wrong);
-        var context = new CliContext { Out = TextWriter.Null, Error = TextWriter.Null, Environment = environment, Time = new FakeTimeProvider() };
+        var none = TextWriter.Null;
+        var context = new CliContext { Out = none, Error = none, Environment = environment, Time = new FakeTimeProvider() };
         SettingsLoader.Examine(context, source, source.Variables, out var found);
         return [.. found.Select(source.Placed).Where(one => one.Variable != "CHEOPS_DATA" || one.IsWarning)];
     }

@@ -66,6 +66,8 @@ public sealed class SpanTests
         var child = tracer.BeginChild(SpanKind.Client, server);
         var later = tracer.Continue(SpanKind.Consumer, child.Context, "");
         Assert.All([server, child, later], span => Assert.EndsWith($"-{sent}", span.Context.ToString(), StringComparison.Ordinal));
+        server.Name = "GET";
+        server.Finish();
         var export = Exports.FromProtobuf(Encoder("http/protobuf").Encode([server]).ToArray());
         Assert.Equal(0x300u | Convert.ToUInt32(sent, 16), export.ResourceSpans[0].ScopeSpans[0].Spans[0].Flags);
     }
