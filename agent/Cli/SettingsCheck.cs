@@ -136,6 +136,8 @@ internal sealed class SettingsCheck
                 : path;
         }
 
+        // Some versions of systemd show no credential to ExecReload=. A reload changes none either.
+        if (_isInside) return variables;
         _found.AddRange(_unseen.Select(static file => new SettingMistake(
             file.Variable, $"the content of the credential {file.Path} is not checked, since only the running unit can read it")
         {

@@ -61,7 +61,7 @@ public sealed class CheckTests(TwoShops shops) : IClassFixture<TwoShops>
         await ToldAsync($"{file}:5: CHEOPS_ALLOW: the value is empty");
         await File.WriteAllTextAsync(file, start + "CHEOPS_ALLOW=*=none\n");
         agent.Signal(1);
-        await Wait.UntilAsync("no warning is left", async () => !(await StatusAsync()).Contains(file, StringComparison.Ordinal));
+        await Wait.UntilAsync("no warning is left", async () => await StatusAsync() is { Length: > 0 } all && !all.Contains($"{file}:"));
 
         async Task<string> StatusAsync() => (await Commands.RunAsync([Places.Cheops, "status", "--env-file", file])).Output;
 

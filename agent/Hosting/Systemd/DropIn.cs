@@ -14,6 +14,6 @@ internal static class DropIn
     [
         $"install -d {Folder}",
         $"{Shell.Command(@"printf '%s\n'", [$"[{section}]", .. lines])} >>{File}",
-        "systemctl daemon-reload",
+        .. Directory.Exists("/run/systemd/system") ? ["systemctl daemon-reload"] : Array.Empty<string>(),
     ];
 }

@@ -17,6 +17,7 @@ internal static class UnitCheck
         var account = UnitAccount.Of(unit.File, found);
         if (isOwn && !isInside) found.AddRange(unit.Mistakes());
         if (account is null) return found;
+        if (isOwn) found.AddRange(LinkedDirectories.Mistakes(unit.File, account));
 
         var files = NamedFile.AllOf(settings, source);
         if (isOwn && unit.SettingsFile is { } own) files.Insert(0, new(AgentUnit.SettingsOption, own));

@@ -50,7 +50,8 @@ public sealed class UnitCheckTests : IDisposable
         var (code, text) = await CheckAsync();
         Assert.Equal(2, code);
         Assert.Contains($"{_top}/env:4: CHEOPS_PROFILES: nobody, the user of cheops.service, may not read", text, StringComparison.Ordinal);
-        foreach (var path in new[] { "live", "archive", "archive/a1.json" }) Assert.Matches($"\n    (chgrp|setfacl).* {_top}/{path}\n", text);
+        foreach (var path in new[] { "live", "archive", "archive/a1.json" })
+            Assert.Matches($"\n    (chgrp|setfacl).* {_top}/{path}\n", text);
 
         DropIn($"User=\nUser={Environment.UserName}");
         Assert.Equal(0, (await CheckAsync()).Code);
