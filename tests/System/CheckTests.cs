@@ -89,7 +89,7 @@ public sealed class CheckTests(TwoShops shops) : IClassFixture<TwoShops>
             mount -t tmpfs -o mode=755 none /srv && mount -t tmpfs none /etc/systemd && mkdir /etc/systemd/system && cd /srv
             printf '%s\n' '[Service]' 'ExecStart=/bin/cheops agent --env-file /srv/env' User=nobody >/etc/systemd/system/cheops.service
             mkdir -m 700 live archive
-            openssl req -x509 -newkey ed25519 -nodes -subj /CN=a -keyout archive/key1 -out archive/cert1 2>/dev/null
+            openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=a -keyout archive/key1 -out archive/cert1 2>/dev/null
             ln -s ../archive/key1 live/key && ln -s ../archive/cert1 live/cert
             printf 'CHEOPS_%s\n' SITE=A SERVICES=a@127.0.0.1:1=http://127.0.0.1:2 TLS_CERT=/srv/live/cert TLS_KEY=/srv/live/key >env
             echo CHEOPS_DATA=/srv/data >>env && chmod 600 env
