@@ -33,6 +33,13 @@ groups:
           summary: "Two machines run as {{ $labels.cheops_member }}"
           description: "Stop one of them and delete its data, or give it a name of its own."
 
+      - alert: CheopsRedirectionLost
+        expr: cheops_redirection_up == 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Clients may go past the agent at {{ $labels.instance }}"
+          description: "Run 'cheops redirect install' there again, then 'cheops replicants check'."
+
       - alert: CheopsIncident
         expr: cheops_incidents > 0
         labels: {severity: critical}
@@ -84,6 +91,13 @@ groups:
         annotations:
           summary: "The agent at {{ $labels.instance }} accepts no requests"
           description: "Look at 'journalctl -u cheops' on its machine."
+
+      - alert: CheopsAddressAbsent
+        expr: cheops_address_absent > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.address }} of {{ $labels.setting }} is no address of {{ $labels.instance }}"
+          description: "Bring the address up, or correct the setting and restart the agent."
 
       - alert: CheopsJoinFailed
         expr: cheops_join_failed > 0
@@ -159,6 +173,13 @@ groups:
         annotations:
           summary: "Resources that rely on an unreachable site: {{ $value }}"
           description: "Run 'cheops replicants at-risk' at {{ $labels.instance }}."
+
+      - alert: CheopsRestartNeeded
+        expr: cheops_restart_needed > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The agent at {{ $labels.instance }} needs a restart to apply its settings"
+          description: "Run 'cheops status' there for their names."
 
       - alert: CheopsDiskLow
         expr: cheops_disk_free_bytes < 268435456

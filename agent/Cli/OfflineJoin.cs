@@ -27,7 +27,7 @@ internal static class OfflineJoin
         {
             var state = KeptMembership.Read(data, settings.Site);
             if (Joining.HasEntered(state, line)) return state!;
-            if (Joining.Obstacle(state, settings.Mesh.Listed, line) is { } obstacle) throw new JoinException(obstacle, isFinal: true);
+            if (Joining.Obstacle(state, settings.Mesh.Listed, line) is { } obstacle) throw obstacle;
             state ??= Joining.Found(settings.Site, SiteMesh.MembersListen(settings, null));
             state = state with { GivenAddresses = GivenIn(addresses, state) };
             data.Keep(KeptMembership.FileName, state.Write());

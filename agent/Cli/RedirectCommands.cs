@@ -4,6 +4,7 @@ using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Hosting.Lifecycle;
 using Cheops.Agent.Redirection;
 using Cheops.Agent.Settings;
+using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Text;
 
 namespace Cheops.Agent.Cli;
@@ -30,6 +31,7 @@ internal static class RedirectCommands
             setting route_localnet (IPv4 alone has one): it is put on with the rules and off with them, and rules keep
             other hosts away from all else that listens there. Rules of your own may send several services' connections
             to one listener: the agent tells by the address that a client meant to reach which service it is for.
+            A file in CHEOPS_DATA tells the agent to alert whenever the rules are gone, until redirect remove.
             """,
         Options = [ExceptUser, ExceptControlGroup, Services, Print, Hold, CommonOptions.EnvFile],
         Examples =
@@ -78,13 +80,64 @@ internal static class RedirectCommands
 
         using var signals = invocation.Has(Hold) ? new ProcessSignals() : null;
         Installation.Put(settings.Site, redirects, own);
+        Mark(invocation, settings, own);
         foreach (var redirect in redirects) await invocation.Out.WriteLineAsync($"{redirect.Service}: {redirect.Instance} -> {redirect.Listener}");
         if (signals is null) return ExitCode.Ok;
 
         await invocation.Out.FlushAsync();
         await signals.Stop;
-        Installation.Remove(settings.Site);
+        Uninstall(invocation, settings.Site, [settings.DataDirectory]);
         return ExitCode.Ok;
+    }
+
+    // The rules work without the mark, as from a container that does not have the agent's data.
+    private static void Mark(Invocation invocation, AgentSettings settings, OwnTraffic own)
+    {
+        try
+        {
+            var user = own is OwnTraffic.OfUser named ? UnixOwner.Named(named.User) : AgentUser.OfUnit();
+            new RedirectMark(settings.DataDirectory, settings.Site).Set(user);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            invocation.Error.WriteLine(
+                $"warning: the agent will not notice a loss of the rules, since CHEOPS_DATA cannot be written ({e.Message}). "
+                + "Repeat the command when it can");
+        }
+    }
+
+    // The mark goes first, so that the agent raises no alert in between. Listing fails for whoever may not remove the rules.
+    private static void Uninstall(Invocation invocation, string site, IEnumerable<string> dataDirectories)
+    {
+        var isProbed = Nft.List(Ruleset.TableOf(site)) is { } rules && Ruleset.HasProbe(site, rules);
+        var wasMarked = false;
+        try
+        {
+            foreach (var directory in dataDirectories) wasMarked |= new RedirectMark(directory, site).Clear();
+        }
+        finally
+        {
+            Installation.Remove(site);
+        }
+
+        if (isProbed && !wasMarked)
+        {
+            invocation.Error.WriteLine(
+                $"warning: no file {RedirectMark.FileNameOf(site)} was found. If the agent alerts, repeat the command with its CHEOPS_DATA");
+        }
+    }
+
+    // The command may be given the site's name alone.
+    private static IEnumerable<string> DataDirectoriesOf(Invocation invocation)
+    {
+        var installed = invocation with
+        {
+            Options = invocation.Options.Clear(),
+            Context = invocation.Context with { Environment = ImmutableDictionary<string, string>.Empty },
+        };
+        return new[] { invocation, installed }.Select(static one => SettingsLoader.Variables(one, out _))
+            .Select(static variables => variables?.GetValueOrDefault(Variables.Data)?.Trim())
+            .Select(static path => path is { Length: > 0 } ? path : Variables.DefaultDataDirectory);
     }
 
     private static OwnTraffic? OwnTrafficOf(Invocation invocation, out string mistake)
@@ -104,7 +157,7 @@ internal static class RedirectCommands
     private static async Task<int> RemoveAsync(Invocation invocation)
     {
         if (SiteOf(invocation, out var mistake) is not { } site) return invocation.Fail(ExitCode.Mistake, mistake);
-        Installation.Remove(site);
+        Uninstall(invocation, site, DataDirectoriesOf(invocation));
         await invocation.Out.WriteLineAsync($"nothing is redirected for {site} any more");
         return ExitCode.Ok;
     }

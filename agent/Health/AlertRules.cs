@@ -49,6 +49,17 @@ internal static class AlertRules
                 "Stop one of them and delete its data, or give it a name of its own.",
                 "cheops sites"),
         },
+        new("CheopsRedirectionLost", "agent", Gauges.RedirectionUp, Breach.Equal, 0)
+        {
+            IsCritical = true,
+            Shared = "its redirection is lost, so changes go past its agent",
+            Describe = static one => new(
+                $"clients may go past the agent, and their changes then stay at this site: {one.Detail}",
+                "Install the rules again, with the options of before. Then check the replicas for the changes of the meantime. "
+                + "If no redirection is wanted any more, run 'cheops redirect remove'.",
+                "cheops redirect install --except-user cheops",
+                "cheops replicants check --wait"),
+        },
         new("CheopsIncident", "incidents", Gauges.Incidents, Breach.Above, 0)
         {
             IsCritical = true,
@@ -117,12 +128,20 @@ internal static class AlertRules
             Describe = static one => new(
                 $"the agent accepts no requests{Because(one)}", "Its log says what it is doing.", "journalctl -u cheops -n 50"),
         },
+        new("CheopsAddressAbsent", "agent", Gauges.AddressAbsent, Breach.Above, 0)
+        {
+            IsCritical = true,
+            Describe = static one => new(
+                $"{one[Gauges.Address]} of {one[Gauges.Setting]} is no address of this machine",
+                "Its listeners work as soon as the machine has it. If it is mistyped, correct the setting and restart the agent.",
+                "ip address"),
+        },
         new("CheopsJoinFailed", "sites", Gauges.JoinFailed, Breach.Above, 0)
         {
             IsCritical = true,
             Describe = static one => new(
                 $"this site has not joined with CHEOPS_JOIN: {one.Detail}",
-                "The agent retries unless the invitation was refused. In that case, get a new one from 'cheops invite' at a member.",
+                "The agent retries until the inviting agent itself refuses. For a new invitation, run 'cheops invite' at a member.",
                 "cheops join --help"),
         },
         new("CheopsSiteDown", "sites", Gauges.LinkUp, Breach.Equal, 0)
@@ -181,6 +200,14 @@ internal static class AlertRules
                 $"{Count(one, "resource relies", "resources rely")} on a site that is unreachable",
                 "A change that needs the borrowed resource again fails until that site is back.",
                 "cheops replicants at-risk"),
+        },
+        new("CheopsRestartNeeded", "agent", Gauges.RestartNeeded, Breach.Above, 0)
+        {
+            Describe = static one => new(
+                $"a change of {one.Detail} needs a restart",
+                "Until then, reloads apply only certificates, the rights of other sites and the log's level. "
+                + "Restart the agent, or undo the change and reload.",
+                "systemctl restart cheops"),
         },
         new("CheopsDiskLow", "disk", Gauges.DiskFree, Breach.Below, DiskLowSize) { Describe = Disk },
         new("CheopsCertificateExpiring", "certificate", Gauges.CertificateExpiry, Breach.Below, CertificateAlertSeconds)

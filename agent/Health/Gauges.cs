@@ -39,6 +39,7 @@ internal static class Gauges
     public const string Setting = "setting";
     public const string Subject = "subject";
     public const string Alert = "alert";
+    public const string Address = "address";
 
     private static readonly string[] OperationStates = ["pending", "failed", "in_doubt"];
 
@@ -46,6 +47,21 @@ internal static class Gauges
         "cheops_join_failed",
         "1 while the invitation in CHEOPS_JOIN has not let this site in; none otherwise.",
         static now => now.JoinFailure.Length > 0 ? [new(1) { Detail = now.JoinFailure }] : []);
+
+    public static readonly Gauge AddressAbsent = new(
+        "cheops_address_absent",
+        "1 for each address of a listener that the machine does not have; none otherwise.",
+        static now => now.AbsentAddresses.Select(static one => new Reading(1, new(Setting, one.Setting), new(Address, one.Address))));
+
+    public static readonly Gauge RestartNeeded = new(
+        "cheops_restart_needed",
+        "Settings that the last reload has found changed, and that only a restart applies.",
+        static now => [new(now.NeedingRestart.Length) { Detail = string.Join(", ", now.NeedingRestart) }]);
+
+    public static readonly Gauge RedirectionUp = new(
+        "cheops_redirection_up",
+        "Whether the rules of 'cheops redirect install' are in place. None where no redirection is wanted.",
+        static now => now.RedirectionFailure is { } failure ? [new(failure.Length == 0 ? 1 : 0) { Detail = failure }] : []);
 
     public static readonly Gauge Ready = new(
         "cheops_ready",
@@ -201,7 +217,7 @@ internal static class Gauges
     [
         Ready, LinkUp, ServiceUp, ServiceErrors, Duplicated, ClockOffset, Operations, OldestOperation, LagSeconds, LagEntries, Leaders,
         Groups, UnavailableGroups, Differing, Conflicts, Contested, AtRisk, Incidents, DiskFree, DiskSize, CertificateExpiry, Unauthorized,
-        Findings, Unchecked, MemberAlerts, ReportedDown, JoinFailed,
+        Findings, Unchecked, MemberAlerts, ReportedDown, JoinFailed, AddressAbsent, RestartNeeded, RedirectionUp,
     ];
 
     public static void Write(MetricsWriter metrics, Vitals now)

@@ -43,6 +43,7 @@ internal sealed class StatusApi(string site, string version, Func<Vitals> vitals
                 Command = "cheops operations",
             }),
             Alerts = alerts.Select(InfoOf),
+            RestartNeeded = now.NeedingRestart.IsEmpty ? null : [.. now.NeedingRestart],
             Checks = now.Replication.Sweep is { Swept: > 0 } or { Unchecked: > 0 } ? InfoOf(now.Replication.Sweep) : null,
         };
     }

@@ -30,6 +30,15 @@ internal sealed record Vitals(string Site, DateTimeOffset At, TimeSpan SilentAft
     /// <summary>Why <c>CHEOPS_JOIN</c> has not let this site in; empty when nothing has failed.</summary>
     public string JoinFailure { get; init; } = "";
 
+    /// <summary>The addresses of listeners that the machine lacks.</summary>
+    public IReadOnlyList<AbsentAddress> AbsentAddresses { get; init; } = [];
+
+    /// <summary>The settings that the last reload has found changed, and that only a restart applies.</summary>
+    public ImmutableArray<string> NeedingRestart { get; init; } = [];
+
+    /// <summary>Why the rules of <c>cheops redirect</c> fail; empty when they work, and null when none are wanted.</summary>
+    public string? RedirectionFailure { get; init; }
+
     /// <summary>The open incidents, oldest first.</summary>
     public ImmutableArray<Incident> Incidents { get; init; } = [];
 
@@ -45,6 +54,9 @@ internal sealed class ServiceVitals(string name, long errorsInARow)
 
     public long ErrorsInARow => errorsInARow;
 }
+
+/// <summary>An address that a setting names for a listener, and that the machine does not have.</summary>
+internal sealed record AbsentAddress(string Setting, string Address);
 
 internal sealed record DiskSpace(string Directory, long FreeBytes, long SizeBytes);
 

@@ -139,7 +139,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
             Tracer = _tracing?.Tracer,
         };
         _members.LeaveGroups = () => _replication.Opened?.Administration.LeaveAsync() ?? Task.FromResult("");
-        _health = new AgentHealth(context, this, _membership, _replication, _services.Values);
+        _health = new AgentHealth(context, this, _membership, _replication, _services.Values) { MeshListens = () => _mesh.Listens };
         _health.Load(_settings);
     }
 
@@ -208,6 +208,8 @@ public sealed partial class Agent : IAgent, IAgentStatus
         if (hasOthers || MayReplicate(_settings)) await _replication.OpenAsync(mayHaveReplicants: hasOthers);
         _handler.Current = MakeHandler();
         await _listeners.BindAsync(_settings.ApiListen is null ? null : MakeApi());
+        foreach (var (setting, address) in AbsentAddresses.Of(_settings))
+            Warn($"{address} of {setting} is no address of this machine: its listeners work as soon as it is");
         WarnOfMeshWithoutTls(_settings);
         await _mesh.StartAsync();
         await _members.StartAsync();
@@ -217,14 +219,14 @@ public sealed partial class Agent : IAgent, IAgentStatus
         _watch.Start();
         _bound = true;
         _health.Start();
-        if (_settings.Join is { } line) _membership.StartJoining(line);
+        await _membership.JoinWithAsync(_settings.Join);
     }
 
     /// <inheritdoc/>
     public async Task ReloadAsync(AgentSettings settings)
     {
         var before = _settings;
-        var fixedOnes = SettingsChange.NeedingRestart(before, settings);
+        var fixedOnes = _health.NeedingRestart = SettingsChange.NeedingRestart(before, settings);
         if (!fixedOnes.IsEmpty) NeedsRestart(_log, string.Join(", ", fixedOnes));
         foreach (var service in settings.Services)
         {
@@ -250,6 +252,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
         // The files that are named now, read anew at the next handshake; all else as it was.
         await _membership.ChangeMeshAsync(async () =>
             _settings = await ReloadMeshAsync(before, fixedOnes.IsEmpty ? settings : before with { LogLevel = settings.LogLevel }));
+        await _membership.JoinWithAsync(_settings.Join);
         _health.Load(_settings);
     }
 
@@ -333,7 +336,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
     {
         await _health.DisposeAsync();
         await _listeners.CloseAsync();
-        await _membership.StopJoiningAsync();
+        await _membership.JoinWithAsync(null);
         _known.Dispose();
         await _members.DisposeAsync();
         await _replication.DisposeAsync();

@@ -1,7 +1,10 @@
+using System.Collections.Immutable;
+using System.Net;
 using Cheops.Agent.Api;
 using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Health;
 using Cheops.Agent.Logging;
+using Cheops.Agent.Redirection;
 using Cheops.Agent.Settings;
 using Cheops.Proto;
 using Microsoft.Extensions.Logging;
@@ -25,6 +28,12 @@ internal sealed partial class AgentHealth(
     private volatile List<CertificateEnd> _configured = [];
     private ITimer? _timer;
 
+    /// <summary>Where the agent's servers take links now.</summary>
+    public required Func<IEnumerable<IPEndPoint>> MeshListens { get; init; }
+
+    /// <inheritdoc cref="Vitals.NeedingRestart"/>
+    public ImmutableArray<string> NeedingRestart { get; set; } = [];
+
     public Vitals Read() => new(agent.Site, context.Time.GetUtcNow(), SilentAfter)
     {
         Readiness = agent.Readiness,
@@ -34,7 +43,10 @@ internal sealed partial class AgentHealth(
         Certificates = [.. _configured, .. membership.Members.CertificateEnds()],
 
         // A person may have joined with another invitation since.
-        JoinFailure = agent.Sites.Length > 1 ? "" : membership.JoinFailure,
+        JoinFailure = membership.Members.HasOthers ? "" : membership.JoinFailure,
+        AbsentAddresses = [.. AbsentAddresses.Of(context.Settings), .. AbsentAddresses.Among(Variables.MeshListen, MeshListens())],
+        NeedingRestart = NeedingRestart,
+        RedirectionFailure = RedirectionFailure(),
         Incidents = replication.Incidents.All,
         Replication = replication.Opened?.Vitals.Read() ?? new(),
     };
@@ -75,6 +87,13 @@ internal sealed partial class AgentHealth(
         {
             _log.Event(LogLevel.Error, "AlertsNotEvaluated", $"the alerts are not evaluated: {e.Message}");
         }
+    }
+
+    // The mark is set after the rules and removed before them. So it is looked for again, in case they were removed on purpose meanwhile.
+    private string? RedirectionFailure()
+    {
+        var mark = new RedirectMark(context.Data.Path, agent.Site);
+        return mark.IsSet && RedirectProbe.FindFailure(agent.Site) is var failure && (failure.Length == 0 || mark.IsSet) ? failure : null;
     }
 
     private ServiceVitals VitalsOf(LocalService service)

@@ -20,9 +20,7 @@ internal sealed partial class AgentMembership : IDisposable
     private readonly Func<Task> _openReplication;
     private readonly ILogger _log;
     private readonly SemaphoreSlim _meshTurn = new(1, 1);
-    private readonly CancellationTokenSource _ending = new();
-    private Task _joining = Task.CompletedTask;
-    private JoinAtStart? _join;
+    private volatile JoinAtStart? _join;
 
     /// <summary>Reads the stored membership. <paramref name="openReplication"/> runs before the mesh gets invited peers.</summary>
     /// <exception cref="IOException">The stored membership is damaged, or another site's.</exception>
@@ -67,22 +65,23 @@ internal sealed partial class AgentMembership : IDisposable
 
     public Members Members { get; }
 
-    /// <summary>Joins in the background, and retries until the invitation is accepted or finally refused.</summary>
-    public void StartJoining(JoinLine line)
+    /// <summary>Joins in the background with the line of the settings, in place of another one. Null ends the attempts.</summary>
+    public async Task JoinWithAsync(JoinLine? line)
     {
-        var join = _join = new JoinAtStart(Members, _log, _context.Time);
-        _joining = Task.Run(() => join.RunAsync(line, _ending.Token), CancellationToken.None);
+        if (_join is { } before)
+        {
+            if (before.Line.Id == line?.Id) return;
+            _join = null;
+            await before.DisposeAsync();
+        }
+
+        if (line is not null) _join = new JoinAtStart(line, Members, IsUp, _log, _context.Time);
+
+        bool IsUp(string site) => _mesh.Node.Sites.Named(site) is { State: SiteState.Up };
     }
 
     /// <summary>Why the invitation of the settings has not let this site in; empty when nothing has failed.</summary>
     public string JoinFailure => _join?.Failure ?? "";
-
-    /// <summary>Cancels <see cref="StartJoining"/> and waits for its end.</summary>
-    public async Task StopJoiningAsync()
-    {
-        await _ending.CancelAsync();
-        await _joining;
-    }
 
     /// <summary>Runs one change of the mesh at a time: both settings and invitations change it.</summary>
     public async Task ChangeMeshAsync(Func<Task> change)
@@ -139,11 +138,7 @@ internal sealed partial class AgentMembership : IDisposable
     }
 
     /// <summary>Frees the lock of the mesh. The agent ends <see cref="Members"/> and the mesh before, in its own order.</summary>
-    public void Dispose()
-    {
-        _ending.Dispose();
-        _meshTurn.Dispose();
-    }
+    public void Dispose() => _meshTurn.Dispose();
 
     [LoggerMessage(EventId = 30, EventName = "MembersChanged", Level = LogLevel.Information, Message = "{Detail}")]
     private static partial void MembersChanged(ILogger log, string detail);

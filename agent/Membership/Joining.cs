@@ -19,6 +19,9 @@ internal sealed class JoinException(string detail, bool isFinal) : IOException(d
 {
     /// <summary>Whether trying again with the same line is in vain.</summary>
     public bool IsFinal { get; } = isFinal;
+
+    /// <summary>Whether it is final only until a reload changes this site's settings.</summary>
+    public bool IsOfSettings { get; init; }
 }
 
 /// <summary>How a site becomes a member: by itself, or by the line of another one's invitation.</summary>
@@ -56,12 +59,14 @@ internal static class Joining
     /// <param name="state">Its membership; null for none.</param>
     /// <param name="listed">The invited sites that its settings list; null for all.</param>
     /// <param name="line">The line.</param>
-    public static string? Obstacle(MemberState? state, IReadOnlyCollection<string>? listed, JoinLine line)
+    public static JoinException? Obstacle(MemberState? state, IReadOnlyCollection<string>? listed, JoinLine line)
     {
-        if (listed is not null && !listed.Contains(line.Inviter)) return $"{line.Inviter} would not be linked: {Unlisted(line.Inviter)}";
-        if (state is not null && state.Others.Any() && state.Others.All(one => one.Key != line.InviterKey))
-            return $"this site is in a mesh already, with {string.Join(", ", state.Others.Select(one => one.Site).Order(StringComparer.Ordinal))}; to go to that of {line.Inviter}, leave first: cheops leave";
-        return null;
+        if (listed is not null && !listed.Contains(line.Inviter))
+            return new($"{line.Inviter} would not be linked: {Unlisted(line.Inviter)}", isFinal: true) { IsOfSettings = true };
+        if (state is null || !state.Others.Any() || state.Others.Any(one => one.Key == line.InviterKey)) return null;
+        var others = string.Join(", ", state.Others.Select(one => one.Site).Order(StringComparer.Ordinal));
+        return new(
+            $"this site is in a mesh already, with {others}; to go to that of {line.Inviter}, leave first: cheops leave", isFinal: true);
     }
 
     /// <summary>Tells that a site is not listed here, and what to do.</summary>
@@ -143,8 +148,9 @@ internal static class Joining
         };
     }
 
-    private static JoinException Refused(string why, JoinLine line) => new(
-        why.Length > 0 ? why : $"{line.Inviter} answered what this Cheops does not understand: install the same version at both sites", isFinal: true);
+    private static JoinException Refused(string why, JoinLine line) => why.Length > 0
+        ? new(why, isFinal: !JoinTalk.IsPostponed(line.Inviter, why))
+        : new($"{line.Inviter} answered what this Cheops does not understand: install the same version at both sites", isFinal: false);
 
     private static X509Certificate2 Certificate(JoinLine line)
     {
@@ -184,10 +190,16 @@ internal static class Joining
             LeafFailure.NotReached or LeafFailure.BrokenOff => new JoinException(
                 $"{line.Inviter} is not reached ({all}): is its agent running, and does the network let TCP through to that port? Another address of it: cheops invite {line.Site} --address HOST:PORT, there", isFinal: false),
             LeafFailure.WrongPort => new JoinException($"{line.Inviter} is not found ({all}); at {line.Inviter}, cheops invite {line.Site} --address HOST:PORT names the right one", isFinal: false),
+
+            // Neither is the inviting agent's word. Its address may be another machine's for a while, and its server may lag behind it.
             LeafFailure.WrongSite => new JoinException(
-                $"{line.Inviter} is not found ({all}): it was set up anew since, or the address belongs to another site now. Ask for a new invitation: cheops invite {line.Site}", isFinal: true),
+                $"{line.Inviter} is not found ({all}): it was set up anew since, or the address belongs to another site now. "
+                + $"If that lasts, ask for a new invitation: cheops invite {line.Site}",
+                isFinal: false),
             LeafFailure.Refused => new JoinException(
-                $"{line.Inviter} does not know the invitation any more ({all}): it was used, withdrawn or has expired long ago. Ask for a new one: cheops invite {line.Site}", isFinal: true),
+                $"the server of {line.Inviter} does not know the invitation ({all}): it is starting or busy, or the invitation has ended "
+                + $"long ago. If that lasts, ask for a new one: cheops invite {line.Site}",
+                isFinal: false),
             _ => new JoinException($"the agent of {line.Inviter} does not answer ({all}): is it running?", isFinal: false),
         };
 

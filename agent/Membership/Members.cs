@@ -192,7 +192,7 @@ internal sealed class Members : IAsyncDisposable
     {
         if (line.MistakeFor(_parts.Site) is { } mistake) throw new JoinException(mistake, isFinal: true);
         if (Joining.HasEntered(_kept.State, line)) return false;
-        if (Joining.Obstacle(_kept.State, _parts.Listed(), line) is { } obstacle) throw new JoinException(obstacle, isFinal: true);
+        if (Joining.Obstacle(_kept.State, _parts.Listed(), line) is { } obstacle) throw obstacle;
 
         if (_parts.Missing() is { } missing) throw new JoinException(missing, isFinal: false);
 
@@ -215,8 +215,16 @@ internal sealed class Members : IAsyncDisposable
 
         _parts.Tell($"joined the mesh of {line.Inviter}");
         _talk.Reach.ExpectLinks();
-        await _links.StepAsync();
-        Run();
+        try
+        {
+            await _links.StepAsync();
+        }
+        finally
+        {
+            // The site is in, so no repetition comes this far: the loop must try the links again.
+            Run();
+        }
+
         return true;
     }
 

@@ -51,7 +51,7 @@ internal sealed class Newcomers(MembersParts parts, KeptMembership kept, MemberL
         catch (IOException e)
         {
             parts.Warn($"{entry.Site} could not be let in: {e.Message}");
-            return JoinTalk.Refuse($"{parts.Site} cannot take it in now: {e.Message}");
+            return JoinTalk.Postpone(parts.Site, e.Message);
         }
     }
 

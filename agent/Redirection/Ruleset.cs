@@ -38,12 +38,31 @@ public static class Ruleset
     /// <summary>The name of a site's table; every name of a site is one that nftables takes.</summary>
     public static string TableOf(string site) => TablePrefix + site;
 
+    /// <summary>Where the rules turn the agent's probe to.</summary>
+    public static IPAddress ProbeTarget => IPAddress.Loopback;
+
+    /// <summary>Where a site's agent sends its probe: in 127.128.0.0/9, by its name, so that no other site's table answers.</summary>
+    /// <remarks>Rules outlast an upgrade of the agent, so this must never change.</remarks>
+    public static IPAddress ProbeAddressOf(string site)
+    {
+        var hash = 2166136261; // FNV-1a
+        foreach (var letter in site) hash = unchecked((hash ^ letter) * 16777619);
+        return new([127, (byte)(128 + (hash >> 16) % 127), (byte)(hash >> 8 & 255), (byte)(hash & 255)]);
+    }
+
+    /// <summary>Whether a table, as nft lists it, has the probe's rule.</summary>
+    public static bool HasProbe(string site, string table) => table.Contains($"daddr {ProbeAddressOf(site)} ", StringComparison.Ordinal);
+
     /// <summary>The commands that put the rules in place of whatever the table held, in one transaction.</summary>
     public static string Install(string site, ImmutableArray<Redirect> redirects, OwnTraffic own)
     {
         var text = new StringBuilder(Remove(site));
         text.Append(CultureInfo.InvariantCulture, $"table inet {TableOf(site)} {{\n");
-        text.Append("  chain output {\n    type nat hook output priority -100; policy accept;\n    ").Append(Match(own)).Append(" accept\n");
+        text.Append("  chain output {\n    type nat hook output priority -100; policy accept;\n");
+
+        // The probe is the agent's own traffic, so its rule comes before the exception.
+        text.Append(CultureInfo.InvariantCulture, $"    ip daddr {ProbeAddressOf(site)} meta l4proto udp dnat ip to {ProbeTarget}");
+        text.Append(" comment \"the agent's probe\"\n    ").Append(Match(own)).Append(" accept\n");
         foreach (var redirect in redirects) AppendRule(text, redirect);
         text.Append("  }\n");
 

@@ -52,6 +52,8 @@ internal sealed class TcpAcceptor : IDisposable
     /// <summary>Pending connections that the kernel keeps for a listener.</summary>
     private const int ListenBacklog = 1024;
 
+    private const int LevelIp = 0, FreeBind = 15; // SOL_IP and IP_FREEBIND, which holds for IPv6 sockets too and needs no privilege
+
     private readonly Socket _socket;
     private volatile bool _isClosed;
 
@@ -69,6 +71,7 @@ internal sealed class TcpAcceptor : IDisposable
     public bool LacksIpv4 { get; }
 
     /// <summary>Binds and listens. <c>[::]</c> is for both address families, as servers have it, or for IPv6 alone where IPv4 is taken.</summary>
+    /// <remarks>An address that the machine does not have yet is bound too: connections arrive from the moment that it has it.</remarks>
     /// <exception cref="IOException">The address cannot be bound.</exception>
     public static TcpAcceptor Listen(IPEndPoint address)
     {
@@ -89,6 +92,7 @@ internal sealed class TcpAcceptor : IDisposable
         try
         {
             if (forBoth) socket.DualMode = true;
+            if (LocalAddress.IsAbsent(address.Address)) socket.SetRawSocketOption(LevelIp, FreeBind, BitConverter.GetBytes(1));
 
             // Bind sets SO_REUSEADDR by itself, so a restart does not wait for the connections of the process before.
             // ReuseAddress would set SO_REUSEPORT too: two processes would share the address, and neither would know.

@@ -203,6 +203,51 @@ tests:
               description: "Look at 'journalctl -u cheops' on its machine."
       - {alertname: CheopsNotReady, eval_time: 10m}
 
+  - name: CheopsRedirectionLost
+    interval: 1m
+    input_series:
+      - {series: 'cheops_redirection_up{instance="a:7070"}', values: "1+0x1 0+0x7 1+0x2"}
+    alert_rule_test:
+      - {alertname: CheopsRedirectionLost, eval_time: 1m}
+      - alertname: CheopsRedirectionLost
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: critical, instance: "a:7070"}
+            exp_annotations:
+              summary: "Clients may go past the agent at a:7070"
+              description: "Run 'cheops redirect install' there again, then 'cheops replicants check'."
+      - {alertname: CheopsRedirectionLost, eval_time: 10m}
+
+  - name: CheopsAddressAbsent
+    interval: 1m
+    input_series:
+      - {series: 'cheops_address_absent{setting="CHEOPS_SERVICES",address="10.0.0.9",instance="a:7070"}', values: "0+0x1 1+0x7 0+0x2"}
+    alert_rule_test:
+      - {alertname: CheopsAddressAbsent, eval_time: 1m}
+      - alertname: CheopsAddressAbsent
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: critical, setting: CHEOPS_SERVICES, address: 10.0.0.9, instance: "a:7070"}
+            exp_annotations:
+              summary: "10.0.0.9 of CHEOPS_SERVICES is no address of a:7070"
+              description: "Bring the address up, or correct the setting and restart the agent."
+      - {alertname: CheopsAddressAbsent, eval_time: 10m}
+
+  - name: CheopsRestartNeeded
+    interval: 1m
+    input_series:
+      - {series: 'cheops_restart_needed{instance="a:7070"}', values: "0+0x1 2+0x7 0+0x2"}
+    alert_rule_test:
+      - {alertname: CheopsRestartNeeded, eval_time: 1m}
+      - alertname: CheopsRestartNeeded
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: "a:7070"}
+            exp_annotations:
+              summary: "The agent at a:7070 needs a restart to apply its settings"
+              description: "Run 'cheops status' there for their names."
+      - {alertname: CheopsRestartNeeded, eval_time: 10m}
+
   - name: CheopsJoinFailed
     interval: 1m
     input_series:

@@ -38,6 +38,9 @@ internal sealed class StatusResponse : ApiBody
 
     /// <summary>Left out until the sweep has had a replicant.</summary>
     public ChecksInfo? Checks { get; set; }
+
+    /// <summary>The changed settings that only a restart applies; left out for none.</summary>
+    public string[]? RestartNeeded { get; set; }
 }
 
 /// <summary>What this site's sweep has looked at, and what it could not.</summary>

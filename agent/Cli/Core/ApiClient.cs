@@ -21,6 +21,13 @@ internal sealed class ApiClient(HostPort address, TimeProvider time)
 {
     private string UnreadSettings { get; init; } = "";
 
+    private IPAddress? Listen { get; init; }
+
+    // An agent that waits for this address cannot tell of it itself.
+    private string AbsenceHint => Listen is not null && LocalAddress.IsAbsent(Listen)
+        ? $"\n{Listen} of CHEOPS_API_LISTEN is no address of this machine. An agent here responds as soon as it is: see 'ip address'"
+        : "";
+
     /// <summary>Finds the agent to ask from <c>--api</c>, else from the settings.</summary>
     /// <returns>Null when there is a mistake, which <paramref name="mistake"/> tells.</returns>
     public static ApiClient? From(Invocation invocation, out string mistake)
@@ -42,7 +49,7 @@ internal sealed class ApiClient(HostPort address, TimeProvider time)
         if (listen is null || wrongSetting is not null) return null;
         var host = listen.Address.Equals(IPAddress.Any) ? "127.0.0.1"
             : listen.Address.Equals(IPAddress.IPv6Any) ? "::1" : listen.Address.ToString();
-        return new ApiClient(new HostPort(host, listen.Port), invocation.Context.Time) { UnreadSettings = unread };
+        return new ApiClient(new HostPort(host, listen.Port), invocation.Context.Time) { UnreadSettings = unread, Listen = listen.Address };
     }
 
     /// <summary>Asks.</summary>
@@ -74,13 +81,13 @@ internal sealed class ApiClient(HostPort address, TimeProvider time)
         }
         catch (OperationCanceledException e)
         {
-            throw new ApiUnreachableException($"the agent at {address} did not answer within {timeMaxMs / 1000} s", e);
+            throw new ApiUnreachableException($"the agent at {address} did not answer within {timeMaxMs / 1000} s{AbsenceHint}", e);
         }
         catch (Exception e) when (e is SocketException or IOException and not ApiUnreachableException)
         {
             throw new ApiUnreachableException(
                 $"no agent answers at {address} ({e.Message}); is it running? --api or CHEOPS_API_LISTEN says where it is"
-                + (UnreadSettings.Length > 0 ? $"\nThe installed settings may have another address. {UnreadSettings}" : ""),
+                + (UnreadSettings.Length > 0 ? $"\nThe installed settings may have another address. {UnreadSettings}" : "") + AbsenceHint,
                 e);
         }
     }

@@ -40,6 +40,15 @@ internal static class JoinTalk
     /// <summary>What a site that is not linked asks: why.</summary>
     public const string Sites = "sites";
 
+    // A refusal has only its text, and released agents send these words too.
+    private const string NotNow = " cannot take it in now: ";
+
+    /// <summary>A refusal that is not about the invitation or the newcomer, as on a full disk.</summary>
+    public static ReadOnlyMemory<byte> Postpone(string site, string why) => Refuse(site + NotNow + why);
+
+    /// <summary>Whether a refusal is one of <see cref="Postpone"/>.</summary>
+    public static bool IsPostponed(string site, string refusal) => refusal.StartsWith(site + NotNow, StringComparison.Ordinal);
+
     public static ReadOnlyMemory<byte> Refuse(string why) => new EntryWriter().Byte(0).Text(why).Written;
 
     public static ReadOnlyMemory<byte> Answer(Greeting greeting) =>

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using System.Net;
 using Cheops.Agent.Mesh.Node;
 
 namespace Cheops.Agent.Mesh.Nats;
@@ -50,6 +51,9 @@ public sealed class NatsMesh : IAsyncDisposable
 
     /// <summary>The process number of nats-server; null when it does not run.</summary>
     public int? ServerProcessId => _server?.ProcessId;
+
+    /// <summary>Where the servers that the agent runs take links.</summary>
+    public IEnumerable<IPEndPoint> Listens => new[] { _server?.Listen, _membersServer?.Listen }.OfType<IPEndPoint>();
 
     /// <summary>The options with what the files of certificates say of the bulk lane.</summary>
     internal static MeshOptions WithBulk(MeshOptions options) =>

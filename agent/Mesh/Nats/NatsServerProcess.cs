@@ -5,6 +5,7 @@ using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using System.Security.Cryptography;
 using Cheops.Agent.Support;
+using Cheops.Agent.Transport;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Mesh.Nats;
@@ -20,6 +21,9 @@ internal sealed partial class NatsServerProcess : IDisposable
 
     /// <summary>For how long nats-server says more than usual, to tell the name of a site that it refused.</summary>
     private const int NatsDebugMaxMs = 10_000;
+
+    /// <summary>How often the address of the port for links is looked for while the machine lacks it.</summary>
+    private const int AddressPollMs = 500;
 
     private const int Hangup = 1;
     private const int ReloadTimeMaxMs = 5_000;
@@ -82,6 +86,9 @@ internal sealed partial class NatsServerProcess : IDisposable
 
     /// <summary>What it says of the port for links: null for nothing yet, empty when it listens, else why it does not.</summary>
     public string? LeafPort => _leafPort;
+
+    /// <summary>Its port for links; null for none.</summary>
+    public IPEndPoint? Listen => _options.Listen;
 
     /// <summary>Its process number; null when it does not run.</summary>
     public int? ProcessId { get; private set; }
@@ -166,6 +173,7 @@ internal sealed partial class NatsServerProcess : IDisposable
                 _restarting = false;
                 var file = _file = WriteConfiguration(_access);
                 Check(file);
+                if (AwaitAddress()) continue;
                 KeepQuiet(Quiet);
                 Run(file);
                 if (_restarting) continue;
@@ -184,6 +192,22 @@ internal sealed partial class NatsServerProcess : IDisposable
 
             _stopping.Wait(pause.AfterMs(TimeProvider.System.GetElapsedTime(started)));
         }
+    }
+
+    // nats-server ends at once without its address, and the growing pauses would make it late. False when there was nothing to wait for.
+    private bool AwaitAddress()
+    {
+        if (_options.Listen is not { } listen || !LocalAddress.IsAbsent(listen.Address)) return false;
+        _leafPort = $"{listen.Address} is no address of this machine";
+        _log($"{_leafPort}: the links at {listen} come up as soon as it is", true);
+        _firstStart.TrySetResult();
+        while (listen.Equals(_options.Listen) && LocalAddress.IsAbsent(listen.Address))
+        {
+            if (_stopping.Wait(AddressPollMs)) break;
+        }
+
+        _leafPort = null;
+        return true;
     }
 
     private TimeSpan Now => TimeProvider.System.GetElapsedTime(_madeAt);

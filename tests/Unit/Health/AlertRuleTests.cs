@@ -27,6 +27,7 @@ public sealed class AlertRuleTests
         Readiness = new(true, ["shop"], false),
         Sites = [Up("Site1") with { IsSelf = true }, Up("Site2") with { ClockOffset = TimeSpan.FromSeconds(-60) }],
         Services = [new("shop", 2)],
+        RedirectionFailure = "",
         Disk = new("/data", 256 << 20, 1L << 30),
         Certificates = [new("CHEOPS_TLS_CERT", "shop", Now.AddDays(14))],
         Replication = new() { Members = [Member(one => one.Pending.Add(new(7), Ago(300)))], Groups = [new("Site1 & Site2", "Site1", "")] },
@@ -64,6 +65,14 @@ public sealed class AlertRuleTests
         ["CheopsJoinFailed"] = (
             Well with { JoinFailure = "the invitation has expired" },
             "this site has not joined with CHEOPS_JOIN: the invitation has expired"),
+        ["CheopsAddressAbsent"] = (
+            Well with { AbsentAddresses = [new("CHEOPS_SERVICES", "10.0.0.9")] },
+            "10.0.0.9 of CHEOPS_SERVICES is no address of this machine"),
+        ["CheopsRestartNeeded"] = (
+            Well with { NeedingRestart = ["CHEOPS_DATA", "CHEOPS_DRIFT"] }, "a change of CHEOPS_DATA, CHEOPS_DRIFT needs a restart"),
+        ["CheopsRedirectionLost"] = (
+            Well with { RedirectionFailure = "the rules are gone" },
+            "clients may go past the agent, and their changes then stay at this site: the rules are gone"),
         ["CheopsSiteReportedDown"] = (
             Well with { Replication = new() { Unreachable = [("Site4", "Site2")] } },
             "Site4 is unreachable from Site2, and has no link with this site"),

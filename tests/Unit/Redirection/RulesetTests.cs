@@ -16,6 +16,7 @@ public sealed class RulesetTests
         table inet cheops_Site-1 {
           chain output {
             type nat hook output priority -100; policy accept;
+            ip daddr 127.220.151.88 meta l4proto udp dnat ip to 127.0.0.1 comment "the agent's probe"
             meta skuid "cheops" accept
             ip daddr 10.0.0.1 tcp dport 9292 counter dnat ip to 10.0.0.1:19292 comment "shop"
             ip daddr 127.0.0.1 tcp dport 80 counter redirect to :8080 comment "shop"

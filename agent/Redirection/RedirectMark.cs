@@ -1,0 +1,59 @@
+using Cheops.Agent.Support;
+using Cheops.Store;
+
+namespace Cheops.Agent.Redirection;
+
+/// <summary>
+/// The empty file in the data directory that tells the agent that redirection is wanted. Only who installs rules with the probe's rule sets
+/// it, so those of earlier releases raise no alert.
+/// </summary>
+/// <param name="directory">The data directory.</param>
+/// <param name="site">The site. It is in the name, since <c>redirect remove</c> may have to guess the directory.</param>
+internal sealed class RedirectMark(string directory, string site)
+{
+    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
+
+    private readonly string _path = Path.Combine(directory, FileNameOf(site));
+
+    public bool IsSet => File.Exists(_path);
+
+    public static string FileNameOf(string site) => $"redirected.{site}";
+
+    /// <summary>Sets it durably.</summary>
+    /// <param name="agent">The agent's user, for a data directory that has to be made; null when it is not known.</param>
+    /// <exception cref="IOException">It is not set.</exception>
+    /// <exception cref="UnauthorizedAccessException">The same.</exception>
+    public void Set(UnixOwner? agent)
+    {
+        if (IsSet) return;
+        if (!Directory.Exists(directory))
+        {
+            if (agent is not { } user) throw new IOException($"{directory} does not exist yet");
+            user.Take(LinuxFile.MakeDirectory(directory, OwnerOnly));
+        }
+
+        try
+        {
+            // Exclusively, since root must not follow a link that the directory's owner has put there.
+            using var file = File.OpenHandle(_path, FileMode.CreateNew, FileAccess.Write);
+            if (Posix.EffectiveUser() == 0) UnixOwner.Of(directory)?.Take(file, _path);
+        }
+        catch (IOException) when (IsSet)
+        {
+            // Another install has set it. The agent needs only its name.
+        }
+
+        LinuxFile.SyncDirectory(directory);
+    }
+
+    /// <summary>Removes it durably.</summary>
+    /// <returns>Whether it was set.</returns>
+    /// <exception cref="IOException">It may be set still.</exception>
+    public bool Clear()
+    {
+        if (!IsSet) return false;
+        File.Delete(_path);
+        LinuxFile.SyncDirectory(directory);
+        return true;
+    }
+}
