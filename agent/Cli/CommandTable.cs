@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Cheops.Agent.Cli.Backups;
 using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Cli.Named;
 using Cheops.Agent.Cli.Replication;
@@ -70,6 +71,8 @@ internal static class CommandTable
             AgentCommands.Agent,
             AgentCommands.Check,
             AgentCommands.Health,
+            BackupCommand.Command,
+            RestoreCommand.Command,
             RedirectCommands.Install,
             RedirectCommands.Remove,
             RedirectCommands.Show),

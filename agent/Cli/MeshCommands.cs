@@ -53,6 +53,7 @@ internal static class MeshCommands
         if (reply.Status != 200) return MembershipCommands.Failed(invocation, reply);
         var missing = string.Join(", ", reply.Read<RenewResponse>().Missing);
         await invocation.Out.WriteLineAsync(isKey ? "this site has new keys, and whoever has the former ones is removed" : "the certificates were renewed");
+        if (isKey) await invocation.Out.WriteLineAsync("earlier backups have the former keys; take a new one: cheops backup FILE");
         if (missing.Length > 0) await invocation.Out.WriteLineAsync($"not reached: {missing}; {(isKey ? "they learn of it from the others" : "what they gave stays good until they are asked again")}");
         return ExitCode.Ok;
     }

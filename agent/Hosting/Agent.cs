@@ -173,8 +173,9 @@ public sealed partial class Agent : IAgent, IAgentStatus
         var ping = new PingApi(this, new LinkMeter(_mesh.Node, _deadlines, _context.Time), _membership.DialingOf);
         var incidents = new IncidentsApi(_settings.Site, _replication.Incidents);
         var tries = new TriesApi(_settings.Site, Tries, _context.Time);
+        var values = new OnlyValuesApi(_settings.Site, _context.Data, () => _replication.Opened?.Index.Differences);
         var api = new AgentApi(
-            this, _context.Time, AgentHealth.SilentAfter, status, incidents, tries, _replication, members, ping, commands);
+            this, _context.Time, AgentHealth.SilentAfter, status, incidents, tries, _replication, members, ping, commands, values);
         return new DashboardHandler(_settings.Site, new ApiHandler(api, new ChangeGuard(_settings.Site, _settings.ApiGroup)));
     }
 

@@ -20,6 +20,7 @@ using Cheops.Agent.Support;
 using Cheops.Agent.Tracing;
 using Cheops.Agent.Transport;
 using Cheops.Agent.Workflows;
+using Cheops.Store;
 using Cheops.Store.Log;
 using Microsoft.Extensions.Logging;
 
@@ -123,6 +124,7 @@ internal sealed class AgentReplication(
                 machines => _stores.OpenHost(transport, machines, context.Time, isCopy),
                 () => Members.Gone),
             NoteReported = unreported is { IsSet: true } ? unreported.Clear : null,
+            Restored = new(OnlyValues.ReadFile(context.Data.Path), KeepRestored),
             TakeOverAfter = context.Settings.TakeOverAfter,
             DriftOf = name => context.Settings.Services.FirstOrDefault(service => service.Name == name)?.Drift ?? DriftMode.Report,
             GoneSites = () => Members.Gone,
@@ -139,6 +141,12 @@ internal sealed class AgentReplication(
         mesh.HoldsReplicants = () => opened.Index.Any;
         mesh.Partners = () => opened.Administration.Members;
         _api = opened.Api;
+    }
+
+    private void KeepRestored(ReadOnlyMemory<byte> content)
+    {
+        if (content.IsEmpty) context.Data.Delete(OnlyValues.FileName);
+        else LinuxFile.Replace(context.Data.PathOf(OnlyValues.FileName), content.Span);
     }
 
     private void TellDamage(string what)

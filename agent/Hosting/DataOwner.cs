@@ -6,7 +6,11 @@ namespace Cheops.Agent.Hosting;
 /// <summary>Whose data a directory holds: with another site's, an agent would speak for that site, and both would be wrong.</summary>
 internal static class DataOwner
 {
-    private const string Name = "site";
+    /// <summary>The file in the data directory that has the site's name.</summary>
+    public const string Name = "site";
+
+    /// <summary>The file that <c>cheops restore</c> has in the data directory until it is done.</summary>
+    public const string Restoring = "restoring";
 
     /// <summary>Takes the data for a site, whose they are from now on.</summary>
     /// <exception cref="IOException">They are another site's, or it cannot be written down.</exception>
@@ -23,6 +27,7 @@ internal static class DataOwner
     {
         try
         {
+            if (File.Exists(Path.Combine(path, Restoring))) return $"a restore into {path} was interrupted; run 'cheops restore' again";
             var file = Path.Combine(path, Name);
             var owner = File.Exists(file) ? File.ReadAllText(file, Encoding.ASCII).Trim() : "";
             return owner.Length == 0 || owner == site ? null

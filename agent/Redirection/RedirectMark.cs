@@ -11,13 +11,16 @@ namespace Cheops.Agent.Redirection;
 /// <param name="site">The site. It is in the name, since <c>redirect remove</c> may have to guess the directory.</param>
 internal sealed class RedirectMark(string directory, string site)
 {
+    private const string Prefix = "redirected.";
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
 
     private readonly string _path = Path.Combine(directory, FileNameOf(site));
 
     public bool IsSet => File.Exists(_path);
 
-    public static string FileNameOf(string site) => $"redirected.{site}";
+    public static string FileNameOf(string site) => Prefix + site;
+
+    public static bool IsFileName(string name) => name.StartsWith(Prefix, StringComparison.Ordinal);
 
     /// <summary>Sets it durably.</summary>
     /// <param name="agent">The agent's user, for a data directory that has to be made; null when it is not known.</param>

@@ -80,8 +80,9 @@ internal sealed class SiteReplication : IAsyncDisposable
             parts.SiteUsers);
         var requests = new RequestBuilder(context, parts.Blobs, instance.Ids, new OwnerTranslator(parts.Site, Index));
         var sender = new DirectSender(context, instance.Client, requests, parts.Journal);
-        var differences = new DifferenceParts(context, groups, Index, instance, requests, sender);
+        var differences = new DifferenceParts(context, groups, Index, instance, requests, sender) { Restored = parts.Restored };
         var keeper = new OwnFieldKeeper(differences);
+        var restoreCalls = new RestoreCalls(differences, keeper);
         var variants = new ReplicaVariants(
             new ShareVariant(context, groups, Index.Skipped), new PatchFitter(differences), keeper, new CopiedWriters(differences));
         var differenceCalls = new DifferenceCalls(differences, keeper);
@@ -134,6 +135,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         var outcomes = new RepairOutcomes(context, Index, reconciler);
         var looks = new ReplicaLooks(context, groups, Index, viewer, activity, probe);
         Checking = new SiteChecking(context, groups, Index, instance, looks, checks, changes, outcomes, creates, parts.DriftOf);
+        Checking.Mender.HasOwnValues = restoreCalls.HasOwnValuesAsync;
 
         // Operators and reads.
         var divider = new ShareDivider(context, groups, instance.Operations);
@@ -152,7 +154,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         Services =
         [
             parts.Blobs, _locator, preflight, probe, waits, loans, driver.Calls, differenceCalls, .. Protocol.Services, .. Merging.Services,
-            new SiteReporter(context, groups, versions), context.RefusedUsers, .. Checking.Services,
+            new SiteReporter(context, groups, versions), context.RefusedUsers, .. Checking.Services, restoreCalls,
         ];
 
         // Status and commands.
@@ -234,6 +236,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             AtRisk.Tick,
             driver.Tick,
             differenceCalls.Tick,
+            new RestoreSweep(differences, keeper, restoreCalls).Tick,
             new ReplicaVerifier(context, groups, Index, instance, probe, divider.RestoreAsync).Tick,
             Checking.Tick,
             new ShareRebalancer(context, groups, Index, silent, divider, parts.TakeOverAfter).Tick,
@@ -284,8 +287,15 @@ internal sealed class SiteReplication : IAsyncDisposable
     {
         var replication = new SiteReplication(parts);
         replication.Index.Store.AddCommonPaths();
+        var isImported = parts.Restored.Import(replication.Index.Differences, parts.Site);
         await replication.Merging.StartAsync();
         await replication.Protocol.StartAsync();
+        if (isImported)
+        {
+            await replication.Protocol.CheckpointAsync();
+            parts.Restored.Keep();
+        }
+
         replication._running = replication._housekeeping.RunAsync();
         return replication;
     }

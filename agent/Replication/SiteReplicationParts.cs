@@ -5,6 +5,7 @@ using Cheops.Agent.Mesh;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Admin;
 using Cheops.Agent.Replication.Bodies;
+using Cheops.Agent.Replication.Differences;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Instance.Sending;
@@ -77,6 +78,9 @@ internal sealed class SiteReplicationParts
 
     /// <summary>At an agent without data, records that other sites have reported what it lacks; null at any other.</summary>
     public Action? NoteReported { get; init; }
+
+    /// <summary>The own fields that have come from a backup.</summary>
+    public RestoredFields Restored { get; init; } = RestoredFields.None();
 
     /// <summary>Makes the protocol that orders the operations.</summary>
     public required Func<ProtocolParts, IOrderedProtocol> Protocol { get; init; }

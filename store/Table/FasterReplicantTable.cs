@@ -75,6 +75,26 @@ public sealed class FasterReplicantTable : IReplicantTable
         }
     }
 
+    /// <summary>Opens the table in a directory only to read it. Its files stay as they are, also when they are damaged.</summary>
+    /// <returns>Null when no table was ever made there.</returns>
+    /// <exception cref="IOException">The table is in use, or the disk failed.</exception>
+    public static FasterReplicantTable? OpenToRead(string directory)
+    {
+        if (!Directory.Exists(directory) || Directory.GetFiles(directory).Length == 0) return null;
+        if (!File.Exists(Path.Combine(directory, "table.commits")) || !File.Exists(Path.Combine(directory, "checkpoint.commits")))
+            throw new TableException(TableError.Damaged, $"the replicant table in {directory} lacks files; start the agent once");
+        var log = new UnchangedSegmentFiles(new DiskSegmentFiles(directory, (int)new ReplicantTableOptions().SegmentSize, "table"));
+        try
+        {
+            return Open(log, new UnchangedSegmentFiles(new DiskSegmentFiles(directory, CheckpointSegmentSize, "checkpoint")));
+        }
+        catch
+        {
+            log.Dispose();
+            throw;
+        }
+    }
+
     /// <summary>Bytes of a segment of the files of checkpoints.</summary>
     public static int CheckpointSegmentSize => TableCheckpoints.SegmentSize;
 

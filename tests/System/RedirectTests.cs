@@ -47,7 +47,7 @@ public sealed class RedirectTests : IAsyncLifetime
             http.server.ThreadingHTTPServer(('10.77.0.1', 8080), Handler).serve_forever()
             """);
         _service = Daemon.Start(["python3", Path.Combine(_directory, "service.py")], new Dictionary<string, string>(), _network.Of(1));
-        _agent = Daemon.Start(["setpriv", "--reuid", AgentUser, "--clear-groups", Places.Cheops, "agent"], _environment, _network.Of(1));
+        _agent = StartAgent();
         await Wait.UntilAsync("the agent serves", async () => (await AskAsync(1, "10.77.0.1:18080")) == "via 1.1 Site-1 (shop)", more: () => _agent.Log + _service.Log);
         Assert.Equal("via nobody", await AskAsync(1));
         Assert.Equal("via nobody", await AskAsync(2));
@@ -60,6 +60,9 @@ public sealed class RedirectTests : IAsyncLifetime
         await _network.DisposeAsync();
         Directory.Delete(_directory, recursive: true);
     }
+
+    private Daemon StartAgent() =>
+        Daemon.Start(["setpriv", "--reuid", AgentUser, "--clear-groups", Places.Cheops, "agent"], _environment, _network.Of(1));
 
     private async Task<string> AskAsync(int host, string address = "10.77.0.1:8080") =>
         (await _network.RunAsync(host, "curl", "-s", "--max-time", "10", $"http://{address}/")).Output;
@@ -91,6 +94,40 @@ public sealed class RedirectTests : IAsyncLifetime
         Assert.Equal("", await RulesAsync());
         Assert.Equal("via nobody", await AskAsync(1));
         (await CheopsAsync("redirect", "remove")).Succeeded();
+    }
+
+    [Fact]
+    public async Task The_agent_alerts_while_rules_that_are_wanted_are_gone()
+    {
+        (await CheopsAsync("redirect", "install", "--except-user", AgentUser)).Succeeded();
+        (await CheopsAsync("status")).Succeeded();
+        (await _network.RunAsync(1, "nft", "flush", "ruleset")).Succeeded();
+        await IsLostAsync();
+        await Wait.UntilAsync("the log has it", () => _agent.Log.Contains("event=CheopsRedirectionLost", StringComparison.Ordinal));
+
+        // Another site's table does not pass for this one's, and a restart forgets nothing.
+        _environment["CHEOPS_SITE"] = "Site-2";
+        (await CheopsAsync("redirect", "install", "--except-user", AgentUser)).Succeeded();
+        _environment["CHEOPS_SITE"] = "Site-1";
+        _agent.Signal(Daemon.SigKill);
+        await _agent.WaitAsync();
+        await _agent.DisposeAsync();
+        _agent = StartAgent();
+        await Wait.UntilAsync("the agent serves", async () => (await CheopsAsync("health")).ExitCode == 0, more: () => _agent.Log);
+        await IsLostAsync();
+
+        (await CheopsAsync("redirect", "install", "--except-user", AgentUser)).Succeeded();
+        (await CheopsAsync("status")).Succeeded();
+        (await CheopsAsync("redirect", "remove")).Succeeded();
+        (await CheopsAsync("status")).Succeeded();
+
+        async Task IsLostAsync()
+        {
+            var status = await CheopsAsync("status");
+            Assert.Equal(1, status.ExitCode);
+            Assert.Contains("the rules of 'cheops redirect install' are gone", status.Output, StringComparison.Ordinal);
+            Assert.Contains("cheops replicants check", status.Output, StringComparison.Ordinal);
+        }
     }
 
     [Fact]

@@ -51,6 +51,7 @@ namespace Cheops.Agent.Api.Contracts;
 [JsonSerializable(typeof(SitesResponse))]
 [JsonSerializable(typeof(StatusResponse))]
 [JsonSerializable(typeof(TryResponse))]
+[JsonSerializable(typeof(OnlyValuesResponse))]
 [JsonSerializable(typeof(UnknownSiteResponse))]
 [JsonSerializable(typeof(VersionOutput))]
 [JsonSerializable(typeof(WithdrawResponse))]

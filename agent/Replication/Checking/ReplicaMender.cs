@@ -57,6 +57,9 @@ internal sealed class ReplicaMender(
     /// <summary>Most fields that a repair names. One of more has all fields repaired.</summary>
     private const int NamedFieldsMax = 128;
 
+    /// <summary>Asks a site whether its new copy has got its own values again. It has them unless it has lost its data too.</summary>
+    public Func<ReplicantRecord, string, Task<bool>> HasOwnValues { get; set; } = static (_, _) => Task.FromResult(false);
+
     public async Task<MendResult> MendAsync(ReplicantKey key, string site, MendMode mode, CancellationToken cancellation)
     {
         var judgement = await judge.JudgeAsync(key);
@@ -141,6 +144,7 @@ internal sealed class ReplicaMender(
 
     private async Task<MendResult> ConcludeAsync(ReplicantRecord record, string site, Finding found, string[] own)
     {
+        if (own.Length > 0 && !found.Missing.IsEmpty && await HasOwnValues(record, site)) own = [];
         var after = await judge.JudgeSettledAsync(record.Key);
         if (after is { IsPostponed: false, Finding: { } left } && left.Sites.Contains(site))
             return new(

@@ -32,7 +32,8 @@ internal sealed class SiteChecking
         _suspicions = new(context, index.Notes, Judge);
         Sweep = new(context, groups, index, looks, Judge, _suspicions, recent, modeOf) { HadReplicants = index.Any };
         Reports = new(context, groups, index.Notes);
-        Mends = new(context, groups, index, new(context, groups, index, Judge, outcomes, checks));
+        Mender = new(context, groups, index, Judge, outcomes, checks);
+        Mends = new(context, groups, index, Mender);
         SelfRepair = new(context, index.Notes, Mends, modeOf);
         Passing = new(context, index, instance, looks, _suspicions, creates);
 
@@ -50,6 +51,8 @@ internal sealed class SiteChecking
     public ReplicaSweep Sweep { get; }
 
     public HealthReports Reports { get; }
+
+    public ReplicaMender Mender { get; }
 
     public MendCalls Mends { get; }
 

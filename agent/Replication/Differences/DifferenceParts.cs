@@ -30,6 +30,8 @@ internal sealed class DifferenceParts(
 
     public DifferenceTable Table => index.Differences;
 
+    public required RestoredFields Restored { get; init; }
+
     public LocalInstance Instance => instance;
 
     public DirectSender Sender => sender;
@@ -73,10 +75,7 @@ internal sealed class DifferenceParts(
             return Task.CompletedTask;
         }
 
-        var names = new string[Math.Min(fields.Count, Bounds.DifferenceNamesMax)];
-        for (var at = 0; at < names.Length; at++)
-            names[at] = FieldPointer.Display(fields[at].Path) is var name && name.Length > 200 ? name[..200] + "..." : name;
-        if (names.Length < fields.Count) names[^1] = "more";
+        var names = NamesOf(fields);
         Table.Edit(record, entry =>
         {
             (entry.Fields, entry.Before, entry.IsOverwritten) = (fields, before, isOverwritten);
@@ -84,6 +83,16 @@ internal sealed class DifferenceParts(
             else entry.IsEndUntold |= entry.Names.Remove(context.Site);
         });
         return groups.CheckpointAsync();
+    }
+
+    /// <summary>The names of some fields, as other sites are told them.</summary>
+    public static string[] NamesOf(List<OwnField> fields)
+    {
+        var names = new string[Math.Min(fields.Count, Bounds.DifferenceNamesMax)];
+        for (var at = 0; at < names.Length; at++)
+            names[at] = FieldPointer.Display(fields[at].Path) is var name && name.Length > 200 ? name[..200] + "..." : name;
+        if (names.Length < fields.Count) names[^1] = "more";
+        return names;
     }
 
     /// <summary>Writes the own or the common values of some fields into the replica, as a request's user.</summary>

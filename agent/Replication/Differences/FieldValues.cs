@@ -54,6 +54,21 @@ internal static class FieldValues
         }
     }
 
+    /// <summary>Some fields with the own values that a replica has now.</summary>
+    public static List<OwnField> Present(List<OwnField> fields, JsonObject replica) => fields.ConvertAll(field => Present(field, replica));
+
+    /// <summary>The same for the fields of a backup. One that shows a common value, the backup's or a later one, keeps its own.</summary>
+    public static List<OwnField> AfterRestore(List<OwnField> fields, JsonObject replica, List<OwnField> saved) =>
+    [
+        .. fields.Zip(saved, (field, before) =>
+            At(replica, field.Path) is var now && (Field.AreSame(now, field.Common) || Field.AreSame(now, before.Common))
+                ? field
+                : Present(field, replica)),
+    ];
+
+    private static OwnField Present(OwnField field, JsonObject replica) =>
+        In(replica, field.Path) is { Own: not null } now ? now.With(now.Own, field.Common) : field.With(null, field.Common);
+
     /// <summary>The outermost paths at which two states of a replica differ, but for its bookkeeping.</summary>
     public static List<string> Changed(DocumentShape shape, Document before, Document after, Predicate<Field>? counts = null)
     {

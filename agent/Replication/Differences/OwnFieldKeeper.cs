@@ -81,7 +81,7 @@ internal sealed class OwnFieldKeeper(DifferenceParts parts) : IOwnFields, IRepli
         var form = new RequestForm(_context.ProfileOf(record.Key), shape, change, change.Body);
         if (entry is not { Before: "", IsOverwritten: false } || ChangeBody.Of(form) is not { } body) return null;
         if (JsonTree.TryParse(replica.Span) is not JsonObject actual) return null;
-        var fields = Present(entry.Fields, actual);
+        var fields = FieldValues.Present(entry.Fields, actual);
         return body.After(FieldValues.With(actual, fields, own: false)) is { } after
             && fields.TrueForAll(field => Field.AreSame(FieldValues.At(after, field.Path), field.Common))
                 ? body.Sparing(fields, actual)
@@ -136,10 +136,16 @@ internal sealed class OwnFieldKeeper(DifferenceParts parts) : IOwnFields, IRepli
             if (unread is not null) attempt.Context.ReportWaiting(unread);
         }
 
-        // A new replica has the common values.
+        // A new replica has the common values. One that replaces a lost replica of the same replicant is to get the own ones again.
         var isNew = result.Outcome is { Kind: OutcomeKind.Done, Result.Status: 201 } && changed?.Key != job.View.Key;
-        if (isNew && RecordWithOwn(job.View.Key) is { } former) await parts.SaveAsync(former, []).IgnoringErrors();
+        if (isNew && RecordWithOwn(job.View.Key) is { } former) await NoteNewReplicaAsync(former, job.View).IgnoringErrors();
         return result;
+    }
+
+    private async Task NoteNewReplicaAsync(ReplicantRecord former, OperationView create)
+    {
+        var kept = create.Makes == former.CreatedBy && !former.IsTerminating ? parts.FieldsOf(former, null) : [];
+        await parts.SaveAsync(former, kept, isOverwritten: kept.Count > 0);
     }
 
     // Returns why nothing was sent; null when it was.
@@ -177,7 +183,7 @@ internal sealed class OwnFieldKeeper(DifferenceParts parts) : IOwnFields, IRepli
     {
         var (change, record, replica) = (job.Operation, job.Replicant!, read?.Json);
         var fields = parts.FieldsOf(record, read);
-        if (replica is not null && !job.MayBeExecuted && entry is not { IsOverwritten: true }) fields = Present(fields, replica);
+        if (replica is not null && !job.MayBeExecuted && entry is not { IsOverwritten: true }) fields = Present(entry, fields, replica);
         if (entry is not null && (replica is not null || entry.Before.Length == 0))
             await parts.SaveAsync(record, fields, isOverwritten: entry.IsOverwritten);
 
@@ -265,10 +271,10 @@ internal sealed class OwnFieldKeeper(DifferenceParts parts) : IOwnFields, IRepli
         return common is null ? fields : fields.ConvertAll(field => field.With(field.Own, FieldValues.At(common, field.Path)));
     }
 
-    private static List<OwnField> Present(List<OwnField> fields, JsonObject replica) =>
-        fields.ConvertAll(field => FieldValues.In(replica, field.Path) is { Own: not null } now
-            ? now.With(now.Own, field.Common)
-            : field.With(null, field.Common));
+    private List<OwnField> Present(DifferenceEntry? entry, List<OwnField> fields, JsonObject replica) =>
+        entry is not null && parts.Restored.Awaits(entry)
+            ? FieldValues.AfterRestore(fields, replica, fields)
+            : FieldValues.Present(fields, replica);
 
     private ReplicantRecord? RecordWithOwn(ReplicantKey key) =>
         parts.Table.Count > 0 && parts.Index.Find(key) is var record && parts.Table.Find(record) is { HasOwn: true } ? record : null;

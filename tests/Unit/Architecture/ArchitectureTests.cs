@@ -59,7 +59,8 @@ public sealed class ArchitectureTests
         // The applications' own code, the composition, the command line, and Program.cs.
         "Applications/Rest", "Applications/Kubernetes", "Applications/OpenStack",
         "Applications/Registry", "Applications/S3", "Applications/Gitea", "Applications/Alertmanager", "Applications/Vault",
-        "Hosting/Lifecycle", "Hosting", "Cli/Core", "Cli/LongRunning", "Cli/Named", "Cli/Running", "Cli/Replication", "Cli", Top,
+        "Hosting/Lifecycle", "Hosting", "Cli/Core", "Cli/LongRunning", "Cli/Named", "Cli/Running", "Cli/Replication", "Cli/Backups",
+        "Cli", Top,
     ];
 
     private static readonly string[] ApplicationWords =

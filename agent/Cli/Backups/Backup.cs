@@ -1,0 +1,110 @@
+using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
+using Cheops.Agent.Hosting;
+using Cheops.Agent.Membership;
+using Cheops.Agent.Redirection;
+using Cheops.Proto.Operations;
+using Cheops.Proto.Scopes;
+
+namespace Cheops.Agent.Cli.Backups;
+
+/// <summary>What a site cannot get back from the others, and its file: a line with the version, the content, a SHA-256 of both.</summary>
+internal sealed record Backup
+{
+    /// <summary>Bytes of the largest file.</summary>
+    public const int SizeMax = 1024 * 1024 * 1024;
+
+    /// <summary>The file of the data directory with the site's key for credentials.</summary>
+    public const string SealingKey = "sealing.key";
+
+    private const int Version = 1;
+    private const int TextSizeMax = 64 * 1024, CountMax = 1024 * 1024;
+
+    public required string Site { get; init; }
+
+    public required DateTimeOffset TakenAt { get; init; }
+
+    /// <summary>The text of a settings file.</summary>
+    public required string Settings { get; init; }
+
+    /// <summary>The files that the settings name, by their paths as the settings have them.</summary>
+    public Dictionary<string, ReadOnlyMemory<byte>> NamedFiles { get; init; } = [];
+
+    /// <summary>Those of <see cref="DataFilesOf"/> that the site has.</summary>
+    public Dictionary<string, ReadOnlyMemory<byte>> DataFiles { get; init; } = [];
+
+    /// <inheritdoc cref="OnlyValues.Entries"/>
+    public List<ReadOnlyMemory<byte>> OwnFields { get; init; } = [];
+
+    /// <summary>What it lacks, for a person. Both commands print that.</summary>
+    public string[] Notes { get; init; } = [];
+
+    /// <summary>What every backup begins with.</summary>
+    public static ReadOnlySpan<byte> Magic => "cheops backup "u8;
+
+    /// <summary>The files of the data directory that no other site refills. A restore writes no others.</summary>
+    public static string[] DataFilesOf(string site) =>
+        [DataOwner.Name, KeptMembership.FileName, ProvenNames.FileName, SealingKey, "loans", "lent", RedirectMark.FileNameOf(site)];
+
+    public byte[] Write()
+    {
+        var writer = new EntryWriter().Append(Magic).Append(Encoding.ASCII.GetBytes($"{Version}\n"))
+            .Text(Site).Number(TakenAt.ToUnixTimeSeconds()).Text(Settings).Texts(Notes);
+        foreach (var files in (Dictionary<string, ReadOnlyMemory<byte>>[])[NamedFiles, DataFiles])
+        {
+            writer.Small(files.Count);
+            foreach (var (name, content) in files) writer.Text(name).Bytes(content.Span);
+        }
+
+        writer.Small(OwnFields.Count);
+        foreach (var entry in OwnFields) writer.Bytes(entry.Span);
+        return [.. writer.Written.Span, .. SHA256.HashData(writer.Written.Span)];
+    }
+
+    /// <exception cref="InvalidDataException">The bytes are no whole backup of this version; the message continues the file's name.</exception>
+    public static Backup Read(ReadOnlyMemory<byte> file)
+    {
+        var reader = new EntryReader(ContentOf(file));
+        var (site, seconds) = (reader.Text(TextSizeMax), reader.Number());
+        reader.Require(ScopeParser.IsName(site) && seconds >= 0 && seconds <= DateTimeOffset.MaxValue.ToUnixTimeSeconds());
+        var backup = new Backup
+        {
+            Site = site,
+            TakenAt = DateTimeOffset.FromUnixTimeSeconds(reader.Failed ? 0 : seconds),
+            Settings = reader.Text(SizeMax),
+            Notes = reader.Texts(CountMax, TextSizeMax),
+            NamedFiles = ReadFiles(ref reader),
+            DataFiles = ReadFiles(ref reader),
+        };
+        for (var left = reader.Count(CountMax); left > 0; left--) backup.OwnFields.Add(reader.Bytes(SizeMax));
+        if (!reader.IsWhole) throw new InvalidDataException("is malformed; use another backup");
+        return backup.DataFiles.Keys.Except(DataFilesOf(site)).FirstOrDefault() is { } stranger
+            ? throw new InvalidDataException($"has the file '{stranger}', which no backup has; 'cheops backup' has not made it")
+            : backup;
+    }
+
+    private static ReadOnlyMemory<byte> ContentOf(ReadOnlyMemory<byte> file)
+    {
+        if (!file.Span.StartsWith(Magic)) throw new InvalidDataException("is no file of 'cheops backup'");
+        var (start, end) = (file.Span.IndexOf((byte)'\n') + 1, file.Length - SHA256.HashSizeInBytes);
+        var version = 0;
+        if (start > 0) _ = int.TryParse(file.Span[Magic.Length..(start - 1)], NumberStyles.None, CultureInfo.InvariantCulture, out version);
+        if (version > Version) throw new InvalidDataException($"is of a newer Cheops (format {version}); install that version first");
+        if (version < 1 || end < start || !file.Span.EndsWith(SHA256.HashData(file.Span[..end])))
+            throw new InvalidDataException("is damaged or cut: its checksum is wrong. Copy it again, or use another backup");
+        return file[start..end];
+    }
+
+    private static Dictionary<string, ReadOnlyMemory<byte>> ReadFiles(ref EntryReader reader)
+    {
+        var files = new Dictionary<string, ReadOnlyMemory<byte>>();
+        for (var left = reader.Count(CountMax); left > 0; left--)
+        {
+            var isNew = files.TryAdd(reader.Text(TextSizeMax), reader.Bytes(SizeMax));
+            reader.Require(isNew);
+        }
+
+        return files;
+    }
+}

@@ -1,0 +1,168 @@
+using System.Text;
+using Cheops.Agent.Api.Contracts;
+using Cheops.Agent.Cli.Core;
+using Cheops.Agent.Health;
+using Cheops.Agent.Hosting;
+using Cheops.Agent.Membership;
+using Cheops.Agent.Settings;
+using Cheops.Agent.Support;
+using Cheops.Proto;
+
+namespace Cheops.Agent.Cli.Backups;
+
+/// <summary><c>cheops backup</c>.</summary>
+internal static class BackupCommand
+{
+    /// <summary>Bytes of the largest file that the settings may name.</summary>
+    private const int NamedFileSizeMax = 16 * 1024 * 1024;
+
+    public static readonly Command Command = new()
+    {
+        Name = "backup",
+        Summary = "write this site's settings, identity and values of 'only' into one file",
+        Details = """
+            The file has what no other site can give back: the settings and the files that they name, the site's keys,
+            and the fields that were changed with only(SITE). It is a secret, and has mode 600. It has neither the
+            application's data nor changes of &~ that have reached no other site. The agent may run, or be stopped.
+            Take a new one after a change of the settings, after 'cheops mesh renew --new-key', and at least monthly.
+            """,
+        Positionals = [new("FILE", "the file to write; an earlier backup is replaced") { IsFile = true }],
+        Options = [CommonOptions.EnvFile],
+        Examples = ["cheops backup /root/site1.backup", "cheops backup site2.backup --env-file site2.env"],
+        Run = RunAsync,
+    };
+
+    private static async Task<int> RunAsync(Invocation invocation)
+    {
+        var path = invocation.Positionals[0];
+        if (WhyNotWritten(path) is { } obstacle) return invocation.Fail(ExitCode.Mistake, obstacle);
+        if (SettingsLoader.Variables(invocation, out var mistake) is not { } variables) return invocation.Fail(ExitCode.Mistake, mistake);
+        if (!SettingsReader.TryRead(variables, out var settings, out var mistakes))
+            return invocation.Fail(ExitCode.Mistake, string.Join("; ", mistakes));
+
+        var backup = await TakeAsync(invocation, settings, SavedSettings.Among(variables));
+        var content = backup.Write();
+        if (content.Length > Backup.SizeMax) return invocation.Fail(ExitCode.Failed, $"a backup has at most {Backup.SizeMax >> 20} MiB");
+        PrivateFile.Write(path, content);
+        foreach (var note in backup.Notes) await invocation.Error.WriteLineAsync($"warning: {note}");
+        if (File.GetUnixFileMode(path) != PrivateFile.OwnerOnly)
+            await invocation.Error.WriteLineAsync($"warning: the file system of {path} keeps no mode 600, so other users may read it");
+        await invocation.Out.WriteLineAsync($"{path} has {Describe(backup)}. It is a secret: keep it away from this machine");
+        return ExitCode.Ok;
+    }
+
+    /// <summary>What a backup has, for a person.</summary>
+    public static string Describe(Backup backup) =>
+        $"the settings of {backup.Site}, {AlertRules.Count(backup.NamedFiles.Count, "file", "files")} that they name, its identity, "
+        + $"and its own fields of {AlertRules.Count(backup.OwnFields.Count, "replicant", "replicants")}";
+
+    private static string? WhyNotWritten(string path)
+    {
+        if (path is "" or "-" || UnixOwner.IsSpecial(path)) return $"'{path}' is no regular file; name the file to write";
+        return File.Exists(path) && WrittenFile.Read(path, Backup.Magic.Length).Span is [_, ..] start && !start.StartsWith(Backup.Magic)
+            ? $"{path} exists, and is no backup; name another file"
+            : null;
+    }
+
+    private static async Task<Backup> TakeAsync(Invocation invocation, AgentSettings settings, Dictionary<string, string> variables)
+    {
+        var directory = settings.DataDirectory;
+        RequireData(directory, settings.Site);
+        using var @lock = DataLock.TryTake(directory);
+        var values = @lock is null ? await AskAgentAsync(invocation, settings) : await OnlyValues.ReadAsync(directory);
+        var notes = values.Unrecorded.ConvertAll(static one => $"the backup lacks a change of {one} with 'only' that was under way");
+        var files = ReadData(directory, settings.Site);
+        if (files.TryGetValue(Backup.SealingKey, out var key) && key.Span.StartsWith("outside"u8) && files.Remove(Backup.SealingKey))
+            notes.Add($"the backup lacks {Backup.SealingKey}, which is a systemd credential: keep that and its drop-in yourself");
+        return new()
+        {
+            Site = settings.Site,
+            TakenAt = invocation.Context.Time.GetUtcNow(),
+            Settings = TextOf(invocation, variables),
+            NamedFiles = SavedSettings.FilesOf(settings).Union(SavedSettings.OptionalFilesOf(settings).Where(File.Exists))
+                .ToDictionary(static file => file, ReadNamed),
+            DataFiles = files,
+            OwnFields = values.Entries,
+            Notes = [.. notes],
+        };
+    }
+
+    // A backup of an empty mount point would replace a good one.
+    private static void RequireData(string directory, string site)
+    {
+        try
+        {
+            _ = Directory.EnumerateFileSystemEntries(directory).Any();
+        }
+        catch (UnauthorizedAccessException e)
+        {
+            throw new IOException($"{directory} may not be read by this user: run the command as root", e);
+        }
+        catch (DirectoryNotFoundException)
+        {
+            // Said below.
+        }
+
+        if (DataOwner.MistakeOf(directory, site) is { } mistake) throw new IOException(mistake);
+        if (!DataDirectory.WasUsed(directory) && !File.Exists(Path.Combine(directory, DataOwner.Name)))
+            throw new IOException($"no agent has run with {directory}, so there is no identity to save: is it mounted, and is it CHEOPS_DATA?");
+    }
+
+    private static Dictionary<string, ReadOnlyMemory<byte>> ReadData(string directory, string site)
+    {
+        var files = Backup.DataFilesOf(site).Where(name => File.Exists(Path.Combine(directory, name)))
+            .ToDictionary(static name => name, name => (ReadOnlyMemory<byte>)File.ReadAllBytes(Path.Combine(directory, name)));
+        files[DataOwner.Name] = Encoding.ASCII.GetBytes(site + "\n");
+        if (files.TryGetValue(KeptMembership.FileName, out var members)
+            && KeptMembership.Read(Encoding.ASCII.GetString(members.Span), Path.Combine(directory, KeptMembership.FileName), site) is null)
+        {
+            files.Remove(KeptMembership.FileName);
+        }
+
+        return files;
+    }
+
+    // The file as it is, with its comments, unless the environment has changed something.
+    private static string TextOf(Invocation invocation, Dictionary<string, string> variables) =>
+        (invocation.Value(CommonOptions.EnvFile) ?? SettingsLoader.InstalledFile(invocation)) is { } file && File.Exists(file)
+        && WrittenFile.ReadText(file, Bounds.EnvironmentFileSizeMax) is { } text
+        && SavedSettings.In(text) is { } written && SavedSettings.Differing(written, variables) is []
+            ? text
+            : SavedSettings.TextOf(variables);
+
+    private static ReadOnlyMemory<byte> ReadNamed(string path)
+    {
+        try
+        {
+            return WrittenFile.Read(path, NamedFileSizeMax) is { Length: <= NamedFileSizeMax } content
+                ? content
+                : throw new IOException($"it is larger than {NamedFileSizeMax >> 20} MiB");
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new IOException($"no backup was written, since the settings name {path}, which cannot be read: {e.Message}", e);
+        }
+    }
+
+    // The agent has the table open, and no second process can read that.
+    private static async Task<OnlyValues> AskAgentAsync(Invocation invocation, AgentSettings settings)
+    {
+        var client = (settings.ApiListen is null ? null : ApiClient.From(invocation, out _)) ?? throw new IOException(
+            "the agent runs without an API, by which it would give the values of 'only': stop it, or set CHEOPS_API_LISTEN");
+        var values = new OnlyValues([], []);
+        for (var after = ""; after is not null;)
+        {
+            var reply = await client.PostAsync($"{OnlyValuesApi.Path}?after={Uri.EscapeDataString(after)}");
+            if (reply.Status == 404) throw new IOException("the agent that runs is older than this command: restart it, or stop it");
+            if (reply.Status != 200) throw new IOException($"the agent does not give the values of 'only': {reply.Reason()}");
+            var page = reply.Read<OnlyValuesResponse>();
+            if (page.Incarnation != File.ReadAllText(Path.Combine(settings.DataDirectory, "incarnation")).Trim())
+                throw new IOException($"the agent at {settings.ApiListen} is not the one of {settings.DataDirectory}: check the settings");
+            values.Entries.AddRange(page.Entries.Select(static entry => (ReadOnlyMemory<byte>)Convert.FromBase64String(entry)));
+            values.Unrecorded.AddRange(page.Unrecorded);
+            after = page.Next;
+        }
+
+        return values;
+    }
+}

@@ -1,0 +1,109 @@
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Support;
+using Cheops.Agent.Translation.Documents;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Differences;
+
+/// <summary>Brings the own fields of a backup up to date, as their replicants come back from the other sites.</summary>
+/// <remarks>
+/// A backup is older than both values. A replica that shows the common value has lost the own one, and gets it again. Any other value has
+/// come by a later change of this replica alone, and stays. The common value is another site's: an old one would travel to all sites in
+/// the next document that a client reads and writes back here.
+/// </remarks>
+internal sealed class RestoreSweep(DifferenceParts parts, OwnFieldKeeper keeper, RestoreCalls calls)
+{
+    private const int HourTicks = 3_600_000 / Bounds.HeartbeatMs;
+
+    private static readonly Backoff Pauses = new(Bounds.HeartbeatMs, 60_000);
+
+    private readonly ReplicationContext _context = parts.Context;
+    private readonly RestoredFields _restored = parts.Restored;
+    private Task _sweep = Task.CompletedTask;
+    private int _ticks;
+    private int _pauseMs;
+    private int _waitedMs;
+
+    /// <summary>Is called once a heartbeat.</summary>
+    public void Tick()
+    {
+        if (_restored.IsEmpty) return;
+        _ticks++;
+        if (!_sweep.IsCompleted || (_waitedMs += Bounds.HeartbeatMs) < _pauseMs) return;
+        var isHourOver = _ticks >= HourTicks;
+        if (isHourOver) _ticks = 0;
+        _sweep = SweepAsync(isHourOver);
+    }
+
+    private async Task SweepAsync(bool isHourOver)
+    {
+        await Scheduling.Yield();
+        var (hasEnded, hasAsked) = (false, false);
+        foreach (var (key, createdBy) in _restored.Awaited)
+        {
+            if (parts.Table.Find(RestoredFields.StandInFor(key, createdBy)) is { Fields.Count: > 0 })
+            {
+                if (parts.Index.Find(key) is not { } record || record.CreatedBy != createdBy || !IsAtRest(record)) continue;
+                hasAsked = true;
+                if (!await TryUpdateAsync(record)) continue;
+            }
+
+            _restored.End(key);
+            hasEnded = true;
+        }
+
+        // A round that asks nobody costs next to nothing.
+        (_waitedMs, _pauseMs) = (0, hasAsked && !hasEnded ? Pauses.After(_pauseMs) : 0);
+        if (hasEnded || isHourOver) Keep(isHourOver);
+    }
+
+    private void Keep(bool isHourOver)
+    {
+        if (isHourOver && _restored.PassHour() is > 0 and var left)
+        {
+            _context.Events.Publish(new HousekeepingFailed(
+                $"{left} replicants with own fields in the backup have not come back or cannot be read, and are not awaited any more"));
+        }
+
+        try
+        {
+            _restored.Keep();
+        }
+        catch (IOException e)
+        {
+            _context.Events.Publish(new HousekeepingFailed(e.Message));
+        }
+    }
+
+    private bool IsAtRest(ReplicantRecord record) =>
+        record.LocalIds.ContainsKey(_context.Site) && parts.Index.Handovers.Find(record.Key) is null
+        && parts.Groups.Find(record.Group) is { IsReady: true } group
+        && group.BacklogOf(record.Key) is { MovingTo.IsEmpty: true, HasLeft: false } backlog && backlog.OpenAt(_context.Site) == 0;
+
+    private async Task<bool> TryUpdateAsync(ReplicantRecord record)
+    {
+        try
+        {
+            // Asked outside the turn, since the other site takes its own, and may be asking this one.
+            if (parts.Table.Find(record) is not { Before: "" } entry) return false;
+            var updated = await calls.WithCommonAsync(record, entry.Fields);
+            using var turn = await parts.Turns.TakeAsync(record.Key, _context.Closing);
+            var user = parts.Documents.AsOperator(record);
+            if (parts.Table.Find(record) is not { Before: "" } now || now.Fields != entry.Fields) return false;
+            if ((await parts.Documents.ReadAsync(record, user)).Document?.Json is not { } replica) return false;
+
+            var fields = updated ?? entry.Fields;
+            if (!now.IsOverwritten) fields = FieldValues.AfterRestore(fields, replica, entry.Fields);
+            var isLacking = fields.Exists(field => !Field.AreSame(FieldValues.At(replica, field.Path), field.Own));
+            await parts.SaveAsync(record, fields, isOverwritten: isLacking);
+            if (isLacking) await keeper.SettleAsync(record, user, fields);
+            return updated is not null;
+        }
+        catch (Exception e) when (e is IOException or OperationCanceledException)
+        {
+            // The next round tries again.
+            return false;
+        }
+    }
+}

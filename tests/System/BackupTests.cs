@@ -1,0 +1,132 @@
+using Cheops.Tests.System.Harness;
+using Cheops.Tests.System.Merging;
+
+namespace Cheops.Tests.System;
+
+/// <summary>Site2 has prices of its own, loses its disk, and comes back from a backup.</summary>
+public sealed class BackupTests : ShopSites
+{
+    private const string Tea = "/v1/items/tea", Mate = "/v1/items/mate";
+
+    private string Backup => Path.Combine(Mesh[2].Directory, "site2.backup");
+
+    private string Data => Mesh[2].Environment()["CHEOPS_DATA"];
+
+    [Theory]
+    [InlineData("&", true)]
+    [InlineData("&~", false)]
+    public async Task Own_values_hold_after_a_restore_and_are_never_overwritten(string symbol, bool isRunning)
+    {
+        await DifferAsync(symbol);
+        if (!isRunning) await Mesh[2].KillAsync();
+        await BackUpAsync();
+        Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(Backup));
+        if (!isRunning) await Mesh[2].StartAsync();
+        await Mesh.LinkedAsync();
+
+        // The backup knows neither the common price of now, nor the latest own one of mate.
+        await PatchAsync(1, "tea", "{'price':2,'stock':11}");
+        await SendAsync(2, "PATCH", Mate, "{'price':8}", "only(Site2)");
+        await HasAsync(2, Tea, "price=7 stock=11");
+        Assert.Contains("an agent runs", (await Mesh[2].CheopsAsync("restore", Backup)).Error, StringComparison.Ordinal);
+        await Mesh[2].KillAsync();
+        await Mesh[1].SeesAsync("Site2", "down");
+        await PutAsync(1, "mate", "{'price':3,'stock':12}");
+        var seen = new HashSet<string>();
+        ShopOf(2).Executed = _ =>
+        {
+            lock (seen) seen.Add($"{ShopOf(2)[Tea].Split(' ')[0]} {ShopOf(2)[Mate].Split(' ')[0]}");
+            return Task.CompletedTask;
+        };
+
+        await RestoreAsync();
+        await HasAsync(2, Mate, "price=8 stock=12");
+        await Wait.UntilAsync("nothing is awaited", () => !File.Exists(Path.Combine(Data, "restored-fields")), more: Mesh.Logs);
+
+        // A document that is read and put back must carry the common price of now to the others.
+        await PutAsync(2, "tea", "{'price':7,'stock':13}");
+        await HasAsync(1, Tea, "price=2 stock=13");
+        await PutAsync(1, "tea", "{'price':4,'stock':14}");
+        await HasAsync(2, Tea, "price=7 stock=14");
+        Assert.Equal(["price=7 price=8"], seen);
+        await IsWellAsync();
+    }
+
+    [Theory]
+    [InlineData("&")]
+    [InlineData("&~")]
+    public async Task Own_values_come_back_when_the_application_is_refilled_too(string symbol)
+    {
+        await DifferAsync(symbol);
+        await BackUpAsync();
+        await Mesh[2].KillAsync();
+        await Mesh[1].SeesAsync("Site2", "down");
+        await PatchAsync(1, "tea", "{'price':2,'stock':11}");
+        foreach (var path in (string[])[Tea, Mate]) await Client.SendAsync(HttpMethod.Delete, new Uri(Mesh[2].Services[0].Instance), path);
+
+        await RestoreAsync();
+        await Mesh.LinkedAsync();
+        var repaired = await Mesh[1].CheopsAsync("replicants", "repair", "--site", "Site2", "--wait");
+        Assert.True(repaired.ExitCode == 0, $"{repaired.Output}{repaired.Error}\n{Mesh.Logs()}");
+        await HasAsync(2, Tea, "price=7 stock=11");
+        await HasAsync(2, Mate, "price=7 stock=10");
+        await PutAsync(1, "tea", "{'price':4,'stock':14}");
+        await HasAsync(2, Tea, "price=7 stock=14");
+        await IsWellAsync();
+    }
+
+    // Longer than the table keeps the differences of a replicant that it does not know.
+    [Fact]
+    [Trait("Tier", "full")]
+    public async Task Own_values_wait_for_sites_that_are_away_and_are_in_the_next_backup_meanwhile()
+    {
+        await DifferAsync("&");
+        await BackUpAsync();
+        foreach (var site in Mesh.Sites) await site.KillAsync();
+        await RestoreAsync();
+        await Mesh[2].KillAsync();
+        await Mesh[2].StartAsync();
+        await Task.Delay(TimeSpan.FromSeconds(13));
+        await BackUpAsync();
+
+        await Task.WhenAll(Mesh[1].StartAsync(), Mesh[3].StartAsync());
+        await Mesh.LinkedAsync();
+        await PutAsync(1, "tea", "{'price':4,'stock':14}");
+        await HasAsync(2, Tea, "price=7 stock=14");
+    }
+
+    private async Task DifferAsync(string symbol)
+    {
+        await StartAsync(3);
+        foreach (var path in (string[])[Tea, Mate])
+        {
+            await SendAsync(1, "PUT", path, "{'price':1,'stock':10}", $"Site1 {symbol} Site2 {symbol} Site3");
+            await HasAsync(2, path, "price=1 stock=10");
+            await SendAsync(2, "PATCH", path, "{'price':7}", "only(Site2)");
+        }
+    }
+
+    private async Task BackUpAsync() =>
+        Assert.Contains("of 2 replicants", (await Mesh[2].CheopsAsync("backup", Backup)).Succeeded().Output, StringComparison.Ordinal);
+
+    private async Task RestoreAsync()
+    {
+        Assert.Contains("is not empty", (await Mesh[2].CheopsAsync("restore", Backup)).Error, StringComparison.Ordinal);
+        Directory.Delete(Data, recursive: true);
+        (await Mesh[2].CheopsAsync("restore", Backup)).Succeeded();
+        await Mesh[2].StartAsync();
+    }
+
+    private Task HasAsync(int site, string path, string fields) => Wait.UntilAsync(
+        $"Site{site} has {fields}", () => ShopOf(site)[path] == fields, more: () => $"{ShopOf(site)[path]}\n{Mesh.Logs()}");
+
+    private async Task IsWellAsync()
+    {
+        Ran last = null!;
+        await Wait.UntilAsync(
+            "the replicas are as they should be",
+            async () => (last = await Mesh[1].CheopsAsync("replicants", "check")).ExitCode == 0
+                && (last = await Mesh[2].CheopsAsync("status")).ExitCode == 0,
+            more: () => $"{last.Output}{last.Error}\n{Mesh.Logs()}");
+    }
+}

@@ -1,0 +1,148 @@
+using Cheops.Tests.System.Harness;
+
+namespace Cheops.Tests.System;
+
+/// <summary>A site comes up with nobody there, in whatever order its address, its inviter and its backup come.</summary>
+public sealed class UnattendedTests() : HostsTest(2)
+{
+    private string DataOf(int host) => SettingsOf(host)["CHEOPS_DATA"];
+
+    [Fact]
+    public async Task Late_addresses_are_told_and_work_once_they_are_there()
+    {
+        (string, string)[] settings =
+        [
+            ("CHEOPS_SERVICES", "shop@127.0.0.1:8080+10.77.0.51:8080+[fd77::51]:8080=http://127.0.0.1:8081"),
+            ("CHEOPS_SCOPED_LISTENERS_SHOP", "10.77.0.51:8082=Site2"),
+            ("CHEOPS_MESH_LISTEN", "10.77.0.51:7422"),
+        ];
+        await AddressAsync("add", "10.77.0.51/24");
+        await Task.WhenAll(StartAsync(1, settings), StartAsync(2));
+        (await CheopsAsync(2, "join", await InviteAsync(1, "Site2"))).Succeeded();
+        await StopAsync(1);
+        await AddressAsync("del", "10.77.0.51/24");
+
+        await StartAsync(1, settings);
+        Assert.Equal("Site1", await WhoAsync(1, "here"));
+        var status = await CheopsAsync(1, "status", "-o", "wide");
+        Assert.Equal(1, status.ExitCode);
+        foreach (var setting in (string[])["SERVICES", "SCOPED_LISTENERS", "MESH_LISTEN"])
+            Assert.Contains($"10.77.0.51 of CHEOPS_{setting} is no address", status.Output, StringComparison.Ordinal);
+        Assert.Contains("fd77::51 of CHEOPS_SERVICES is no address", _agents[1]!.Log, StringComparison.Ordinal);
+
+        await AddressAsync("add", "10.77.0.51/24");
+        await AddressAsync("add", "fd77::51/64");
+        await StatusAsync(1, "All is well");
+        Assert.Equal("Site1", await CurlAsync("10.77.0.51:8080/who"));
+        Assert.Equal("Site1", await CurlAsync("[fd77::51]:8080/who"));
+        Assert.Equal("Site2", await CurlAsync("10.77.0.51:8082/who"));
+        Assert.DoesNotContain("nats-server ended", _agents[1]!.Log, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_status_names_a_late_address_of_the_api_itself()
+    {
+        var settings = SettingsOf(1, ("CHEOPS_API_LISTEN", "10.78.0.1:7070"));
+        _agents[1] = Daemon.Start([Places.Cheops, "agent"], settings, _network.Of(1));
+        await Wait.UntilAsync("the service is served", async () => await CurlAsync("127.0.0.1:8080/who") == "Site1");
+        string[] status = ["ip", "netns", "exec", _network.Of(1), Places.Cheops, "status"];
+        var before = await Commands.RunAsync(status, settings);
+        Assert.Contains("10.78.0.1 of CHEOPS_API_LISTEN is no address", before.Error, StringComparison.Ordinal);
+        await AddressAsync("add", "10.78.0.1/32");
+        (await Commands.RunAsync(status, settings)).Succeeded();
+    }
+
+    [Fact]
+    public async Task An_invitation_is_tried_again_until_the_inviting_agent_answers()
+    {
+        // With the data of before the invitation, Site1's server refuses it as one does that has not been told yet.
+        await StartAsync(1);
+        await InviteAsync(1, "Site3");
+        var members = Path.Combine(DataOf(1), "members");
+        var before = await File.ReadAllBytesAsync(members);
+        var line = await InviteAsync(1, "Site2");
+        await StopAsync(1);
+        var after = await File.ReadAllBytesAsync(members);
+        await File.WriteAllBytesAsync(members, before);
+        await StartAsync(1);
+
+        await StartAsync(2, ("CHEOPS_JOIN", line));
+        await StatusAsync(2, "does not know the invitation");
+        await StopAsync(1);
+        await File.WriteAllBytesAsync(members, after);
+        await StartAsync(1);
+        await StatusAsync(2, "All is well at Site2: 2 of 2");
+    }
+
+    [Fact]
+    public async Task A_reload_tells_what_needs_a_restart_and_takes_a_new_invitation()
+    {
+        var file = Path.Combine(_directory, "site2.env");
+        Write();
+        _agents[2] = Daemon.Start([Places.Cheops, "agent", "--env-file", file], new Dictionary<string, string>(), _network.Of(2));
+        await Task.WhenAll(StartAsync(1), StatusAsync(2, "All is well"));
+
+        Reload(("CHEOPS_DRIFT", "repair"), ("CHEOPS_HEARTBEAT", "30s"));
+        await StatusAsync(2, "a change of CHEOPS_HEARTBEAT, CHEOPS_DRIFT needs a restart");
+        var json = await CheopsAsync(2, "status", "-o", "json");
+        Assert.Equal(1, json.ExitCode);
+        Assert.Matches(@"""restartNeeded"": \[\s*""CHEOPS_HEARTBEAT"",\s*""CHEOPS_DRIFT""\s*\]", json.Output);
+
+        Reload(("CHEOPS_JOIN", await InviteAsync(1, "Site2")));
+        await StatusAsync(2, "All is well at Site2: 2 of 2");
+
+        void Write(params (string, string)[] more) => File.WriteAllLines(file, SettingsOf(2, more).Select(one => $"{one.Key}={one.Value}"));
+
+        void Reload(params (string, string)[] more)
+        {
+            Write(more);
+            _agents[2]!.Signal(Daemon.SigHup);
+        }
+    }
+
+    [Fact]
+    public async Task A_restored_site_links_by_its_keys_and_says_when_those_have_been_replaced()
+    {
+        var backup = Path.Combine(_directory, "site2.backup");
+        await Task.WhenAll(StartAsync(1), StartAsync(2));
+        (await CheopsAsync(2, "join", await InviteAsync(1, "Site2"))).Succeeded();
+        (await CheopsAsync(2, "backup", backup)).Succeeded();
+        await RestoreAsync();
+        await AllLinkedAsync(2);
+
+        var members = Path.Combine(DataOf(1), "members");
+        var known = await File.ReadAllTextAsync(members);
+        var renewed = (await CheopsAsync(2, "mesh", "renew", "--new-key")).Succeeded();
+        Assert.Contains("take a new one: cheops backup", renewed.Output, StringComparison.Ordinal);
+        await Wait.UntilAsync("Site1 has the new keys", async () => await File.ReadAllTextAsync(members) != known);
+        await AllLinkedAsync(2);
+        await RestoreAsync();
+        await StatusAsync(2, "removed");
+
+        (await CheopsAsync(1, "sites", "remove", "Site2", "--force")).Succeeded();
+        (await CheopsAsync(2, "join", await InviteAsync(1, "Site2"))).Succeeded();
+        await StatusAsync(2, "All is well at Site2: 2 of 2");
+
+        async Task RestoreAsync()
+        {
+            await StopAsync(2);
+            Directory.Delete(DataOf(2), recursive: true);
+            (await CheopsAsync(2, "restore", backup)).Succeeded();
+            await StartAsync(2);
+        }
+    }
+
+    private async Task AddressAsync(string verb, string address) =>
+        (await _network.RunAsync(1, "ip", "address", verb, address, "dev", "eth0")).Succeeded();
+
+    private async Task<string> CurlAsync(string url) => (await _network.RunAsync(1, "curl", "-gs", "-m", "20", $"http://{url}")).Output;
+
+    private Task StatusAsync(int host, string text)
+    {
+        var last = "";
+        return Wait.UntilAsync(
+            $"the status says: {text}",
+            async () => (last = (await CheopsAsync(host, "status")).Output).Contains(text, StringComparison.Ordinal),
+            more: () => $"{last}\n{_agents[1]?.Log}\n{_agents[2]?.Log}");
+    }
+}
