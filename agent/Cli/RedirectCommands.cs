@@ -123,7 +123,7 @@ internal static class RedirectCommands
         if (isProbed && !wasMarked)
         {
             invocation.Error.WriteLine(
-                $"warning: no file {RedirectMark.FileNameOf(site)} was found. If the agent alerts, repeat the command with its CHEOPS_DATA");
+                $"warning: no file {RedirectMark.FileNameOf(site)} was found. If the agent alerts, repeat this with its CHEOPS_DATA");
         }
     }
 

@@ -126,7 +126,10 @@ public sealed partial class Agent : IAgent, IAgentStatus
             Spans = _tracing is null ? null : new ServerSpans(_tracing.Tracer, _profiles),
         };
         _mesh.Node.StreamHandler = _listeners.ServeLinkAsync;
-        _membership = new AgentMembership(context, () => _settings, _mesh, _named, _deadlines, OpenReplicationAsync, _log, Warn);
+        _membership = new AgentMembership(context, () => _settings, _mesh, _named, _deadlines, OpenReplicationAsync, _log, Warn)
+        {
+            RaiseIncident = summary => _replication!.Incidents.Raise(summary, summary),
+        };
         _members = _membership.Members;
         _replication = new AgentReplication(
             context, _profiles, _mesh.Node, _services, _credentials, _deadlines, Warn, detail => Recovered(_log, detail))

@@ -54,6 +54,7 @@ internal sealed partial class AgentMembership : IDisposable
             Deadlines = deadlines,
             Time = context.Time,
             Warn = warn,
+            RaiseIncident = summary => RaiseIncident!(summary),
             Tell = line => MembersChanged(log, line),
         });
         mesh.NewcomerHandler = Members.AnswerNewcomerAsync;
@@ -64,6 +65,9 @@ internal sealed partial class AgentMembership : IDisposable
     }
 
     public Members Members { get; }
+
+    /// <inheritdoc cref="MembersParts.RaiseIncident"/>
+    public required Action<string> RaiseIncident { get; init; }
 
     /// <summary>Joins in the background with the line of the settings, in place of another one. Null ends the attempts.</summary>
     public async Task JoinWithAsync(JoinLine? line)

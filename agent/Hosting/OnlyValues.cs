@@ -28,7 +28,7 @@ internal sealed record OnlyValues(List<ReadOnlyMemory<byte>> Entries, List<strin
         var entries = SavedFields.ReadFile(ReadFile(directory)).Entries.Where(static entry => entry.HasOwn).ToDictionary(one => one.Key);
         await using var table = FasterReplicantTable.OpenToRead(Path.Combine(directory, "table"));
         if (table?.Damage is { } damage)
-            throw new IOException($"the replicant table is damaged, so the values of 'only' cannot be read; keep the last backup: {damage}");
+            throw new IOException($"the replicant table with the values of 'only' is damaged; keep the last backup: {damage}");
         foreach (var entry in table is null ? [] : new DifferenceTable(table).All) entries[entry.Key] = entry;
         return entries.Values;
     }

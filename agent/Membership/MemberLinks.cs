@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using Cheops.Agent.Membership.State;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Mesh.Relaying;
+using Cheops.Agent.Support;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Membership;
@@ -53,6 +54,7 @@ internal sealed class MemberLinks(MembersParts parts, KeptMembership kept) : IDi
             if (state.Removal is { } removal)
             {
                 parts.Warn($"this site was removed from the mesh by {removal.By} at {Invitation.Time(removal.At)}, and is alone now; to come back it needs a new invitation (cheops invite {parts.Site}, at one of the others)");
+                TellIfRestored(removal);
                 await ForgetAsync();
                 return;
             }
@@ -93,6 +95,17 @@ internal sealed class MemberLinks(MembersParts parts, KeptMembership kept) : IDi
         {
             Turn.Release();
         }
+    }
+
+    // Whoever has restored the site expects it to come back, and its status would say that all is well with no other site.
+    private void TellIfRestored(RemovedKey removal)
+    {
+        if (!File.Exists(parts.Data.PathOf(UnreportedMark.FileName))) return;
+        var invite = $"'cheops invite {parts.Site}' at another site, and join with that line";
+        parts.RaiseIncident(removal.By == parts.Site
+            ? $"the keys of this site are from before it got new ones or left, so it is removed and alone: run 'cheops sites remove "
+                + $"{parts.Site}' and {invite}"
+            : $"this site was removed by {removal.By} before it got its data back, and is alone: run {invite}");
     }
 
     // Taking an account away costs a restart, and with it all links for a moment. That is not done to a member that only has other neighbours now.

@@ -60,6 +60,9 @@ internal sealed class MembersParts
     /// <summary>Told what a person should know of.</summary>
     public required Action<string> Warn { get; init; }
 
+    /// <summary>Told what must stay in the status until a person has seen it.</summary>
+    public Action<string> RaiseIncident { get; init; } = static _ => { };
+
     /// <summary>Told what happens.</summary>
     public required Action<string> Tell { get; init; }
 }

@@ -28,6 +28,7 @@ public sealed class BackupTests : ShopSites
         await PatchAsync(1, "tea", "{'price':2,'stock':11}");
         await SendAsync(2, "PATCH", Mate, "{'price':8}", "only(Site2)");
         await HasAsync(2, Tea, "price=7 stock=11");
+        await SettledAsync();
         Assert.Contains("an agent runs", (await Mesh[2].CheopsAsync("restore", Backup)).Error, StringComparison.Ordinal);
         await Mesh[2].KillAsync();
         await Mesh[1].SeesAsync("Site2", "down");
@@ -55,17 +56,20 @@ public sealed class BackupTests : ShopSites
     [Theory]
     [InlineData("&")]
     [InlineData("&~")]
+    [Trait("Tier", "full")]
     public async Task Own_values_come_back_when_the_application_is_refilled_too(string symbol)
     {
         await DifferAsync(symbol);
         await BackUpAsync();
+        await PatchAsync(1, "tea", "{'price':2,'stock':11}");
+        await SettledAsync();
         await Mesh[2].KillAsync();
         await Mesh[1].SeesAsync("Site2", "down");
-        await PatchAsync(1, "tea", "{'price':2,'stock':11}");
-        foreach (var path in (string[])[Tea, Mate]) await Client.SendAsync(HttpMethod.Delete, new Uri(Mesh[2].Services[0].Instance), path);
+        foreach (var path in (string[])[Tea, Mate])
+            await Client.SendAsync(HttpMethod.Delete, new Uri(Mesh[2].Services[0].Instance), path, null, null);
 
         await RestoreAsync();
-        await Mesh.LinkedAsync();
+        await Wait.UntilAsync("Site2 has caught up", () => !File.Exists(Path.Combine(Data, "unreported")), more: Mesh.Logs);
         var repaired = await Mesh[1].CheopsAsync("replicants", "repair", "--site", "Site2", "--wait");
         Assert.True(repaired.ExitCode == 0, $"{repaired.Output}{repaired.Error}\n{Mesh.Logs()}");
         await HasAsync(2, Tea, "price=7 stock=11");
@@ -98,13 +102,21 @@ public sealed class BackupTests : ShopSites
     private async Task DifferAsync(string symbol)
     {
         await StartAsync(3);
+
+        // A site without data cannot tell such a counter from a change that it lacks.
+        for (var site = 1; site <= 3; site++) ShopOf(site).CountsVersions = false;
         foreach (var path in (string[])[Tea, Mate])
         {
             await SendAsync(1, "PUT", path, "{'price':1,'stock':10}", $"Site1 {symbol} Site2 {symbol} Site3");
-            await HasAsync(2, path, "price=1 stock=10");
-            await SendAsync(2, "PATCH", path, "{'price':7}", "only(Site2)");
+            await Wait.UntilAsync("Site2 has its own price", async () =>
+                (await Client.SendAsync(HttpMethod.Patch, Mesh[2].Of("shop"), path, "only(Site2)", """{"price":7}""")).Status == 200);
         }
     }
+
+    // A PATCH that a site has not reported before it loses its data is in doubt afterwards.
+    private Task SettledAsync() => Wait.UntilAsync(
+        "no operation is pending",
+        async () => !(await Mesh[1].CheopsAsync("operations")).Output.Contains("pending", StringComparison.Ordinal));
 
     private async Task BackUpAsync() =>
         Assert.Contains("of 2 replicants", (await Mesh[2].CheopsAsync("backup", Backup)).Succeeded().Output, StringComparison.Ordinal);

@@ -10,9 +10,10 @@ public sealed class UnattendedTests() : HostsTest(2)
     [Fact]
     public async Task Late_addresses_are_told_and_work_once_they_are_there()
     {
+        string[] listeners = ["127.0.0.1", "10.77.0.51", "[fd77::51]"];
         (string, string)[] settings =
         [
-            ("CHEOPS_SERVICES", "shop@127.0.0.1:8080+10.77.0.51:8080+[fd77::51]:8080=http://127.0.0.1:8081"),
+            ("CHEOPS_SERVICES", string.Join(',', listeners.Select(one => $"shop@{one}:8080=http://127.0.0.1:8081"))),
             ("CHEOPS_SCOPED_LISTENERS_SHOP", "10.77.0.51:8082=Site2"),
             ("CHEOPS_MESH_LISTEN", "10.77.0.51:7422"),
         ];
@@ -101,6 +102,7 @@ public sealed class UnattendedTests() : HostsTest(2)
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public async Task A_restored_site_links_by_its_keys_and_says_when_those_have_been_replaced()
     {
         var backup = Path.Combine(_directory, "site2.backup");
@@ -117,10 +119,11 @@ public sealed class UnattendedTests() : HostsTest(2)
         await Wait.UntilAsync("Site1 has the new keys", async () => await File.ReadAllTextAsync(members) != known);
         await AllLinkedAsync(2);
         await RestoreAsync();
-        await StatusAsync(2, "removed");
+        await StatusAsync(2, "from before it got new ones");
 
         (await CheopsAsync(1, "sites", "remove", "Site2", "--force")).Succeeded();
         (await CheopsAsync(2, "join", await InviteAsync(1, "Site2"))).Succeeded();
+        (await CheopsAsync(2, "incidents", "dismiss", "--all")).Succeeded();
         await StatusAsync(2, "All is well at Site2: 2 of 2");
 
         async Task RestoreAsync()

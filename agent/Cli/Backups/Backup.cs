@@ -62,7 +62,7 @@ internal sealed record Backup
         return [.. writer.Written.Span, .. SHA256.HashData(writer.Written.Span)];
     }
 
-    /// <exception cref="InvalidDataException">The bytes are no whole backup of this version; the message continues the file's name.</exception>
+    /// <exception cref="InvalidDataException">It is no whole backup of this version; the message follows the file's name.</exception>
     public static Backup Read(ReadOnlyMemory<byte> file)
     {
         var reader = new EntryReader(ContentOf(file));

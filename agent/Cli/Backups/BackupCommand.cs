@@ -105,7 +105,7 @@ internal static class BackupCommand
 
         if (DataOwner.MistakeOf(directory, site) is { } mistake) throw new IOException(mistake);
         if (!DataDirectory.WasUsed(directory) && !File.Exists(Path.Combine(directory, DataOwner.Name)))
-            throw new IOException($"no agent has run with {directory}, so there is no identity to save: is it mounted, and is it CHEOPS_DATA?");
+            throw new IOException($"no agent has run with {directory}, so it has no identity: is it mounted, and is it CHEOPS_DATA?");
     }
 
     private static Dictionary<string, ReadOnlyMemory<byte>> ReadData(string directory, string site)

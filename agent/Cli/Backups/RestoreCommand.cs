@@ -22,7 +22,8 @@ internal static class RestoreCommand
         Choices = ["write", "skip"],
     };
 
-    private static readonly Option Owner = new("--owner", "USER", "the agent's user (default: the unit's, else the data directory's owner)");
+    private static readonly Option Owner = new(
+        "--owner", "USER", "the agent's user (default: the unit's, else the data directory's owner)");
 
     public static readonly Command Command = new()
     {
@@ -98,7 +99,8 @@ internal static class RestoreCommand
         invocation.Out.WriteLine("Start the agent, which gets the rest from the other sites: systemctl enable --now cheops");
         if (backup.DataFiles.ContainsKey(RedirectMark.FileNameOf(backup.Site)))
             invocation.Out.WriteLine("The site had redirection, and alerts until that is set up here: see 'cheops redirect install --help'");
-        invocation.Out.WriteLine($"If the application has lost its data too: cheops replicants repair --site {backup.Site} --wait");
+        invocation.Out.WriteLine(
+            $"If the application has lost its data too, then afterwards: cheops replicants repair --site {backup.Site} --wait");
         if (backup.DataFiles.ContainsKey(KeptMembership.FileName))
             invocation.Out.WriteLine($"If {backup.Site} has got new keys since, or was removed, it needs a new invitation");
         return ExitCode.Ok;
@@ -106,7 +108,8 @@ internal static class RestoreCommand
 
     // Certificates are renewed half-way through their life, so those of a backup have at least the other half left.
     private static IEnumerable<string> WarningsOf(Backup backup, DateTimeOffset now) =>
-        backup.DataFiles.ContainsKey(KeptMembership.FileName) && (now - backup.TakenAt).Days is var days and >= Bounds.SiteCertificateDays / 2
+        backup.DataFiles.ContainsKey(KeptMembership.FileName)
+        && (now - backup.TakenAt).Days is var days and >= Bounds.SiteCertificateDays / 2
             ? [$"the backup is {days} days old, so its certificates may have ended. If links stay down, run "
                 + $"'cheops invite {backup.Site} --again' at another site, and join with that line"]
             : [];

@@ -83,7 +83,8 @@ internal sealed class RestoreWriter(RestorePlan plan, string site, string? setti
         var isInterrupted = names.Contains(DataOwner.Restoring);
         var leftovers = Array.FindAll(names, name => name.EndsWith(PrivateFile.Unfinished, StringComparison.Ordinal)
             || (isInterrupted && (name == OnlyValues.FileName || Backup.DataFilesOf(site).Contains(name))));
-        if (names.Except([DataOwner.Restoring, .. leftovers]).Order(StringComparer.Ordinal).ToArray() is not [_, ..] others) return leftovers;
+        var others = names.Except([DataOwner.Restoring, .. leftovers]).Order(StringComparer.Ordinal).ToArray();
+        if (others.Length == 0) return leftovers;
         throw new IOException(
             $"the data directory {_data} is not empty ({string.Join(", ", others.Take(5))}{(others.Length > 5 ? " and more" : "")}). "
             + "If these data are not needed any more, move them away, and repeat the command");

@@ -183,7 +183,7 @@ internal sealed class OwnFieldKeeper(DifferenceParts parts) : IOwnFields, IRepli
     {
         var (change, record, replica) = (job.Operation, job.Replicant!, read?.Json);
         var fields = parts.FieldsOf(record, read);
-        if (replica is not null && !job.MayBeExecuted && entry is not { IsOverwritten: true }) fields = Present(entry, fields, replica);
+        if (replica is not null && entry is not { IsOverwritten: true }) fields = Present(job, entry, fields, replica);
         if (entry is not null && (replica is not null || entry.Before.Length == 0))
             await parts.SaveAsync(record, fields, isOverwritten: entry.IsOverwritten);
 
@@ -271,10 +271,11 @@ internal sealed class OwnFieldKeeper(DifferenceParts parts) : IOwnFields, IRepli
         return common is null ? fields : fields.ConvertAll(field => field.With(field.Own, FieldValues.At(common, field.Path)));
     }
 
-    private List<OwnField> Present(DifferenceEntry? entry, List<OwnField> fields, JsonObject replica) =>
-        entry is not null && parts.Restored.Awaits(entry)
-            ? FieldValues.AfterRestore(fields, replica, fields)
-            : FieldValues.Present(fields, replica);
+    // An earlier attempt may have overwritten own values. After a restore every operation may have had one, and the stored values are old.
+    private List<OwnField> Present(ExecutionJob job, DifferenceEntry? entry, List<OwnField> fields, JsonObject replica) =>
+        entry is not null && parts.Restored.Awaits(entry) ? FieldValues.AfterRestore(fields, replica, fields)
+        : job.MayBeExecuted ? fields
+        : FieldValues.Present(fields, replica);
 
     private ReplicantRecord? RecordWithOwn(ReplicantKey key) =>
         parts.Table.Count > 0 && parts.Index.Find(key) is var record && parts.Table.Find(record) is { HasOwn: true } ? record : null;

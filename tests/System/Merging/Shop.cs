@@ -17,6 +17,8 @@ internal sealed class Shop(int firstNumber)
     /// <summary>Awaited between the execution of a change and its response.</summary>
     public Func<RestCall, Task> Executed { get; set; } = static _ => Task.CompletedTask;
 
+    public bool CountsVersions { get; set; } = true;
+
     /// <summary>A file's content; or a document's fields without quotes, as <c>price=3 stock=50</c>; or <c>gone</c>.</summary>
     public string this[string path]
     {
@@ -101,7 +103,7 @@ internal sealed class Shop(int firstNumber)
         if ((int?)document["min"] > (int?)document["max"]) return Refusal(422, "min is above max");
         if ((int?)document["size"] < (int?)before?["size"]) return Refusal(400, "it cannot shrink");
         if (before?["immutable"] is not null && Fields(before) != Fields(document)) return Refusal(422, "it is immutable");
-        document["version"] = ++_number;
+        if (CountsVersions) document["version"] = ++_number;
         _documents[path] = document;
         return (before is null ? 201 : 200, Shown(document));
     }

@@ -119,12 +119,24 @@ public sealed class OwnFieldTests : MergingSites
         Assert.Equal("2 7 -", Values("price"));
     }
 
-    [Fact]
-    public async Task A_replicant_that_is_made_again_has_no_own_field()
+    [Theory]
+    [MemberData(nameof(Operators))]
+    public async Task A_lost_replica_gets_its_own_values_again_with_its_copy(string symbol)
     {
-        await DifferAsync("&");
+        await DifferAsync(symbol);
+        Stores["Site2"].Documents.Remove(Item);
+        await SucceedsAsync(CommandAsync($"{Name}/repair"));
+        await Sites.PassAsync(6000);
+        Assert.Equal(("1 7 -", "10 10 -", ""), (Values("price"), Values("stock"), await CheckAsync()));
+    }
+
+    [Theory]
+    [MemberData(nameof(Operators))]
+    public async Task A_replicant_that_is_made_again_has_no_own_field(string symbol)
+    {
+        await DifferAsync(symbol);
         await AskAsync(1, "DELETE", "");
-        await AskAsync(1, "PUT", "{'price':2}", "Site1 & Site2", 201);
+        await AskAsync(1, "PUT", "{'price':2}", $"Site1 {symbol} Site2", 201);
         Assert.DoesNotContain("reset", (await AskAsync(1, "PATCH", "{'price':3}")).ToString(), StringComparison.Ordinal);
         Assert.Equal("3 3 -", Values("price"));
     }
