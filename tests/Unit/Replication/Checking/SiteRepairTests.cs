@@ -45,11 +45,27 @@ public sealed class SiteRepairTests : CheckedShops
     }
 
     [Fact]
-    public async Task A_copy_says_that_it_lacks_the_own_fields_of_its_site()
+    public async Task A_copy_gets_the_own_fields_of_its_site()
     {
         await CreateAsync();
         await SendAsync("PATCH", Tea, "{'note':'own'}", "Scope: only(Site2)\r\n");
         await Sites.PassAsync(2_000);
+        At("Site2").Items.Clear();
+        await SucceedsAsync(CommandAsync("mend", "site=Site2"));
+        Assert.Equal(("7 7 7", "own"), (Prices(), (string?)At("Site2").Items["tea"]["note"]));
+    }
+
+    [Fact]
+    public async Task A_copy_says_that_it_lacks_the_own_fields_that_its_site_has_forgotten()
+    {
+        await CreateAsync();
+        await SendAsync("PATCH", Tea, "{'note':'own'}", "Scope: only(Site2)\r\n");
+        await Sites.PassAsync(2_000);
+        await CrashAsync("Site2");
+        Sites.Groups!.Lose("Site2");
+        Sites["Site2"].Table = new();
+        await StartAsync("Site2");
+        await Sites.PassAsync(RoundMs);
         At("Site2").Items.Clear();
         Assert.Contains("own note", (await CommandAsync("mend", "site=Site2")).Told, StringComparison.Ordinal);
         Assert.Equal("7 7 7", Prices());
