@@ -128,7 +128,10 @@ public sealed partial class Agent : IAgent, IAgentStatus
             Spans = _tracing is null ? null : new ServerSpans(_tracing.Tracer, _profiles),
         };
         _mesh.Node.StreamHandler = _listeners.ServeLinkAsync;
-        _membership = new AgentMembership(context, () => _settings, _mesh, _named, _deadlines, OpenReplicationAsync, _log, Warn);
+        _membership = new AgentMembership(context, () => _settings, _mesh, _named, _deadlines, OpenReplicationAsync, _log, Warn)
+        {
+            RaiseIncident = summary => _replication!.Incidents.Raise(summary, summary),
+        };
         _members = _membership.Members;
         _replication = new AgentReplication(
             context, _profiles, _mesh.Node, _services, _credentials, _deadlines, Warn, detail => Recovered(_log, detail))
@@ -142,7 +145,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
             Tracer = _tracing?.Tracer,
         };
         _members.LeaveGroups = () => _replication.Opened?.Administration.LeaveAsync() ?? Task.FromResult("");
-        _health = new AgentHealth(context, this, _membership, _replication, _services.Values);
+        _health = new AgentHealth(context, this, _membership, _replication, _services.Values) { MeshListens = () => _mesh.Listens };
         _health.Load(_settings);
     }
 
@@ -179,8 +182,9 @@ public sealed partial class Agent : IAgent, IAgentStatus
         var ping = new PingApi(this, new LinkMeter(_mesh.Node, _deadlines, _context.Time), _membership.DialingOf);
         var incidents = new IncidentsApi(_settings.Site, _replication.Incidents);
         var tries = new TriesApi(_settings.Site, Tries, _context.Time);
+        var values = new OnlyValuesApi(_settings.Site, _context.Data, _secrets, () => _replication.Opened?.Index.Differences);
         var api = new AgentApi(
-            this, _context.Time, AgentHealth.SilentAfter, status, incidents, tries, _replication, members, ping, commands);
+            this, _context.Time, AgentHealth.SilentAfter, status, incidents, tries, _replication, members, ping, commands, values);
         return new DashboardHandler(_settings.Site, new ApiHandler(api, new ChangeGuard(_settings.Site, _settings.ApiGroup)));
     }
 
@@ -214,6 +218,8 @@ public sealed partial class Agent : IAgent, IAgentStatus
         if (hasOthers || MayReplicate(_settings)) await _replication.OpenAsync(mayHaveReplicants: hasOthers);
         _handler.Current = MakeHandler();
         await _listeners.BindAsync(_settings.ApiListen is null ? null : MakeApi());
+        foreach (var (setting, address) in AbsentAddresses.Of(_settings))
+            Warn($"{address} of {setting} is no address of this machine: its listeners work as soon as it is");
         WarnOfMeshWithoutTls(_settings);
         await _mesh.StartAsync();
         await _members.StartAsync();
@@ -223,14 +229,14 @@ public sealed partial class Agent : IAgent, IAgentStatus
         _watch.Start();
         _bound = true;
         _health.Start();
-        if (_settings.Join is { } line) _membership.StartJoining(line);
+        await _membership.JoinWithAsync(_settings.Join);
     }
 
     /// <inheritdoc/>
     public async Task ReloadAsync(AgentSettings settings)
     {
         var before = _settings;
-        var fixedOnes = SettingsChange.NeedingRestart(before, settings);
+        var fixedOnes = _health.NeedingRestart = SettingsChange.NeedingRestart(before, settings);
         if (!fixedOnes.IsEmpty) NeedsRestart(_log, string.Join(", ", fixedOnes));
         foreach (var service in settings.Services)
         {
@@ -257,6 +263,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
         // The files that are named now, read anew at the next handshake; all else as it was.
         await _membership.ChangeMeshAsync(async () =>
             _settings = await ReloadMeshAsync(before, fixedOnes.IsEmpty ? settings : before with { LogLevel = settings.LogLevel }));
+        await _membership.JoinWithAsync(_settings.Join);
         _health.Load(_settings);
     }
 
@@ -340,7 +347,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
     {
         await _health.DisposeAsync();
         await _listeners.CloseAsync();
-        await _membership.StopJoiningAsync();
+        await _membership.JoinWithAsync(null);
         _known.Dispose();
         await _members.DisposeAsync();
         await _replication.DisposeAsync();

@@ -13,9 +13,9 @@ internal sealed class SiteSecrets : IDisposable
     public const string KeyName = "sealing.key";
 
     /// <summary>What the key's file begins with while the key is a credential. The public key follows.</summary>
-    public const string Outside = "outside ";
+    private const string Outside = "outside ";
 
-    private const string KeyringName = "keyring";
+    private const string KeyringName = "keyring", FilePurpose = "cheops files 1";
 
     private readonly DataDirectory _data;
     private readonly Lock _gate = new();
@@ -67,7 +67,17 @@ internal sealed class SiteSecrets : IDisposable
     // No file of an earlier release begins with it.
     private static ReadOnlySpan<byte> Mark => "sealed 1"u8;
 
-    private byte[] FileKey => _fileKey ??= Seal.DeriveKey("cheops files 1");
+    private byte[] FileKey => _fileKey ??= Seal.DeriveKey(FilePurpose);
+
+    /// <summary>The keyring of a stopped agent's data, to read with. It opens nothing if the sealing key is not among the data.</summary>
+    /// <exception cref="IOException">A file cannot be read.</exception>
+    public static Keyring ReadKeyring(string directory)
+    {
+        var file = Path.Combine(directory, KeyName);
+        using var seal = HasKey(ReadAll(file)) ? ReadKey(file) : null;
+        var stored = seal is null ? null : OpenFile(ReadAll(Path.Combine(directory, KeyringName)), () => seal.DeriveKey(FilePurpose));
+        return new(stored, static _ => throw new InvalidOperationException("only an agent changes its keyring"));
+    }
 
     /// <summary>A directory of small files that the sealing key encrypts. A file of another key reads as empty.</summary>
     public SmallFiles FilesIn(string directory) => new(_data.PathOf(directory))
@@ -80,7 +90,13 @@ internal sealed class SiteSecrets : IDisposable
 
     private byte[] SealFile(byte[] content) => [.. Mark, .. Cipher.Seal(FileKey, content)];
 
-    private byte[]? OpenFile(byte[] stored) => stored.AsSpan().StartsWith(Mark) ? Cipher.Open(FileKey, stored.AsSpan(Mark.Length)) : null;
+    private byte[]? OpenFile(byte[] stored) => OpenFile(stored, () => FileKey);
+
+    private static byte[]? OpenFile(byte[] stored, Func<byte[]> key) =>
+        stored.AsSpan().StartsWith(Mark) ? Cipher.Open(key(), stored.AsSpan(Mark.Length)) : null;
+
+    /// <summary>Whether the content of the key's file is a key, and no marker.</summary>
+    public static bool HasKey(ReadOnlySpan<byte> stored) => !stored.IsEmpty && !stored.StartsWith(Encoding.ASCII.GetBytes(Outside));
 
     // The marker has the public key, so that a wrong credential does not pass for a new key and cost the data.
     private CredentialSeal TakeCredential(string path)
@@ -91,7 +107,7 @@ internal sealed class SiteSecrets : IDisposable
             var (stored, marker) = (ReadAll(file), Encoding.ASCII.GetBytes($"{Outside}{given.PublicKey}\n"));
             if (stored.AsSpan().SequenceEqual(marker)) return given;
 
-            using var former = stored is [] || stored.AsSpan().StartsWith(marker.AsSpan(0, Outside.Length)) ? null : ReadKey(file);
+            using var former = HasKey(stored) ? ReadKey(file) : null;
             if (stored is not [] && former?.PublicKey != given.PublicKey)
             {
                 throw new IOException($"the systemd credential '{KeyName}' is not the key of {_data.Path}: " + (former is null
@@ -117,7 +133,7 @@ internal sealed class SiteSecrets : IDisposable
         }
         catch (CryptographicException e)
         {
-            throw new IOException($"{path} holds no private key of P-256 ({e.Message}): make the credential from the site's {KeyName}", e);
+            throw new IOException($"{path} holds no private key of P-256 ({e.Message}): it must be the site's {KeyName}", e);
         }
     }
 

@@ -85,6 +85,9 @@ internal sealed class DifferenceTable
 
     public int Count { get; private set; }
 
+    /// <summary>Whether the table has entries that the keyring does not open.</summary>
+    public bool HasUnreadable => _unreadable.Count > 0;
+
     /// <summary>Counts the changes of the table.</summary>
     public int Changes { get; private set; }
 
@@ -122,7 +125,9 @@ internal sealed class DifferenceTable
             }
 
             if (Count == 0) _table.Put(Flag, [0]);
-            _table.Put(IndexKeys.Hashed('O', entry.Key), Lock(entry).Span);
+            var key = IndexKeys.Hashed('O', entry.Key);
+            _table.Put(key, Lock(entry).Span);
+            _unreadable.RemoveAll(lost => lost.SequenceEqual(key));
             _entries[entry.Key] = entry;
             (Count, Changes) = (_entries.Count, Changes + 1);
         }

@@ -60,7 +60,7 @@ public sealed class ArchitectureTests
         "Applications/Rest", "Applications/Kubernetes", "Applications/OpenStack",
         "Applications/Registry", "Applications/S3", "Applications/Gitea", "Applications/Alertmanager", "Applications/Vault",
         "Hosting/Lifecycle", "Hosting/Systemd", "Hosting",
-        "Cli/Core", "Cli/LongRunning", "Cli/Named", "Cli/Running", "Cli/Replication", "Cli", Top,
+        "Cli/Core", "Cli/LongRunning", "Cli/Named", "Cli/Running", "Cli/Replication", "Cli/Backups", "Cli", Top,
     ];
 
     private static readonly string[] ApplicationWords =

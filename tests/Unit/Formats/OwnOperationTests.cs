@@ -9,15 +9,10 @@ public sealed class OwnOperationTests : RecordedSites
 {
     private readonly Dictionary<string, long> _seen = [];
 
-    protected override Task BeforeStartAsync()
-    {
-        Sites.TakeOverAfter = TimeSpan.FromSeconds(2);
-        return Task.CompletedTask;
-    }
-
     // Entries are not sealed for such peers, so all of their bytes can be pinned. Sealing only encrypts parts of the same fields.
     protected override Task BeforeStartAsync()
     {
+        Sites.TakeOverAfter = TimeSpan.FromSeconds(2);
         Sites.EntryVersion = GroupEntry.Effects;
         return Task.CompletedTask;
     }
