@@ -23,6 +23,7 @@ internal static class Installation
         {
             Nft.Apply(Ruleset.Install(site, redirects, own));
             if (wasOff) PutOff();
+            KeptRules.Update(site);
             return;
         }
 
@@ -31,6 +32,7 @@ internal static class Installation
         var isOff = setting.ReadByte() == '0';
         Nft.Apply(Ruleset.Install(site, redirects, own) + (wasOff || isOff ? Ruleset.NotePutOn(site) : ""));
         if (isOff) Write(setting, "1");
+        KeptRules.Update(site);
     }
 
     /// <summary>Takes the site's rules away.</summary>
@@ -40,15 +42,18 @@ internal static class Installation
         var wasOff = HasPutOn(site);
         Nft.Apply(Ruleset.Remove(site));
         if (wasOff) PutOff();
+        KeptRules.Update(site);
     }
 
-    private static bool HasPutOn(string site) => Nft.List(Ruleset.TableOf(site)) is { } rules && Ruleset.TellsPutOn(rules);
+    private static bool HasPutOn(string site) =>
+        (Nft.List(Ruleset.TableOf(site)) ?? KeptRules.Of(site)) is { } rules && Ruleset.TellsPutOn(rules);
 
     private static void PutOff()
     {
         if (Ruleset.OtherThatCrosses(Nft.ListChains()) is { } other)
         {
             Nft.Apply(Ruleset.NotePutOn(other));
+            KeptRules.Update(other);
             return;
         }
 

@@ -8,7 +8,7 @@ internal sealed class LongStart : IDisposable
 {
     private static readonly TimeSpan Every = TimeSpan.FromSeconds(5);
 
-    // As much as the unit gives a start by itself.
+    // How long a start that has outlasted the unit's own time may make no step.
     private static readonly TimeSpan More = TimeSpan.FromSeconds(30);
 
     private readonly ServiceManager _manager;
