@@ -26,7 +26,7 @@ step_install() {
   same "the settings' owner and mode" root:cheops:640 "$(box stat -c %U:%G:%a $settings)"
   not box systemctl is-active nats-server || die "Debian's own nats-server runs"
   not box grep -rqF "$line" /etc /var/log /tmp || die "the invitation was left on the disk"
-  replicates tea 2
+  creates tea
 
   agent=$(unit_has MainPID) before=$(settings_state)
   echo "$line" | box_file /root/invitation
