@@ -257,8 +257,8 @@ retire_unit() {
     3f7c35b13a84aaca22800afc10c934777f7bf0fd04a38d87dba2976fa425ff41* | a1bc46e73cbb67ff5abd0d27a2033af4818e11ed9bb8a2df89af24ec1759b4f7*)
       keep_redirection $unit
       mv $unit /etc/cheops/cheops.service.old
-      rm -f /etc/systemd/system/multi-user.target.wants/cheops.service
-      systemctl --quiet enable cheops.service
+      enabled=/etc/systemd/system/multi-user.target.wants/cheops.service
+      if [ -L $enabled ]; then ln -sf $prefix/lib/systemd/system/cheops.service $enabled; fi
       say "the unit of an earlier version is now /etc/cheops/cheops.service.old"
       ;;
     *)
@@ -324,7 +324,7 @@ runs_this_version() { [ "$(stat -L -c %d:%i "/proc/$(agent_id)/exe" 2>/dev/null)
 
 # Also if an earlier run has ended between writing the settings and the restart.
 runs_these_settings() {
-  started=$(systemctl show --property ExecMainStartTimestamp --value cheops.service)
+  started=$(TZ=UTC systemctl show --property ExecMainStartTimestamp --value cheops.service)
   [ -z "$changed" ] && [ "$(stat -L -c %Y $settings)" -le "$(date -d "$started" +%s 2>/dev/null || echo 0)" ]
 }
 

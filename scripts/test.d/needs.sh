@@ -4,6 +4,7 @@
 
 declare -A tests_of=(
   [root]="tests with network namespaces or small disks, the package and the image"
+  [systemd]="tests under a real systemd"
   [nats-servers]="tests with other versions of nats-server"
   [releases]="tests with the executables of earlier releases"
   [kubernetes]="tests with Kubernetes and Helm"
@@ -33,6 +34,11 @@ provide() {
       may_be_root || unavailable "this user is not root, and cannot use sudo"
       [ "$(id -u)" != 0 ] || unshare --net --mount true 2>/dev/null || unavailable "root may not make namespaces here"
       ;;
+    systemd)
+      provide root
+      [ -n "$(findmnt --noheadings --types cgroup2 --options rw)" ] || unavailable "cgroup2 is not mounted for writing"
+      compgen -G "$XDG_CACHE_HOME/cheops/systemd/root-*" >/dev/null || echo "a Debian with systemd, in $XDG_CACHE_HOME/cheops/systemd"
+      ;;
     arm64)
       [ "$(uname -m)" != aarch64 ] || return 0
       [ -z "$(missing_packages "${arm64_packages[@]}")" ] || may_be_root || unavailable "only root can install ${arm64_packages[*]}"
@@ -61,6 +67,7 @@ want() {
   wanted_needs+=("$1")
   case $1 in
     root) want_packages iproute2 nftables e2fsprogs mmdebstrap ;;
+    systemd) want_packages dpkg util-linux ;;
     chromium) command -v chromium >/dev/null || want_packages chromium ;;
     arm64) [ "$(uname -m)" = aarch64 ] || want_packages "${arm64_packages[@]}" ;;
   esac
@@ -98,7 +105,7 @@ install_packages() {
 install_others() {
   local need
   for need in "${wanted_needs[@]}"; do
-    [[ $need =~ ^(root|arm64|chromium)$ ]] || job "$need: set up" provide "$need"
+    [[ $need =~ ^(root|arm64|chromium|systemd)$ ]] || job "$need: set up" provide "$need"
   done
 }
 
@@ -106,7 +113,7 @@ install_others() {
 drop_what_was_not_set_up() {
   local need
   for need in "${wanted_needs[@]}"; do
-    [[ $need =~ ^(root|arm64|chromium)$ ]] || succeeded "$need: set up" || lacks[$need]="it could not be set up"
+    [[ $need =~ ^(root|arm64|chromium|systemd)$ ]] || succeeded "$need: set up" || lacks[$need]="it could not be set up"
   done
 }
 
