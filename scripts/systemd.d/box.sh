@@ -7,11 +7,11 @@ box_address=192.0.2.2 lan_address=192.0.2.1
 # Sets base: the root file system that all boxes begin with. Made once for each recipe, with the machine's network.
 prepare_base() {
   local packages=(systemd systemd-sysv dbus nftables iproute2 curl ca-certificates procps)
-  base=$cache/root-$(os_release VERSION_CODENAME)-$(declare -f prepare_base debian_root | sha256sum | cut -c1-12)
+  base=$cache/root-${BOX_SUITE:-$(os_release VERSION_CODENAME)}-$(declare -f prepare_base debian_root | sha256sum | cut -c1-12)
   [ ! -d "$base" ] || return 0
   local new=$base.new debs=var/local/debs one
   rm -rf --one-file-system "$new"
-  debian_root "$new" "$work/base.log"
+  debian_root "$new" "$work/base.log" "${BOX_SUITE:-}"
   mkdir -p "$new/$debs/partial"
   # nats-server is left for the installation to fetch, from a repository on the box's disk.
   {

@@ -117,6 +117,7 @@ step_check_key() {
 
 step check-data "cheops check fails for CHEOPS_DATA=/srv/cheops, and its lines mend that"
 step_check_data() {
+  box_sh 'mkdir /var/disk && echo "/var/disk /srv none bind,nofail 0 0" >>/etc/fstab && systemctl daemon-reload && mount /srv'
   exits 2 ReadWritePaths= install_alone --set CHEOPS_DATA=/srv/cheops
   mend install_alone --set CHEOPS_DATA=/srv/cheops
   says /srv/cheops unit_has RequiresMountsFor || die "the unit does not wait for the mount of /srv/cheops"

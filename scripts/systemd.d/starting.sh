@@ -32,7 +32,7 @@ step_late_address() {
 
 has_restarted() { [ "$(unit_has NRestarts)" -ge "$1" ]; }
 
-step late-file "systemd goes on trying after exit code 2, until it is told to stop"
+step late-file "systemd goes on trying after exit code 2, more often than its default allows"
 step_late_file() {
   install_alone
   box_sh "echo CHEOPS_PROFILES=/etc/cheops/late.json >>$settings"
