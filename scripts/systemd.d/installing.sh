@@ -52,7 +52,7 @@ step_install_fails() {
   deb=$(basename "$files"/*.deb)
   rm "$step_work/served/$deb"
   exits 1 "could not be fetched" install_alone
-  head -c 1000000 "$files/$deb" >"$step_work/served/$deb"
+  head -c -1000 "$files/$deb" >"$step_work/served/$deb"
   exits 1 "wrong checksum" install_alone
   same "what failed installations have left" "" "$(box find /usr /etc /var/lib /tmp -name '*cheops*')"
   ln -sf "$files/$deb" "$step_work/served/"
