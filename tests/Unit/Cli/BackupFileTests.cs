@@ -155,7 +155,8 @@ public sealed class BackupFileTests : IDisposable
         }
 
         using var data = DataDirectory.Open(At("data"));
-        var api = new OnlyValuesApi("Shop7", data, () => table);
+        using var secrets = new SiteSecrets(data, null);
+        var api = new OnlyValuesApi("Shop7", data, secrets, () => table);
         Assert.Equal(405, (await api.AnswerAsync(new(HttpMethod.Get, OnlyValuesApi.Path, [], false))).Status);
         var (entries, pages) = (new List<string>(), 0);
         for (var after = ""; after is not null; pages++)
