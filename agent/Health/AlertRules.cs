@@ -56,7 +56,8 @@ internal static class AlertRules
             Describe = static one => new(
                 $"clients may go past the agent, and their changes then stay at this site: {one.Detail}",
                 "Install the rules again, with the options of before, or by 'systemctl start cheops-redirect' if you use that unit. "
-                + "Then check the replicas for the changes of the meantime. If no redirection is wanted any more, run 'cheops redirect remove'.",
+                + "Then check the replicas for the changes of the meantime. "
+                + "If no redirection is wanted any more, run 'cheops redirect remove'.",
                 "cheops redirect install --except-user cheops",
                 "cheops replicants check --wait"),
         },

@@ -11,8 +11,8 @@ public sealed class SealedDiskTests : ShopSites
 
     private const string Profile = """
         { "profile": "shop", "services": { "shop": { "resources": {
-            "items": { "collection": "/v1/items", "idChosenBy": "client", "createdBy": "PUT", "divisible": ["stock"] },
-            "orders": { "collection": "/v1/orders" } } } } }
+            "items": { "collection": "/v1/items", "idChosenBy": "client", "createdBy": "PUT" },
+            "orders": { "collection": "/v1/orders", "divisible": ["stock"] } } } } }
         """;
 
     private static readonly (string, string)[] Headers =
@@ -22,7 +22,7 @@ public sealed class SealedDiskTests : ShopSites
     public async Task NoByteOfAnyDataDirectoryHasASecretUnderAnyOperator()
     {
         await StartShopsAsync();
-        string[] operators = ["&", "&&", "&~", "%"];
+        string[] operators = ["&", "&&", "&~"];
         foreach (var (number, op) in operators.Index())
         {
             var (item, scope) = ($"/v1/items/item{number}", $"Site1 {op} Site2");
@@ -35,7 +35,8 @@ public sealed class SealedDiskTests : ShopSites
             if (op is "&" or "&~") await PlantAsync(200, "PATCH", item, $$"""{"own":"{{Secret}}-own"}""", "only(Site2)");
         }
 
-        foreach (var scope in (string[])["Site2 + Site1", "Site2 ; Site1"]) await PlantAsync(201, "POST", "/v1/orders", Body("one"), scope);
+        foreach (var op in (string[])["%", "+", ";"]) await PlantAsync(201, "POST", "/v1/orders", Body($"with{op}"), $"Site2 {op} Site1");
+        await Wait.UntilAsync("Site1 has its share", () => ShopOf(1).Orders.Contains("with% stock=2", StringComparison.Ordinal));
         (await Mesh[1].CheopsAsync("replicants", "add-site", "/v1/items/item1", "Site3", "--wait")).Succeeded();
 
         // These wait for Site2, and have large bodies.
@@ -43,7 +44,7 @@ public sealed class SealedDiskTests : ShopSites
         foreach (var number in (int[])[0, 2]) await PlantAsync(200, "PATCH", $"/v1/items/item{number}", Body(new string('x', 400_000)));
         var first = await AssertNothingInClearAsync();
         Assert.NotEmpty(Directory.GetFiles(Path.Combine(Mesh[1].Directory, "data", "contents")));
-        Assert.Contains($"{Secret}-one", first.OpenKnown(), StringComparison.Ordinal);
+        Assert.Contains($"{Secret}-with", first.OpenKnown(), StringComparison.Ordinal);
         Assert.Contains($"{Secret}-2", first.OpenLog(), StringComparison.Ordinal);
 
         await Mesh[2].StartAsync();

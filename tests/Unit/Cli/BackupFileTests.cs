@@ -124,7 +124,7 @@ public sealed class BackupFileTests : IDisposable
         Put("backup", "precious");
         await ExpectAsync(2, "is no backup", "backup");
         File.Delete(At("backup"));
-        Put("data/sealing.key", "outside\n");
+        Put("data/sealing.key", "outside KEY\n");
         await ExpectAsync(0, "lacks sealing.key", "backup");
         var good = File.ReadAllBytes(At("backup"));
         Assert.DoesNotContain("sealing.key", Backup.Read(good).DataFiles.Keys);
