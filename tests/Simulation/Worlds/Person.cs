@@ -56,7 +56,9 @@ internal static class Person
     // What a site refuses, or has something of its own for, is left out there: nobody gives it away.
     private static async Task ResolveAsync(World world, Depots depots, Site site, GroupRunner runner, OperationState state)
     {
-        var name = GroupLogs.NameOf(await site.Begin(_ => runner.Payloads.ReadAsync(state).AsTask())) ?? "";
+        // A witness opens no request, and a replay shows finished ones whose keys are dropped.
+        if (await site.Begin(_ => runner.Payloads.TryReadAsync(state).AsTask()) is not { } request) return;
+        var name = GroupLogs.NameOf(request) ?? "";
         var (step, isUnwanted) = (state.StepAt(site.Name), depots.IsOfSite(site.Name, state.Key.MetaId) || depots.Judge.Find(name)?.RefusedBy.Contains(site.Name) == true);
         if (step is not (SiteStep.Failed or SiteStep.InDoubt) && !(step == SiteStep.Pending && isUnwanted && (state.Decision is not null || state.Decider == site.Name))) return;
         var how = step == SiteStep.Failed || isUnwanted ? "skip" : depots.Judge.IsDone(site.Name, name) ? "done" : "retry";
@@ -67,7 +69,8 @@ internal static class Person
     {
         var step = state.StepAt(site.Name);
         if (step is not (SiteStep.Failed or SiteStep.InDoubt)) return;
-        var name = GroupLogs.NameOf(await site.Begin(_ => runner.Payloads.ReadAsync(state).AsTask())) ?? "a copy";
+        if (await site.Begin(_ => runner.Payloads.TryReadAsync(state).AsTask()) is not { } request) return;
+        var name = GroupLogs.NameOf(request) ?? "a copy";
         var how = step == SiteStep.Failed || state.IsRefused ? "skip" : markets.Judge.IsDone(site.Name, name) ? "done" : "retry";
         await ResolveAsync(world, site, state, how, $"{name} on {state.Key.MetaId} {OperationView.NameOf(step)}");
     }
@@ -99,13 +102,14 @@ internal static class Person
     private static async Task ResolveAsync(World world, Farms farms, Site site, GroupRunner runner, OperationState state)
     {
         if (state.StepAt(site.Name) != SiteStep.InDoubt) return;
-        var name = GroupLogs.NameOf(await site.Begin(_ => runner.Payloads.ReadAsync(state).AsTask())) ?? "";
+        if (await site.Begin(_ => runner.Payloads.TryReadAsync(state).AsTask()) is not { } request) return;
+        var name = GroupLogs.NameOf(request) ?? "";
         await ResolveAsync(world, site, state, farms.IsDone(site.Name, name) ? "done" : "retry", $"{name} on {state.Key.MetaId} in doubt");
     }
 
     private static async Task ResolveAsync(World world, Site site, GroupRunner runner, OperationState state)
     {
-        var operation = await site.Begin(_ => runner.Payloads.ReadAsync(state).AsTask());
+        if (await site.Begin(_ => runner.Payloads.TryReadAsync(state).AsTask()) is not { } operation) return;
         if (GroupLogs.NameOf(operation) is not { } name)
         {
             if (operation.Method == "POST") site.Service.UndoCopy(KeyIn(operation));
