@@ -347,6 +347,13 @@ internal sealed partial class Site
         {
             _world.Tell(_site.Name, null, $"warns: {message}");
             if (message.Contains("   at ", StringComparison.Ordinal)) _world.Violate("no error that nobody expected", $"{_site.Name}: {message}");
+
+            // No world takes a keyring away from the log of '&~', or a waiting request's key from all members.
+            if (message.Contains("records of '&~' cannot be read", StringComparison.Ordinal)
+                || message.Contains("no site has the request's key", StringComparison.Ordinal))
+            {
+                _world.Violate("no key that is needed is dropped", $"{_site.Name}: {message}");
+            }
         }
 
         public void Failed(Exchange exchange) => _world.Tell(_site.Name, null, $"answers by itself: {exchange.Failure?.Kind}, {exchange.Failure?.Detail}");
