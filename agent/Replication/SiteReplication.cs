@@ -293,6 +293,7 @@ internal sealed class SiteReplication : IAsyncDisposable
     public static async Task<SiteReplication> OpenAsync(SiteReplicationParts parts)
     {
         var replication = new SiteReplication(parts);
+        parts.Blobs.BeginReplay();
         replication.Index.Store.AddCommonPaths();
         var isImported = parts.Restored.Import(replication.Index.Differences, parts.Site);
         await replication.Merging.StartAsync();

@@ -32,6 +32,9 @@ internal sealed class BlobStore(string site, IContentStore store, IMesh mesh, De
     private readonly Dictionary<ContentHash, int> _references = [];
     private readonly Dictionary<ContentHash, Task> _fetches = [];
     private readonly Dictionary<ContentHash, long> _hashedAt = [];
+
+    // The blobs of an earlier run, while the logs are replayed, each with whether it was released. A later entry may need it again.
+    private readonly Dictionary<ContentHash, bool> _inherited = [];
     private int _completing;
 
     /// <summary>Tells a person of a blob that has changed on the disk, and was removed.</summary>
@@ -92,7 +95,31 @@ internal sealed class BlobStore(string site, IContentStore store, IMesh mesh, De
 
             _references.Remove(key);
             _hashedAt.Remove(key);
-            if (!isKept && _completing == 0) store.Remove(key);
+            if (_inherited.ContainsKey(key)) _inherited[key] = !isKept;
+            else if (!isKept && _completing == 0) store.Remove(key);
+        }
+    }
+
+    /// <summary>Keeps all blobs that are there now until <see cref="EndReplay"/>.</summary>
+    public void BeginReplay()
+    {
+        lock (_gate)
+        {
+            foreach (var blob in store.List()) _inherited[blob.Hash] = false;
+        }
+    }
+
+    /// <summary>Every stored operation has taken its reference, so the blobs that were released meanwhile can go.</summary>
+    public void EndReplay()
+    {
+        lock (_gate)
+        {
+            foreach (var (hash, isReleased) in _inherited)
+            {
+                if (isReleased && _completing == 0 && !_references.ContainsKey(hash)) store.Remove(hash);
+            }
+
+            _inherited.Clear();
         }
     }
 
@@ -105,7 +132,8 @@ internal sealed class BlobStore(string site, IContentStore store, IMesh mesh, De
         {
             lock (_gate)
             {
-                if (blob.At < cutoff && _completing == 0 && !_references.ContainsKey(blob.Hash)) store.Remove(blob.Hash);
+                var isUnused = _completing == 0 && !_references.ContainsKey(blob.Hash) && !_inherited.ContainsKey(blob.Hash);
+                if (isUnused && blob.At < cutoff) store.Remove(blob.Hash);
             }
         }
     }

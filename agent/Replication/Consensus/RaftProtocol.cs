@@ -28,6 +28,7 @@ internal sealed class RaftProtocol : IOrderedProtocol
     private readonly Narrowings _narrowings;
     private int _ticks;
     private bool _isDiskReported;
+    private bool _isReplayOver;
     private Action? _acceptCopy;
     private int _durableChanges;
     private int _durableRewrites;
@@ -92,6 +93,12 @@ internal sealed class RaftProtocol : IOrderedProtocol
     /// <inheritdoc/>
     public async Task TickAsync()
     {
+        if (!_isReplayOver && !_parts.Shared.Context.Unreadable.All.Any() && Runners.All.All(static runner => runner.HasAppliedStored))
+        {
+            _parts.Blobs.EndReplay();
+            _isReplayOver = true;
+        }
+
         Mover.Tick();
         _former.Tick();
         _witnesses.Tick();

@@ -57,6 +57,28 @@ public sealed class SealedDiskTests : ShopSites
     }
 
     [Fact]
+    public async Task ALargeBodyThatAFinishedChangeHadTooOutlivesARestart()
+    {
+        await StartShopsAsync();
+        var large = Body(new string('x', 400_000));
+
+        // The failed change keeps the finished one in the part of the log that a start replays.
+        await PlantAsync(201, "PUT", "/v1/items/odd", """{"size":1}""", "Site1 & Site2");
+        await BothHaveAsync("odd", "size=1");
+        await Client.SendAsync(HttpMethod.Patch, new Uri(Mesh[2].Services[0].Instance), "/v1/items/odd", null, """{"size":9}""");
+        await PlantAsync(200, "PATCH", "/v1/items/odd", """{"size":2}""");
+        await PlantAsync(201, "PUT", "/v1/items/tea", large, "Site1 & Site2");
+        await Wait.UntilAsync("only the failed change is open", async () => await SharedCut.ListAsync(Mesh[1], "operations") is [_]);
+        await Mesh[2].EndAsync();
+        await PlantAsync(201, "PUT", "/v1/items/mate", large, "Site1 & Site2");
+
+        await Mesh[1].EndAsync();
+        await Mesh[1].StartAsync();
+        await Mesh[2].StartAsync();
+        await BothHaveAsync("mate", $".*{Secret}-xxxx.*");
+    }
+
+    [Fact]
     public async Task ASiteWithANewDiskGetsAWaitingRequestWithoutItsCredential()
     {
         await StartShopsAsync();

@@ -63,6 +63,23 @@ public sealed class BlobStoreTests : IAsyncDisposable
         Assert.False(IsListed(hash));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_replay_keeps_the_body_of_a_finished_operation_for_a_later_one(bool isNeededAgain)
+    {
+        var hash = await KeepAsync(new BlobLease(_contents));
+        var restarted = new BlobStore("Site1", _store, _sites["Site1"], _deadlines, _time);
+        restarted.BeginReplay();
+        restarted.Retain(hash);
+        restarted.Release(hash);
+        _time.Advance(TimeSpan.FromHours(2));
+        restarted.Sweep(TimeSpan.FromHours(1));
+        if (isNeededAgain) restarted.Retain(hash);
+        restarted.EndReplay();
+        Assert.Equal(isNeededAgain, IsListed(hash));
+    }
+
     [Fact]
     public async Task A_body_stays_for_one_that_is_to_be_proposed_when_another_that_has_it_is_over()
     {

@@ -95,6 +95,10 @@ internal sealed class GroupRunner : IGroupMachine
     /// <summary>Completes when every entry is applied that was known as committed at the start.</summary>
     public Task Replayed => _start.Replayed;
 
+    /// <summary>Whether each entry that the log held at the start is applied or dropped.</summary>
+    public bool HasAppliedStored => Group?.Status is { } status
+        && (status.AppliedIndex >= status.LastIndex || Read(_ => _dispatcher.IsNew(status.AppliedIndex + 1)));
+
     /// <inheritdoc cref="GuardedState.Read"/>
     public T Read<T>(Func<GroupState, T> read) => _state.Read(read);
 

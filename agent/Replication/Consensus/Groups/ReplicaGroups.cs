@@ -124,7 +124,6 @@ internal sealed class ReplicaGroups(string site, IMesh mesh, IReplicantTable tab
             var mark = CheckpointMark.Write(indices.Select(pair => (pair.Key.Founding.Id, pair.Value)).Concat(unopened));
             await table.CheckpointAsync(mark, _parts!.Closing);
             foreach (var (runner, index) in indices) runner.Checkpointed(index);
-            _parts.Blobs.Sweep(TimeSpan.FromHours(1));
         }
         finally
         {
