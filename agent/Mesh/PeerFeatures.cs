@@ -70,6 +70,9 @@ public enum PeerFeature
 
     /// <summary>Reads entries whose requests and responses are sealed, and drops the keys of finished requests.</summary>
     Sealing,
+
+    /// <summary>Tells the end of its own fields when it is asked, and has none. An earlier agent would misread that call.</summary>
+    NamesAgain,
 }
 
 /// <summary>Agents announce one number, the newest version of log entries that they read. This table says what it implies.</summary>
@@ -94,7 +97,7 @@ public static class PeerFeatures
         PeerFeature.OwnFields => 8,
         PeerFeature.Loans => 8,
         PeerFeature.Checks or PeerFeature.Positions => Proto.Operations.GroupEntry.Effects,
-        PeerFeature.Sealing => Proto.Operations.GroupEntry.Sealing,
+        PeerFeature.Sealing or PeerFeature.NamesAgain => Proto.Operations.GroupEntry.Sealing,
         _ => throw new ArgumentOutOfRangeException(nameof(feature)),
     };
 

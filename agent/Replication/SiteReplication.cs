@@ -298,7 +298,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         var isImported = parts.Restored.Import(replication.Index.Differences, parts.Site);
         await replication.Merging.StartAsync();
         await replication.Protocol.StartAsync();
-        if (replication.Index.Differences.DropUnreadable() is { } lost) replication._context.Events.Publish(new DataDamaged(lost));
+        if (replication.Index.Differences.DescribeLost() is { } lost) replication._context.Events.Publish(new DataDamaged(lost));
         if (isImported)
         {
             await replication.Protocol.CheckpointAsync();

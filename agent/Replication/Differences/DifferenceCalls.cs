@@ -22,6 +22,7 @@ internal sealed class DifferenceCalls(DifferenceParts parts, OwnFieldKeeper keep
 
     private const string NamesPath = "/names";
     private const string ResetPath = "/reset";
+    private const string AgainPath = "/again";
 
     private readonly ReplicationContext _context = parts.Context;
     private readonly AgentClient _client =
@@ -31,6 +32,9 @@ internal sealed class DifferenceCalls(DifferenceParts parts, OwnFieldKeeper keep
     // By replicant and site: the names that the site has got. Only who has the turn in _announcements reads an entry.
     private readonly ExpiringMap<string, string> _told =
         new(4 * Bounds.DifferingReplicantsMax, TimeSpan.FromMilliseconds(DifferencesRetellMs), parts.Context.Time);
+
+    // By replicant and site: the data of that site, which have confirmed its names. Only the sweep uses it.
+    private readonly ExpiringMap<string, string> _confirmed = new(4 * Bounds.DifferingReplicantsMax, TimeSpan.MaxValue, parts.Context.Time);
 
     private HashSet<DifferenceEntry> _orphans = [];
     private Task _sweep = Task.CompletedTask;
@@ -101,6 +105,7 @@ internal sealed class DifferenceCalls(DifferenceParts parts, OwnFieldKeeper keep
         try
         {
             if (request.Target == ResetPath) await ResetHereAsync(record, user.SentBy(request.Site), _context.Closing);
+            else if (request.Target == AgainPath) NoteAsked(record, names);
             else if (names.Length == 0) parts.Table.Edit(record, entry => entry.Names.Remove(request.Site));
             else if (parts.Table.Count >= 2 * Bounds.DifferingReplicantsMax && parts.Table.Find(record) is null) return new(507);
             else if (!parts.Table.NamesAt(record, request.Site).SequenceEqual(names))
@@ -111,6 +116,26 @@ internal sealed class DifferenceCalls(DifferenceParts parts, OwnFieldKeeper keep
         {
             return AgentResponse.Text(409, Excerpts.Of(e.Message));
         }
+    }
+
+    private void NoteAsked(ReplicantRecord record, string[] names)
+    {
+        if (parts.Table.Find(record) is { HasOwn: true } or { IsEndUntold: true }) return;
+        parts.Table.Edit(record, static entry => entry.IsEndUntold = true);
+        _context.Events.Publish(new DataDamaged(
+            $"{_context.Site} has lost, with its data, that {string.Join(", ", names)} of {record.Key} was its own. Common changes now "
+            + "overwrite that: set it again with 'only'"));
+    }
+
+    // A site that has lost its data does not know which own fields it had, so it would never tell their end.
+    private async Task ConfirmAsync(ReplicantRecord record, string site)
+    {
+        var subject = $"{site} {record.Key}";
+        if (_context.Mesh.Sites.Named(site) is not { IsSelf: false } other || !other.Has(PeerFeature.NamesAgain)) return;
+        if (_confirmed.Find(subject) == other.Incarnation) return;
+        if (parts.Table.NamesAt(record, site) is not [_, ..] names) return;
+        if (await AskAsync(site, AgainPath, record, parts.Documents.AsOperator(record), names, _context.Closing) is { Status: 200 })
+            _confirmed.Set(subject, other.Incarnation);
     }
 
     private async Task ResetHereAsync(ReplicantRecord record, DecodedOperation user, CancellationToken cancellation)
@@ -153,6 +178,7 @@ internal sealed class DifferenceCalls(DifferenceParts parts, OwnFieldKeeper keep
                 {
                     if (site != _context.Site && !parts.Groups.SitesOf(record.Group).Contains(site))
                         parts.Table.Edit(record, now => now.Names.Remove(site));
+                    else await ConfirmAsync(record, site);
                 }
 
                 if ((entry.IsOverwritten || entry.Before.Length > 0) && record.LocalIds.ContainsKey(_context.Site))

@@ -64,20 +64,22 @@ internal sealed class DifferenceTable
 {
     private const byte Format = 1, LockedFormat = 2;
 
+    /// <summary>Replicants that an incident names.</summary>
+    private const int LostNamesMax = 10;
+
     private readonly IReplicantTable _table;
     private readonly ConcurrentDictionary<ReplicantKey, DifferenceEntry> _entries = new();
     private readonly Lock _gate = new();
     private readonly Keyring _keyring;
-    private readonly List<byte[]> _unreadable = [];
+    private readonly List<ReplicantKey> _lost = [];
 
     public DifferenceTable(IReplicantTable table, Keyring keyring)
     {
         (_table, _keyring) = (table, keyring);
         if (!table.MayHold(Flag)) return;
-        table.Visit(Flag, (key, value) =>
+        table.Visit(Flag, (_, value) =>
         {
             if (Unlock(value.ToArray()) is { } entry) _entries[entry.Key] = entry;
-            else if (value is [LockedFormat, ..]) _unreadable.Add(key.ToArray());
             return true;
         });
         Count = _entries.Count;
@@ -85,8 +87,8 @@ internal sealed class DifferenceTable
 
     public int Count { get; private set; }
 
-    /// <summary>Whether the table has entries that the keyring does not open.</summary>
-    public bool HasUnreadable => _unreadable.Count > 0;
+    /// <summary>Whether the table has own fields that the keyring does not open.</summary>
+    public bool HasUnreadable => _lost.Count > 0;
 
     /// <summary>Counts the changes of the table.</summary>
     public int Changes { get; private set; }
@@ -125,9 +127,7 @@ internal sealed class DifferenceTable
             }
 
             if (Count == 0) _table.Put(Flag, [0]);
-            var key = IndexKeys.Hashed('O', entry.Key);
-            _table.Put(key, Lock(entry).Span);
-            _unreadable.RemoveAll(lost => lost.SequenceEqual(key));
+            _table.Put(IndexKeys.Hashed('O', entry.Key), Lock(entry).Span);
             _entries[entry.Key] = entry;
             (Count, Changes) = (_entries.Count, Changes + 1);
         }
@@ -151,29 +151,15 @@ internal sealed class DifferenceTable
         lock (_gate) return [.. _entries.Values.Select(static entry => entry.KeyName)];
     }
 
-    /// <summary>Removes the entries whose keys were missing at the start.</summary>
-    /// <returns>What is lost, for a person; null for nothing.</returns>
-    public string? DropUnreadable()
+    /// <summary>The own fields that the keyring did not open at the start, for a person; null for none.</summary>
+    /// <remarks>Their entries count as ended, so the other sites are told, and that takes them out of the table.</remarks>
+    public string? DescribeLost()
     {
-        if (_unreadable.Count == 0) return null;
-        var lost = $"the 'only' values of {_unreadable.Count} replicants cannot be read, since 'keyring' or 'sealing.key' is lost or "
-            + "is not of the same time as 'table': set this site's own fields again";
-        lock (_gate)
-        {
-            try
-            {
-                foreach (var key in _unreadable) _table.Remove(key);
-            }
-            catch (TableException e) when (e.Error == TableError.Full)
-            {
-                // An agent must start on a full disk too. The next start reports the rest again.
-            }
-
-            _unreadable.Clear();
-            Changes++;
-        }
-
-        return lost;
+        var names = _lost.Where(key => _entries.GetValueOrDefault(key) is not { HasOwn: true }).ToList();
+        var more = names.Count > LostNamesMax ? $" and {names.Count - LostNamesMax} more" : "";
+        return names.Count == 0 ? null
+            : $"the 'only' values of {string.Join(", ", names.Take(LostNamesMax))}{more} cannot be read, since 'keyring' or 'sealing.key' "
+                + "is lost or is not of the same time as 'table': set them again, or move the data away and run 'cheops restore'";
     }
 
     private ReadOnlyMemory<byte> Lock(DifferenceEntry entry)
@@ -187,17 +173,28 @@ internal sealed class DifferenceTable
             throw new TableException(TableError.Full, e.Message, e);
         }
 
-        return new EntryWriter().Byte(LockedFormat).Id(new(entry.KeyName)).Append(_keyring.Lock(entry.KeyName, Encode(entry).Span)).Written;
+        return new EntryWriter().Byte(LockedFormat).Id(new(entry.KeyName)).Text(entry.Key.Service).Text(entry.Key.Collection)
+            .Text(entry.Key.MetaId).Id(entry.CreatedBy).Byte(entry.HasOwn ? (byte)1 : (byte)0)
+            .Append(_keyring.Lock(entry.KeyName, Encode(entry).Span)).Written;
     }
 
     private DifferenceEntry? Unlock(ReadOnlyMemory<byte> bytes)
     {
+        const int Most = Bounds.TableValueSizeMax;
         var reader = new EntryReader(bytes);
         if (reader.Byte() != LockedFormat) return Decode(bytes);
         var name = reader.Id().Value;
-        var entry = _keyring.Unlock(name, reader.Rest.Span) is { } clear ? Decode(clear) : null;
-        entry?.KeyName = name;
-        return entry;
+        var ended = new DifferenceEntry(new(reader.Text(Most), reader.Text(Most), reader.Text(Most)), reader.Id()) { IsEndUntold = true };
+        var hasOwn = reader.Byte() != 0;
+        if (reader.Failed) return null;
+        if (_keyring.Unlock(name, reader.Rest.Span) is { } clear && Decode(clear) is { } entry)
+        {
+            entry.KeyName = name;
+            return entry;
+        }
+
+        if (hasOwn) _lost.Add(ended.Key);
+        return ended;
     }
 
     public static ReadOnlyMemory<byte> Encode(DifferenceEntry entry)

@@ -217,6 +217,9 @@ internal sealed class SimulatedSites : IAsyncDisposable
         /// <summary>The services for which sites that are not heard have stand-ins.</summary>
         public SiteKeys SiteUsers { get; } = SiteKeys.InMemory();
 
+        /// <summary>The name of its data, as other sites hear it.</summary>
+        public string Incarnation { get; set; } = "";
+
         /// <summary>The file of its keyring; null for none.</summary>
         public byte[]? StoredKeyring { get; set; }
 
@@ -418,6 +421,7 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 Policy = _all.HearsGrants && site != Name ? _all._sites[site].Policy : SitePolicy.Open,
                 Digests = _all._sites[site].Digests,
                 Heartbeat = _all.Heartbeat,
+                Incarnation = _all._sites[site].Incarnation,
                 RoundTrip = site == Name ? null : _all.RoundTrip,
                 IsOccasional = _all.Idle.Contains(site),
                 EntryVersion = _all.Old.Contains(site) ? (byte)1 : _all.EntryVersion,

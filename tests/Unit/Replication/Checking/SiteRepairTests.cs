@@ -58,6 +58,8 @@ public sealed class SiteRepairTests : CheckedShops
     [Fact]
     public async Task A_copy_says_that_it_lacks_the_own_fields_that_its_site_has_forgotten()
     {
+        // Newer sites tell that by an incident, before any repair.
+        Sites.EntryVersion = Cheops.Proto.Operations.GroupEntry.Effects;
         await CreateAsync();
         await SendAsync("PATCH", Tea, "{'note':'own'}", "Scope: only(Site2)\r\n");
         await Sites.PassAsync(2_000);

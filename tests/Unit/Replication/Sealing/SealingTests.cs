@@ -213,7 +213,24 @@ public sealed class SealingTests : IAsyncLifetime
         _shops.Sites["Site2"].StoredKeyring = null;
         Assert.DoesNotContain("own-value", Thief.Read(_shops, "Site2"), StringComparison.Ordinal);
         await _shops.StartAsync("Site2", await _shops.StopAsync("Site2"));
-        Assert.Contains("'only' values of 1 ", Assert.Single(_shops.Sites["Site2"].Incidents.All).Summary, StringComparison.Ordinal);
+        Assert.Matches("'only' values of .*/tea cannot", Assert.Single(_shops.Sites["Site2"].Incidents.All).Summary);
+        await _shops.Sites.UntilAsync("Site1 knows", () => _shops.Sites["Site1"].Replication!.Index.Differences.Count == 0);
+    }
+
+    [Fact]
+    public async Task Other_sites_learn_that_a_site_with_a_new_disk_has_no_own_values()
+    {
+        await StartAsync();
+        await SendAsync("POST", "/v1/names", "first", Pair);
+        await _shops.ChangeAsync("PATCH", Tea, """{"value":"own-value"}""", "only(Site2)", at: "Site2");
+        await SweepsAsync();
+        Assert.Equal(1, _shops.Sites["Site1"].Replication!.Index.Differences.Count);
+
+        await _shops.StopAsync("Site2");
+        _shops.Sites["Site2"].Incarnation = "new";
+        await _shops.StartAsync("Site2", null);
+        await _shops.Sites.UntilAsync("Site1 knows", () => _shops.Sites["Site1"].Replication!.Index.Differences.Count == 0);
+        Assert.Matches("that value of .*/tea was its own", Assert.Single(_shops.Sites["Site2"].Incidents.All).Summary);
     }
 
     [Fact]

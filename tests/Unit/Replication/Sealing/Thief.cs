@@ -24,7 +24,8 @@ internal static class Thief
         shops.Sites[site].Table.Visit([], (key, value) =>
         {
             Note(value);
-            if (key is [(byte)'O', _, ..]) Note(keyring.Unlock(OperationId.Read(value[1..]).Value, value[(1 + OperationId.Size)..]));
+            for (var at = 0; key is [(byte)'O', _, ..] && at < value.Length; at++)
+                Note(keyring.Unlock(OperationId.Read(value[1..]).Value, value[at..]));
             return true;
         });
         if (shops.Sites[site].MergeLog is { } merges)
