@@ -96,7 +96,7 @@ internal static class RedirectCommands
         try
         {
             var user = own is OwnTraffic.OfUser named ? UnixOwner.Named(named.User) : AgentUser.OfUnit();
-            new RedirectMark(settings.DataDirectory, settings.Site).Set(user);
+            new RedirectMark(settings.DataDirectory, settings.Site).Set(settings, user);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -37,6 +37,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
 
     private readonly AgentContext _context;
     private readonly SiteSecrets _secrets;
+    private readonly string _profilesDigest;
     private readonly ILogger _log;
     private readonly Deadlines _deadlines;
     private readonly ProfileSet _profiles;
@@ -77,6 +78,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
         _settings = context.Settings;
         _log = context.Log.CreateLogger("agent");
         _startedAt = context.Time.GetUtcNow();
+        _profilesDigest = ProfileLoader.DigestOf(_settings.Profiles);
         _profiles = ProfileLoader.Load(_settings.Profiles, out var mistakes);
         if (!mistakes.IsEmpty) throw new IOException(string.Join("; ", mistakes.Select(mistake => mistake.ToString())));
 
@@ -236,8 +238,11 @@ public sealed partial class Agent : IAgent, IAgentStatus
     public async Task ReloadAsync(AgentSettings settings)
     {
         var before = _settings;
-        var fixedOnes = _health.NeedingRestart = SettingsChange.NeedingRestart(before, settings);
-        if (!fixedOnes.IsEmpty) NeedsRestart(_log, string.Join(", ", fixedOnes));
+        var fixedOnes = SettingsChange.NeedingRestart(before, settings);
+        var waiting = fixedOnes.IsEmpty ? fixedOnes : fixedOnes.AddRange(SettingsChange.HeldBack(before, settings));
+        if (!waiting.Contains(Variables.Profiles) && ProfileLoader.DigestOf(before.Profiles) != _profilesDigest)
+            waiting = waiting.Add(Variables.Profiles);
+        if (!(_health.NeedingRestart = waiting).IsEmpty) NeedsRestart(_log, string.Join(", ", waiting));
         foreach (var service in settings.Services)
         {
             if (!_connectors.TryGetValue(service.Name, out var connector)) continue;

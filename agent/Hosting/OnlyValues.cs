@@ -35,7 +35,8 @@ internal sealed record OnlyValues(List<ReadOnlyMemory<byte>> Entries, List<strin
         if (stored is { HasUnreadable: true })
         {
             throw new IOException(
-                "the values of 'only' cannot be read without the agent, as when its key is a systemd credential: start it, and repeat");
+                "the values of 'only' cannot be read: if the key is a systemd credential, start the agent and repeat. "
+                + "Otherwise 'sealing.key' or 'keyring' is lost: keep the last backup");
         }
 
         foreach (var entry in stored?.All ?? []) entries[entry.Key] = entry;

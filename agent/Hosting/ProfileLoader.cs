@@ -4,6 +4,7 @@ using Cheops.Agent.Profiles;
 using Cheops.Agent.Settings;
 using Cheops.Agent.Translation.Text;
 using Cheops.Proto;
+using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Hosting;
 
@@ -101,5 +102,21 @@ public static class ProfileLoader
         }
 
         return null;
+    }
+
+    /// <summary>Changes with the content of the profiles' files, which only a start reads.</summary>
+    public static string DigestOf(IEnumerable<ProfileReference> references) =>
+        string.Join(',', references.Where(static one => one.IsFile).Select(static one => DigestOf(one.Name)));
+
+    private static uint? DigestOf(string path)
+    {
+        try
+        {
+            return Crc32C.Of(WrittenFile.Read(path, Bounds.ProfileSizeMax).Span);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return null;
+        }
     }
 }

@@ -29,16 +29,15 @@ internal sealed class SiteSecrets : IDisposable
     public SiteSecrets(DataDirectory data, string? credentials)
     {
         _data = data;
-        if (credentials is { Length: > 0 } && Path.Combine(credentials, KeyName) is var path && File.Exists(path))
-        {
-            _seal = TakeCredential(path);
-        }
-        else if (data.Read(KeyName).StartsWith(Outside, StringComparison.Ordinal))
-        {
-            throw new IOException(
-                $"the key of {data.Path} is kept outside it, and the agent has not got the systemd credential '{KeyName}': start it by "
-                + $"the unit that loads that credential. If the key is lost, empty {data.Path} and restore a backup of the site");
-        }
+        var path = credentials is { Length: > 0 } ? Path.Combine(credentials, KeyName) : null;
+        if (!File.Exists(path)) path = null;
+        RequireKeyOf(data.Path, path);
+        if (path is null) return;
+
+        // The marker has the public key, so that a wrong credential does not pass for a new key and cost the data.
+        _seal = ReadKey(path);
+        if (MarkerOf(_seal) is var marker && !ReadAll(data.PathOf(KeyName)).SequenceEqual(marker))
+            KeyFile.Replace(data.PathOf(KeyName), marker);
     }
 
     /// <exception cref="IOException">The key cannot be read or made.</exception>
@@ -98,32 +97,32 @@ internal sealed class SiteSecrets : IDisposable
     /// <summary>Whether the content of the key's file is a key, and no marker.</summary>
     public static bool HasKey(ReadOnlySpan<byte> stored) => !stored.IsEmpty && !stored.StartsWith(Encoding.ASCII.GetBytes(Outside));
 
-    // The marker has the public key, so that a wrong credential does not pass for a new key and cost the data.
-    private CredentialSeal TakeCredential(string path)
+    /// <summary>Requires that an agent has the key that a data directory needs. It changes nothing.</summary>
+    /// <param name="directory">The data directory.</param>
+    /// <param name="credential">The file of the credential; null for none.</param>
+    /// <exception cref="IOException">It has not; the message says what to do.</exception>
+    public static void RequireKeyOf(string directory, string? credential)
     {
-        var (file, given) = (_data.PathOf(KeyName), ReadKey(path));
-        try
+        var file = Path.Combine(directory, KeyName);
+        var (stored, restore) = (ReadAll(file), $"If the key is lost, empty {directory} and restore a backup of the site");
+        if (credential is null)
         {
-            var (stored, marker) = (ReadAll(file), Encoding.ASCII.GetBytes($"{Outside}{given.PublicKey}\n"));
-            if (stored.AsSpan().SequenceEqual(marker)) return given;
-
-            using var former = HasKey(stored) ? ReadKey(file) : null;
-            if (stored is not [] && former?.PublicKey != given.PublicKey)
-            {
-                throw new IOException($"the systemd credential '{KeyName}' is not the key of {_data.Path}: " + (former is null
-                    ? $"load the one that it had before. If that is lost, empty {_data.Path} and restore a backup of the site"
-                    : $"make the credential from {file}"));
-            }
-
-            KeyFile.Replace(file, marker);
-            return given;
+            if (stored is [] && Directory.Exists(Path.Combine(directory, "merge")))
+                throw new IOException($"{file} is missing, and the records of '&~' in 'merge' need it: put it back. {restore}");
+            if (stored is [] || HasKey(stored)) return;
+            throw new IOException(
+                $"the key of {directory} is kept outside it, and the agent has not got the systemd credential '{KeyName}': start it by "
+                + $"a unit that loads that credential. {restore}");
         }
-        catch
-        {
-            given.Dispose();
-            throw;
-        }
+
+        using var given = ReadKey(credential);
+        using var former = HasKey(stored) ? ReadKey(file) : null;
+        if (stored is [] || stored.SequenceEqual(MarkerOf(given)) || former?.PublicKey == given.PublicKey) return;
+        var advice = former is null ? $"load the one that it had before. {restore}" : $"make the credential from {file}";
+        throw new IOException($"the systemd credential '{KeyName}' is not the key of {directory}: {advice}");
     }
+
+    private static byte[] MarkerOf(CredentialSeal key) => Encoding.ASCII.GetBytes($"{Outside}{key.PublicKey}\n");
 
     private static CredentialSeal ReadKey(string path)
     {

@@ -12,6 +12,22 @@ public static class SettingsChange
     public static ImmutableArray<string> NeedingRestart(AgentSettings before, AgentSettings after) =>
         [.. Fixed(before).Zip(Fixed(after)).Where(pair => pair.First.Value != pair.Second.Value).Select(pair => pair.First.Variable)];
 
+    /// <summary>The changed variables that a reload takes over only while nothing needs a restart, since they may rely on that.</summary>
+    public static ImmutableArray<string> HeldBack(AgentSettings before, AgentSettings after) =>
+        [.. Dependent(before).Zip(Dependent(after)).Where(pair => !pair.First.Equals(pair.Second)).Select(pair => pair.First.Variable)];
+
+    private static IEnumerable<(string Variable, object Value)> Dependent(AgentSettings settings)
+    {
+        var mesh = settings.Mesh;
+        yield return (Variables.Peers, string.Join(',', mesh.Peers));
+        yield return (Variables.Admit, mesh.Listed is { } listed ? $"listed:{string.Join(',', listed)}" : "");
+        yield return (Variables.Proof, $"{mesh.NeedsProof}");
+        yield return (Variables.Join, settings.Join?.Inviter ?? "");
+        yield return (Variables.TrustedProxies, settings.TrustedProxies);
+        yield return (Variables.DefaultScopes, string.Join(
+            ',', settings.Services.SelectMany(service => service.DefaultScopes.Select(one => $"{service.Name}@{one.Place}={one.Scope}"))));
+    }
+
     private static IEnumerable<(string Variable, string Value)> Fixed(AgentSettings settings)
     {
         var mesh = settings.Mesh;

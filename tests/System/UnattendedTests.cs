@@ -89,6 +89,9 @@ public sealed class UnattendedTests() : HostsTest(2)
         Assert.Equal(1, json.ExitCode);
         Assert.Matches(@"""restartNeeded"": \[\s*""CHEOPS_HEARTBEAT"",\s*""CHEOPS_DRIFT""\s*\]", json.Output);
 
+        Reload(("CHEOPS_DRIFT", "repair"), ("CHEOPS_DEFAULT_SCOPES", "Site1 & Site2"));
+        await StatusAsync(2, "a change of CHEOPS_DRIFT, CHEOPS_DEFAULT_SCOPES needs a restart");
+
         Reload(("CHEOPS_JOIN", await InviteAsync(1, "Site2")));
         await StatusAsync(2, "All is well at Site2: 2 of 2");
 

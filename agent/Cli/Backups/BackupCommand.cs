@@ -3,6 +3,7 @@ using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Health;
 using Cheops.Agent.Hosting;
+using Cheops.Agent.Hosting.Systemd;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Membership;
 using Cheops.Agent.Settings;
@@ -46,6 +47,8 @@ internal static class BackupCommand
         if (content.Length > Backup.SizeMax) return invocation.Fail(ExitCode.Failed, $"a backup has at most {Backup.SizeMax >> 20} MiB");
         PrivateFile.Write(path, content);
         foreach (var note in backup.Notes) await invocation.Error.WriteLineAsync($"warning: {note}");
+        if (Path.GetFullPath(path).StartsWith(Path.GetFullPath(settings.DataDirectory).TrimEnd('/') + "/", StringComparison.Ordinal))
+            await invocation.Error.WriteLineAsync($"warning: {path} is in the data directory, and would be lost with it");
         if (File.GetUnixFileMode(path) != PrivateFile.OwnerOnly)
             await invocation.Error.WriteLineAsync($"warning: the file system of {path} keeps no mode 600, so other users may read it");
         await invocation.Out.WriteLineAsync($"{path} has {Describe(backup)}. It is a secret: keep it away from this machine");
@@ -75,6 +78,8 @@ internal static class BackupCommand
         var files = ReadData(directory, settings.Site);
         if (files.TryGetValue(Backup.SealingKey, out var key) && !SiteSecrets.HasKey(key.Span) && files.Remove(Backup.SealingKey))
             notes.Add($"the backup lacks {Backup.SealingKey}, which is a systemd credential: keep that and its drop-in yourself");
+        if (OfUnitAlone(invocation, variables) is [_, ..] lacking)
+            notes.Add($"the backup lacks {string.Join(", ", lacking)}, which the unit sets: keep its drop-ins yourself");
         return new()
         {
             Site = settings.Site,
@@ -86,6 +91,17 @@ internal static class BackupCommand
             OwnFields = values.Entries,
             Notes = [.. notes],
         };
+    }
+
+    // A restored site would run without them, and so perhaps without a restriction.
+    private static string[] OfUnitAlone(Invocation invocation, Dictionary<string, string> saved)
+    {
+        if (SettingsLoader.FileOf(invocation) is not { } file || UnitFile.Find(invocation.Context.UnitDirectories) is not { } found)
+            return [];
+        var unit = new AgentUnit(found);
+        var set = SavedSettings.Among(unit.Environment.Reverse().DistinctBy(static line => line.Name)
+            .ToDictionary(static line => line.Name, static line => line.Value));
+        return unit.Reads(file) ? [.. SavedSettings.Differing(set, saved).Where(set.ContainsKey)] : [];
     }
 
     // A backup of an empty mount point would replace a good one.

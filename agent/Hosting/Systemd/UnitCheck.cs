@@ -1,3 +1,4 @@
+using Cheops.Agent.Identity;
 using Cheops.Agent.Settings;
 using Cheops.Agent.Support;
 
@@ -27,9 +28,27 @@ internal static class UnitCheck
 
         var data = settings.DataDirectory;
         if (new DataAccessCheck(unit, account).MistakeOf(data) is { } refused) found.Add(refused);
+        if (isOwn && !isInside && KeyMistakeOf(unit, new PathWalk(data, unit.Sandbox, null).OnHost) is { } key) found.Add(key);
         var mounts = new MountCheck(unit.File, AgentUnit.TextOf("/etc/fstab"), isInside ? "" : AgentUnit.TextOf("/proc/self/mounts"));
         found.AddRange(mounts.MistakesOf(new PathWalk(data, unit.Sandbox, null).OnHost));
         return found;
+    }
+
+    // An encrypted credential is not judged, and neither are data that this user may not read.
+    private static SettingMistake? KeyMistakeOf(AgentUnit unit, string data)
+    {
+        var credential = $"{UnitFile.Credentials}/{SiteSecrets.KeyName}";
+        var source = unit.Credentials.SourceOf(credential);
+        if (source is null && unit.Credentials.Gives(credential)) return null;
+        try
+        {
+            SiteSecrets.RequireKeyOf(data, source);
+            return null;
+        }
+        catch (IOException e)
+        {
+            return e.InnerException is UnauthorizedAccessException ? null : new(UnitFile.Name, e.Message);
+        }
     }
 
     // A site without other sites starts without its server.

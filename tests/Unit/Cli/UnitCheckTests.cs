@@ -95,6 +95,16 @@ public sealed class UnitCheckTests : IDisposable
     }
 
     [Fact]
+    public async Task A_credential_that_is_no_sealing_key_is_an_error()
+    {
+        Settings();
+        DropIn($"LoadCredential=sealing.key:{Write("key", "junk", "600")}");
+        var (code, text) = await CheckAsync();
+        Assert.True(code == 2, text);
+        Assert.Contains("holds no private key", text, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Another_agent_is_told_and_not_failed()
     {
         Settings($"CHEOPS_PROFILES={Write("shop.json", Profile, "600")}");

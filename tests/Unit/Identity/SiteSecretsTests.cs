@@ -50,6 +50,14 @@ public sealed class SiteSecretsTests : IDisposable
     }
 
     [Fact]
+    public void No_new_key_is_made_for_records_that_need_the_lost_one()
+    {
+        Directory.CreateDirectory(_data.PathOf("merge"));
+        Assert.Contains("sealing.key is missing", Refusal(null), StringComparison.Ordinal);
+        Assert.False(File.Exists(_data.PathOf("sealing.key")));
+    }
+
+    [Fact]
     public void A_new_site_takes_a_key_in_PEM_and_nothing_else()
     {
         foreach (var text in (string[])["", "password\n", "-----BEGIN CERTIFICATE-----\n"])
