@@ -97,7 +97,7 @@ public sealed class UnitCheckTests : IDisposable
     [Fact]
     public async Task A_credential_that_is_no_sealing_key_is_an_error()
     {
-        Settings();
+        Settings("");
         DropIn($"LoadCredential=sealing.key:{Write("key", "junk", "600")}");
         var (code, text) = await CheckAsync();
         Assert.True(code == 2, text);
