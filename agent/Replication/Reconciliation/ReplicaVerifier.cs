@@ -183,7 +183,9 @@ internal sealed class ReplicaVerifier
             if (!replica.HasLapsed) others = others.RemoveAll(static other => other.IsOfOldAgent);
         }
 
-        if (!isAhead) return JudgeComparison(replica, record, own, others);
+        // A replica that lacks an operation is no measure: a repair from it would undo an acknowledged change.
+        var backlog = group.BacklogOf(key);
+        if (!isAhead) return JudgeComparison(replica, record, own, others.RemoveAll(other => backlog.HasFailedAt(other.Site)));
         await ReportOthersBehindAsync(group, replica, record, others);
         return null;
     }

@@ -292,6 +292,20 @@ public sealed class RestoredSiteTests
     }
 
     [Fact]
+    public async Task A_site_without_its_data_is_not_measured_by_a_site_at_which_a_change_has_failed()
+    {
+        await using var shops = await StartAsync();
+        await shops.ChangeAsync("POST", "/v1/names", """{"name":"x","n":0}""", All);
+        await shops.ChangeAsync("PATCH", X, """{"n":"refused by 300"}""");
+        await shops.Sites.PassAsync(1_000);
+        await shops.StopAsync("Site1");
+        await shops.StartAsync("Site1", null);
+        await shops.Sites.PassAsync(30_000);
+
+        Assert.Equal("Site1=applied; Site2=applied; Site3=failed", await shops.ReplicasAsync("Site2", X));
+    }
+
+    [Fact]
     public async Task A_site_without_its_data_is_not_behind_for_a_change_that_it_has_left_in_a_former_group()
     {
         await using var shops = await StartAsync();
