@@ -124,7 +124,7 @@ internal sealed class DifferenceCalls(DifferenceParts parts, OwnFieldKeeper keep
         parts.Table.Edit(record, static entry => entry.IsEndUntold = true);
         _context.Events.Publish(new DataDamaged(
             $"{_context.Site} has lost, with its data, that {string.Join(", ", names)} of {record.Key} was its own. Common changes now "
-            + "overwrite that: set it again with 'only'"));
+            + $"overwrite that: run {record.Key.Advice("repair")} at another site, then set it again with 'only'"));
     }
 
     // A site that has lost its data does not know which own fields it had, so it would never tell their end.

@@ -86,6 +86,7 @@ internal sealed class OnlyWrites(DifferenceParts parts, DifferenceCalls calls) :
         }
 
         if (stored is { IsOverwritten: true }) return Refuse(site, $"{key.MetaId} is still to get its own values back. Try again", 503);
+        var hadOwn = stored is { HasOwn: true };
         await parts.SaveAsync(record, fields, was);
         var reply = await parts.Sender.ChangeReplicaAsync(change, record, write.Spools);
         if (reply.Kind == ReplyKind.Unreachable || (reply.Response is { } refused && ServiceStatus.IsRefusal(refused.Status)))
@@ -99,6 +100,11 @@ internal sealed class OnlyWrites(DifferenceParts parts, DifferenceCalls calls) :
                     .Find(static value => value.IsWriteOnly) is { } unseen)
             {
                 write.Warn($"no read shows {FieldPointer.Display(unseen.Path)} at {site}, so the next common change may overwrite it");
+            }
+            else if (!hadOwn && parts.Table.Find(record) is not { HasOwn: true })
+            {
+                write.Warn($"{key.MetaId} has these values at {site} already, so none is its own, and common changes overwrite them. "
+                    + $"If the other sites differ, run {key.Advice("repair")} at one of them, and repeat this");
             }
         }
 

@@ -159,7 +159,8 @@ internal sealed class DifferenceTable
         var more = names.Count > LostNamesMax ? $" and {names.Count - LostNamesMax} more" : "";
         return names.Count == 0 ? null
             : $"the 'only' values of {string.Join(", ", names.Take(LostNamesMax))}{more} cannot be read, since 'keyring' or 'sealing.key' "
-                + "is lost or is not of the same time as 'table': set them again, or move the data away and run 'cheops restore'";
+                + "is lost or is not of the same time as 'table': run 'cheops replicants repair PATH' at another site and then set them "
+                + "again, or move the data away and run 'cheops restore'";
     }
 
     private ReadOnlyMemory<byte> Lock(DifferenceEntry entry)

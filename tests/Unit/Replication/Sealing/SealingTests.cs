@@ -215,6 +215,15 @@ public sealed class SealingTests : IAsyncLifetime
         await _shops.StartAsync("Site2", await _shops.StopAsync("Site2"));
         Assert.Matches("'only' values of .*/tea cannot", Assert.Single(_shops.Sites["Site2"].Incidents.All).Summary);
         await _shops.Sites.UntilAsync("Site1 knows", () => _shops.Sites["Site1"].Replication!.Index.Differences.Count == 0);
+
+        // The service still has the value, so only the advised repair lets the same request make it the site's own again.
+        Assert.Contains("none is its own", (await OwnAsync()).Field("Warning"), StringComparison.Ordinal);
+        Assert.Equal(200, (await _shops.RepairAsync("Site1", Tea)).Status);
+        Assert.Null((await OwnAsync()).Field("Warning"));
+        await _shops.ChangeAsync("PATCH", Tea, """{"value":"common"}""");
+        Assert.Equal(("common", "own-value"), (_shops["Site1"].ValueOf(Tea, "value"), _shops["Site2"].ValueOf(Tea, "value")));
+
+        Task<Asked> OwnAsync() => _shops.ChangeAsync("PATCH", Tea, """{"value":"own-value"}""", "only(Site2)", at: "Site2");
     }
 
     [Fact]
