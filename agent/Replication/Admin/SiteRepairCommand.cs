@@ -28,6 +28,9 @@ internal sealed class SiteRepairCommand(ReplicationContext context, GroupRegistr
     /// <summary>Most passes over the replicants that are left. One may need another that was made later.</summary>
     private const int PassesMax = 4;
 
+    /// <summary>Most looks in a row, a second apart, after which all postponed replicas still are.</summary>
+    private const int IdleLooksMax = 20;
+
     private sealed class Work(MendItem item)
     {
         public MendItem Item => item;
@@ -48,11 +51,7 @@ internal sealed class SiteRepairCommand(ReplicationContext context, GroupRegistr
         var all = name is null ? await ListAsync(site, service, problems) : [new(ItemOf(finder.Find(name, service), site))];
         progress.Expect(all.Count);
         progress.Enter(Phase.Checking);
-        var unseen = new ConcurrentQueue<Work>(all);
-        await Task.WhenAll(Enumerable.Range(0, ReplicaChecks.ConcurrentChecksMax).Select(async _ =>
-        {
-            while (!IsOver() && unseen.TryDequeue(out var work)) await RunAsync(work, MendMode.Look);
-        }));
+        await LookAsync(all, progress.IsUnlimited, IsOver, work => RunAsync(work, MendMode.Look));
 
         progress.Enter(Phase.Sending, [site]);
         var left = all.Where(static work => work.Result.State != MendState.Right).OrderBy(static work => work.Item.Rank).ToList();
@@ -86,6 +85,25 @@ internal sealed class SiteRepairCommand(ReplicationContext context, GroupRegistr
         await checking.Reports.RefreshAsync();
         progress.IsUnfinished = status is 503 or 504;
         return new(status, status == 200 ? "application/json" : Problem.MediaType, body);
+    }
+
+    // A site that has just come back verifies its replicas first. A person who waits has time for that, as long as it advances.
+    private async Task LookAsync(List<Work> all, bool waits, Func<bool> isOver, Func<Work, Task> look)
+    {
+        var (left, idle) = (all, 0);
+        while (true)
+        {
+            var unseen = new ConcurrentQueue<Work>(left);
+            await Task.WhenAll(Enumerable.Range(0, ReplicaChecks.ConcurrentChecksMax).Select(async _ =>
+            {
+                while (!isOver() && unseen.TryDequeue(out var work)) await look(work);
+            }));
+
+            var postponed = left.FindAll(static work => work.Result.State == MendState.Postponed);
+            (left, idle) = (postponed, postponed.Count < left.Count ? 0 : idle + 1);
+            if (!waits || left.Count == 0 || idle > IdleLooksMax || isOver()) return;
+            await Task.Delay(TimeSpan.FromSeconds(1), context.Time, context.Closing);
+        }
     }
 
     private static async Task MendInOrderAsync(IEnumerable<Work> left, string site, Func<Work, Task> mend)
