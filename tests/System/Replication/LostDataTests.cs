@@ -179,7 +179,7 @@ public sealed class LostDataTests
         var bytes = File.ReadAllBytes(segment);
         var end = Array.FindLastIndex(bytes, one => one != 0);
         Assert.True(end > 4096, $"{segment} holds {end} bytes");
-        var key = bytes.AsSpan(0, end / 2).LastIndexOf("before"u8);
+        var key = bytes.AsSpan(0, end / 2).LastIndexOf("/v1/things"u8);
         Assert.True(key > 0, $"the first half of {segment} holds no create");
         bytes[key] ^= 8;
         File.WriteAllBytes(segment, bytes);

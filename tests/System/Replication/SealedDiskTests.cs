@@ -22,6 +22,9 @@ public sealed class SealedDiskTests : ShopSites
     public async Task NoByteOfAnyDataDirectoryHasASecretUnderAnyOperator()
     {
         await StartShopsAsync();
+
+        // The profile does not call the counter bookkeeping, so add-site would report it as a difference.
+        for (var site = 1; site <= 3; site++) ShopOf(site).CountsVersions = false;
         string[] operators = ["&", "&&", "&~"];
         foreach (var (number, op) in operators.Index())
         {
@@ -32,6 +35,7 @@ public sealed class SealedDiskTests : ShopSites
             await PlantAsync(201, "PUT", $"{item}-gone", Body("deleted"), scope);
             await PlantAsync(200, "DELETE", $"{item}-gone", null);
             await BothHaveAsync($"item{number}", $".*{Secret}-changed.*");
+            await Wait.UntilAsync("Site1 knows that", async () => await SharedCut.ListAsync(Mesh[1], "operations") is []);
             if (op is "&" or "&~") await PlantAsync(200, "PATCH", item, $$"""{"own":"{{Secret}}-own"}""", "only(Site2)");
         }
 
