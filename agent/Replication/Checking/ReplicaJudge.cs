@@ -81,6 +81,7 @@ internal sealed class ReplicaJudge
 
         var finding = WithUncompared(judgement, own, looks, group);
         if (finding is not null && finding != earlier && MayBeExplained(key, finding, judgement, group)) return later;
+        if (AwaitsBusySite(finding, judgement, looks)) return later;
         finding = finding is null ? null
             : finding with { SinceUnixMs = earlier?.SinceUnixMs ?? _context.Time.GetUtcNow().ToUnixTimeMilliseconds() };
         var renewed = finding is null && IsConclusive(own, judgement, looks, group) ? Renewed(own, judgement.Verdict) : null;
@@ -101,6 +102,11 @@ internal sealed class ReplicaJudge
 
         return judgement;
     }
+
+    // A finding that stands only because its other site is executing an operation is judged again soon, and not by the next sweep.
+    private static bool AwaitsBusySite(Finding? finding, Judgement judgement, SiteLook[] looks) =>
+        finding is not null && judgement is { Finding: null, Compared.Length: > 1 }
+        && Array.Exists(looks, look => look.Site == finding.Other && look.State == LookState.Busy);
 
     // Whether an operation has crossed the verdict is asked under the lock that its own note needs.
     private void Record(ReplicantKey key, Finding? earlier, Finding? finding, Func<ReplicaNote?> renewed)

@@ -18,6 +18,7 @@ public sealed class MergeWorldTests
     public void Many_merges_break_no_promise() => AllPass(1 + SeedsOfFirstTier, Seeds - SeedsOfFirstTier);
 
     [Theory]
+    [InlineData(125, "a finding outlived the merge, since its other site was busy during the last verdict")]
     [InlineData(158, "the backoff of a refused change began anew with each retry")]
     [InlineData(188, "another group's container took an item along, and no conflict had what an action had set")]
     [InlineData(304, "an insistence took out values that its replica had never shown")]
