@@ -86,7 +86,7 @@ internal sealed class OnlyWrites(DifferenceParts parts, DifferenceCalls calls) :
         }
 
         if (stored is { IsOverwritten: true }) return Refuse(site, $"{key.MetaId} is still to get its own values back. Try again", 503);
-        var hadOwn = stored is { HasOwn: true };
+        var hadOwn = HasOwn(record);
         await parts.SaveAsync(record, fields, was);
         var reply = await parts.Sender.ChangeReplicaAsync(change, record, write.Spools);
         if (reply.Kind == ReplyKind.Unreachable || (reply.Response is { } refused && ServiceStatus.IsRefusal(refused.Status)))
@@ -101,14 +101,22 @@ internal sealed class OnlyWrites(DifferenceParts parts, DifferenceCalls calls) :
             {
                 write.Warn($"no read shows {FieldPointer.Display(unseen.Path)} at {site}, so the next common change may overwrite it");
             }
-            else if (!hadOwn && parts.Table.Find(record) is not { HasOwn: true })
+            else
             {
-                write.Warn($"{key.MetaId} has these values at {site} already, so none is its own, and common changes overwrite them. "
-                    + $"If the other sites differ, run {key.Advice("repair")} at one of them, and repeat this");
+                WarnOfNoField(write, record, hadOwn);
             }
         }
 
         return WriteOutcome.Of(reply, site, key.Service);
+    }
+
+    private bool HasOwn(ReplicantRecord record) => parts.Table.Find(record) is { HasOwn: true };
+
+    private void WarnOfNoField(WriteContext write, ReplicantRecord record, bool hadOwn)
+    {
+        if (hadOwn || HasOwn(record)) return;
+        write.Warn($"{record.Key.MetaId} has these values at {_context.Site} already, so none is its own, and common changes overwrite "
+            + $"them. If the other sites differ, run {record.Key.Advice("repair")} at one of them, and repeat this");
     }
 
     // A part that stands in the representation is compared and repaired by its elements, and not as a field.
