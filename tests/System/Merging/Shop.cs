@@ -3,7 +3,7 @@ using Cheops.Tests.System.Harness;
 
 namespace Cheops.Tests.System.Merging;
 
-/// <summary>A REST service for which the agents have no profile: items by name, orders by number, and files.</summary>
+/// <summary>A REST service for which the agents have no profile: items by name, orders and notes by number, and files.</summary>
 /// <remarks>
 /// It validates across fields (<c>min</c>, <c>max</c>), refuses steps (<c>size</c> only grows, <c>immutable</c> ends all changes), counts
 /// a <c>version</c> of its own, and shows no <c>password</c>.
@@ -84,7 +84,7 @@ internal sealed class Shop(int firstNumber)
         return (method, path.Split('/')[1..]) switch
         {
             ("GET", ["v1", _]) => (200, $"[{string.Join(',', In(path).Select(Shown))}]"),
-            ("POST", ["v1", "orders"]) => Store($"{path}/{++_number}", Patched(sent, new() { ["id"] = _number })),
+            ("POST", ["v1", "orders" or "notes"]) => Store($"{path}/{++_number}", Patched(sent, new() { ["id"] = _number })),
             ("PUT", ["v1", "items", var name]) => Store(item, Patched(sent, new() { ["id"] = name })),
             _ when found is null => Refusal(404, "not found"),
             ("GET", [_, _, _]) => (200, Shown(found)),

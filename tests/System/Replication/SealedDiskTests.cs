@@ -12,6 +12,7 @@ public sealed class SealedDiskTests : ShopSites
     private const string Profile = """
         { "profile": "shop", "services": { "shop": { "resources": {
             "items": { "collection": "/v1/items", "idChosenBy": "client", "createdBy": "PUT" },
+            "notes": { "collection": "/v1/notes" },
             "orders": { "collection": "/v1/orders", "divisible": ["stock"] } } } } }
         """;
 
@@ -40,6 +41,9 @@ public sealed class SealedDiskTests : ShopSites
         }
 
         foreach (var op in (string[])["%", "+", ";"]) await PlantAsync(201, "POST", "/v1/orders", Body($"with{op}"), $"Site2 {op} Site1");
+        await PlantAsync(201, "POST", "/v1/notes", Body("whole"), "Site2 + Site1");
+        await Wait.UntilAsync("Site1 knows it", () => Directory.GetFiles(Mesh[1].Directory, "*", SearchOption.AllDirectories)
+            .Any(static file => file.Contains("/known/", StringComparison.Ordinal)));
         await Wait.UntilAsync("Site1 has its share", () => ShopOf(1).Orders.Contains("with% stock=2", StringComparison.Ordinal));
         (await Mesh[1].CheopsAsync("replicants", "add-site", "/v1/items/item1", "Site3", "--wait")).Succeeded();
 
@@ -48,7 +52,7 @@ public sealed class SealedDiskTests : ShopSites
         foreach (var number in (int[])[0, 2]) await PlantAsync(200, "PATCH", $"/v1/items/item{number}", Body(new string('x', 400_000)));
         var first = await AssertNothingInClearAsync();
         Assert.NotEmpty(Directory.GetFiles(Path.Combine(Mesh[1].Directory, "data", "contents")));
-        Assert.Contains($"{Secret}-with", first.OpenKnown(), StringComparison.Ordinal);
+        Assert.Contains($"{Secret}-whole", first.OpenKnown(), StringComparison.Ordinal);
         Assert.Contains($"{Secret}-2", first.OpenLog(), StringComparison.Ordinal);
 
         await Mesh[2].StartAsync();
