@@ -41,7 +41,10 @@ public sealed class SealedDiskTests : ShopSites
         }
 
         foreach (var op in (string[])["%", "+", ";"]) await PlantAsync(201, "POST", "/v1/orders", Body($"with{op}"), $"Site2 {op} Site1");
-        await PlantAsync(201, "POST", "/v1/notes", Body("whole"), "Site2 + Site1");
+
+        // Other sites keep the state of what is not divided only if anybody may read it.
+        var note = await Client.SendAsync(HttpMethod.Post, Mesh[1].Of("shop"), "/v1/notes", "Site2 + Site1", Body("whole"));
+        Assert.Equal(201, note.Status);
         await Wait.UntilAsync("Site1 knows it", () => Directory.GetFiles(Mesh[1].Directory, "*", SearchOption.AllDirectories)
             .Any(static file => file.Contains("/known/", StringComparison.Ordinal)));
         await Wait.UntilAsync("Site1 has its share", () => ShopOf(1).Orders.Contains("with% stock=2", StringComparison.Ordinal));
