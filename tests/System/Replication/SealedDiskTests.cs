@@ -52,14 +52,16 @@ public sealed class SealedDiskTests : ShopSites
 
         // These wait for Site2, and have large bodies.
         await Mesh[2].EndAsync();
-        foreach (var number in (int[])[0, 2]) await PlantAsync(200, "PATCH", $"/v1/items/item{number}", Body(new string('x', 400_000)));
+        var large = new string('x', 400_000);
+        foreach (var number in (int[])[0, 2]) await PlantAsync(200, "PATCH", $"/v1/items/item{number}", Body(large));
         var first = await AssertNothingInClearAsync();
         Assert.NotEmpty(Directory.GetFiles(Path.Combine(Mesh[1].Directory, "data", "contents")));
         Assert.Contains($"{Secret}-whole", first.OpenKnown(), StringComparison.Ordinal);
         Assert.Contains($"{Secret}-2", first.OpenLog(), StringComparison.Ordinal);
 
         await Mesh[2].StartAsync();
-        foreach (var number in (int[])[0, 2]) await BothHaveAsync($"item{number}", $".*{Secret}-xxxx.*");
+        foreach (var path in (string[])["/v1/items/item0", "/v1/items/item2"])
+            await Wait.UntilAsync($"Site2 has {path}", () => ShopOf(2)[path] == $"note={Secret}-{large} own={Secret}-own stock=4");
         foreach (var site in Mesh.Sites)
             await Wait.UntilAsync($"{site.Name} has finished", async () => await SharedCut.ListAsync(site, "operations") is []);
         foreach (var site in Mesh.Sites) await site.EndAsync();
