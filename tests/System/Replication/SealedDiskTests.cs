@@ -64,7 +64,12 @@ public sealed class SealedDiskTests : ShopSites
             await Wait.UntilAsync($"Site2 has {path}", () => ShopOf(2)[path] == $"note={Secret}-{large} own={Secret}-own stock=4");
         foreach (var site in Mesh.Sites)
             await Wait.UntilAsync($"{site.Name} has finished", async () => await SharedCut.ListAsync(site, "operations") is []);
-        foreach (var site in Mesh.Sites) await site.EndAsync();
+        foreach (var site in Mesh.Sites)
+        {
+            site.Agent.Signal(Daemon.SigTerm);
+            Assert.Equal(0, await site.Agent.WaitAsync());
+        }
+
         await AssertNothingInClearAsync();
         foreach (var site in Mesh.Sites) Assert.Equal("", (await StolenDisk.OfAsync(site)).OpenLog());
     }
