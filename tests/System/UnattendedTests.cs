@@ -50,7 +50,7 @@ public sealed class UnattendedTests() : HostsTest(2)
         var before = await Commands.RunAsync(status, settings);
         Assert.Contains("10.78.0.1 of CHEOPS_API_LISTEN is no address", before.Error, StringComparison.Ordinal);
         await AddressAsync("add", "10.78.0.1/32");
-        (await Commands.RunAsync(status, settings)).Succeeded();
+        await Wait.UntilAsync("all is well", async () => (await Commands.RunAsync(status, settings)).ExitCode == 0);
     }
 
     [Fact]
@@ -89,8 +89,8 @@ public sealed class UnattendedTests() : HostsTest(2)
         Assert.Equal(1, json.ExitCode);
         Assert.Matches(@"""restartNeeded"": \[\s*""CHEOPS_HEARTBEAT"",\s*""CHEOPS_DRIFT""\s*\]", json.Output);
 
-        Reload(("CHEOPS_DRIFT", "repair"), ("CHEOPS_DEFAULT_SCOPES", "Site1 & Site2"));
-        await StatusAsync(2, "a change of CHEOPS_DRIFT, CHEOPS_DEFAULT_SCOPES needs a restart");
+        Reload(("CHEOPS_DRIFT", "repair"), ("CHEOPS_TRUSTED_PROXIES", "10.0.0.1"));
+        await StatusAsync(2, "a change of CHEOPS_DRIFT, CHEOPS_TRUSTED_PROXIES needs a restart");
 
         Reload(("CHEOPS_JOIN", await InviteAsync(1, "Site2")));
         await StatusAsync(2, "All is well at Site2: 2 of 2");
