@@ -28,7 +28,7 @@ internal sealed class SiteRepairCommand(ReplicationContext context, GroupRegistr
     /// <summary>Most passes over the replicants that are left. One may need another that was made later.</summary>
     private const int PassesMax = 4;
 
-    /// <summary>Most looks in a row, a second apart, after which all postponed replicas still are.</summary>
+    /// <summary>Most rounds without progress, a second apart, before replicas are reported as postponed.</summary>
     private const int IdleLooksMax = 20;
 
     private sealed class Work(MendItem item)
