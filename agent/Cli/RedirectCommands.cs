@@ -4,7 +4,6 @@ using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Hosting.Lifecycle;
 using Cheops.Agent.Redirection;
 using Cheops.Agent.Settings;
-using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Text;
 
 namespace Cheops.Agent.Cli;
@@ -95,7 +94,7 @@ internal static class RedirectCommands
     {
         try
         {
-            var user = own is OwnTraffic.OfUser named ? UnixOwner.Named(named.User) : AgentUser.OfUnit();
+            var user = own is OwnTraffic.OfUser named ? AgentUser.Named(named.User) : AgentUser.OfUnit();
             new RedirectMark(settings.DataDirectory, settings.Site).Set(settings, user);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

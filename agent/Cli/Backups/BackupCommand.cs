@@ -62,7 +62,8 @@ internal static class BackupCommand
 
     private static string? WhyNotWritten(string path)
     {
-        if (path is "" or "-" || UnixOwner.IsSpecial(path)) return $"'{path}' is no regular file; name the file to write";
+        if (path is "" or "-" || FileFacts.Of(path) is { IsRegular: false })
+            return $"'{path}' is no regular file; name the file to write";
         return File.Exists(path) && WrittenFile.Read(path, Backup.Magic.Length).Span is [_, ..] start && !start.StartsWith(Backup.Magic)
             ? $"{path} exists, and is no backup; name another file"
             : null;

@@ -78,7 +78,7 @@ internal static class RestoreCommand
         if (Posix.EffectiveUser() != 0)
             return invocation.Has(Owner) ? throw new RestoreRefusedException("--owner: only root can give files away") : null;
         if (invocation.Value(Owner) is { } user)
-            return UnixOwner.Named(user) ?? throw new RestoreRefusedException($"--owner: there is no user '{user}'");
+            return AgentUser.Named(user) ?? throw new RestoreRefusedException($"--owner: there is no user '{user}'");
         var isInstalled = choices.SettingsFile is { } file && Path.GetFullPath(file) == invocation.Context.InstalledSettings;
         return (isInstalled ? AgentUser.OfUnit() : null) ?? UnixOwner.Of(plan.DataDirectory);
     }

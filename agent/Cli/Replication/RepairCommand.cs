@@ -28,6 +28,7 @@ internal static class RepairCommand
             Without --site, the other sites get the replica of this site, or of --from, in all fields: say which is right only if you
             know. Exit code 0 only when all sites were reached, and have that replica.
             It ends after 50 s. --wait has no such limit, and waits for earlier operations and for sites that are unreachable.
+            With --site it reports the replicas that are still busy as postponed, once none has advanced for 20 s.
             """,
         Positionals = [Replicant with { IsOptional = true }],
         Options = [Site, From, Recreate, WaitOptions.Wait, WaitOptions.Timeout, Service, CommonOptions.Api, CommonOptions.EnvFile],

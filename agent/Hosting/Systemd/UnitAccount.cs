@@ -13,10 +13,15 @@ namespace Cheops.Agent.Hosting.Systemd;
 /// <param name="Groups">The numbers of all its groups, the first one first.</param>
 internal sealed record UnitAccount(string User, string Group, uint Id, uint[] Groups)
 {
+    public const string BindCapability = "CAP_NET_BIND_SERVICE";
+
     private const uint Unassigned = uint.MaxValue;
 
     /// <summary>Whether the user has no number before the start, as with <c>DynamicUser=</c>. No file can be given to it.</summary>
     public bool IsDynamic => Id == Unassigned;
+
+    /// <summary>Whether it may listen at privileged ports.</summary>
+    public bool BindsAll { get; private init; }
 
     private bool ReadsAll { get; init; }
 
@@ -50,7 +55,12 @@ internal sealed record UnitAccount(string User, string Group, uint Id, uint[] Gr
             first, .. first is 0 or Unassigned ? [] : LocalUsers.GroupsOf(user.Name, first),
             .. unit.Words("SupplementaryGroups").Select(static one => LocalUsers.NumberOf(one)).OfType<uint>(),
         ];
-        return new(user.Name, group, user.Id, groups) { ReadsAll = Has("CAP_DAC_READ_SEARCH"), WritesAll = Has("CAP_DAC_OVERRIDE") };
+        return new(user.Name, group, user.Id, groups)
+        {
+            ReadsAll = Has("CAP_DAC_READ_SEARCH"),
+            WritesAll = Has("CAP_DAC_OVERRIDE"),
+            BindsAll = Has(BindCapability),
+        };
 
         // Root, too, is judged by a file's mode once the bounding set has taken these away.
         bool Has(string capability) => Lists(unit, "CapabilityBoundingSet", capability, whenUnset: true)

@@ -24,6 +24,7 @@ internal static class UnitCheck
         if (isOwn && unit.SettingsFile is { } own) files.Insert(0, new(AgentUnit.SettingsOption, own));
         if (ServerOf(settings, unit) is { } server) files.Add(server);
         found.AddRange(files.Select(new FileAccessCheck(unit, account).MistakeOf).OfType<SettingMistake>());
+        if (!account.BindsAll) found.AddRange(PrivilegedPorts(settings));
         if (wrong.Any(static mistake => mistake.Variable == Variables.Data)) return found;
 
         var data = settings.DataDirectory;
@@ -32,6 +33,16 @@ internal static class UnitCheck
         var mounts = new MountCheck(unit.File, AgentUnit.TextOf("/etc/fstab"), isInside ? "" : AgentUnit.TextOf("/proc/self/mounts"));
         found.AddRange(mounts.MistakesOf(new PathWalk(data, unit.Sandbox, null).OnHost));
         return found;
+    }
+
+    // The package's unit has the capability, and its comment invites to remove it.
+    private static IEnumerable<SettingMistake> PrivilegedPorts(AgentSettings settings)
+    {
+        var first = int.TryParse(AgentUnit.TextOf("/proc/sys/net/ipv4/ip_unprivileged_port_start"), out var port) ? port : 1024;
+        var advice = $"choose a port from {first} on, or put back the package's lines with {UnitAccount.BindCapability}";
+        return SettingsConsistency.ListenersOf(settings).Where(one => one.Address.Port > 0 && one.Address.Port < first)
+            .Select(one => new SettingMistake(one.Variable, $"{UnitFile.Name} may not listen at {one.Address}; {advice}"))
+            .Select(static one => one with { IsWarning = true });
     }
 
     // An encrypted credential is not judged, and neither are data that this user may not read.

@@ -45,7 +45,8 @@ internal sealed class TableRecovery(ResourceIndex index, ReplicaGroups groups, R
             await _replayed.OrCancelled(Bound, context.Time, context.Closing);
             if (index.ExpectedAt(service, path.Span) is not { } expected || groups.Find(expected.Group) is not { } runner) return null;
             var waitMs = context.TimeoutMs(Bounds.RecoveryTimeMaxMs, 6, runner.Founding.Sites);
-            if (expected.Undecided is { } create) return isRead ? null : await WhyUndecidedAsync(runner, create, expected, waitMs);
+            if (expected.Undecided is { } create)
+                return Awaits(expected, service, path.Span, isRead) ? await WhyUndecidedAsync(runner, create, expected, waitMs) : null;
 
             var reason = await runner.WhyNotRecoveredAsync(TimeSpan.FromMilliseconds(waitMs));
 
@@ -64,6 +65,13 @@ internal sealed class TableRecovery(ResourceIndex index, ReplicaGroups groups, R
             return "the agent ends";
         }
     }
+
+    // A client may hear that this site has the replica before this site's table has its id. A read by the meta-id would then get 404,
+    // while the group orders a change by it behind the create anyway.
+    private bool Awaits(Expectation create, string service, ReadOnlySpan<byte> path, bool isRead) =>
+        create is { IsFollowed: true, HasAnotherId: true }
+            ? isRead && index.Find(service, path)?.Record?.LocalIds.ContainsKey(context.Site) != true
+            : !isRead;
 
     private async Task<string?> WhyUndecidedAsync(GroupRunner runner, OperationId create, Expectation expected, int waitMs)
     {

@@ -86,7 +86,6 @@ internal sealed class OnlyWrites(DifferenceParts parts, DifferenceCalls calls) :
         }
 
         if (stored is { IsOverwritten: true }) return Refuse(site, $"{key.MetaId} is still to get its own values back. Try again", 503);
-        var hadOwn = HasOwn(record);
         await parts.SaveAsync(record, fields, was);
         var reply = await parts.Sender.ChangeReplicaAsync(change, record, write.Spools);
         if (reply.Kind == ReplyKind.Unreachable || (reply.Response is { } refused && ServiceStatus.IsRefusal(refused.Status)))
@@ -101,22 +100,23 @@ internal sealed class OnlyWrites(DifferenceParts parts, DifferenceCalls calls) :
             {
                 write.Warn($"no read shows {FieldPointer.Display(unseen.Path)} at {site}, so the next common change may overwrite it");
             }
-            else
+            else if (reply.Response is { Status: < 300 } && !ConcernsOwnField(form, fields, before, after))
             {
-                WarnOfNoField(write, record, hadOwn);
+                write.Warn($"the request has changed no field of {key.MetaId} at {site}, so common changes overwrite its values. "
+                    + $"If the other sites differ in them, run {key.Advice("repair")} at one of those, and repeat the request");
             }
         }
 
         return WriteOutcome.Of(reply, site, key.Service);
     }
 
-    private bool HasOwn(ReplicantRecord record) => parts.Table.Find(record) is { HasOwn: true };
-
-    private void WarnOfNoField(WriteContext write, ReplicantRecord record, bool hadOwn)
+    // A request that is repeated changes nothing, and its fields are the site's own all the same.
+    private static bool ConcernsOwnField(RequestForm form, List<OwnField> fields, Document before, Document after)
     {
-        if (hadOwn || HasOwn(record)) return;
-        write.Warn($"{record.Key.MetaId} has these values at {_context.Site} already, so none is its own, and common changes overwrite "
-            + $"them. If the other sites differ, run {record.Key.Advice("repair")} at one of them, and repeat this");
+        if (FieldValues.Changed(form.Shape, before, after).Count > 0) return true;
+        if (ChangeBody.Of(form) is not { } body || body.After(FieldValues.With(before.Json, fields, own: false)) is not { } wanted)
+            return fields.Count > 0;
+        return fields.Exists(field => body.Names(field.Path) || !Field.AreSame(FieldValues.At(wanted, field.Path), field.Common));
     }
 
     // A part that stands in the representation is compared and repaired by its elements, and not as a field.

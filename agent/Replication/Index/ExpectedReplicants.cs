@@ -50,10 +50,13 @@ internal sealed class ExpectedReplicants(ProfileSet profiles)
         ImmutableInterlocked.Update(ref _expected, expected => expected.SetItem(NameOf(key, localId), byLocalId));
     }
 
-    /// <summary>Expects the replica that this site has made after another site's decision, under the key's id.</summary>
-    public void ExpectFollowed(GroupId group, ReplicantKey local, OperationId create) => ImmutableInterlocked.Update(
-        ref _expected,
-        expected => expected.SetItem(NameOf(local, local.MetaId), new(group, HasAnotherId: false, create) { IsFollowed = true }));
+    /// <summary>Expects the replica that this site has made after another site's decision, under an id that is not the meta-id.</summary>
+    public void ExpectFollowed(GroupId group, ReplicantKey key, string localId, OperationId create)
+    {
+        var byLocalId = new Expectation(group, HasAnotherId: false, create) { IsFollowed = true };
+        ImmutableInterlocked.Update(ref _expected, expected => expected
+            .SetItem(NameOf(key, localId), byLocalId).SetItem(NameOf(key, key.MetaId), byLocalId with { HasAnotherId = true }));
+    }
 
     /// <summary>Ends a group's recovery: its replicants are in the table, or will not come. Undecided creates stay expected.</summary>
     public void Forget(GroupId group) => ImmutableInterlocked.Update(ref _expected, expected => expected.RemoveRange(

@@ -105,6 +105,18 @@ public sealed class UnitCheckTests : IDisposable
     }
 
     [Fact]
+    public async Task A_privileged_port_needs_the_capability()
+    {
+        // Containers often have no privileged ports.
+        var isPrivileged = File.ReadAllText("/proc/sys/net/ipv4/ip_unprivileged_port_start").Trim() is not ("0" or "1");
+        Settings("CHEOPS_API_LISTEN=127.0.0.1:1");
+        var (code, text) = await CheckAsync();
+        Assert.Equal((0, isPrivileged), (code, text.Contains("may not listen at 127.0.0.1:1;", StringComparison.Ordinal)));
+        DropIn("AmbientCapabilities=CAP_NET_BIND_SERVICE");
+        Assert.DoesNotContain("may not listen", (await CheckAsync()).Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Another_agent_is_told_and_not_failed()
     {
         Settings($"CHEOPS_PROFILES={Write("shop.json", Profile, "600")}");

@@ -36,9 +36,9 @@ internal sealed class UndecidedCreates(GroupId id, GroupRunnerParts parts, Guard
         }
         else if (localId.Length > 0 && localId != key.MetaId && !IsRecorded(create, parts.Site, isFollowed: true))
         {
-            // The table has the replicant by its meta-id, but not yet by the id that this site's service has given.
-            _expected[create.Id] = (key with { MetaId = localId }, localId, true);
-            parts.Index.Expected.ExpectFollowed(id, key with { MetaId = localId }, create.Id);
+            // The table has the replicant, but not yet the id that this site's service has given.
+            _expected[create.Id] = (key, localId, true);
+            parts.Index.Expected.ExpectFollowed(id, key, localId, create.Id);
         }
     }
 

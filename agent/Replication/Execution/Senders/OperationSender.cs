@@ -69,7 +69,7 @@ internal sealed class OperationSender(LocalInstance instance, RequestBuilder req
         if (isJournalled) await journal.NoteSendingAsync(job.Group, job.View.Position, operation.Id);
 
         // A client that waits gets its own 401. Only work that goes on without the client may fall back to another credential.
-        var mayFallBack = !job.Decides || job.View.IsTakenOver || job.MayUseSiteCredential;
+        var mayFallBack = !job.Decides || job.View.IsTakenOver || job.MayUseSiteCredential || operation.IsSiteOperation;
         var reply = await instance.Client.SendAsync(operation, mayFallBack, BuildAsync, cancellation);
         reply = ReportedFailures.Judge(job, reply);
         if (!isJournalled) return reply;

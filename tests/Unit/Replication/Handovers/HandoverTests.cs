@@ -272,6 +272,26 @@ public sealed class HandoverTests : StockedSites
         Assert.Empty(await ListAsync("Site2", "conflicts"));
     }
 
+    [Theory]
+    [InlineData("&")]
+    [InlineData("&&")]
+    public async Task A_conflict_is_restored_with_the_credential_of_each_site_after_a_handover(string symbol)
+    {
+        await CreateAsync("&~", 2);
+        Cut("Site2");
+        await SetPriceAsync("Site1", 2);
+        await Sites.PassAsync(10);
+        await SetPriceAsync("Site2", 3);
+        Cut("Site2", isCut: false);
+        await SucceedsAsync(ModeAsync(symbol));
+        await BecomesAsync("price", "3 3 -");
+
+        Own.Credential = "Bearer own";
+        var conflict = Assert.Single(await ListAsync("Site2", "conflicts"))!;
+        await Sites.WithTimeAsync(CallAsync("Site1", $"conflicts/{conflict["id"]}/restore"));
+        await BecomesAsync("price", "2 2 -");
+    }
+
     [Fact]
     public async Task A_site_that_leaves_hands_its_changes_over_and_tells_of_a_replica_that_is_not_deleted()
     {

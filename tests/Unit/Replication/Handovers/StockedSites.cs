@@ -28,8 +28,10 @@ public abstract class StockedSites : CommandedSites
         {
             var shop = Shops[name] = new Tracker { NumberField = "id" };
             for (var own = 0; own < 3 * Shops.Count; own++) shop.Add("/items", $"own{own}");
+            Sites[name].Credentials = Own;
             Sites[name].Services["shop"] = asked => Refuses(name, asked.FirstLine.Split(' ')[0])
                 ? Task.FromResult<string?>(SimulatedSites.Answer(403, """{"message":"not so"}""", Json))
+                : Own.Has("shop") && asked.Field("Authorization") is null ? Task.FromResult<string?>(SimulatedSites.Answer(401, "{}", Json))
                 : shop.AnswerAsync(asked);
         }
     }
@@ -38,6 +40,9 @@ public abstract class StockedSites : CommandedSites
 
     /// <summary>Whether a site's shop refuses a method.</summary>
     protected Func<string, string, bool> Refuses { get; set; } = static (_, _) => false;
+
+    /// <summary>The sites' own credential. Once it is set, the shops refuse requests without one.</summary>
+    private protected ReplicatedRequestsTests.OwnCredential Own { get; } = new();
 
     protected string Tea { get; set; } = "";
 

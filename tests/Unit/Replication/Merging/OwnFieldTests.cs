@@ -156,6 +156,27 @@ public sealed class OwnFieldTests : MergingSites
         Assert.Equal(("1 1 -", 2), (Values("price"), Stores.Values.Sum(store => store.Documents.Count)));
     }
 
+    [Theory]
+    [InlineData("PATCH", "{'stock':10}", true)]
+    [InlineData("PATCH", "{'stock':11}", false)]
+    [InlineData("PATCH", "{'price':7}", false)]
+    [InlineData("PATCH", "{'tax':null}", false)]
+    [InlineData("PUT", "{'price':7,'stock':10}", false)]
+    public async Task A_request_that_makes_no_field_an_own_one_is_warned(string method, string body, bool isWarned)
+    {
+        await AskAsync(1, "PUT", "{'price':1,'stock':10,'tax':19}", "Site1 & Site2", 201);
+        await AskAsync(1, "PATCH", "{'price':7,'tax':null}", Only);
+        Assert.Equal(isWarned, (await AskAsync(1, method, body, Only)).Head.Contains("has changed no field", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_failed_request_is_not_warned_of_its_fields()
+    {
+        await AskAsync(1, "PUT", "{'price':1}", "Site1 & Site2", 201);
+        Stores["Site2"].Refuses = static asked => asked.FirstLine.StartsWith("PATCH", StringComparison.Ordinal) ? 500 : 0;
+        Assert.DoesNotContain("no field", (await AskAsync(1, "PATCH", "{'price':7}", Only, 500)).Head, StringComparison.Ordinal);
+    }
+
     private async Task DifferAsync(string symbol, string patch = "{'price':7}")
     {
         await AskAsync(1, "PUT", "{'price':1,'stock':10}", $"Site1 {symbol} Site2", 201);
