@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Net;
 using Cheops.Agent.Cli.Core;
+using Cheops.Agent.Hosting;
 using Cheops.Agent.Hosting.Lifecycle;
 using Cheops.Agent.Redirection;
 using Cheops.Agent.Settings;
@@ -31,6 +32,7 @@ internal static class RedirectCommands
             other hosts away from all else that listens there. Rules of your own may send several services' connections
             to one listener: the agent tells by the address that a client meant to reach which service it is for.
             A file in CHEOPS_DATA tells the agent to alert whenever the rules are gone, until redirect remove.
+            The rules last until the next boot. 'systemctl enable --now cheops-redirect' installs them at each boot.
             """,
         Options = [ExceptUser, ExceptControlGroup, Services, Print, Hold, CommonOptions.EnvFile],
         Examples =
@@ -80,6 +82,7 @@ internal static class RedirectCommands
         using var signals = invocation.Has(Hold) ? new ProcessSignals() : null;
         Installation.Put(settings.Site, redirects, own);
         Mark(invocation, settings, own);
+        foreach (var warning in AddressCheck.PastRedirection(settings)) await invocation.Error.WriteLineAsync($"warning: {warning}");
         foreach (var redirect in redirects) await invocation.Out.WriteLineAsync($"{redirect.Service}: {redirect.Instance} -> {redirect.Listener}");
         if (signals is null) return ExitCode.Ok;
 

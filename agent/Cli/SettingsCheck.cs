@@ -77,6 +77,7 @@ internal sealed class SettingsCheck
     private async Task CheckNetworkAsync(AgentSettings settings, ServerCheck.Findings? server)
     {
         _found.AddRange(AddressCheck.Warnings(settings, server?.Listen, _isOwn));
+        _found.AddRange(AddressCheck.PastRedirection(settings));
         if (settings.Mesh is not { NatsUrl: { } url, NeedsProof: false } mesh) return;
         if (await SignInCheck.RefusalOfAsync(url.Secret, mesh.Peers.Select(static peer => peer.Site), _context.Time) is { } refusal)
             _found.Add(new(Variables.NatsUrl, refusal) { IsWarning = true });

@@ -55,10 +55,10 @@ internal static class AlertRules
             Shared = "its redirection is lost, so changes go past its agent",
             Describe = static one => new(
                 $"clients may go past the agent, and their changes then stay at this site: {one.Detail}",
-                "Install the rules again, with the options of before, or by 'systemctl start cheops-redirect' if you use that unit. "
+                "Install the rules again: by the unit, which also does that at each boot, or by 'cheops redirect install' as before. "
                 + "Then check the replicas for the changes of the meantime. "
                 + "If no redirection is wanted any more, run 'cheops redirect remove'.",
-                "cheops redirect install --except-user cheops",
+                "systemctl enable --now cheops-redirect",
                 "cheops replicants check --wait"),
         },
         new("CheopsIncident", "incidents", Gauges.Incidents, Breach.Above, 0)
@@ -100,7 +100,8 @@ internal static class AlertRules
             Describe = static one => new(
                 $"{Count(one, "operation waits", "operations wait")} at {one.Site}{Example(one)}: "
                 + "its service refuses the user's credential",
-                "A token that has expired does not come back. With CHEOPS_SERVICE_CREDENTIAL, retry lets the site use its own credential.",
+                "A token that has expired, or was sealed for a former key of the site, does not come back. "
+                + "With CHEOPS_SERVICE_CREDENTIAL, retry lets the site use its own credential.",
                 "cheops operations",
                 $"cheops operations retry --all --site {one.Site}"),
         },

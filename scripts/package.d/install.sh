@@ -343,7 +343,11 @@ start() {
 }
 
 start_redirection() {
-  if systemctl restart cheops-redirect.service; then return; fi
+  if systemctl restart cheops-redirect.service; then
+    # Only now can the check tell which clients go past the rules.
+    "$cheops" check --env-file $settings 2>&1 | grep -F 'are redirected' >&2 || true
+    return
+  fi
   journalctl --unit cheops-redirect.service --lines 8 --no-pager --output cat >&2 || true
   fail "the agent runs, but no traffic is redirected to it, and systemd goes on trying: mend what the log says above"
 }

@@ -66,6 +66,19 @@ step_nftables() {
   same "route_localnet after a flush" 0 "$(box cat /proc/sys/net/ipv4/conf/all/route_localnet)"
 }
 
+step wrong-boot "a boot with a mistake in the settings has the last rules, so that no change goes past the agent"
+step_wrong_boot() {
+  install_and_join --redirect
+  creates tea
+  box_sh "echo 'CHEOPS_LOG=\"open' >>$settings"
+  cut_power
+  boot
+  await 60 "the last rules are back" has_rules
+  not put "$shop_instance" tea 99 || die "a change goes past an agent that cannot start"
+  box sed -i /^CHEOPS_LOG=/d $settings
+  replicates tea 2 "$shop_instance"
+}
+
 step lost-rules "the agent, in its sandbox, alerts when the rules are flushed past systemd"
 step_lost_rules() {
   install_alone --redirect

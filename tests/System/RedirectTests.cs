@@ -131,6 +131,29 @@ public sealed class RedirectTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task An_instance_that_listens_at_all_addresses_gets_a_warning_while_redirection_is_wanted()
+    {
+        const string Warning = "the instance of wide listens at all addresses";
+        string[] server = ["python3", "-m", "http.server", "--bind", "0.0.0.0", "--directory", _directory, "8090"];
+        await using var wide = Daemon.Start(server, new Dictionary<string, string>(), _network.Of(1));
+        _environment["CHEOPS_SERVICES"] += ",wide@127.0.0.1:18090=http://127.0.0.1:8090";
+        _agent.Signal(Daemon.SigKill);
+        await _agent.WaitAsync();
+        await _agent.DisposeAsync();
+        _agent = StartAgent();
+        await Wait.UntilAsync(
+            "both serve", async () => (await AskAsync(1, "127.0.0.1:18090")).Contains("service.py", StringComparison.Ordinal));
+        Assert.DoesNotContain(Warning, (await CheopsAsync("status")).Output, StringComparison.Ordinal);
+
+        var installed = (await CheopsAsync("redirect", "install", "--except-user", AgentUser)).Succeeded();
+        foreach (var told in new[] { installed.Error, (await CheopsAsync("check")).Error, (await CheopsAsync("status")).Output })
+        {
+            Assert.Contains(Warning, told, StringComparison.Ordinal);
+            Assert.DoesNotContain("the instance of shop", told, StringComparison.Ordinal);
+        }
+    }
+
+    [Fact]
     public async Task Other_hosts_reach_a_listener_on_loopback_and_nothing_else_there()
     {
         (await CheopsAsync("redirect", "install", "--except-user", AgentUser)).Succeeded();

@@ -98,7 +98,7 @@ internal static class RestoreCommand
 
         invocation.Out.WriteLine("Start the agent, which gets the rest from the other sites: systemctl enable --now cheops");
         if (backup.DataFiles.ContainsKey(RedirectMark.FileNameOf(backup.Site)))
-            invocation.Out.WriteLine("The site had redirection, and alerts until it has that here: see 'cheops redirect install --help'");
+            invocation.Out.WriteLine("The site had redirection, and alerts until it is on: systemctl enable --now cheops-redirect");
         invocation.Out.WriteLine(
             $"If the application has lost its data too, then afterwards: cheops replicants repair --site {backup.Site} --wait");
         if (backup.DataFiles.ContainsKey(KeptMembership.FileName))

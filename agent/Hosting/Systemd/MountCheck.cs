@@ -5,7 +5,7 @@ using Cheops.Agent.Translation.Text;
 
 namespace Cheops.Agent.Hosting.Systemd;
 
-/// <summary>Judges the mounts beneath the data directory. An agent that starts before one of them begins as a new site.</summary>
+/// <summary>Judges the mounts beneath the agent's files. An agent that starts before that of its data begins as a new site.</summary>
 /// <param name="unit">The unit.</param>
 /// <param name="table">The text of <c>/etc/fstab</c>.</param>
 /// <param name="mounted">The text of <c>/proc/self/mounts</c>; empty within the sandbox, whose mounts are not the host's.</param>
@@ -32,6 +32,20 @@ internal sealed class MountCheck(UnitFile unit, string table, string mounted)
             yield break;
         }
     }
+
+    /// <summary>The mount of a file that the settings name, if a boot may go on without it. Nothing would then mount it again.</summary>
+    /// <param name="variable">The variable that names the file.</param>
+    /// <param name="path">The file on the host, without symbolic links.</param>
+    public IEnumerable<SettingMistake> MistakesOfFile(string variable, string path) => Entries(table)
+        .Where(static mount => mount.Options.Contains("nofail") || mount.Options.Contains("noauto"))
+        .Select(static mount => PathWalk.Real(mount.Point))
+        .Where(point => point != "/" && Sandbox.IsWithin(path, point) && !IsAwaited(point))
+        .Select(point => new SettingMistake(
+            variable, $"{UnitFile.Name} does not wait for the mount {point}, and cannot start after a boot at which that has failed")
+        {
+            IsWarning = true,
+            Remedy = DropIn.Adding("Unit", $"RequiresMountsFor={UnitFile.Word(point)}"),
+        });
 
     private static SettingMistake Unawaited(string path, string point, bool isKnown) => new(
         Variables.Data,

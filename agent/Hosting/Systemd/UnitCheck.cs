@@ -24,15 +24,19 @@ internal static class UnitCheck
         if (isOwn && unit.SettingsFile is { } own) files.Insert(0, new(AgentUnit.SettingsOption, own));
         if (ServerOf(settings, unit) is { } server) files.Add(server);
         found.AddRange(files.Select(new FileAccessCheck(unit, account).MistakeOf).OfType<SettingMistake>());
+        var mounts = new MountCheck(unit.File, AgentUnit.TextOf("/etc/fstab"), isInside ? "" : AgentUnit.TextOf("/proc/self/mounts"));
+        found.AddRange(files.Where(static file => !file.IsOptional).SelectMany(MountsOf));
         if (!account.BindsAll) found.AddRange(PrivilegedPorts(settings));
         if (wrong.Any(static mistake => mistake.Variable == Variables.Data)) return found;
 
         var data = settings.DataDirectory;
         if (new DataAccessCheck(unit, account).MistakeOf(data) is { } refused) found.Add(refused);
         if (isOwn && !isInside && KeyMistakeOf(unit, new PathWalk(data, unit.Sandbox, null).OnHost) is { } key) found.Add(key);
-        var mounts = new MountCheck(unit.File, AgentUnit.TextOf("/etc/fstab"), isInside ? "" : AgentUnit.TextOf("/proc/self/mounts"));
         found.AddRange(mounts.MistakesOf(new PathWalk(data, unit.Sandbox, null).OnHost));
         return found;
+
+        IEnumerable<SettingMistake> MountsOf(NamedFile file) =>
+            mounts.MistakesOfFile(file.Variable, PathWalk.Real(unit.Findable(unit.Absolute(file.Path))));
     }
 
     // The package's unit has the capability, and its comment invites to remove it.

@@ -137,10 +137,18 @@ internal sealed class OwnFieldKeeper(DifferenceParts parts) : IOwnFields, IRepli
         }
 
         // A new replica has the common values. One that replaces a lost replica of the same replicant is to get the own ones again.
-        var isNew = result.Outcome is { Kind: OutcomeKind.Done, Result.Status: 201 } && changed?.Key != job.View.Key;
-        if (isNew && RecordWithOwn(job.View.Key) is { } former) await NoteNewReplicaAsync(former, job.View).IgnoringErrors();
+        if (result.Outcome is { Kind: OutcomeKind.Done } done && changed?.Key != job.View.Key && RecordWithOwn(job.View.Key) is { } former
+            && HasMadeReplica(job.View, done, former))
+        {
+            await NoteNewReplicaAsync(former, job.View).IgnoringErrors();
+        }
+
         return result;
     }
+
+    // Many services respond to a create with 200 or 204, as to a change.
+    private bool HasMadeReplica(OperationView create, ExecutionOutcome done, ReplicantRecord former) => done.Result.Status == 201
+        || (!done.IsAdopted && (create.Makes != create.Id || !former.LocalIds.ContainsKey(_context.Site)));
 
     private async Task NoteNewReplicaAsync(ReplicantRecord former, OperationView create)
     {

@@ -145,6 +145,18 @@ public sealed class UnitCheckTests : IDisposable
         Assert.Contains(told, text, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("", "nofail", true)]
+    [InlineData("", "defaults", false)]
+    [InlineData("RequiresMountsFor=/mnt/usb", "ro,nofail", false)]
+    public void The_unit_must_wait_for_a_files_mount_if_the_boot_does_not(string lines, string options, bool isWarned)
+    {
+        Write("etc/cheops.service.d/a.conf", $"[Unit]\n{lines}");
+        var mounts = new MountCheck(Find()!, $"/dev/b /mnt/usb ext4 {options}\n/dev/c /mnt/us ext4 nofail", "");
+        var warnings = mounts.MistakesOfFile("CHEOPS_USERS", "/mnt/usb/users");
+        Assert.Equal(isWarned ? [true] : [], warnings.Select(one => $"{one}".Contains("MountsFor=/mnt/usb", StringComparison.Ordinal)));
+    }
+
     private static UnixFileMode Mode(string octal) => (UnixFileMode)Convert.ToInt32(octal, 8);
 
     private UnitFile? Find() => UnitFile.Find([$"{_top}/etc", $"{_top}/lib"]);

@@ -121,9 +121,13 @@ internal sealed class InstanceClient(
         if (reply.Response is not { Status: 401 or 403 } refusal) return reply;
         if (user.StandsFor is { } who)
             return reply with { Detail = $"the credential for {who} in {StandIn.Variable} at {context.Site} is refused" };
+        if (IsSealedForFormerKey(operation)) return UnknownUser($"{context.Site} has a new sealing key, which opens no earlier credential");
         var isStranger = refusal.Status == 403 && await IsStrangerAsync(operation, user, cancellation);
         return isStranger ? UnknownUser(UserProblems.UnknownAt(context.Site, 403)) : reply;
     }
+
+    private bool IsSealedForFormerKey(Operation operation) => !operation.IsNamed()
+        && operation.Credentials.Any(one => one.Site == context.Site && seal.Open(one.Sealed, operation.Id).IsEmpty);
 
     // Some services refuse a token that they do not know as they refuse a lack of rights. They then refuse their whoami too.
     private async Task<bool> IsStrangerAsync(DecodedOperation operation, Caller user, CancellationToken cancellation)

@@ -97,6 +97,8 @@ internal sealed class DocumentStore
 {
     public Dictionary<string, JsonObject> Documents { get; } = [];
 
+    public int CreatedStatus { get; set; } = 201;
+
     /// <summary>The status with which a request is refused; 0 for none.</summary>
     public Func<Asked, int> Refuses { get; set; } = static _ => 0;
 
@@ -148,6 +150,6 @@ internal sealed class DocumentStore
         else if (action != "") now["power"] = action;
         return (int?)now["min"] > (int?)now["max"] || (int?)now["stock"] < 0
             ? (422, null)
-            : (old is null ? 201 : 200, Documents[path] = now);
+            : (old is null ? CreatedStatus : 200, Documents[path] = now);
     }
 }

@@ -120,10 +120,14 @@ public sealed class OwnFieldTests : MergingSites
     }
 
     [Theory]
-    [MemberData(nameof(Operators))]
-    public async Task A_lost_replica_gets_its_own_values_again_with_its_copy(string symbol)
+    [InlineData("&", 201)]
+    [InlineData("&", 200)]
+    [InlineData("&~", 201)]
+    [InlineData("&~", 200)]
+    public async Task A_lost_replica_gets_its_own_values_again_with_its_copy(string symbol, int created)
     {
         await DifferAsync(symbol);
+        Stores["Site2"].CreatedStatus = created;
         Stores["Site2"].Documents.Remove(Item);
         await SucceedsAsync(CommandAsync($"{Name}/repair"));
         await Sites.PassAsync(6000);

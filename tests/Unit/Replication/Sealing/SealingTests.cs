@@ -122,6 +122,24 @@ public sealed class SealingTests : IAsyncLifetime
         Assert.DoesNotContain(_atSite2, static asked => asked.Head.Contains("token-second", StringComparison.Ordinal));
     }
 
+    [Theory]
+    [InlineData(401)]
+    [InlineData(403)]
+    public async Task A_request_that_needs_that_credential_waits_and_names_the_key_as_the_cause(int status)
+    {
+        await StartAsync();
+        await SendAsync("POST", "/v1/names", "first", Pair);
+        var away = await _shops.StopAsync("Site2");
+        await SendAsync("PUT", Tea, "second");
+        var id = OpenAt("Site1")[0].Id;
+        _shops.ReplaceKey("Site2");
+        _shops.Sites["Site2"].Services["shop"] = _ => Task.FromResult<string?>(SimulatedSites.Answer(status, "{}"));
+        await _shops.StartAsync("Site2", away);
+
+        await _shops.Sites.UntilAsync("it waits", () =>
+            GroupAt("Site2")?.WhyWaiting(id)?.Contains("which opens no earlier credential", StringComparison.Ordinal) == true);
+    }
+
     [Fact]
     public async Task It_says_whose_key_it_waits_for()
     {
@@ -217,7 +235,7 @@ public sealed class SealingTests : IAsyncLifetime
         await _shops.Sites.UntilAsync("Site1 knows", () => _shops.Sites["Site1"].Replication!.Index.Differences.Count == 0);
 
         // The service still has the value, so only the advised repair lets the same request make it the site's own again.
-        Assert.Contains("none is its own", (await OwnAsync()).Field("Warning"), StringComparison.Ordinal);
+        Assert.Contains("has changed no field", (await OwnAsync()).Field("Warning"), StringComparison.Ordinal);
         Assert.Equal(200, (await _shops.RepairAsync("Site1", Tea)).Status);
         Assert.Null((await OwnAsync()).Field("Warning"));
         await _shops.ChangeAsync("PATCH", Tea, """{"value":"common"}""");
