@@ -62,12 +62,12 @@ internal sealed class ReceiveBuffer(WindowBudget budget)
         if (!budget.TryHold(piece.Length)) return PieceVerdict.Full;
         if (isControl)
         {
-            _control.Append(piece, credit: 0);
+            _control.Append(piece);
             _controlReceived = upTo;
         }
         else
         {
-            _bulk.Append(piece, credit: limit - upTo);
+            _bulk.Append(piece);
             _bulkReceived = upTo;
         }
 
@@ -94,23 +94,17 @@ internal sealed class ReceiveBuffer(WindowBudget budget)
     }
 
     // Pieces in pooled arrays; small ones are gathered, so that many single bytes do not each cost an array.
-    // A backlog has arrays of one size, and keeps those that are read for as much as the peer may still send. The pool holds less than a
-    // window, so a backlog that rises and falls would leave garbage in the oldest generation, of several times its size.
     private sealed class Chain
     {
-        private const int BacklogArraySize = SendWindow.StreamChunkSizeMax;
-
         private Queue<byte[]>? _full;
-        private Stack<byte[]>? _spare;
         private byte[]? _last;
         private int _lastSize;
         private int _taken;
 
         public long Length { get; private set; }
 
-        public void Append(ReadOnlySpan<byte> piece, long credit)
+        public void Append(ReadOnlySpan<byte> piece)
         {
-            KeepSpare(credit + piece.Length);
             if (piece.Length == 0) return;
             Length += piece.Length;
             if (_last is not null)
@@ -123,8 +117,7 @@ internal sealed class ReceiveBuffer(WindowBudget budget)
                 (_full ??= new()).Enqueue(_last);
             }
 
-            _last = _spare is { Count: > 0 } && piece.Length <= BacklogArraySize ? _spare.Pop()
-                : ArrayPool<byte>.Shared.Rent(Math.Max(piece.Length, Length > BacklogArraySize ? BacklogArraySize : StreamGatherSize));
+            _last = ArrayPool<byte>.Shared.Rent(Math.Max(piece.Length, StreamGatherSize));
             piece.CopyTo(_last);
             _lastSize = piece.Length;
         }
@@ -159,21 +152,13 @@ internal sealed class ReceiveBuffer(WindowBudget budget)
                 return;
             }
 
-            var read = _full!.Dequeue();
-            if (read.Length == BacklogArraySize) (_spare ??= new()).Push(read);
-            else ArrayPool<byte>.Shared.Return(read);
-        }
-
-        private void KeepSpare(long size)
-        {
-            while (_spare?.Count > size / BacklogArraySize) ArrayPool<byte>.Shared.Return(_spare.Pop());
+            ArrayPool<byte>.Shared.Return(_full!.Dequeue());
         }
 
         public void Clear()
         {
             while (_full is { Count: > 0 }) Drop(isLast: false);
             if (_last is not null) Drop(isLast: true);
-            KeepSpare(0);
             Length = 0;
         }
     }

@@ -17,24 +17,6 @@ public sealed class ReceiveBufferTests
         _buffer.Add(lane, offset, new byte[size], end, limit);
 
     [Fact]
-    public void A_backlog_that_rises_and_falls_allocates_its_window_once()
-    {
-        const int Window = Bounds.StreamWindowSizeMax;
-        var (buffer, piece, chance) = (new ReceiveBuffer(new()), new byte[SendWindow.StreamChunkSizeMax], new Random(1));
-        var (offset, before) = ((long)Bounds.StreamControlSizeMax, GC.GetAllocatedBytesForCurrentThread());
-        buffer.Add(LinkLane.Control, 0, new byte[offset], end: false, Window);
-        for (var round = 0; round < 20; round++)
-        {
-            for (int size; offset + (size = chance.Next(1, piece.Length)) <= buffer.Consumed + Window; offset += size)
-                buffer.Add(LinkLane.Bulk, offset, piece.AsSpan(0, size), end: false, buffer.Consumed + Window);
-            while (buffer.Readable > 0) buffer.Read(piece);
-        }
-
-        Assert.Equal(offset, buffer.Consumed);
-        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, Window * 5 / 4);
-    }
-
-    [Fact]
     public void A_window_is_filled_to_its_last_byte_and_no_further()
     {
         Assert.Equal(PieceVerdict.Breach, Add(0, 101));
