@@ -82,7 +82,7 @@ internal static class RedirectCommands
         using var signals = invocation.Has(Hold) ? new ProcessSignals() : null;
         Installation.Put(settings.Site, redirects, own);
         Mark(invocation, settings, own);
-        foreach (var warning in AddressCheck.PastRedirection(settings)) await invocation.Error.WriteLineAsync($"warning: {warning}");
+        foreach (var warning in RedirectGaps.Warnings(settings)) await invocation.Error.WriteLineAsync($"warning: {warning}");
         foreach (var redirect in redirects) await invocation.Out.WriteLineAsync($"{redirect.Service}: {redirect.Instance} -> {redirect.Listener}");
         if (signals is null) return ExitCode.Ok;
 

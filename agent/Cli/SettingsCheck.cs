@@ -67,17 +67,28 @@ internal sealed class SettingsCheck
         // Within the unit the kernel has judged each file already, and a reload needs no more than those.
         var ofUnit = _unit is null ? [] : UnitCheck.Run(_unit, _source, _isOwn, _isInside);
         if (_isOwn) _found.AddRange(ofUnit.Select(one => one with { IsWarning = one.IsWarning || _isInside }));
+        if (_isOwn) _found.AddRange(LeftData(_unit!, settings));
         var byKind = _found.ToLookup(static one => one.IsWarning, Printed);
         string[] notes = _isOwn ? [] : [.. ofUnit.Select(Printed)];
         return new([.. byKind[false]], [.. byKind[true]], notes) { Settings = settings, Server = server };
     }
+
+    private static IEnumerable<SettingMistake> LeftData(AgentUnit unit, AgentSettings settings) => Sandbox.ManagedBy(unit.File)
+        .Select(static one => one.Path).Where(former => DataOwner.AreLeftIn(former, settings.DataDirectory, settings.Site))
+        .Select(former => new SettingMistake(
+            Variables.Data,
+            $"{former} has the data of {settings.Site}, and with {settings.DataDirectory} the agent is a new site whose changes stay "
+            + "local; stop the agent, and move those data there. If they are not needed, delete them")
+        {
+            IsWarning = true,
+        });
 
     private string Printed(SettingMistake mistake) => _source.Placed(mistake).ToString();
 
     private async Task CheckNetworkAsync(AgentSettings settings, ServerCheck.Findings? server)
     {
         _found.AddRange(AddressCheck.Warnings(settings, server?.Listen, _isOwn));
-        _found.AddRange(AddressCheck.PastRedirection(settings));
+        _found.AddRange(RedirectGaps.Warnings(settings));
         if (settings.Mesh is not { NatsUrl: { } url, NeedsProof: false } mesh) return;
         if (await SignInCheck.RefusalOfAsync(url.Secret, mesh.Peers.Select(static peer => peer.Site), _context.Time) is { } refusal)
             _found.Add(new(Variables.NatsUrl, refusal) { IsWarning = true });

@@ -1,17 +1,14 @@
 using System.Net;
 using System.Net.Sockets;
 using Cheops.Agent.Api;
-using Cheops.Agent.Redirection;
 using Cheops.Agent.Settings;
 using Cheops.Agent.Support;
-using Cheops.Agent.Transport;
 
 namespace Cheops.Agent.Hosting;
 
-/// <summary>Holds the addresses of the settings against the sockets that this machine has now.</summary>
+/// <summary>For <c>cheops check</c>: the addresses at which the agent could not listen now. They may be free by its start.</summary>
 internal static class AddressCheck
 {
-    /// <summary>The addresses at which the agent could not listen. They may be free by its start.</summary>
     /// <param name="settings">The settings.</param>
     /// <param name="ofInvited">Where the links of invited sites arrive; null for nowhere.</param>
     /// <param name="isOfUnit">Whether the settings are the installed unit's.</param>
@@ -27,28 +24,6 @@ internal static class AddressCheck
             if (Obstacle(address, running) is { } obstacle)
                 yield return new(variable, $"{what} cannot listen at {address} now: {obstacle}") { IsWarning = true };
         }
-    }
-
-    /// <summary>Where redirection is wanted: the instances that clients can reach at addresses which no rule has.</summary>
-    public static IEnumerable<SettingMistake> PastRedirection(AgentSettings settings)
-    {
-        if (!new RedirectMark(settings.DataDirectory, settings.Site).IsSet) return [];
-        var (v4, v6) = (LocalUsers.Read("tcp"), LocalUsers.Read("tcp6"));
-        return settings.Services.Where(service => IsHere(service.Upstream.Host) && ListensAtAll(service.Upstream.Port))
-            .Select(static service => new SettingMistake(
-                Variables.Services,
-                $"the instance of {service.Name} listens at all addresses, and only connections to {service.Upstream.Host} are "
-                + "redirected, so a change at another address stays at this site; have it listen only at the address that its clients "
-                + "use, and name that here")
-            {
-                IsWarning = true,
-            });
-
-        static bool IsHere(string host) =>
-            IPAddress.TryParse(host, out var address) ? !LocalAddress.IsAbsent(address) : host == "localhost";
-
-        bool ListensAtAll(int port) =>
-            SocketTable.FindListening(v4, IPAddress.Any, port).Concat(SocketTable.FindListening(v6, IPAddress.IPv6Any, port)).Any();
     }
 
     private static string? Obstacle(IPEndPoint address, Lazy<RunningAgent> running)

@@ -177,7 +177,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
     {
         var status = new StatusApi(_settings.Site, AgentVersion.Text, _health.Read)
         {
-            SettingWarnings = () => [.. (_lastRead ?? _settings).Warnings, .. AddressCheck.PastRedirection(_settings)],
+            SettingWarnings = () => [.. (_lastRead ?? _settings).Warnings, .. RedirectGaps.Warnings(_settings)],
         };
         var commands = _replication.LongCommands;
         var members = new MembersApi(_settings.Site, _members, commands, _settings.Mesh.NatsUrl is not null, _context.Time);

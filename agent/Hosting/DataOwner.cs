@@ -1,4 +1,5 @@
 using System.Text;
+using Cheops.Agent.Hosting.Systemd;
 using Cheops.Agent.Support;
 
 namespace Cheops.Agent.Hosting;
@@ -11,6 +12,11 @@ internal static class DataOwner
 
     /// <summary>The file that <c>cheops restore</c> has in the data directory until it is done.</summary>
     public const string Restoring = "restoring";
+
+    /// <summary>Whether a directory has the data of a site, and another one is no copy of them.</summary>
+    public static bool AreLeftIn(string former, string path, string site) =>
+        AgentUnit.TextOf(Path.Combine(former, Name)).Trim() == site && AgentUnit.TextOf(DataDirectory.FileOf(former)) is { Length: > 0 } own
+        && own != AgentUnit.TextOf(DataDirectory.FileOf(path));
 
     /// <summary>Takes the data for a site, whose they are from now on.</summary>
     /// <exception cref="IOException">They are another site's, or it cannot be written down.</exception>

@@ -1,9 +1,11 @@
 using System.Collections.Immutable;
 using System.Net;
+using System.Net.Sockets;
 using Cheops.Agent.Membership;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Settings;
 using Cheops.Agent.Support;
+using Cheops.Agent.Transport;
 
 namespace Cheops.Agent.Hosting;
 
@@ -56,6 +58,10 @@ internal static class SiteMesh
         // Also when the last site was taken out of CHEOPS_PEERS: who dials this one would not hear of another port.
         if (listen is not null && !isTaken) return before?.Port == beside.Port ? beside : listen;
         if (before is null) return beside;
+
+        // No setting names that address any more, as after a restore on another machine.
+        if (listen is null && LocalAddress.IsAbsent(before.Address))
+            return new(before.AddressFamily == AddressFamily.InterNetwork ? IPAddress.Any : IPAddress.IPv6Any, before.Port);
         if (listen is null || listen.Port != before.Port) return before;
         throw new IOException($"links of invited sites arrive at {before}, and CHEOPS_MESH_LISTEN names {listen} for those of CHEOPS_PEERS: give it another port");
     }

@@ -93,7 +93,7 @@ internal sealed class MemberTalk(MembersParts parts, KeptMembership kept, Cancel
         {
             using var certificate = SiteAuthority.Pair(given.Control, state.LinkKey);
             await using var call = await LeafCall.ConnectAsync(at.Host, at.Port, certificate, authority => SiteEntry.KeyOf(authority) == other.Key, both.Token);
-            var answer = await call.AskAsync(JoinTalk.Sites, default, both.Token);
+            var answer = await call.AskAsync(JoinTalk.Sites, state.Own.Written, both.Token);
             if (JoinTalk.ReadWelcome(answer, out _) is not { } told) return true;
             News.Learn(told.Catalog);
             if (told.Catalog.RemovalOf(state.Own.Key) is not null && kept.State is { Removal: null }) kept.NoteRemoval(other);

@@ -9,7 +9,12 @@ internal sealed class Newcomers(MembersParts parts, KeptMembership kept, MemberL
     /// <summary>Responds to a newcomer, or a site that is refused. Which invitation or key it has, its connection has proven.</summary>
     public async Task<ReadOnlyMemory<byte>> HandleAsync(string id, string what, ReadOnlyMemory<byte> request)
     {
-        if (what == JoinTalk.Sites && kept.State?.WhyRefused(id) is { } reason) return JoinTalk.Answer(new Welcome(reason, []));
+        if (what == JoinTalk.Sites && kept.State?.WhyRefused(id) is { } reason)
+        {
+            LearnOfRefused(id, request);
+            return JoinTalk.Answer(new Welcome(reason, []));
+        }
+
         if (kept.State is not { } state || state.Invitations.FirstOrDefault(one => one.Id == id) is not { } invitation)
             return JoinTalk.Refuse("");
         var entry = JoinTalk.ReadEntry(what, request, out var offered);
@@ -52,6 +57,20 @@ internal sealed class Newcomers(MembersParts parts, KeptMembership kept, MemberL
         {
             parts.Warn($"{entry.Site} could not be let in: {e.Message}");
             return JoinTalk.Postpone(parts.Site, e.Message);
+        }
+    }
+
+    // A site that had struck this one off its list has no link over which to say that it lists it again.
+    private void LearnOfRefused(string key, ReadOnlyMemory<byte> written)
+    {
+        if (kept.State?.Catalog.Of(key) is null || written.IsEmpty || SiteEntry.Read(written) is not { } entry || entry.Key != key) return;
+        try
+        {
+            talk.News.Learn(Catalog.Unjudged.With(entry));
+        }
+        catch (IOException e)
+        {
+            parts.Warn($"what {entry.Site} has told could not be kept: {e.Message}");
         }
     }
 

@@ -196,7 +196,8 @@ public sealed class DataDirectory : IDisposable
     /// <summary>The file that a running agent holds locked.</summary>
     public static string LockOf(string path) => System.IO.Path.Combine(path, "lock");
 
-    private static string FileOf(string path) => System.IO.Path.Combine(path, "incarnation");
+    /// <summary>The file that has the incarnation.</summary>
+    public static string FileOf(string path) => System.IO.Path.Combine(path, "incarnation");
 
     private static string NewIncarnation() => RandomNumberGenerator.GetHexString(IncarnationLength, lowercase: true);
 

@@ -22,6 +22,9 @@ internal static class SocketTable
     private const int StateColumn = 3;
     private const int UserColumn = 7;
     private const int InodeColumn = 9;
+    private const int PortLength = 4;
+
+    private static ReadOnlySpan<byte> MappedPrefix => "0000000000000000FFFF0000"u8;
 
     /// <summary>The socket of a connection at one of its ends; null when there is none, or nobody has it any more.</summary>
     /// <remarks>Both ends identify it: a port is used for many connections at once, to different addresses.</remarks>
@@ -60,6 +63,34 @@ internal static class SocketTable
 
         return found;
     }
+
+    /// <summary>Counts the connections of a server of this machine from other hosts, and from other users than one.</summary>
+    /// <param name="tables">The whole text of both tables.</param>
+    /// <param name="server">The end.</param>
+    /// <param name="user">The user whose connections do not count.</param>
+    public static int CountOfOthers(byte[][] tables, IPEndPoint server, uint user)
+    {
+        var (end, clients, users) = (Unmapped(TextOf(server)), new List<string>(), new Dictionary<string, int?>());
+        foreach (var table in tables)
+        {
+            foreach (var line in Lines(table))
+            {
+                if (!Column(line, StateColumn).SequenceEqual("01"u8)) continue;
+                var (local, remote) = (Unmapped(Column(line, LocalColumn)), Unmapped(Column(line, RemoteColumn)));
+                if (local == end) clients.Add(remote);
+                else if (remote == end) users[local] = EntryOf(line)?.UserId;
+            }
+        }
+
+        // A table is not read at one moment, so it may lack the other end of a local connection.
+        return clients.Count(client => users.GetValueOrDefault(client) is { } owner
+            ? owner != user
+            : !IPAddress.IsLoopback(server.Address) && client[..^PortLength] != end[..^PortLength]);
+    }
+
+    // A socket for both families has IPv4 addresses within those of IPv6.
+    private static string Unmapped(ReadOnlySpan<byte> end) =>
+        Encoding.ASCII.GetString(end.StartsWith(MappedPrefix) ? end[MappedPrefix.Length..] : end);
 
     /// <summary>An end as the table writes it.</summary>
     internal static byte[] TextOf(IPEndPoint end)

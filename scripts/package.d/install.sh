@@ -345,7 +345,7 @@ start() {
 start_redirection() {
   if systemctl restart cheops-redirect.service; then
     # Only now can the check tell which clients go past the rules.
-    "$cheops" check --env-file $settings 2>&1 | grep -F 'are redirected' >&2 || true
+    "$cheops" check --env-file $settings 2>&1 | grep -F 'past the agent' >&2 || true
     return
   fi
   journalctl --unit cheops-redirect.service --lines 8 --no-pager --output cat >&2 || true

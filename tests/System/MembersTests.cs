@@ -246,6 +246,28 @@ public sealed class MembersTests() : HostsTest(4)
     }
 
     [Fact]
+    public async Task A_site_that_has_struck_off_all_others_by_mistake_links_again_once_that_is_corrected()
+    {
+        var file = Path.Combine(_directory, "site2.env");
+        Task ListAsync(string admit) =>
+            File.WriteAllLinesAsync(file, SettingsOf(2, ("CHEOPS_ADMIT", admit)).Select(setting => $"{setting.Key}={setting.Value}"));
+        await ListAsync("invited");
+        _agents[2] = Daemon.Start([Places.Cheops, "agent", "--env-file", file], new Dictionary<string, string>(), _network.Of(2));
+        await StartAsync(1);
+        await Wait.UntilAsync("Site2 is ready", async () => (await CheopsAsync(2, "health")).ExitCode == 0, more: () => _agents[2]!.Log);
+        (await CheopsAsync(2, "join", await InviteAsync(1, "Site2"))).Succeeded();
+        await SeesAsync(1, "Site2 up");
+
+        await ListAsync("listed:Site9");
+        _agents[2]!.Signal(Daemon.SigHup);
+        await SaysOfAsync(1, "Site2", "CHEOPS_ADMIT at Site2 must list Site1");
+        await SeesAsync(1, "Site2 down");
+        await ListAsync("invited");
+        _agents[2]!.Signal(Daemon.SigHup);
+        await SeesAsync(1, "Site2 up");
+    }
+
+    [Fact]
     public async Task A_copy_of_a_site_that_runs_beside_it_is_told_at_both()
     {
         await Task.WhenAll(StartAsync(1), StartAsync(2));

@@ -153,6 +153,26 @@ public sealed class RedirectTests : IAsyncLifetime
         }
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task A_connection_from_before_the_rules_gets_a_warning_until_it_ends(int host)
+    {
+        const string Warning = "the instance of shop has connections that began without the rules (1)";
+        const string Client = "import socket, sys, time; s = socket.create_connection(('10.77.0.1', 8080)); "
+            + "print('open', file=sys.stderr, flush=True); time.sleep(600)";
+        await using (var client = Daemon.Start(["python3", "-c", Client], new Dictionary<string, string>(), _network.Of(host)))
+        {
+            await Wait.UntilAsync("the client is connected", () => client.Log.Contains("open", StringComparison.Ordinal));
+            var installed = (await CheopsAsync("redirect", "install", "--except-user", AgentUser)).Succeeded();
+            Assert.Contains(Warning, installed.Error, StringComparison.Ordinal);
+            Assert.Contains(Warning, (await CheopsAsync("status")).Output, StringComparison.Ordinal);
+        }
+
+        await Wait.UntilAsync(
+            "the warning ends", async () => !(await CheopsAsync("status")).Output.Contains("past the agent", StringComparison.Ordinal));
+    }
+
     [Fact]
     public async Task Other_hosts_reach_a_listener_on_loopback_and_nothing_else_there()
     {

@@ -18,6 +18,8 @@ internal static class BackupCommand
     /// <summary>Bytes of the largest file that the settings may name.</summary>
     private const int NamedFileSizeMax = 16 * 1024 * 1024;
 
+    private const string FullerSuffix = ".with-own-fields";
+
     public static readonly Command Command = new()
     {
         Name = "backup",
@@ -45,6 +47,7 @@ internal static class BackupCommand
         var backup = await TakeAsync(invocation, settings, SavedSettings.Among(variables));
         var content = backup.Write();
         if (content.Length > Backup.SizeMax) return invocation.Fail(ExitCode.Failed, $"a backup has at most {Backup.SizeMax >> 20} MiB");
+        await KeepFullerAsync(invocation, path, backup);
         PrivateFile.Write(path, content);
         foreach (var note in backup.Notes) await invocation.Error.WriteLineAsync($"warning: {note}");
         if (Path.GetFullPath(path).StartsWith(Path.GetFullPath(settings.DataDirectory).TrimEnd('/') + "/", StringComparison.Ordinal))
@@ -57,8 +60,38 @@ internal static class BackupCommand
 
     /// <summary>What a backup has, for a person.</summary>
     public static string Describe(Backup backup) =>
-        $"the settings of {backup.Site}, {AlertRules.Count(backup.NamedFiles.Count, "file", "files")} that they name, its identity, "
+        $"the settings of {backup.Site}, {AlertRules.Count(backup.NamedFiles.Count, "file", "files")} that they name, "
+        + (backup.DataFiles.ContainsKey(KeptMembership.FileName) ? "its identity, " : "no identity from an invitation, ")
         + $"and its own fields of {AlertRules.Count(backup.OwnFields.Count, "replicant", "replicants")}";
+
+    // After a loss of data, a nightly job would replace the one file that brings them back.
+    private static async Task KeepFullerAsync(Invocation invocation, string path, Backup backup)
+    {
+        if (Earlier(path) is not var (file, earlier)) return;
+        if (earlier.DataFiles.ContainsKey(KeptMembership.FileName) && !backup.DataFiles.ContainsKey(KeptMembership.FileName))
+        {
+            throw new IOException(
+                $"{path} stays, since it has the identity of {earlier.Site} and the data directory has none: restore that backup. "
+                + "If the site has left its mesh, name another file");
+        }
+
+        if (earlier.OwnFields.Count == 0 || backup.OwnFields.Count > 0) return;
+        PrivateFile.Write(path + FullerSuffix, file.Span);
+        await invocation.Error.WriteLineAsync(
+            $"warning: the site has no own fields any more, so the earlier backup, which has some, is now {path}{FullerSuffix}");
+    }
+
+    private static (ReadOnlyMemory<byte> File, Backup Backup)? Earlier(string path)
+    {
+        try
+        {
+            return File.Exists(path) && WrittenFile.Read(path, Backup.SizeMax) is var file ? (file, Backup.Read(file)) : null;
+        }
+        catch (InvalidDataException)
+        {
+            return null;
+        }
+    }
 
     private static string? WhyNotWritten(string path)
     {

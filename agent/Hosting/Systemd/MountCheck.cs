@@ -15,7 +15,15 @@ internal sealed class MountCheck(UnitFile unit, string table, string mounted)
     public IEnumerable<SettingMistake> MistakesOf(string path)
     {
         var now = Entries(mounted).FindAll(mount => Sandbox.IsWithin(path, mount.Point));
-        if (now.OrderBy(static mount => mount.Point.Length).LastOrDefault() is { Point: not null } last && last.Options.Contains("ro"))
+        var last = now.OrderBy(static mount => mount.Point.Length).LastOrDefault();
+        if (last.Type is "tmpfs" or "ramfs")
+        {
+            var message = $"{path} is in memory ({last.Point}), so each boot begins a new site; name a directory on a disk";
+            yield return new(Variables.Data, message) { IsWarning = true };
+            yield break;
+        }
+
+        if (last.Point is not null && last.Options.Contains("ro"))
         {
             yield return new(Variables.Data, $"{path} is on {last.Point}, which is mounted read-only; check its disk and /etc/fstab")
             {
@@ -75,12 +83,13 @@ internal sealed class MountCheck(UnitFile unit, string table, string mounted)
     })) + ".mount";
 
     // fstab(5), whose format the kernel's table has too.
-    private static List<(string Point, string[] Options)> Entries(string text) =>
+    private static List<(string Point, string Type, string[] Options)> Entries(string text) =>
     [
         .. text.Split('\n').Select(static line => line.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries))
             .Where(static fields => fields is [not ['#', ..], ['/', ..], ..])
             .Select(static fields => (
                 fields[1].Replace("\\040", " ").Replace("\\011", "\t").Replace("\\134", "\\"),
+                fields.Length > 2 ? fields[2] : "",
                 fields.Length > 3 ? fields[3].Split(',') : [])),
     ];
 }

@@ -1,6 +1,8 @@
 using Cheops.Agent.Identity;
+using Cheops.Agent.Membership;
 using Cheops.Agent.Settings;
 using Cheops.Agent.Support;
+using Cheops.Proto;
 
 namespace Cheops.Agent.Hosting.Systemd;
 
@@ -58,7 +60,12 @@ internal static class UnitCheck
         try
         {
             SiteSecrets.RequireKeyOf(data, source);
-            return null;
+            return source is null && NearestName.Find(SiteSecrets.KeyName, unit.Credentials.Ids) is { } near
+                ? new(UnitFile.Name, $"the key stays in {data}, since the credential {near} is not named {SiteSecrets.KeyName}")
+                {
+                    IsWarning = true,
+                }
+                : null;
         }
         catch (IOException e)
         {
@@ -71,8 +78,9 @@ internal static class UnitCheck
     {
         var (mesh, name) = (settings.Mesh, settings.Mesh.NatsServer);
         var path = name.Contains('/', StringComparison.Ordinal) ? name : Programs.Find(name, unit.SearchPath);
+        var isMember = File.Exists(Path.Join(settings.DataDirectory, KeptMembership.FileName));
         return path is null || mesh.NatsUrl is not null
             ? null
-            : new(Variables.NatsServer, path, FileUse.Run) { IsOptional = mesh.Peers.IsEmpty && settings.Join is null };
+            : new(Variables.NatsServer, path, FileUse.Run) { IsOptional = mesh.Peers.IsEmpty && settings.Join is null && !isMember };
     }
 }

@@ -13,6 +13,8 @@ internal sealed class UnitCredentials(UnitFile unit)
         .Select(static line => (Id: line.Value.Split(':')[0], Source: line.Value.Split(':', 2)[^1], line)).Reverse()
         .DistinctBy(static one => one.Id);
 
+    public IEnumerable<string> Ids => Loaded.Select(static one => one.Id);
+
     public static bool Has(string path) => Sandbox.IsWithin(path, "/run/credentials");
 
     /// <summary>Whether the unit gets a credential at a path.</summary>

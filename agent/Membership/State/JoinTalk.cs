@@ -37,7 +37,7 @@ internal static class JoinTalk
     /// <summary>As <see cref="Enter"/>, with certificates by which the site dials the newcomer: it may move at any time.</summary>
     public const string Exchange = "exchange";
 
-    /// <summary>What a site that is not linked asks: why.</summary>
+    /// <summary>What a site that is not linked asks: why. It sends its entry, which releases neither send nor read.</summary>
     public const string Sites = "sites";
 
     // A refusal has only its text, and released agents send these words too.

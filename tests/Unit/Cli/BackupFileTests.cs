@@ -50,6 +50,23 @@ public sealed class BackupFileTests : IDisposable
     }
 
     [Fact]
+    public async Task An_earlier_backup_outlives_one_that_lacks_its_identity_or_all_its_own_fields()
+    {
+        await ExpectAsync(0, "no identity from an invitation", "backup");
+        var taken = Backup.Read(File.ReadAllBytes(At("backup")));
+        var withIdentity = taken with { DataFiles = new() { ["members"] = new byte[1] } };
+        var withFields = taken with { OwnFields = [default] };
+        File.WriteAllBytes(At("backup"), withIdentity.Write());
+        await ExpectAsync(1, "restore that backup", "backup");
+        Assert.Equal(withIdentity.Write(), File.ReadAllBytes(At("backup")));
+
+        File.WriteAllBytes(At("backup"), withFields.Write());
+        await ExpectAsync(0, "backup.with-own-fields", "backup");
+        await ExpectAsync(0, "It is a secret", "backup");
+        Assert.Equal(withFields.Write(), File.ReadAllBytes(At("backup.with-own-fields")));
+    }
+
+    [Fact]
     public async Task Other_settings_are_replaced_only_on_request_and_leave_a_copy()
     {
         await BackUpAndLoseAllAsync();

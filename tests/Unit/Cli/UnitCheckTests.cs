@@ -105,6 +105,28 @@ public sealed class UnitCheckTests : IDisposable
     }
 
     [Fact]
+    public async Task A_credential_with_nearly_the_keys_name_gets_a_warning()
+    {
+        DropIn($"LoadCredential=sealing-key:{Write("key", "junk", "600")}");
+        var (code, text) = await CheckAsync();
+        Assert.Equal((0, true), (code, text.Contains("is not named sealing.key", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public async Task Data_that_a_new_directory_leaves_behind_get_a_warning_until_they_are_moved()
+    {
+        const string Warning = "has the data of Site1";
+        DropIn($"StateDirectory=../..{_top}/state");
+        Write("state/site", "Site1\n");
+        Write("state/incarnation", "first");
+        Assert.Contains(Warning, (await CheckAsync()).Text, StringComparison.Ordinal);
+        Write("data/incarnation", "second", "666");
+        Assert.Contains(Warning, (await CheckAsync()).Text, StringComparison.Ordinal);
+        Write("data/incarnation", "first", "666");
+        Assert.DoesNotContain(Warning, (await CheckAsync()).Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_privileged_port_needs_the_capability()
     {
         // Containers often have no privileged ports.
@@ -137,6 +159,7 @@ public sealed class UnitCheckTests : IDisposable
     [InlineData("Requires=srv.mount\nAfter=srv.mount", "/dev/b /srv ext4 defaults", "", "")]
     [InlineData("After=srv.mount", "/dev/b /srv ext4 defaults", "", "does not wait for the mount /srv")]
     [InlineData("RequiresMountsFor=/srv", "", "/dev/b /srv ext4 rw\n/dev/b /srv ext4 ro,relatime", "mounted read-only")]
+    [InlineData("", "", "tmpfs /srv tmpfs rw", "is in memory (/srv)")]
     public void The_unit_must_wait_for_the_mount_of_its_data(string lines, string table, string mounted, string told)
     {
         Write("etc/cheops.service.d/a.conf", $"[Unit]\n{lines}");

@@ -92,4 +92,14 @@ public sealed class NamedPeersTests : IDisposable
     [InlineData("", 9000, 7422)]
     public void Invited_sites_keep_their_port_when_the_settings_name_nobody_any_more(string peers, int? before, int port) =>
         Assert.Equal(port, SiteMesh.MembersListen(SettingsOf(peers), before is { } known ? new IPEndPoint(IPAddress.Loopback, known) : null).Port);
+
+    [Theory]
+    [InlineData("127.0.0.1:7500", "127.0.0.1:7500")]
+    [InlineData("203.0.113.77:7500", "0.0.0.0:7500")]
+    public void An_address_that_no_setting_names_stays_only_while_the_machine_has_it(string before, string now)
+    {
+        var settings = SettingsOf("");
+        settings = settings with { Mesh = settings.Mesh with { Listen = null } };
+        Assert.Equal(now, SiteMesh.MembersListen(settings, IPEndPoint.Parse(before)).ToString());
+    }
 }
