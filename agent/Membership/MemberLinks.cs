@@ -101,7 +101,8 @@ internal sealed class MemberLinks(MembersParts parts, KeptMembership kept) : IDi
     private void TellIfRestored(RemovedKey removal)
     {
         if (!File.Exists(parts.Data.PathOf(UnreportedMark.FileName))) return;
-        var invite = $"'cheops invite {parts.Site}' at another site, and join with that line";
+        var invite = $"'cheops invite {parts.Site}' at another site, join with that line, "
+            + $"and run 'cheops replicants repair --site {parts.Site} --wait' before clients write here";
         parts.RaiseIncident(removal.By == parts.Site
             ? $"the keys of this site are from before it got new ones or left, so it is removed and alone: run 'cheops sites remove "
                 + $"{parts.Site}' and {invite}"

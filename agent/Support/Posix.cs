@@ -35,6 +35,12 @@ internal static partial class Posix
     [LibraryImport("libc", EntryPoint = "ioctl")]
     private static partial int Control(int file, nuint request, Span<ushort> argument);
 
+    [LibraryImport("libc", EntryPoint = "malloc_trim")]
+    private static partial int TrimHeap(nuint kept);
+
+    /// <summary>Gives the free pages of the C library's heap back to the kernel.</summary>
+    public static void TrimHeap() => _ = TrimHeap(0);
+
     /// <summary>The columns of a terminal; 0 when it does not say.</summary>
     public static int TerminalWidth(int file)
     {

@@ -295,6 +295,8 @@ replace_settings() {
 
 # change_settings LINES: NAME=VALUE each. They are checked where they are, as the unit will find them, and taken back if they fail.
 change_settings() {
+  [ -z "$1" ] || [ "$(tr -d '\000' <$settings | wc -c)" = "$(wc -c <$settings)" ] ||
+    mistake "$settings is in UTF-16 or UTF-32, which the installer does not edit: save it as UTF-8, and run this again"
   (umask 077 && mkdir -p "$work/private")
   cp $settings "$work/private/before"
   cp $settings "$work/private/settings"
@@ -393,7 +395,8 @@ main() {
   start
   if [ -n "$invitation" ]; then join; fi
   if [ -n "$redirect" ]; then start_redirection; fi
-  say "version $version runs as the site $(setting CHEOPS_SITE), and starts at each boot. 'cheops status' tells whether all is well"
+  present=$(setting CHEOPS_SITE)
+  say "version $version runs${present:+ as the site $present}, and starts at each boot. 'cheops status' tells whether all is well"
 }
 
 umask 022

@@ -108,6 +108,9 @@ step_restore() {
   boot
   installer
   box_sh 'umask 077 && cat >/root/backup' <"$step_work/backup"
+  box_sh 'mkdir /srv/disk && echo "/srv/disk /var/lib/cheops none bind,nofail 0 0" >>/etc/fstab && systemctl daemon-reload'
+  exits 1 "is not mounted" box cheops restore /root/backup
+  box mount /var/lib/cheops
   box cheops restore /root/backup
   same "the settings" "$before" "$(box sha256sum $settings)"
   same "what is not the agent's" "" "$(box find /var/lib/cheops ! -user cheops)"

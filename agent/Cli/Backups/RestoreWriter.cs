@@ -1,5 +1,6 @@
 using System.Text;
 using Cheops.Agent.Hosting;
+using Cheops.Agent.Hosting.Systemd;
 using Cheops.Agent.Redirection;
 using Cheops.Agent.Settings;
 using Cheops.Agent.Support;
@@ -31,6 +32,7 @@ internal sealed class RestoreWriter(RestorePlan plan, string site, string? setti
         RequireStopped(_data);
         if (settingsFile is not null && plan.SettingsText is not null && File.Exists(settingsFile))
             RequireStopped(plan.PresentDataDirectory ?? Variables.DefaultDataDirectory);
+        RequireMounted();
         RequireEmpty();
         PrivateFile.MakeDirectory(_data, agent, OfData);
         using var @lock = DataLock.TryTake(_data) ?? throw Running(_data);
@@ -64,6 +66,14 @@ internal sealed class RestoreWriter(RestorePlan plan, string site, string? setti
         if (settingsFile is null || plan.SettingsText is not { } text) return;
         var real = File.Exists(settingsFile) ? Core.KeptFile.RealPathOf(settingsFile) : settingsFile;
         PrivateFile.Write(real, Encoding.UTF8.GetBytes(text), SettingsOwner, agent is null ? PrivateFile.OwnerOnly : OfSettings);
+    }
+
+    // The unit would mount the empty disk over the restored files, and the agent would be a new site.
+    private void RequireMounted()
+    {
+        var (table, mounted) = (AgentUnit.TextOf("/etc/fstab"), AgentUnit.TextOf("/proc/self/mounts"));
+        if (MountCheck.MissingMountOf(PathWalk.Real(Path.GetFullPath(_data)), table, mounted) is { } point)
+            throw new IOException($"{point} of /etc/fstab is not mounted, and would hide the data in {_data}; mount it, and repeat this");
     }
 
     private static void RequireStopped(string directory)

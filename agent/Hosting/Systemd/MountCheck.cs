@@ -11,6 +11,11 @@ namespace Cheops.Agent.Hosting.Systemd;
 /// <param name="mounted">The text of <c>/proc/self/mounts</c>; empty within the sandbox, whose mounts are not the host's.</param>
 internal sealed class MountCheck(UnitFile unit, string table, string mounted)
 {
+    /// <summary>A mount point of the table that a path is below, and at which nothing is mounted; null for none, or if unknown.</summary>
+    public static string? MissingMountOf(string path, string table, string mounted) => mounted.Length == 0 ? null : Entries(table)
+        .Select(static mount => PathWalk.Real(mount.Point)).Where(point => point != "/" && Sandbox.IsWithin(path, point))
+        .Except(Entries(mounted).Select(static mount => mount.Point)).FirstOrDefault();
+
     /// <param name="path">The data directory on the host, without symbolic links.</param>
     public IEnumerable<SettingMistake> MistakesOf(string path)
     {
@@ -29,6 +34,12 @@ internal sealed class MountCheck(UnitFile unit, string table, string mounted)
             {
                 Remedy = [Shell.Command("mount -o remount,rw", last.Point)],
             };
+        }
+
+        if (MissingMountOf(path, table, mounted) is { } missing)
+        {
+            var message = $"{missing} of /etc/fstab is not mounted, so what is in {path} now is not what the agent will find";
+            yield return new(Variables.Data, message) { IsWarning = true, Remedy = [Shell.Command("mount", missing)] };
         }
 
         var listed = Entries(table).ConvertAll(static mount => PathWalk.Real(mount.Point));

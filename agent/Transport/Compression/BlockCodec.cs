@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using System.IO.Compression;
+using Cheops.Agent.Support;
 
 namespace Cheops.Agent.Transport.Compression;
 
@@ -17,8 +18,16 @@ internal sealed class BlockCodec
     // The head of a stored block (RFC 1951 3.2.4).
     private const int StoredHeadSize = 5;
 
+    /// <summary>
+    /// After how many deflaters the native heap is trimmed. Their memory is allocated with an alignment, for which glibc 2.36 often does
+    /// not reuse the last one's: a long transfer would leave some 15 MiB of free pages.
+    /// </summary>
+    private const int DeflatersPerTrim = 8;
+
     private static readonly ZLibCompressionOptions Quick = new() { CompressionLevel = 2 };
     private static readonly ZLibCompressionOptions Thorough = new() { CompressionLevel = 6 };
+
+    private static int _deflaters;
 
     private byte[] _history = [];
 
@@ -39,6 +48,7 @@ internal sealed class BlockCodec
             deflater.Write(block);
         }
 
+        if (Interlocked.Increment(ref _deflaters) % DeflatersPerTrim == 0) Posix.TrimHeap();
         var size = (int)sink.Position;
         buffer.AsSpan(0, size).CopyTo(output);
         ArrayPool<byte>.Shared.Return(buffer);

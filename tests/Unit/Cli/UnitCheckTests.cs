@@ -159,6 +159,8 @@ public sealed class UnitCheckTests : IDisposable
     [InlineData("Requires=srv.mount\nAfter=srv.mount", "/dev/b /srv ext4 defaults", "", "")]
     [InlineData("After=srv.mount", "/dev/b /srv ext4 defaults", "", "does not wait for the mount /srv")]
     [InlineData("RequiresMountsFor=/srv", "", "/dev/b /srv ext4 rw\n/dev/b /srv ext4 ro,relatime", "mounted read-only")]
+    [InlineData("RequiresMountsFor=/srv", "/dev/b /srv ext4 nofail", "/dev/a / ext4 rw", "/srv of /etc/fstab is not mounted")]
+    [InlineData("RequiresMountsFor=/srv", "/dev/a / ext4 rw\n/dev/b /srv ext4 nofail", "/dev/b /srv ext4 rw", "")]
     [InlineData("", "", "tmpfs /srv tmpfs rw", "is in memory (/srv)")]
     public void The_unit_must_wait_for_the_mount_of_its_data(string lines, string table, string mounted, string told)
     {
