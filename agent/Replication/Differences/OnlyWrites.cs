@@ -95,19 +95,22 @@ internal sealed class OnlyWrites(DifferenceParts parts, DifferenceCalls calls) :
         else if ((await parts.Documents.ReadAnyhowAsync(record, change)).Document is { } after)
         {
             await parts.SaveAsync(record, parts.FieldsOf(record, after, form));
-            if (RequestEffect.Of(form, before, after, static _ => null, reply.Response?.Status == 202)?.Values
-                    .Find(static value => value.IsWriteOnly) is { } unseen)
-            {
-                write.Warn($"no read shows {FieldPointer.Display(unseen.Path)} at {site}, so the next common change may overwrite it");
-            }
-            else if (reply.Response is { Status: < 300 } && !ConcernsOwnField(form, fields, before, after))
-            {
-                write.Warn($"the request has changed no field of {key.MetaId} at {site}, so common changes overwrite its values. "
-                    + $"If the other sites differ in them, run {key.Advice("repair")} at one of those, and repeat the request");
-            }
+            if (WarningOf(key, form, reply.Response?.Status, fields, before, after) is { } warning) write.Warn(warning);
         }
 
         return WriteOutcome.Of(reply, site, key.Service);
+    }
+
+    // What the request has written, and is not the site's own for all that; null for nothing.
+    private string? WarningOf(ReplicantKey key, RequestForm form, int? status, List<OwnField> fields, Document before, Document after)
+    {
+        var site = _context.Site;
+        var effect = RequestEffect.Of(form, before, after, static _ => null, status == 202);
+        if (effect?.Values.Find(static value => value.IsWriteOnly) is { } unseen)
+            return $"no read shows {FieldPointer.Display(unseen.Path)} at {site}, so the next common change may overwrite it";
+        return status is not < 300 || ConcernsOwnField(form, fields, before, after) ? null
+            : $"the request has changed no field of {key.MetaId} at {site}, so common changes overwrite its values. "
+                + $"If the other sites differ in them, run {key.Advice("repair")} at one of those, and repeat the request";
     }
 
     // A request that is repeated changes nothing, and its fields are the site's own all the same.
