@@ -49,11 +49,20 @@ class Etcd:
 
 
 def cheops(sites, directory, seconds, clients):
+    def executed() -> list[int]:
+        return [sites.executed(site) - was for site, was in zip(sites.all, before)]
+
+    def unfinished(site: int) -> list[dict]:
+        return sites.status(site, 'operations')['operations']
+
     before = [sites.executed(site) for site in sites.all]
     rate, times = load(sites.url(1), seconds, clients, directory / 'body', ['content-type: application/json', f'scope: {sites.scope}'], True)
     # All sites have carried all of it out before the next one is measured.
     begun = time.time()
-    wait('all sites carried it out', lambda: len({sites.executed(site) - was for site, was in zip(sites.all, before)}) == 1, 60)
+    try:
+        wait('all sites carried it out', lambda: not any(map(unfinished, sites.all)) and len(set(executed())) == 1, 60)
+    except SystemExit as error:
+        raise SystemExit(f'{error}; executed: {executed()}; unfinished: {[unfinished(site)[:3] for site in sites.all]}') from None
     done = sites.executed(1) - before[0]
     if done < len(times):
         raise SystemExit(f'{len(times)} creates were answered and {done} carried out')
