@@ -153,7 +153,11 @@ internal sealed class SiteReplication : IAsyncDisposable
         var loans = new LoanExchange(context, parts.Loans, parts.Lent);
         _locator = new RemoteReplicantLocator(context, groups, Index);
         _reports = parts.NoteReported is { } noteReported ? new ReportCollector(context, groups, noteReported) : null;
-        Replicants = new KnownReplicants(context, groups, Index, deletions, creates) { Hold = _reports?.Hold };
+        Replicants = new KnownReplicants(context, groups, Index, deletions, creates)
+        {
+            Hold = _reports?.Hold,
+            LeftOut = Checking.LeftOut.Warning,
+        };
         Services =
         [
             parts.Blobs, _locator, preflight, probe, waits, loans, driver.Calls, differenceCalls, .. Protocol.Services, .. Merging.Services,
@@ -183,7 +187,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             new(context, groups, finder, Status, checks, reconciler, outcomes, confirmation, divider, Index.Differences, Checking),
             new SiteRepairCommand(context, groups, finder, Checking),
             new DescribeCommand(parts.Site, finder, Status, checks, new(context, Index, search, needs, parts.Loans, parts.Lent), Checking),
-            new CheckCommand(context, finder, Index, checks, gone, Checking),
+            new CheckCommand(context, finder, Index, checks, gone, Checking, _reports?.Hold),
             siteCommands,
             new DeepAddition(context, groups, outcomes, finder, Index, needs, carrier, siteCommands, service => OfOneSite(service)),
             new ResetCommand(context, groups, finder, checks, differenceCalls),

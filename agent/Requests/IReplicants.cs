@@ -38,6 +38,9 @@ internal interface IReplicants
     /// <summary>What requests pass first at an agent that has started without data; null at any other.</summary>
     StartHold? Hold => null;
 
+    /// <summary>Warns while other sites have replicants of this one from before its removal, and this one has no record of them.</summary>
+    StandingWarning? LeftOut => null;
+
     /// <summary>How far each replica is, for <c>Cheops-Replicas</c>; empty when that is not known.</summary>
     string Describe(Replicant replicant);
 

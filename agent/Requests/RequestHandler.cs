@@ -57,6 +57,7 @@ internal sealed class RequestHandler(RequestSteps steps) : IExchangeHandler
 
     // It becomes null once it is over, so that it costs a request one read.
     private StartHold? _hold = steps.Replicants.Hold;
+    private readonly StandingWarning? _leftOut = steps.Replicants.LeftOut;
 
     /// <inheritdoc/>
     public ValueTask HandleAsync(Exchange exchange)
@@ -83,13 +84,19 @@ internal sealed class RequestHandler(RequestSteps steps) : IExchangeHandler
         steps.Observer!.RunAsync(exchange, profile, found.Scope!, () => BeginAsync(exchange, profile, found));
 
     private ValueTask BeginAsync(Exchange exchange, ServiceProfile profile, in FoundScope found) =>
-        _hold is { } hold ? HoldAsync(hold, exchange, profile, found) : FindResourceAsync(exchange, profile, found);
+        _hold is not null || _leftOut is { Text: not null } ? HoldAsync(exchange, profile, found) : FindResourceAsync(exchange, profile, found);
 
-    private async ValueTask HoldAsync(StartHold hold, Exchange exchange, ServiceProfile profile, FoundScope found)
+    private async ValueTask HoldAsync(Exchange exchange, ServiceProfile profile, FoundScope found)
     {
+        if (_hold is { IsOver: true }) _hold = null;
+
         // A service's call within a workflow belongs to a request that has passed already.
-        if (hold.IsOver) _hold = null;
-        else if (found.Workflow is null && !await MeansOwnAsync(exchange, profile, found)) await hold.PassAsync(exchange);
+        if (found.Workflow is null && !await MeansOwnAsync(exchange, profile, found))
+        {
+            if (_hold is { } hold) await hold.PassAsync(exchange);
+            _leftOut?.AddTo(exchange);
+        }
+
         await FindResourceAsync(exchange, profile, found);
     }
 

@@ -1,4 +1,3 @@
-using Cheops.Agent.Calls.Headers;
 using Cheops.Agent.Interception;
 
 namespace Cheops.Agent.Requests;
@@ -11,17 +10,19 @@ namespace Cheops.Agent.Requests;
 internal sealed class StartHold(string site)
 {
     private readonly TaskCompletionSource _released = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly string _warning = WarningHeader.Of(
-        site,
-        $"{site} has started without data, and has not learned its replicants from other sites yet: it takes them for local resources");
 
-    private volatile bool _isOver;
+    /// <summary>What requests are told once they wait no longer.</summary>
+    public StandingWarning Warning { get; } = new(site)
+    {
+        Text = $"{site} has started without data, and has not learned its replicants from other sites yet: "
+            + "it takes them for local resources",
+    };
 
     /// <summary>Whether requests wait.</summary>
     public bool IsHolding => !_released.Task.IsCompleted;
 
     /// <summary>Whether the agent knows its replicants.</summary>
-    public bool IsOver => _isOver;
+    public bool IsOver => Warning.Text is null;
 
     /// <summary>Lets requests go on, with a warning.</summary>
     public void Release() => _released.TrySetResult();
@@ -29,7 +30,7 @@ internal sealed class StartHold(string site)
     /// <summary>Lets requests go on as at any agent.</summary>
     public void End()
     {
-        _isOver = true;
+        Warning.Text = null;
         Release();
     }
 
@@ -37,6 +38,6 @@ internal sealed class StartHold(string site)
     public async ValueTask PassAsync(Exchange exchange)
     {
         await _released.Task;
-        if (!_isOver) exchange.ResponseEdits.Added.Add("Warning"u8, _warning);
+        Warning.AddTo(exchange);
     }
 }

@@ -18,6 +18,9 @@ internal sealed class CheckResponse : ApiBody
     public long? Unlisted { get; set; }
 
     public long? UnlistedWithFindings { get; set; }
+
+    /// <summary>Why the site may have replicas that it does not know of, and so has not checked.</summary>
+    public string? Incomplete { get; set; }
 }
 
 /// <summary>What a check has found of one replicant.</summary>

@@ -51,6 +51,7 @@ internal static class CheckReplicantsCommand
         var check = reply.Read<CheckResponse>();
         var rest = RestOf(invocation, check);
         if (rest.Length > 0 && command.Waits && (wantsAll || rest != AtLimit)) rest = OfOlderAgent;
+        if (check.Incomplete is { } reason) rest = ApiText.Text(reason);
         var exitCode = await PrintAsync(invocation, reply, check, rest);
         if (rest == AtLimit) command.SuggestWaiting("--wait checks all of them");
         if (rest is "" or AtLimit) return exitCode;

@@ -8,6 +8,7 @@ using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Agent.Replication.Status;
+using Cheops.Agent.Requests;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
@@ -20,7 +21,7 @@ namespace Cheops.Agent.Replication.Admin;
 /// </remarks>
 internal sealed class CheckCommand(
     ReplicationContext context, ReplicantFinder finder, ResourceIndex index, ReplicaChecks checks, GoneReplicants gone,
-    SiteChecking checking)
+    SiteChecking checking, StartHold? hold)
 {
     /// <summary>Most replicants whose records a check holds at a time.</summary>
     internal const int CheckBatchSize = 1_000;
@@ -67,6 +68,7 @@ internal sealed class CheckCommand(
             Site = context.Site,
             More = keys.Count > count || !isComplete,
             Replicants = report.Listed().Select(InfoOf),
+            Incomplete = request.Parameter("name").Length > 0 ? null : checking.LeftOut.Warning.Text ?? hold?.Warning.Text,
         };
         if (report.Forgotten.Count > 0) response.Forgotten = report.Forgotten.Select(KeyOf);
         if (report.Unlisted > 0) (response.Unlisted, response.UnlistedWithFindings) = (report.Unlisted, report.UnlistedWithFindings);

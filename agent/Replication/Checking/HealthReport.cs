@@ -37,7 +37,11 @@ internal sealed record HealthReport
     /// <summary>The sites that it should have a link with, and has not.</summary>
     public ImmutableArray<string> Unreachable { get; init; } = [];
 
-    public bool IsEmpty => Counts.IsEmpty && Unchecked == 0 && Findings.IsEmpty && Alerts.IsEmpty && Unreachable.IsEmpty;
+    /// <summary>The groups that have replicants, and from which the reading site was removed.</summary>
+    public ImmutableArray<GroupId> LeftOut { get; init; } = [];
+
+    public bool IsEmpty =>
+        Counts.IsEmpty && Unchecked == 0 && Findings.IsEmpty && Alerts.IsEmpty && Unreachable.IsEmpty && LeftOut.IsEmpty;
 
     public ReadOnlyMemory<byte> Encode()
     {
@@ -48,6 +52,8 @@ internal sealed record HealthReport
         writer.Small(Findings.Length);
         foreach (var (group, key, finding) in Findings)
             finding.Write(key.Write(writer.Id(new(group.Value))));
+        if (!LeftOut.IsEmpty) writer.Small(LeftOut.Length);
+        foreach (var group in LeftOut) writer.Id(new(group.Value));
         return writer.Written.Length <= SizeMax || Findings.IsEmpty
             ? writer.Written
             : (this with { Findings = Findings[..(Findings.Length / 2)] }).Encode();
@@ -71,6 +77,8 @@ internal sealed record HealthReport
             alerts.Add(new(reader.Text(Bounds.SiteNameLengthMax), reader.Text(Bounds.ResponseExcerptSizeMax)));
         for (var left = reader.Count(ListedMax); left > 0; left--)
             findings.Add(new(new(reader.Id().Value), ReplicantKey.Read(ref reader), Finding.Read(ref reader)));
+        for (var left = reader.IsWhole ? 0 : reader.Count(ListedMax); left > 0; left--)
+            report = report with { LeftOut = report.LeftOut.Add(new(reader.Id().Value)) };
         return reader.IsWhole && findings.TrueForAll(static one => !one.Finding.Sites.IsEmpty)
             ? report with { Counts = [.. counts], Alerts = [.. alerts], Findings = [.. findings] }
             : null;

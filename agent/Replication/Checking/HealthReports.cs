@@ -25,18 +25,20 @@ internal sealed class HealthReports : AgentService
     private readonly ReplicationContext _context;
     private readonly GroupRegistry _groups;
     private readonly ReplicaNotes _notes;
+    private readonly LeftOutSites _leftOut;
     private readonly AgentClient _client;
     private readonly WorkQueue<string> _queue;
     private volatile ImmutableSortedDictionary<string, HealthReport> _reports =
         ImmutableSortedDictionary.Create<string, HealthReport>(StringComparer.Ordinal);
     private volatile HealthReport _own = HealthReport.Empty;
+    private ImmutableArray<(GroupId Group, string Site)> _digestedLeftOut = [];
     private (int Changes, int Unchecked, HealthReport Own)? _digested;
     private long _digest;
 
-    public HealthReports(ReplicationContext context, GroupRegistry groups, ReplicaNotes notes)
+    public HealthReports(ReplicationContext context, GroupRegistry groups, ReplicaNotes notes, LeftOutSites leftOut)
         : base(LinkService, requestSizeMax: 0)
     {
-        (_context, _groups, _notes) = (context, groups, notes);
+        (_context, _groups, _notes, _leftOut) = (context, groups, notes, leftOut);
         _client = context.ClientOf(LinkService, new(HealthReport.SizeMax, Bounds.SlowProbeTimeMaxMs));
         _queue = context.NewQueue<string>(FetchAsync, new(Bounds.HeartbeatMs, Bounds.SamplePauseMs), isConcurrent: true);
         foreach (var (site, stored) in notes.StoredReports())
@@ -76,6 +78,7 @@ internal sealed class HealthReports : AgentService
         }
 
         _queue.Tick();
+        JudgeLeftOut();
     }
 
     /// <summary>Fetches the reports that have findings anew, so that the status shows at once what a command has changed.</summary>
@@ -89,7 +92,8 @@ internal sealed class HealthReports : AgentService
         var digest = Announce();
         var shared = _groups.All.Where(group => group.Sites.Contains(request.Site)).Select(static group => group.Id).ToHashSet();
         var report = shared.Count > 0 ? Describe(shared.Contains, request.Site) : new() { Unreachable = _own.Unreachable };
-        return Task.FromResult(AgentResponse.Binary((report with { Digest = digest }).Encode()));
+        report = report with { Digest = digest, LeftOut = _leftOut.GroupsWithout(request.Site) };
+        return Task.FromResult(AgentResponse.Binary(report.Encode()));
     }
 
     private HealthReport Describe(Func<GroupId, bool> isShared, string? reader) => _own with
@@ -112,17 +116,18 @@ internal sealed class HealthReports : AgentService
     // An agent of 0.2.0 compares its samples every minute with a site that announces 0.
     private long Announce()
     {
+        var leftOut = _leftOut.All();
         lock (_gate)
         {
             var now = (_notes.Tally.Changes, _notes.Tally.Unchecked, _own);
             if (_digested is { } before && (before.Changes, before.Unchecked) == (now.Changes, now.Unchecked)
-                && ReferenceEquals(before.Own, now._own))
+                && ReferenceEquals(before.Own, now._own) && leftOut.SequenceEqual(_digestedLeftOut))
                 return _digest;
-            var report = Describe(static _ => true, null);
+            var report = Describe(static _ => true, null) with { LeftOut = [.. leftOut.Select(static one => one.Group)] };
             var digest = report.IsEmpty
                 ? Digests.Quiet
                 : Digests.Of(new EntryWriter().Small(now.Changes).Append(report.Encode().Span).Written.Span) | 2;
-            (_digested, _digest) = (now, digest);
+            (_digested, _digestedLeftOut, _digest) = (now, leftOut, digest);
             _context.Mesh.Announce(digests => digests with { Samples = digest });
             return digest;
         }
@@ -135,8 +140,11 @@ internal sealed class HealthReports : AgentService
         var response = await _client.PostInTimeAsync(site, "/", default, _context.Time, _context.Closing);
         if (response.Status != 200 || HealthReport.Decode(response.Body) is not { } report) return WorkResult.Retry;
         Store(site, report);
+        JudgeLeftOut();
         return WorkResult.Done;
     }
+
+    private void JudgeLeftOut() => _leftOut.Judge(_reports.Values.SelectMany(static report => report.LeftOut));
 
     // A link that is down says nothing after a restart, so the unreachable sites are not stored.
     private void Store(string site, HealthReport report)

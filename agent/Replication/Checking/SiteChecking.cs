@@ -31,7 +31,8 @@ internal sealed class SiteChecking
         checks.FindEqual = FindEqualAsync;
         _suspicions = new(context, index.Notes, Judge);
         Sweep = new(context, groups, index, looks, Judge, _suspicions, recent, modeOf) { HadReplicants = index.Any };
-        Reports = new(context, groups, index.Notes);
+        LeftOut = new(context, groups, index);
+        Reports = new(context, groups, index.Notes, LeftOut);
         Mender = new(context, groups, index, Judge, outcomes, checks);
         Mends = new(context, groups, index, Mender);
         SelfRepair = new(context, index.Notes, Mends, modeOf);
@@ -49,6 +50,8 @@ internal sealed class SiteChecking
     public ReplicaJudge Judge { get; }
 
     public ReplicaSweep Sweep { get; }
+
+    public LeftOutSites LeftOut { get; }
 
     public HealthReports Reports { get; }
 

@@ -169,7 +169,7 @@ internal sealed class MergeProtocol : IReplicationProtocol
             var store = new RecordStore(_parts.Context.Site, sites, _log, writer) { Incarnation = _storage.Incarnation };
             var steps = new StepParts(_parts, store, _documents, _writer)
             {
-                IsEqualElsewhereAsync = IsEqualElsewhereAsync,
+                EqualSitesAsync = EqualSitesAsync,
                 Deleted = Deleted,
             };
             var group = new MergeGroup(steps, TransferService.ClientOf(_parts.Context));
@@ -228,8 +228,11 @@ internal sealed class MergeProtocol : IReplicationProtocol
         }
     }
 
-    private async Task<bool> IsEqualElsewhereAsync(ReplicantRecord replicant) =>
-        (await Checks.CheckAsync([replicant])).Any(check => check.Site != _parts.Context.Site && check.State == ReplicaState.Same);
+    private async Task<string[]> EqualSitesAsync(ReplicantRecord replicant, bool withData) =>
+    [
+        .. (await Checks.CheckAsync([replicant], _parts.Context.Closing, withData)).Results.SelectMany(static result => result.Sites)
+            .Where(check => check.Site != _parts.Context.Site && check.State == ReplicaState.Same).Select(static check => check.Site),
+    ];
 
     private async Task TickGroupsAsync()
     {

@@ -25,6 +25,9 @@ internal sealed class KnownReplicants(
     public StartHold? Hold { get; init; }
 
     /// <inheritdoc/>
+    public StandingWarning? LeftOut { get; init; }
+
+    /// <inheritdoc/>
     public bool AreKnown => index.Expected.IsRecovered && deletions.IsEmpty && !context.Unreadable.MayHaveAny;
 
     /// <inheritdoc/>

@@ -125,6 +125,13 @@ public sealed class WaitingTests
         Assert.EndsWith("10 checked, 3 not as they should be (2 of them are not listed)\n", ran.Output, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_check_fails_at_a_site_that_does_not_know_its_replicas()
+    {
+        var ran = await RunAsync("replicants check --wait", Accepted, Ended("""200 {"more":false,"replicants":[],"incomplete":"why"}"""));
+        Assert.Equal((1, "0 checked; why\n"), (ran.ExitCode, ran.Output));
+    }
+
     private static string Ended(string response, bool isFinal = true) =>
         $$"""200 {"status":{{response[..3]}},"final":{{(isFinal ? "true" : "false")}},"""
         + $"\"response\":{JsonSerializer.Serialize(response[4..])}}}";

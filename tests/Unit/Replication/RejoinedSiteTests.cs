@@ -38,6 +38,55 @@ public sealed class RejoinedSiteTests
         await shops.Sites.UntilAsync("Site2 has it", () => shops["Site2"].Held.ContainsKey(Old));
     }
 
+    [Theory]
+    [InlineData("&")]
+    [InlineData("&&")]
+    [InlineData("&~")]
+    public async Task An_empty_machine_warns_its_clients_until_it_knows_its_former_replicas(string by)
+    {
+        const string Unknown = "Site2 was removed and is back without its data";
+        await using var shops = await StartAsync();
+        await shops.ChangeAsync("POST", "/v1/names", """{"name":"old","n":0}""", $"Site1 {by} Site2 {by} Site3");
+        await shops.Sites.PassAsync(2_000);
+        await shops.StopAsync("Site2");
+        await RemoveAsync(shops);
+        shops.Sites["Site2"].MergeLog = null;
+        await shops.StartAsync("Site2", null);
+
+        foreach (var waitMs in (int[])[2_000, 120_000])
+        {
+            await shops.Sites.PassAsync(waitMs);
+            var local = await shops.ChangeAsync("PATCH", Old, """{"n":0}""", at: "Site2");
+            Assert.Contains(Unknown, local.Field("Warning"), StringComparison.Ordinal);
+            Assert.Contains(Unknown, (await shops.CommandAsync("Site2", "replicants/check")).Body, StringComparison.Ordinal);
+        }
+
+        Assert.Null((await shops.AskAsync("Site2", "GET", Old, scope: "here")).Field("Warning"));
+        Assert.DoesNotContain(Unknown, (await shops.AskAsync("Site1", "GET", Old)).Head, StringComparison.Ordinal);
+
+        Assert.Equal(200, (await shops.CommandAsync("Site2", "replicants/mend", ("site", "Site2"))).Status);
+        await shops.Sites.PassAsync(2_000);
+        Assert.Null((await shops.ChangeAsync("PATCH", Old, """{"n":1}""", at: "Site2")).Field("Warning"));
+        await shops.Sites.UntilAsync("Site1 has it", () => shops["Site1"].ValueOf(Old, "n") == "1");
+        Assert.DoesNotContain("incomplete", (await shops.CommandAsync("Site2", "replicants/check")).Body, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_machine_that_has_forgotten_no_replica_does_not_warn(bool keepsData)
+    {
+        await using var shops = await StartAsync();
+        await shops.ChangeAsync("POST", "/v1/names", """{"name":"old"}""", All);
+        if (!keepsData) await shops.ChangeAsync("DELETE", Old);
+        await shops.Sites.PassAsync(2_000);
+        var data = await shops.StopAsync("Site2");
+        await RemoveAsync(shops);
+        await shops.StartAsync("Site2", keepsData ? data : null);
+        await shops.Sites.PassAsync(10_000);
+        Assert.Null((await shops.ChangeAsync("POST", "/v1/names", """{"name":"own"}""", at: "Site2")).Field("Warning"));
+    }
+
     [Fact]
     public async Task Add_site_takes_the_site_back_and_a_restart_changes_nothing()
     {

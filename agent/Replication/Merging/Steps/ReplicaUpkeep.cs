@@ -26,7 +26,8 @@ internal sealed class ReplicaUpkeep(StepParts parts)
         var document = isRefused ? null : read?.Final().Document;
 
         // The record does not know what was changed at all sites past the agents.
-        if (document is not null && _store.Read(Differing).Count > 0 && await parts.IsEqualElsewhereAsync(replicant!)) document = null;
+        if (document is not null && _store.Read(Differing).Count > 0 && await parts.EqualSitesAsync(replicant!, false) is [_, ..])
+            document = null;
 
         _store.Edit(slot.Key, edit =>
         {
@@ -70,15 +71,21 @@ internal sealed class ReplicaUpkeep(StepParts parts)
         var isGone = result is not { IsDone: true }
             && (await parts.Documents.ReadAsync(replicant, parts.Documents.Admit(request, slot.Key))).Final().IsGone;
 
+        // A replica that cannot be written, as data cannot, may have missed nothing.
+        var equal = isGone || result is { IsDone: true } ? [] : await parts.EqualSitesAsync(replicant, true);
         _store.Edit(slot.Key, edit =>
         {
             edit.Unmark(Deviation.Stale);
             var reason = $"the replica at {_site} lacks changes; {slot.Key.Advice("repair")} at another site brings them";
             if (isGone) edit.Replica = null;
-            else if (result is not { IsDone: true } && edit.Record.Base is { } create)
+            else if (result is not { IsDone: true } && !equal.Any(site => HasAll(edit.Record, site)) && edit.Record.Base is { } create)
                 edit.Pass(create, new(create.Dot, UnappliedState.Failed, new(409, "", reason)));
         });
     }
+
+    private bool HasAll(MergeRecord record, string site) => _store.Remaining.Contains(site)
+        && record.ProgressOf(site) is { Unapplied.IsEmpty: true } progress && record.Ahead(progress.Passed, 1).Count == 0
+        && !progress.Deviates(Deviation.Stale | Deviation.Unverified);
 
     /// <summary>Tells the other sites what the replica has in the fields that actions have changed.</summary>
     public async Task ObserveAsync(RecordSlot slot)

@@ -19,8 +19,8 @@ internal sealed record StepParts(ProtocolParts Shared, RecordStore Store, Replic
 {
     public ReplicationContext Context => Shared.Context;
 
-    /// <summary>Whether another site's replica equals this site's, as a check finds it.</summary>
-    public required Func<ReplicantRecord, Task<bool>> IsEqualElsewhereAsync { get; init; }
+    /// <summary>The other sites whose replicas equal this site's, as a check finds it; if asked, with the data below the item.</summary>
+    public required Func<ReplicantRecord, bool, Task<string[]>> EqualSitesAsync { get; init; }
 
     public required PendingDeletions Deleted { get; init; }
 

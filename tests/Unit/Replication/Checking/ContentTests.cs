@@ -1,6 +1,8 @@
+using System.Text;
 using System.Text.Json.Nodes;
 using Cheops.Proto;
 using Cheops.Tests.Unit.Collaboration;
+using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Tests.Unit.Replication.Checking;
 
@@ -132,6 +134,32 @@ public sealed class ContentTests : CheckedShops
         Sites["Site2"].Services["shop"] = serve;
         await Sites.PassAsync(2 * RoundMs);
         AssertFindings("");
+    }
+
+    [Theory]
+    [InlineData(true, false)]
+    [InlineData(false, false)]
+    [InlineData(true, true)]
+    public async Task A_file_at_a_readmitted_site_has_a_failed_operation_only_if_it_has_missed_a_change(bool keepsData, bool isChanged)
+    {
+        ServeTexts("text/plain");
+        await PutAsync("&~", "text/plain", "one");
+        await CrashAsync("Site3");
+        await CallAsync("Site1", HttpMethod.Post, "removed-sites/Site3");
+        if (isChanged) await Sites.WithTimeAsync(Sites["Site1"].AskAsync("shop", "PUT", Tea, "Content-Type: text/plain\r\n", "two"));
+        await Sites.PassAsync(15_000);
+        if (!keepsData) (Sites["Site3"].Table, Sites["Site3"].MergeLog) = (new(), null);
+        await StartAsync("Site3");
+        await Sites.PassAsync(5_000);
+
+        await SucceedsAsync(keepsData ? AddAsync(Tea, "Site3") : CommandAsync("mend", "site=Site3"));
+        await Sites.PassAsync(15_000);
+        var operations = await CallAsync("Site3", HttpMethod.Get, "operations");
+        Assert.True(operations.Contains("lacks changes", StringComparison.Ordinal) == (_texts["Site3"] != _texts["Site1"]), operations);
+        Assert.Equal(isChanged ? "two" : "one", _texts["Site1"]);
+
+        async Task<string> CallAsync(string site, HttpMethod method, string path) => Encoding.UTF8.GetString((await Sites.WithTimeAsync(
+            Sites[site].Replication!.Api.AnswerAsync(new(method, $"/_cheops/v1/{path}", [], MayChange: true)).AsTask())).Body.Span);
     }
 
     [Fact]
