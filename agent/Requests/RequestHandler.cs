@@ -84,7 +84,9 @@ internal sealed class RequestHandler(RequestSteps steps) : IExchangeHandler
         steps.Observer!.RunAsync(exchange, profile, found.Scope!, () => BeginAsync(exchange, profile, found));
 
     private ValueTask BeginAsync(Exchange exchange, ServiceProfile profile, in FoundScope found) =>
-        _hold is not null || _leftOut is { Text: not null } ? HoldAsync(exchange, profile, found) : FindResourceAsync(exchange, profile, found);
+        _hold is not null || _leftOut is { Text: not null }
+            ? HoldAsync(exchange, profile, found)
+            : FindResourceAsync(exchange, profile, found);
 
     private async ValueTask HoldAsync(Exchange exchange, ServiceProfile profile, FoundScope found)
     {
