@@ -13,9 +13,6 @@ namespace Cheops.Agent.Replication.Checking;
 /// </summary>
 internal sealed class LeftOutSites(ReplicationContext context, GroupRegistry groups, ResourceIndex index)
 {
-    private readonly Lock _gate = new();
-    private GroupId[] _judged = [];
-
     /// <summary>What this site's clients are told.</summary>
     public StandingWarning Warning { get; } = new(context.Site);
 
@@ -34,27 +31,14 @@ internal sealed class LeftOutSites(ReplicationContext context, GroupRegistry gro
     public ImmutableArray<GroupId> GroupsWithout(string site)
     {
         GroupId[] ids = [.. All().Where(one => one.Site == site).Select(static one => one.Group)];
-        return [.. ids.Except(WithoutRecords(ids)).Take(HealthReport.ListedMax)];
+        var empty = ids.ToHashSet();
+        if (empty.Count > 0) index.Visit(record => !(empty.Remove(record.Group) && empty.Count == 0));
+        return [.. ids.Except(empty).Take(HealthReport.ListedMax)];
     }
 
     /// <summary>Takes the groups that have this site out, as the other sites' reports say.</summary>
-    public void Judge(IEnumerable<GroupId> reported)
-    {
-        GroupId[] ids = [.. reported.Where(id => groups.Find(id)?.RemainingSites.Contains(context.Site) != true).Distinct()];
-        lock (_gate)
-        {
-            if (ids.SequenceEqual(_judged) || index.Expected.IsRecovering) return;
-            _judged = ids;
-            Warning.Text = WithoutRecords(ids).Count == 0 ? null
-                : $"{context.Site} was removed and is back without its data, so it takes its former replicas for local resources: "
-                    + $"run 'cheops replicants repair --site {context.Site} --wait'";
-        }
-    }
-
-    private HashSet<GroupId> WithoutRecords(GroupId[] ids)
-    {
-        var left = ids.ToHashSet();
-        if (left.Count > 0) index.Visit(record => !(left.Remove(record.Group) && left.Count == 0));
-        return left;
-    }
+    public void Judge(IEnumerable<GroupId> reported) => Warning.Text = reported.All(id => groups.Find(id) is { HasHistory: true })
+        ? null
+        : $"{context.Site} was removed and is back without its data, so it takes its former replicas for local resources: "
+            + $"run 'cheops replicants repair --site {context.Site} --wait'";
 }

@@ -31,6 +31,9 @@ internal sealed class RaftGroup(
     public bool IsReady => runner.Group is not null;
 
     /// <inheritdoc/>
+    public bool HasHistory => runner.Position > 0;
+
+    /// <inheritdoc/>
     public string? Coordinator => runner.Group?.Status.Leader;
 
     /// <inheritdoc/>

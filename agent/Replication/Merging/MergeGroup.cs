@@ -82,6 +82,8 @@ internal sealed class MergeGroup : ISiteGroup
 
     public bool IsReady => true;
 
+    public bool HasHistory => !Store.Seen.Dots.IsEmpty;
+
     public GroupTraits Traits => MergingTraits;
 
     public int DeletionWaitMs => Timeouts.MergeDeletionMs;

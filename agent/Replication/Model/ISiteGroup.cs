@@ -61,6 +61,9 @@ internal interface ISiteGroup : IOperationBacklog
     /// <summary>False for a moment after the start, while the group can be read but takes no operations.</summary>
     bool IsReady { get; }
 
+    /// <summary>Whether this site has anything of the group but its sites. One that was removed and has lost its data has not.</summary>
+    bool HasHistory { get; }
+
     GroupTraits Traits => GroupTraits.Default;
 
     /// <summary>How long a deletion outside the group waits for this site to execute the group's earlier changes.</summary>

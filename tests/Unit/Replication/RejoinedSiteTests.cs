@@ -87,6 +87,25 @@ public sealed class RejoinedSiteTests
         Assert.Null((await shops.ChangeAsync("POST", "/v1/names", """{"name":"own"}""", at: "Site2")).Field("Warning"));
     }
 
+    [Theory]
+    [InlineData("&")]
+    [InlineData("&~")]
+    public async Task A_removed_site_that_has_made_its_replicas_its_own_does_not_warn(string by)
+    {
+        await using var shops = await StartAsync();
+        await shops.ChangeAsync("POST", "/v1/names", """{"name":"old"}""", $"Site1 {by} Site2 {by} Site3");
+        await shops.Sites.PassAsync(2_000);
+        var data = await shops.StopAsync("Site2");
+        await RemoveAsync(shops);
+        await shops.StartAsync("Site2", data);
+        await shops.Sites.PassAsync(10_000);
+        await shops.LeaveOutAsync("Site2", Old, "Site2");
+        await shops.Sites.PassAsync(2_000);
+        await shops.StartAsync("Site2", await shops.StopAsync("Site2"));
+        await shops.Sites.PassAsync(10_000);
+        Assert.Null((await shops.ChangeAsync("PATCH", Old, """{"n":1}""", at: "Site2")).Field("Warning"));
+    }
+
     [Fact]
     public async Task Add_site_takes_the_site_back_and_a_restart_changes_nothing()
     {

@@ -147,6 +147,8 @@ internal sealed class TrivialProtocol(SharedOrder order, ProtocolParts parts) : 
 
         public bool IsReady => true;
 
+        public bool HasHistory => true;
+
         public string? Coordinator => null;
 
         public int OpenCount => Open(static _ => true).Length;
