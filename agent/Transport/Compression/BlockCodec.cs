@@ -27,7 +27,7 @@ internal sealed class BlockCodec
     private static readonly ZLibCompressionOptions Quick = new() { CompressionLevel = 2 };
     private static readonly ZLibCompressionOptions Thorough = new() { CompressionLevel = 6 };
 
-    private static int _deflaters;
+    private static int DeflaterCount;
 
     private byte[] _history = [];
 
@@ -48,7 +48,7 @@ internal sealed class BlockCodec
             deflater.Write(block);
         }
 
-        if (Interlocked.Increment(ref _deflaters) % DeflatersPerTrim == 0) Posix.TrimHeap();
+        if (Interlocked.Increment(ref DeflaterCount) % DeflatersPerTrim == 0) Posix.TrimHeap();
         var size = (int)sink.Position;
         buffer.AsSpan(0, size).CopyTo(output);
         ArrayPool<byte>.Shared.Return(buffer);
