@@ -47,6 +47,9 @@ public sealed class RedirectTests : IAsyncLifetime
             http.server.ThreadingHTTPServer(('10.77.0.1', 8080), Handler).serve_forever()
             """);
         _service = Daemon.Start(["python3", Path.Combine(_directory, "service.py")], new Dictionary<string, string>(), _network.Of(1));
+
+        // An agent that starts first reports the service as down until its next probe, and 'status' then exits with 1.
+        await Wait.UntilAsync("the service listens", async () => await AskAsync(1) == "via nobody", more: () => _service.Log);
         _agent = StartAgent();
         await Wait.UntilAsync("the agent serves", async () => (await AskAsync(1, "10.77.0.1:18080")) == "via 1.1 Site-1 (shop)", more: () => _agent.Log + _service.Log);
         Assert.Equal("via nobody", await AskAsync(1));
