@@ -309,6 +309,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             parts.Restored.Keep();
         }
 
+        replication.Checking.Reports.JudgeLeftOut();
         replication._running = replication._housekeeping.RunAsync();
         return replication;
     }

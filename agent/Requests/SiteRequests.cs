@@ -67,6 +67,7 @@ internal sealed class SiteRequests(
         try
         {
             if (replicants.Hold is { IsOver: false } hold) await hold.PassAsync(exchange);
+            replicants.LeftOut?.AddTo(exchange);
             if (!await AboutFinder.FindAsync(exchange, profile)) return;
             if (!await replicants.IsKnownAsync(exchange, opening.Service)) return;
             var request = new PlannedRequest

@@ -81,6 +81,9 @@ internal sealed class HealthReports : AgentService
         JudgeLeftOut();
     }
 
+    /// <summary>Begins or ends the warning of a site that is back without its data. The groups must be open.</summary>
+    public void JudgeLeftOut() => _leftOut.Judge(_reports.Values.SelectMany(static report => report.LeftOut));
+
     /// <summary>Fetches the reports that have findings anew, so that the status shows at once what a command has changed.</summary>
     public Task RefreshAsync() =>
         Task.WhenAll(
@@ -143,8 +146,6 @@ internal sealed class HealthReports : AgentService
         JudgeLeftOut();
         return WorkResult.Done;
     }
-
-    private void JudgeLeftOut() => _leftOut.Judge(_reports.Values.SelectMany(static report => report.LeftOut));
 
     // A link that is down says nothing after a restart, so the unreachable sites are not stored.
     private void Store(string site, HealthReport report)

@@ -39,6 +39,6 @@ internal sealed class LeftOutSites(ReplicationContext context, GroupRegistry gro
     /// <summary>Takes the groups that have this site out, as the other sites' reports say.</summary>
     public void Judge(IEnumerable<GroupId> reported) => Warning.Text = reported.All(id => groups.Find(id) is { HasHistory: true })
         ? null
-        : $"{context.Site} was removed and is back without its data, so it takes its former replicas for local resources: "
+        : $"{context.Site} was removed and is back without its data, so it treats its former replicas as local resources: "
             + $"run 'cheops replicants repair --site {context.Site} --wait'";
 }

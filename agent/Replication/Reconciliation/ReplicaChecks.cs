@@ -110,7 +110,7 @@ internal sealed class ReplicaChecks(ReplicationContext context, GroupRegistry gr
         (await CheckAsync(records, context.Closing)).Results.SelectMany(result => result.Sites);
 
     /// <summary>Checks replicants, several at a time, until all are done or until the cancellation.</summary>
-    /// <remarks>Only a person's check is worth reading all data below the items: <paramref name="withData"/>.</remarks>
+    /// <remarks><paramref name="withData"/> reads all data below the items, which costs too much for periodic checks.</remarks>
     public async Task<(ImmutableArray<(ReplicantRecord Record, ImmutableArray<ReplicaCheck> Sites)> Results, bool IsComplete)> CheckAsync(
         IEnumerable<ReplicantRecord> records, CancellationToken cancellation, bool withData = false, CommandProgress? progress = null)
     {

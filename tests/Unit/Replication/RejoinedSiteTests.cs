@@ -61,6 +61,11 @@ public sealed class RejoinedSiteTests
             Assert.Contains(Unknown, (await shops.CommandAsync("Site2", "replicants/check")).Body, StringComparison.Ordinal);
         }
 
+        var fromAfar = await shops.AskAsync("Site1", "GET", "/v1/names", scope: "Site2");
+        Assert.Contains(Unknown, fromAfar.Head, StringComparison.Ordinal);
+        await shops.StartAsync("Site2", await shops.StopAsync("Site2"));
+        Assert.Contains(Unknown, (await shops.AskAsync("Site2", "GET", Old)).Head, StringComparison.Ordinal);
+
         Assert.Null((await shops.AskAsync("Site2", "GET", Old, scope: "here")).Field("Warning"));
         Assert.DoesNotContain(Unknown, (await shops.AskAsync("Site1", "GET", Old)).Head, StringComparison.Ordinal);
 
@@ -102,6 +107,7 @@ public sealed class RejoinedSiteTests
         await shops.LeaveOutAsync("Site2", Old, "Site2");
         await shops.Sites.PassAsync(2_000);
         await shops.StartAsync("Site2", await shops.StopAsync("Site2"));
+        Assert.Null(shops.Sites["Site2"].Replication!.Replicants.LeftOut!.Text);
         await shops.Sites.PassAsync(10_000);
         Assert.Null((await shops.ChangeAsync("PATCH", Old, """{"n":1}""", at: "Site2")).Field("Warning"));
     }

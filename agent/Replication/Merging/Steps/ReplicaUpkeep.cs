@@ -71,7 +71,7 @@ internal sealed class ReplicaUpkeep(StepParts parts)
         var isGone = result is not { IsDone: true }
             && (await parts.Documents.ReadAsync(replicant, parts.Documents.Admit(request, slot.Key))).Final().IsGone;
 
-        // A replica that cannot be written, as data cannot, may have missed nothing.
+        // A file cannot be written from the merged document. It lacks nothing if it equals a replica that has all changes.
         var equal = isGone || result is { IsDone: true } ? [] : await parts.EqualSitesAsync(replicant, true);
         _store.Edit(slot.Key, edit =>
         {
