@@ -13,6 +13,8 @@ namespace Cheops.Raft;
 [SuppressMessage("Design", "CA1001", Justification = "A semaphore without a wait handle holds nothing to dispose of.")]
 internal sealed class Applier
 {
+    private const int BatchEntriesMax = 256;
+
     private readonly GroupLog _log;
     private readonly IGroupMachine _machine;
     private readonly TimeProvider _time;
@@ -172,12 +174,17 @@ internal sealed class Applier
                 _isReplayed = true;
             }
 
-            var next = Index + 1;
-            if (next > _log.CommitIndex) return !TryStop();
-            var entry = await _log.ReadAsync(next, _closing);
-            if (entry.Kind == EntryKind.Proposed) await _machine.ApplyAsync(next, entry.Data, next <= _replayUntil);
-            else if (entry.Kind == EntryKind.Roster && RosterChanged is { } changed) await changed(next, FoundingRecord.Read(entry.Data.Span)!);
-            Advance(next);
+            if (Index >= _log.CommitIndex) return !TryStop();
+
+            // Whoever wants a snapshot gets the machine between two batches.
+            for (long next = Index + 1, last = _isReplayed ? Math.Min(_log.CommitIndex, Index + BatchEntriesMax) : next; next <= last; next++)
+            {
+                var entry = await _log.ReadAsync(next, _closing);
+                if (entry.Kind == EntryKind.Proposed) await _machine.ApplyAsync(next, entry.Data, next <= _replayUntil);
+                else if (entry.Kind == EntryKind.Roster && RosterChanged is { } changed) await changed(next, FoundingRecord.Read(entry.Data.Span)!);
+                Advance(next);
+            }
+
             return true;
         }
         finally

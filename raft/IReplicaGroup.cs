@@ -48,6 +48,16 @@ public interface IReplicaGroup
     /// <exception cref="GroupException">As of a proposal.</exception>
     ValueTask<long> ReportAsync(ReadOnlyMemory<byte> entry, CancellationToken cancellation = default) => ProposeAsync(entry, cancellation);
 
+    /// <summary>
+    /// Proposes an entry beside which all other sites but one are about to propose theirs. The leader waits a moment for those.
+    /// </summary>
+    /// <exception cref="GroupException">As of a proposal.</exception>
+    ValueTask<long> ProposeTogetherAsync(ReadOnlyMemory<byte> entry, CancellationToken cancellation = default) =>
+        ProposeAsync(entry, cancellation);
+
+    /// <inheritdoc cref="GroupStatus.Removed"/>
+    ImmutableArray<string> Removed => Status.Removed;
+
     /// <summary>Reads an entry again that the machine has applied and whose replay it still asks for (<see cref="IGroupMachine.ReplayFrom"/>).</summary>
     /// <param name="index">Its index.</param>
     /// <param name="cancellation">Cancels the reading.</param>
@@ -347,8 +357,11 @@ public sealed record GroupPeer(bool IsUp, string Incarnation, TimeSpan? RoundTri
     /// <summary>How long a round trip may take now, with the line's queue.</summary>
     public TimeSpan Delay { get; init; } = RoundTrip ?? TimeSpan.Zero;
 
-    /// <summary>Whether its round trip reaches <see cref="Proto.Bounds.FarRoundTripMs"/>.</summary>
-    public bool IsFar => RoundTrip?.TotalMilliseconds >= Proto.Bounds.FarRoundTripMs;
+    /// <summary>The shortest of its recent round trips, which no busy processor has lengthened; null where that is not known.</summary>
+    public TimeSpan? ShortestRoundTrip { get; init; }
+
+    /// <summary>Whether its line takes <see cref="Proto.Bounds.FarRoundTripMs"/> or more.</summary>
+    public bool IsFar => (ShortestRoundTrip ?? RoundTrip)?.TotalMilliseconds >= Proto.Bounds.FarRoundTripMs;
 
     /// <summary>How long the slowest line takes for some bytes.</summary>
     public static TimeSpan TimeToCarry(int bytes) => TimeSpan.FromSeconds((double)bytes / LineRateMin);

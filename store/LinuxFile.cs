@@ -17,6 +17,24 @@ public static partial class LinuxFile
     private const int StatusSize = 256, InodeOffset = 32, BirthOffset = 80; // struct statx, which is the same on all architectures
     private const int CloseOnExec = 0x80000; // O_RDONLY | O_CLOEXEC; O_DIRECTORY is another number on each architecture, and not needed
 
+    /// <summary>Makes a file without a name in a directory, which is created if absent.</summary>
+    internal static SafeFileHandle OpenUnlinked(string directory, FileOptions options)
+    {
+        Directory.CreateDirectory(directory);
+        var path = Path.Combine(directory, Path.GetRandomFileName());
+        var handle = File.OpenHandle(path, FileMode.CreateNew, FileAccess.ReadWrite, FileShare.None, options);
+        try
+        {
+            File.Delete(path);
+            return handle;
+        }
+        catch
+        {
+            handle.Dispose();
+            throw;
+        }
+    }
+
     /// <summary>Makes a file durable: its data and all that is known of it (fsync(2)).</summary>
     /// <exception cref="IOException">It is not durable, and will not be by another sync.</exception>
     public static void Sync(SafeFileHandle file)

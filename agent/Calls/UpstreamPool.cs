@@ -33,6 +33,7 @@ public sealed class UpstreamPool : IAsyncDisposable, IConnectionKeeper
     private long _reused;
     private long _failed;
     private long _retried;
+    private bool _isSweepArmed;
     private bool _disposed;
 
     /// <summary>Makes an empty pool.</summary>
@@ -42,7 +43,6 @@ public sealed class UpstreamPool : IAsyncDisposable, IConnectionKeeper
         _deadlines = deadlines;
         _time = time;
         _sweep = deadlines.Register(DropStale);
-        _sweep.Arm(Bounds.PoolIdleTimeMaxMs / 4);
     }
 
     /// <summary>What Host says to the service when the client, being an old one, names none.</summary>
@@ -200,6 +200,7 @@ public sealed class UpstreamPool : IAsyncDisposable, IConnectionKeeper
                 {
                     connection.Keeper = this;
                     idle.Add(connection);
+                    if (!_isSweepArmed) ArmSweep();
                     return;
                 }
             }
@@ -230,9 +231,17 @@ public sealed class UpstreamPool : IAsyncDisposable, IConnectionKeeper
                 stale.AddRange(idle.Where(connection => connection.Life.IsOver(now)));
                 idle.RemoveAll(connection => connection.Life.IsOver(now));
             }
+
+            _isSweepArmed = false;
+            if (_idle[0].Count + _idle[1].Count > 0) ArmSweep();
         }
 
         foreach (var connection in stale) _ = connection.CloseAsync();
+    }
+
+    private void ArmSweep()
+    {
+        _isSweepArmed = true;
         _sweep.Arm(Bounds.PoolIdleTimeMaxMs / 4);
     }
 

@@ -123,7 +123,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
         _versions = new VersionWatch(
             _services.Values.Select(service => service.Profile.Named(service.Name)), client, context.Time, _mesh.Node.SetServices);
         _watch = new ServiceWatch(
-            _services.Values, service => _connectors[service].ConnectAsync, client, context.Time, _mesh.Node.SetTroubles);
+            _services.Values, service => _connectors[service].ConnectAsync, client, context.CoarseTime, _mesh.Node.SetTroubles);
         _tracing = _settings.Tracing is { } traces ? new AgentTracing(context, traces, _deadlines) : null;
         _listeners = new AgentListeners(context, () => _settings, _deadlines, _profiles, _services, _handler, Warn)
         {
@@ -340,11 +340,9 @@ public sealed partial class Agent : IAgent, IAgentStatus
     /// <inheritdoc/>
     public async Task<bool> IsAliveAsync(CancellationToken cancellation)
     {
-        // The threads that serve plain requests must come round; that the sweep ran lately shows the same of the pool's, and that time-outs
-        // are kept.
+        // The threads that serve plain requests must come round, and time-outs must be kept. The caller has shown the same of the pool.
         await Reactor.PingAllAsync().WaitAsync(cancellation);
-        var silent = _context.Time.GetElapsedTime(_deadlines.LastSweepTimestamp);
-        return silent < TimeSpan.FromMilliseconds(20 * Bounds.DeadlineSweepMs);
+        return _deadlines.Overdue < TimeSpan.FromMilliseconds(20 * Bounds.DeadlineSweepMs);
     }
 
     /// <inheritdoc/>

@@ -44,11 +44,13 @@ public sealed partial class AgentProcess(Func<AgentContext, IAgent> compose, Tim
             using var data = DataDirectory.Open(settings.DataDirectory);
             DataOwner.Claim(data, settings.Site);
             using var start = new LongStart(manager, settings.Site, time);
+            var clock = time == TimeProvider.System ? new AgentClock() : time;
+            await using var memory = new RestingMemory(clock);
             await using var agent = compose(new AgentContext
             {
                 Settings = settings,
                 Log = logs,
-                Time = time,
+                Time = clock,
                 Data = data,
                 Credentials = environment.GetValueOrDefault("CREDENTIALS_DIRECTORY"),
                 Recovering = start.Step,

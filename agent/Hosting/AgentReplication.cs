@@ -22,6 +22,7 @@ using Cheops.Agent.Transport;
 using Cheops.Agent.Workflows;
 using Cheops.Store;
 using Cheops.Store.Log;
+using Cheops.Store.Shelves;
 using Microsoft.Extensions.Logging;
 
 namespace Cheops.Agent.Hosting;
@@ -107,6 +108,7 @@ internal sealed class AgentReplication(
             {
                 Incarnation = context.Data.Incarnation,
                 IsCopy = isCopy,
+                Shelf = new FileShelf(context.Data.PathOf("bodies")),
             },
             Blobs = new BlobStore(_site, _stores.Contents, mesh, deadlines, context.Time) { TellDamage = TellDamage },
             Service = new PooledReplicaService(_site, services),

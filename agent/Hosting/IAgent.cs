@@ -1,4 +1,5 @@
 using Cheops.Agent.Api;
+using Cheops.Agent.Hosting.Lifecycle;
 using Cheops.Agent.Settings;
 using Cheops.Agent.Support;
 using Microsoft.Extensions.Logging;
@@ -37,6 +38,9 @@ public sealed record AgentContext
 
     /// <summary>The clock.</summary>
     public required TimeProvider Time { get; init; }
+
+    /// <inheritdoc cref="AgentClock.Coarse"/>
+    public TimeProvider CoarseTime => (Time as AgentClock)?.Coarse ?? Time;
 
     /// <summary>Its durable state.</summary>
     public required DataDirectory Data { get; init; }

@@ -11,7 +11,11 @@ public static class Cipher
     /// <summary>The bytes before the cipher text.</summary>
     public const int HeadSize = NonceSize + TagSize;
 
-    private const int NonceSize = 12, TagSize = 16;
+    private const int NonceSize = 12, TagSize = 16, NoncesDrawn = 64;
+
+    // Each call of the generator costs a system call. Nonces are public, so they may wait in memory.
+    [ThreadStatic]
+    private static Memory<byte> Nonces;
 
     /// <summary>Encrypts.</summary>
     /// <param name="key">The key.</param>
@@ -19,9 +23,18 @@ public static class Cipher
     /// <param name="context">What must be the same when it is opened.</param>
     public static byte[] Seal(ReadOnlySpan<byte> key, ReadOnlySpan<byte> clear, ReadOnlySpan<byte> context = default)
     {
+        using var cipher = For(key);
+        return Seal(cipher, clear, context);
+    }
+
+    /// <summary>Sets a key up. That costs more than encrypting a small request.</summary>
+    public static AesGcm For(ReadOnlySpan<byte> key) => new(key, TagSize);
+
+    /// <summary>Encrypts with a key that is set up, and that no other thread uses meanwhile.</summary>
+    public static byte[] Seal(AesGcm cipher, ReadOnlySpan<byte> clear, ReadOnlySpan<byte> context = default)
+    {
         var bytes = new byte[HeadSize + clear.Length];
-        RandomNumberGenerator.Fill(bytes.AsSpan(0, NonceSize));
-        using var cipher = new AesGcm(key, TagSize);
+        NextNonce().CopyTo(bytes);
         cipher.Encrypt(bytes.AsSpan(0, NonceSize), clear, bytes.AsSpan(HeadSize), bytes.AsSpan(NonceSize, TagSize), context);
         return bytes;
     }
@@ -29,9 +42,15 @@ public static class Cipher
     /// <summary>Decrypts; null when the key or the context is another, or the bytes have changed.</summary>
     public static byte[]? Open(ReadOnlySpan<byte> key, ReadOnlySpan<byte> bytes, ReadOnlySpan<byte> context = default)
     {
+        using var cipher = For(key);
+        return Open(cipher, bytes, context);
+    }
+
+    /// <summary>The same with a key that is set up.</summary>
+    public static byte[]? Open(AesGcm cipher, ReadOnlySpan<byte> bytes, ReadOnlySpan<byte> context = default)
+    {
         if (bytes.Length < HeadSize) return null;
         var clear = new byte[bytes.Length - HeadSize];
-        using var cipher = new AesGcm(key, TagSize);
         try
         {
             cipher.Decrypt(bytes[..NonceSize], bytes[HeadSize..], bytes.Slice(NonceSize, TagSize), clear, context);
@@ -41,5 +60,12 @@ public static class Cipher
         {
             return null;
         }
+    }
+
+    private static ReadOnlySpan<byte> NextNonce()
+    {
+        var nonces = Nonces.IsEmpty ? RandomNumberGenerator.GetBytes(NoncesDrawn * NonceSize) : Nonces;
+        Nonces = nonces[NonceSize..];
+        return nonces.Span[..NonceSize];
     }
 }

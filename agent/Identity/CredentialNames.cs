@@ -1,3 +1,5 @@
+using Cheops.Proto;
+
 namespace Cheops.Agent.Identity;
 
 /// <summary>Tells by names what holds credentials.</summary>
@@ -7,6 +9,9 @@ internal static class CredentialNames
     private static readonly string[] Words =
         ["token", "secret", "passw", "credential", "api-key", "apikey", "auth-key", "cookie", "authorization"];
 
+    private static readonly Memo<bool> ByName =
+        new(static name => Array.Exists(Words, word => name.Contains(word, StringComparison.OrdinalIgnoreCase)));
+
     /// <summary>Whether a name says that what has it is, or holds, a credential.</summary>
-    public static bool Has(string name) => Words.Any(word => name.Contains(word, StringComparison.OrdinalIgnoreCase));
+    public static bool Has(string name) => ByName.Of(name);
 }

@@ -20,8 +20,8 @@ public sealed class Envelopes(CredentialSeal seal) : IDisposable
 
     private static readonly byte[] Info = "cheops envelope 1"u8.ToArray();
 
-    private readonly ConcurrentDictionary<string, (byte[] Mark, byte[] Secret)?> _toSites = new(StringComparer.Ordinal);
-    private readonly ConcurrentDictionary<string, byte[]?> _fromPoints = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, (byte[] Mark, IncrementalHash Secret)?> _toSites = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, IncrementalHash?> _fromPoints = new(StringComparer.Ordinal);
     private readonly byte[] _mark = MarkOf(seal.PublicKey);
     private readonly Lazy<(CredentialSeal Key, byte[] Point)> _sender = new(static () =>
     {
@@ -45,7 +45,8 @@ public sealed class Envelopes(CredentialSeal seal) : IDisposable
         Unwrap(part) is { } key ? Cipher.Open(key, part.Content.Span, ContextOf(part.Id, part.IsResponse)) : null;
 
     /// <summary>The part's key, wrapped for one other public key; null when this site does not have it.</summary>
-    public byte[]? WrapFor(SealedPart part, string publicKey) => Unwrap(part) is { } key ? Wrap(key, part.Content.Span, [publicKey]) : null;
+    public byte[]? WrapFor(SealedPart part, string publicKey) =>
+        Unwrap(part) is { } key ? Wrap(key, part.Content.Span, [publicKey]).ToArray() : null;
 
     /// <inheritdoc/>
     public void Dispose()
@@ -53,16 +54,16 @@ public sealed class Envelopes(CredentialSeal seal) : IDisposable
         if (_sender.IsValueCreated) _sender.Value.Key.Dispose();
     }
 
-    private byte[] Wrap(byte[] key, ReadOnlySpan<byte> content, IEnumerable<string> publicKeys)
+    private ReadOnlyMemory<byte> Wrap(byte[] key, ReadOnlySpan<byte> content, IEnumerable<string> publicKeys)
     {
-        var writer = new EntryWriter(256).Append(_sender.Value.Point);
+        var writer = new EntryWriter(CredentialSeal.PointSize + (3 * WrapSize)).Append(_sender.Value.Point);
         if (_toSites.Count > SecretsMax) _toSites.Clear();
         foreach (var publicKey in publicKeys)
         {
             if (_toSites.GetOrAdd(publicKey, AgreeWithSite) is var (mark, secret)) writer.Append(mark).Append(Pad(key, secret, content));
         }
 
-        return writer.Written.ToArray();
+        return writer.Written;
     }
 
     private byte[]? Unwrap(SealedPart part)
@@ -80,14 +81,23 @@ public sealed class Envelopes(CredentialSeal seal) : IDisposable
         return null;
     }
 
-    private (byte[] Mark, byte[] Secret)? AgreeWithSite(string publicKey) =>
-        _sender.Value.Key.Agree(publicKey, _sender.Value.Point, Info) is { } secret ? (MarkOf(publicKey), secret) : null;
+    private (byte[] Mark, IncrementalHash Secret)? AgreeWithSite(string publicKey) =>
+        _sender.Value.Key.Agree(publicKey, _sender.Value.Point, Info) is { } secret ? (MarkOf(publicKey), Keyed(secret)) : null;
 
-    private byte[]? AgreeWithPoint(string point) => seal.Agree(point, Convert.FromBase64String(point), Info);
+    private IncrementalHash? AgreeWithPoint(string point) =>
+        seal.Agree(point, Convert.FromBase64String(point), Info) is { } secret ? Keyed(secret) : null;
 
-    private static byte[] Pad(ReadOnlySpan<byte> key, byte[] secret, ReadOnlySpan<byte> content)
+    private static IncrementalHash Keyed(byte[] secret) => IncrementalHash.CreateHMAC(HashAlgorithmName.SHA256, secret);
+
+    private static byte[] Pad(ReadOnlySpan<byte> key, IncrementalHash secret, ReadOnlySpan<byte> content)
     {
-        var padded = HMACSHA256.HashData(secret, content[..Cipher.HeadSize]);
+        byte[] padded;
+        lock (secret)
+        {
+            secret.AppendData(content[..Cipher.HeadSize]);
+            padded = secret.GetHashAndReset();
+        }
+
         for (var at = 0; at < padded.Length; at++) padded[at] ^= key[at];
         return padded;
     }

@@ -14,11 +14,13 @@ namespace Cheops.Agent.Identity;
 /// </remarks>
 public sealed class Keyring : IFileKeys
 {
-    private const int NameSize = 16, RowSize = NameSize + Cipher.KeySize;
+    private const int NameSize = 16, RowSize = NameSize + Cipher.KeySize, CiphersKept = 251;
 
     private readonly Action<byte[]> _store;
     private readonly Lock _gate = new();
+    private readonly KnownCipher?[] _ciphers = new KnownCipher?[CiphersKept];
     private byte[] _secret;
+    private IncrementalHash? _derivation;
     private Dictionary<UInt128, byte[]> _kept = [];
 
     // The names that were used since a sweep began; null outside a sweep.
@@ -64,21 +66,25 @@ public sealed class Keyring : IFileKeys
     {
         lock (_gate)
         {
-            _used?.Add(name);
-            _isSecretUsed |= !_kept.ContainsKey(name);
+            NoteUsed(name);
             return Find(name);
         }
     }
 
     /// <summary>Encrypts bytes with the key of a name.</summary>
-    public byte[] Lock(UInt128 name, ReadOnlySpan<byte> clear) => Cipher.Seal(KeyOf(name), clear);
+    public byte[] Lock(UInt128 name, ReadOnlySpan<byte> clear)
+    {
+        lock (_gate)
+        {
+            NoteUsed(name);
+            return Cipher.Seal(CipherOf(name), clear);
+        }
+    }
 
     /// <summary>Undoes <see cref="Lock"/>; null when the key was dropped or lost.</summary>
     public byte[]? Unlock(UInt128 name, ReadOnlySpan<byte> locked)
     {
-        byte[] key;
-        lock (_gate) key = Find(name);
-        return Cipher.Open(key, locked);
+        lock (_gate) return Cipher.Open(CipherOf(name), locked);
     }
 
     /// <summary>Drops the keys that are not needed. One sweep runs at a time.</summary>
@@ -112,6 +118,27 @@ public sealed class Keyring : IFileKeys
         var (secret, kept) = (RandomNumberGenerator.GetBytes(Cipher.KeySize), needed.ToDictionary(static name => name, Find));
         Store(secret, kept);
         (_secret, _kept, _isSecretUsed) = (secret, kept, false);
+        _derivation?.Dispose();
+        _derivation = null;
+        foreach (var known in _ciphers) known?.Cipher.Dispose();
+        Array.Clear(_ciphers);
+    }
+
+    private void NoteUsed(UInt128 name)
+    {
+        _used?.Add(name);
+        _isSecretUsed |= !_kept.ContainsKey(name);
+    }
+
+    // An operation, or a record that changes, uses its key several times in a row.
+    private AesGcm CipherOf(UInt128 name)
+    {
+        ref var place = ref _ciphers[(uint)name.GetHashCode() % CiphersKept];
+        if (place?.Name == name) return place.Cipher;
+        var (former, next) = (place, new KnownCipher(name, Cipher.For(Find(name))));
+        place = next;
+        former?.Cipher.Dispose();
+        return next.Cipher;
     }
 
     // A full disk keeps the former version. After another failure it may have either, so the one in memory has to be stored again.
@@ -143,6 +170,10 @@ public sealed class Keyring : IFileKeys
         if (_kept.TryGetValue(name, out var key)) return key;
         Span<byte> bytes = stackalloc byte[NameSize];
         BinaryPrimitives.WriteUInt128LittleEndian(bytes, name);
-        return HMACSHA256.HashData(_secret, bytes);
+        _derivation ??= IncrementalHash.CreateHMAC(HashAlgorithmName.SHA256, _secret);
+        _derivation.AppendData(bytes);
+        return _derivation.GetHashAndReset();
     }
+
+    private sealed record KnownCipher(UInt128 Name, AesGcm Cipher);
 }

@@ -21,6 +21,7 @@ internal sealed class KeptMembership(MembersParts parts) : IDisposable
 
     private readonly Lock _gate = new();
     private readonly SemaphoreSlim _wake = new(0, 1);
+    private Task? _woken;
     private readonly ConcurrentDictionary<string, SiteEntry> _welcomedBy = new();
     private readonly ConcurrentDictionary<string, string> _removedAt = new();
     private SitePolicy? _reviewed;
@@ -311,10 +312,12 @@ internal sealed class KeptMembership(MembersParts parts) : IDisposable
     /// <summary>Waits until the links are to be looked at.</summary>
     public async Task WokenAsync(TimeSpan atMost, CancellationToken cancellation)
     {
-        // The semaphore's own time-out knows no clock but the system's.
-        await using var timer = parts.Time.CreateTimer(_ => Wake(), null, atMost, Timeout.InfiniteTimeSpan);
+        // The semaphore's own time-out knows no clock but the system's, and wakes the pool. The agent's clock joins timers that repeat.
+        var due = new TaskCompletionSource();
+        var period = atMost.TotalMilliseconds >= Bounds.MemberTickMs ? atMost : Timeout.InfiniteTimeSpan;
+        using var timer = parts.Time.CreateTimer(_ => due.TrySetResult(), null, atMost, period);
         await using var closing = cancellation.Register(Wake);
-        await _wake.WaitAsync(CancellationToken.None);
+        if (await Task.WhenAny(_woken ??= _wake.WaitAsync(CancellationToken.None), due.Task) != due.Task) _woken = null;
         cancellation.ThrowIfCancellationRequested();
     }
 

@@ -120,7 +120,10 @@ internal sealed class SiteReplication : IAsyncDisposable
         Protocol = parts.Protocol(shared);
         var checks = new ReplicaChecks(context, groups, instance, probe);
         var deletions = new PendingDeletions(context, groups, Index, instance);
-        var mergeLog = new MergeLog(parts.MergeStorage, parts.Seal, parts.Random, parts.Keyring);
+        var mergeLog = new MergeLog(parts.MergeStorage, parts.Seal, parts.Random, parts.Keyring)
+        {
+            Failed = reason => context.Events.Publish(new DataDamaged(reason)),
+        };
         Merging = new MergeProtocol(shared, parts.MergeStorage, mergeLog, requests, sender)
         {
             Checks = checks,
@@ -167,7 +170,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         // Status and commands.
         var handovers = new HandoverRequests(shared, groups, driver);
         var administration = Administration = new SiteAdministration(groups, Index.Handovers, handovers);
-        var search = new ReplicantSearch(parts.Site, parts.Profiles, parts.Table, Index, context.Time);
+        var search = new ReplicantSearch(parts.Site, parts.Profiles, Index, context.Time);
         var finder = new ReplicantFinder(context, search);
         var confirmation = new ReplicaConfirmation(context, groups, Index, instance);
         Status = new ReplicationStatus(parts.Site, parts.Mesh, groups, administration, Index, checks, conflicts, _locator);
@@ -235,6 +238,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             [Merging, Protocol],
             instance.Credentials.RememberKeys,
             versions.Tick,
+            Index.Store.Tidy,
             Keys.Tick,
             silent.Tick,
             deletions.Tick,

@@ -3,8 +3,8 @@ using Cheops.Proto;
 namespace Cheops.Agent.Transport;
 
 /// <summary>
-/// Time-outs for thousands of connections by one timer: each owner moves its own <see cref="Deadline"/>, and a sweep
-/// every <see cref="Bounds.DeadlineSweepMs"/> finds those that have passed.
+/// Time-outs for thousands of connections by one timer: each owner moves its own <see cref="Deadline"/>, and a sweep finds those that
+/// have passed. Sweeps are at multiples of <see cref="Bounds.DeadlineSweepMs"/>, and only at those for which a deadline was armed.
 /// </summary>
 public sealed class Deadlines : IDisposable
 {
@@ -13,23 +13,23 @@ public sealed class Deadlines : IDisposable
     private readonly TimeProvider _time;
     private readonly long _started;
     private readonly ITimer _timer;
-    private long _nowMs;
+    private long _sweepAtMs = long.MaxValue;
 
-    /// <summary>Starts sweeping.</summary>
+    /// <summary>Makes them.</summary>
     /// <param name="time">The clock.</param>
     public Deadlines(TimeProvider time)
     {
-        _time = time;
-        LastSweepTimestamp = _started = time.GetTimestamp();
-        var period = TimeSpan.FromMilliseconds(Bounds.DeadlineSweepMs);
-        _timer = time.CreateTimer(static state => ((Deadlines)state!).Sweep(), this, period, period);
+        (_time, _started) = (time, time.GetTimestamp());
+        _timer = time.CreateTimer(static state => ((Deadlines)state!).Sweep(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
-    /// <summary>Milliseconds since the start, as of the last sweep: cheap, and never more than one sweep old.</summary>
-    public long NowMs => Volatile.Read(ref _nowMs);
+    /// <summary>Milliseconds since the start, rounded down to the last time at which a sweep can be.</summary>
+    public long NowMs => ElapsedMs / Bounds.DeadlineSweepMs * Bounds.DeadlineSweepMs;
 
-    /// <summary>When the last sweep ran, at first when sweeping began; a watchdog sees from it that time-outs are kept.</summary>
-    public long LastSweepTimestamp { get; private set; }
+    /// <summary>For how long a sweep has been due; a watchdog sees from it that time-outs are kept.</summary>
+    public TimeSpan Overdue => TimeSpan.FromMilliseconds(Math.Max(0, ElapsedMs - Volatile.Read(ref _sweepAtMs)));
+
+    private long ElapsedMs => _time.GetElapsedTime(_started).Ticks / TimeSpan.TicksPerMillisecond;
 
     /// <summary>The clock.</summary>
     public TimeProvider Time => _time;
@@ -65,18 +65,34 @@ public sealed class Deadlines : IDisposable
         }
     }
 
+    /// <summary>Sees to it that there is a sweep as soon as some time has come.</summary>
+    internal void SweepAt(long dueMs)
+    {
+        if (dueMs >= Volatile.Read(ref _sweepAtMs)) return;
+        lock (_gate)
+        {
+            var atMs = (dueMs + Bounds.DeadlineSweepMs - 1) / Bounds.DeadlineSweepMs * Bounds.DeadlineSweepMs;
+            if (atMs >= _sweepAtMs) return;
+            _sweepAtMs = atMs;
+            _timer.Change(TimeSpan.FromMilliseconds(Math.Max(1, atMs - ElapsedMs)), Timeout.InfiniteTimeSpan);
+        }
+    }
+
     private void Sweep()
     {
-        LastSweepTimestamp = _time.GetTimestamp();
-        var now = (long)_time.GetElapsedTime(_started, LastSweepTimestamp).TotalMilliseconds;
-        Volatile.Write(ref _nowMs, now);
         List<Deadline>? passed = null;
         lock (_gate)
         {
+            // Whoever arms a deadline that this sweep does not see any more finds no sweep planned.
+            Interlocked.Exchange(ref _sweepAtMs, long.MaxValue);
+            var (now, next) = (ElapsedMs, long.MaxValue);
             foreach (var deadline in _all)
             {
                 if (deadline.TakeIfPassed(now)) (passed ??= []).Add(deadline);
+                else next = Math.Min(next, deadline.DueMs);
             }
+
+            if (next < long.MaxValue) SweepAt(Math.Max(next, now + 1));
         }
 
         if (passed is null) return;
@@ -112,6 +128,8 @@ public sealed class Deadline : IDisposable
 
     internal int Index { get; set; }
 
+    internal long DueMs => Volatile.Read(ref _dueMs);
+
     /// <summary>Puts the deadline off for as long as it needs time; null where no other site is waited for.</summary>
     internal ILine? Line { get; set; }
 
@@ -128,7 +146,9 @@ public sealed class Deadline : IDisposable
     public void Arm(int ms)
     {
         _boundMs = ms;
-        Volatile.Write(ref _dueMs, _deadlines.NowMs + Bounds.DeadlineSweepMs + ms);
+        var dueMs = _deadlines.NowMs + Bounds.DeadlineSweepMs + ms;
+        Interlocked.Exchange(ref _dueMs, dueMs);
+        _deadlines.SweepAt(dueMs);
     }
 
     /// <summary>Takes the deadline away.</summary>

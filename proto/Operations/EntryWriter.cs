@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Buffers.Binary;
 using System.Text;
 using System.Text.Unicode;
@@ -7,45 +6,42 @@ namespace Cheops.Proto.Operations;
 
 /// <summary>Writes the fields of entries and table records: little-endian numbers, and text and bytes after their length.</summary>
 /// <param name="capacity">The bytes that it has room for at first.</param>
-public sealed class EntryWriter(int capacity = 512)
+public sealed class EntryWriter(int capacity = 256)
 {
-    private readonly ArrayBufferWriter<byte> _buffer = new(Math.Max(capacity, 1));
+    private byte[] _buffer = new byte[capacity];
+    private int _length;
 
     /// <summary>The version in which it is written (<see cref="GroupEntry.Newest"/>).</summary>
     public byte Version { get; init; } = 1;
 
     /// <summary>What was written.</summary>
-    public ReadOnlyMemory<byte> Written => _buffer.WrittenMemory;
+    public ReadOnlyMemory<byte> Written => _buffer.AsMemory(0, _length);
 
     /// <summary>Writes one byte.</summary>
     public EntryWriter Byte(byte value)
     {
-        _buffer.GetSpan(1)[0] = value;
-        _buffer.Advance(1);
+        Take(1)[0] = value;
         return this;
     }
 
     /// <summary>Writes a number of 8 bytes.</summary>
     public EntryWriter Number(long value)
     {
-        BinaryPrimitives.WriteInt64LittleEndian(_buffer.GetSpan(8), value);
-        _buffer.Advance(8);
+        BinaryPrimitives.WriteInt64LittleEndian(Take(8), value);
         return this;
     }
 
     /// <summary>Writes a number of 4 bytes.</summary>
     public EntryWriter Small(int value)
     {
-        BinaryPrimitives.WriteInt32LittleEndian(_buffer.GetSpan(4), value);
-        _buffer.Advance(4);
+        BinaryPrimitives.WriteInt32LittleEndian(Take(4), value);
         return this;
     }
 
     /// <summary>Writes an operation's id.</summary>
     public EntryWriter Id(OperationId id)
     {
-        id.Write(_buffer.GetSpan(OperationId.Size));
-        _buffer.Advance(OperationId.Size);
+        id.Write(Take(OperationId.Size));
         return this;
     }
 
@@ -53,22 +49,23 @@ public sealed class EntryWriter(int capacity = 512)
     public EntryWriter Bytes(ReadOnlySpan<byte> value)
     {
         Small(value.Length);
-        _buffer.Write(value);
+        value.CopyTo(Take(value.Length));
         return this;
     }
 
     /// <summary>Writes what another writer has written, as it is.</summary>
     public EntryWriter Append(ReadOnlySpan<byte> written)
     {
-        _buffer.Write(written);
+        written.CopyTo(Take(written.Length));
         return this;
     }
 
     /// <summary>Writes text in UTF-8, after its length in bytes.</summary>
     public EntryWriter Text(string value)
     {
-        Small(Encoding.UTF8.GetByteCount(value));
-        Encoding.UTF8.GetBytes(value, _buffer);
+        var size = value.Length == 0 ? 0 : Encoding.UTF8.GetByteCount(value);
+        Small(size);
+        if (size > 0) Encoding.UTF8.GetBytes(value, Take(size));
         return this;
     }
 
@@ -78,6 +75,14 @@ public sealed class EntryWriter(int capacity = 512)
         Small(values.Count);
         foreach (var value in values) Text(value);
         return this;
+    }
+
+    private Span<byte> Take(int count)
+    {
+        if (count > _buffer.Length - _length)
+            Array.Resize(ref _buffer, Math.Max(checked(_length + count), (int)Math.Min(2L * _buffer.Length, Array.MaxLength)));
+        _length += count;
+        return _buffer.AsSpan(_length - count, count);
     }
 }
 
@@ -147,6 +152,7 @@ public ref struct EntryReader(ReadOnlyMemory<byte> bytes)
     public string Text(int sizeMax)
     {
         var bytes = Bytes(sizeMax).Span;
+        if (bytes.IsEmpty) return "";
         if (Utf8.IsValid(bytes)) return Encoding.UTF8.GetString(bytes);
         Failed = true;
         return "";
@@ -158,7 +164,7 @@ public ref struct EntryReader(ReadOnlyMemory<byte> bytes)
     public string[] Texts(int countMax, int sizeMax)
     {
         var count = Count(countMax);
-        var texts = new string[count];
+        var texts = count == 0 ? [] : new string[count];
         for (var i = 0; i < count; i++) texts[i] = Text(sizeMax);
         return texts;
     }

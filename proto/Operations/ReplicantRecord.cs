@@ -87,7 +87,7 @@ public sealed record ReplicantRecord
     public ReadOnlyMemory<byte> Encode(byte read = Newest)
     {
         var version = Math.Max(Math.Min(read, Needs), HasWideUser ? WideUsers : First);
-        var writer = new EntryWriter().Byte(version).Byte(Operator);
+        var writer = new EntryWriter(384).Byte(version).Byte(Operator);
         Key.Write(writer);
         Span<byte> group = stackalloc byte[GroupId.Size];
         Group.Write(group);
@@ -158,11 +158,13 @@ public sealed record ReplicantRecord
     /// <summary>The key under which the table has it: <c>R</c>, the group, then the parts of the name, each followed by a zero byte.</summary>
     public static byte[] TableKey(GroupId group, ReplicantKey key)
     {
-        var name = $"{key.Service}\0{key.Collection}\0{key.MetaId}\0";
-        var bytes = new byte[1 + GroupId.Size + Encoding.UTF8.GetByteCount(name)];
+        var size = Encoding.UTF8.GetByteCount(key.Service) + Encoding.UTF8.GetByteCount(key.Collection)
+            + Encoding.UTF8.GetByteCount(key.MetaId);
+        var (bytes, at) = (new byte[1 + GroupId.Size + size + 3], 1 + GroupId.Size);
         bytes[0] = (byte)'R';
         group.Write(bytes.AsSpan(1));
-        Encoding.UTF8.GetBytes(name, bytes.AsSpan(1 + GroupId.Size));
+        foreach (var part in (ReadOnlySpan<string>)[key.Service, key.Collection, key.MetaId])
+            at += Encoding.UTF8.GetBytes(part, bytes.AsSpan(at)) + 1;
         return bytes;
     }
 }

@@ -18,6 +18,9 @@ internal enum ProposalKind
 
     /// <summary>A record that the leader's machine sees at once (<see cref="IReplicaGroup.ReportAsync"/>).</summary>
     Report,
+
+    /// <summary>A record beside which other sites propose theirs (<see cref="IReplicaGroup.ProposeTogetherAsync"/>).</summary>
+    Together,
 }
 
 /// <summary>Gets entries into the group's log, here or where its leader is, and waits until they are applied here.</summary>
@@ -35,6 +38,7 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
     private readonly GroupLog _log = log;
     private readonly Applier _applier = applier;
     private readonly LeadChoice _choice = choice;
+    private Task? _look;
     private int _proposing;
     private long _toldLeaderlessAt;
 
@@ -135,7 +139,8 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
             if (kind == ProposalKind.Report) leadership.Announce(from, entry);
 
             // The followers hear of the commit of this site's own request with its record.
-            leadership.Replicate(isRequest && _site.IsHere(from) ? 0 : index);
+            if (kind == ProposalKind.Together) leadership.ReplicateTogether(index);
+            else leadership.Replicate(isRequest && _site.IsHere(from) ? 0 : index);
             return index;
         }
         catch (OperationLogException e)
@@ -170,7 +175,13 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
             return;
         }
 
-        var kind = question.Frame.A == 1 ? ProposalKind.Request : question.Frame.B == 1 ? ProposalKind.Report : ProposalKind.Record;
+        var kind = question.Frame switch
+        {
+            { A: 1 } => ProposalKind.Request,
+            { B: 1 } => ProposalKind.Report,
+            { C: 1 } => ProposalKind.Together,
+            _ => ProposalKind.Record,
+        };
         var index = await AppendHereAsync(leadership, from, question.Body, kind, _site.Closing);
         if (index == 0)
         {
@@ -243,8 +254,13 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
         GroupMessage answer;
         try
         {
-            var (isRequest, isReport) = (kind == ProposalKind.Request, kind == ProposalKind.Report);
-            var proposal = new GroupFrame { Kind = GroupFrameKind.Propose, A = isRequest ? 1 : 0, B = isReport ? 1 : 0 };
+            var proposal = new GroupFrame
+            {
+                Kind = GroupFrameKind.Propose,
+                A = kind == ProposalKind.Request ? 1 : 0,
+                B = kind == ProposalKind.Report ? 1 : 0,
+                C = kind == ProposalKind.Together ? 1 : 0,
+            };
             answer = await _members.AskAnyAsync(leader, proposal, entry, deadline.Left, cancellation);
         }
         catch (TimeoutException e)
@@ -278,20 +294,20 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
     private async Task<bool> IsAppliedInTimeAsync(Task applied, Deadline deadline, CancellationToken cancellation)
     {
         Deadline? away = null;
-        while (true)
+        while (!applied.IsCompleted)
         {
-            try
-            {
-                await applied.OrCancelled(deadline.Left < LookPause ? deadline.Left : LookPause, _site.Time, cancellation);
-                return true;
-            }
-            catch (TimeoutException)
-            {
-                away = _members.IsMajorityAway ? away ?? new Deadline(_site.Time, _site.Options.AwayTimeMax) : null;
-                if (deadline.IsPast || away is { IsPast: true }) return false;
-            }
+            await Task.WhenAny(applied, deadline.Left < LookPause ? Task.Delay(deadline.Left, _site.Time) : NextLook())
+                .OrCancelled(cancellation);
+            away = !applied.IsCompleted && _members.IsMajorityAway ? away ?? new Deadline(_site.Time, _site.Options.AwayTimeMax) : null;
+            if (!applied.IsCompleted && (deadline.IsPast || away is { IsPast: true })) return false;
         }
+
+        await applied;
+        return true;
     }
+
+    // All proposals that wait share one timer.
+    private Task NextLook() => _look is { IsCompleted: false } look ? look : _look = Task.Delay(LookPause, _site.Time);
 
     private async ValueTask<long> PassBarrierAsync(Deadline deadline, CancellationToken cancellation)
     {

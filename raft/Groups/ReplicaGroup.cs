@@ -106,12 +106,16 @@ internal sealed class ReplicaGroup : IReplicaGroup
                 node?.Leader, node is not null, _log.Term, _members.Record.Generation, Math.Max(_log.LastIndex, committed), committed,
                 applied, _proposals.Problem)
             {
-                Removed = _members.IsRemoved ? [.. _members.Record.Removed.Remove(_site.Name), _site.Name] : _members.Record.Removed,
+                Removed = Removed,
                 Dispute = _members.Dispute,
                 IsCaughtUp = _follower.IsCaughtUp,
             };
         }
     }
+
+    /// <inheritdoc/>
+    public ImmutableArray<string> Removed =>
+        _members.IsRemoved ? [.. _members.Record.Removed.Remove(_site.Name), _site.Name] : _members.Record.Removed;
 
     /// <inheritdoc/>
     public ImmutableDictionary<string, long> LagEntries => _node.Current?.Leadership?.LagEntries ?? ImmutableDictionary<string, long>.Empty;
@@ -125,6 +129,10 @@ internal sealed class ReplicaGroup : IReplicaGroup
     /// <inheritdoc/>
     public ValueTask<long> ReportAsync(ReadOnlyMemory<byte> entry, CancellationToken cancellation = default) =>
         _proposals.ProposeAsync(entry, ProposalKind.Report, cancellation);
+
+    /// <inheritdoc/>
+    public ValueTask<long> ProposeTogetherAsync(ReadOnlyMemory<byte> entry, CancellationToken cancellation = default) =>
+        _proposals.ProposeAsync(entry, ProposalKind.Together, cancellation);
 
     /// <inheritdoc/>
     public ValueTask BarrierAsync(CancellationToken cancellation = default) => _proposals.BarrierAsync(cancellation);

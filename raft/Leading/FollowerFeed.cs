@@ -144,7 +144,8 @@ internal sealed class FollowerFeed(Leadership leader, string follower, long firs
         {
             var (batch, last) = await ReadBatchAsync(first);
             var commitsOnArrival = MayCommitOnArrival(last);
-            if (commitsOnArrival) await _log.WaitEntryDurableAsync(last);
+            var syncing = _log.WaitEntryDurableAsync(last).AsTask();
+            if (commitsOnArrival) await syncing;
             var committed = commitsOnArrival ? last : Math.Min(last, _log.CommitIndex);
             lock (leader.Gate)
             {

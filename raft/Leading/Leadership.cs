@@ -11,10 +11,15 @@ namespace Cheops.Raft.Leading;
 /// <remarks>Each entry leaves at once. Replication in rounds, one at a time, would cost it up to a round trip more.</remarks>
 internal sealed class Leadership
 {
+    /// <summary>How long an entry waits for those of other sites.</summary>
+    private const int GatherMaxMs = 10;
+
     private readonly FollowerFeed[] _feeds;
     private readonly Queue<Confirmation> _confirmations = new();
     private readonly long _firstIndex;
     private long _agreed;
+    private int _gathered;
+    private bool _isGathering;
 
     /// <summary>Begins a term whose first entry is the last one of the log.</summary>
     public Leadership(
@@ -90,9 +95,27 @@ internal sealed class Leadership
     /// <param name="awaitedIndex">An index whose commit no later entry may come to announce; 0 for none.</param>
     public void Replicate(long awaitedIndex)
     {
-        lock (Gate) AwaitedIndex = Math.Max(AwaitedIndex, awaitedIndex);
+        lock (Gate) (AwaitedIndex, _gathered) = (Math.Max(AwaitedIndex, awaitedIndex), 0);
         if (_feeds.Length == 0) _ = CommitAsync(Log.LastIndex);
         PumpAll();
+    }
+
+    /// <summary>Sends an entry of which every site but one proposes its own, once those of the sites that are up have come.</summary>
+    /// <remarks>They then share one message and one sync at each member.</remarks>
+    public void ReplicateTogether(long index)
+    {
+        var expected = -1;
+        foreach (var site in Members.Founding.Sites) expected += Site.IsHere(site) || Members.IsReachable(site) ? 1 : 0;
+        bool isComplete, startsWait;
+        lock (Gate)
+        {
+            (AwaitedIndex, isComplete) = (Math.Max(AwaitedIndex, index), ++_gathered >= expected);
+            startsWait = !isComplete && !_isGathering;
+            _isGathering |= startsWait;
+        }
+
+        if (isComplete) Replicate(index);
+        else if (startsWait) _ = EndGatheringAsync();
     }
 
     /// <summary>Shows a report to the sites where a client may wait for it, and whose logs would bring it a round trip later.</summary>
@@ -144,6 +167,14 @@ internal sealed class Leadership
         }
 
         _ = CommitAsync(index);
+    }
+
+    private async Task EndGatheringAsync()
+    {
+        await Task.Delay(TimeSpan.FromMilliseconds(GatherMaxMs), Site.Time);
+        bool hasLeftAny;
+        lock (Gate) (_isGathering, hasLeftAny) = (false, _gathered > 0);
+        if (hasLeftAny) Replicate(0);
     }
 
     // This site is one of the majority.

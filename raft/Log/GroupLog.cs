@@ -337,7 +337,9 @@ internal sealed class GroupLog
         CancellationToken cancellation = default)
     {
         var record = new LogRecord { Group = Id, Kind = (byte)kind, Index = (ulong)index, Term = (ulong)term, Payload = payload };
-        return _log.AppendAsync(record, room, cancellation);
+        return kind == GroupRecordKind.Entry
+            ? _log.AppendToBatchAsync(record, room, cancellation)
+            : _log.AppendAsync(record, room, cancellation);
     }
 
     private ValueTask WaitDurableAsync(long position) => _log.WaitDurableAsync(position);

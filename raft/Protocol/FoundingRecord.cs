@@ -51,7 +51,9 @@ internal sealed record FoundingRecord
     public ImmutableArray<string> Voters => [.. Members.Where(m => !m.Incarnation.IsUnknown).Select(m => m.Site)];
 
     /// <summary>The sites that were removed.</summary>
-    public ImmutableArray<string> Removed => [.. Members.Where(m => m.Incarnation.IsUnknown).Select(m => m.Site)];
+    public ImmutableArray<string> Removed => Members.Any(static m => m.Incarnation.IsUnknown)
+        ? [.. Members.Where(static m => m.Incarnation.IsUnknown).Select(static m => m.Site)]
+        : [];
 
     /// <summary>The incarnation that belongs to the group; null for a site that is no member, or was removed.</summary>
     public Incarnation? IncarnationOf(string site)

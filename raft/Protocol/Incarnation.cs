@@ -1,4 +1,5 @@
 using System.Globalization;
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Raft.Protocol;
@@ -10,11 +11,13 @@ internal readonly record struct Incarnation(UInt128 Value)
     /// <summary>Bytes of a written incarnation.</summary>
     public const int Size = 16;
 
+    private static readonly Memo<Incarnation> ByName = new(static name => new(GroupId.Of([name]).Value));
+
     /// <summary>Whether nothing is known.</summary>
     public bool IsUnknown => Value == UInt128.Zero;
 
     /// <summary>Of the random name that the mesh tells; an empty one is not known.</summary>
-    public static Incarnation Of(string name) => name.Length == 0 ? default : new(GroupId.Of([name]).Value);
+    public static Incarnation Of(string name) => name.Length == 0 ? default : ByName.Of(name);
 
     /// <summary>Writes it, least significant byte first.</summary>
     public void Write(Span<byte> to) => new GroupId(Value).Write(to);

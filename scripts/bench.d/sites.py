@@ -77,7 +77,7 @@ class Sites:
         path = self.directory / f'nginx{site}.conf'
         path.write_text(f'''daemon off; worker_processes 1; error_log stderr crit; pid {self.directory}/nginx{site}.pid; events {{ worker_connections 1024; }}
 http {{ access_log off; keepalive_requests 100000000; client_body_temp_path {self.directory}/b; proxy_temp_path {self.directory}/p; fastcgi_temp_path {self.directory}/f; uwsgi_temp_path {self.directory}/u; scgi_temp_path {self.directory}/s;
-map $request_method $is_change {{ GET 0; default 1; }} log_format dot '.';
+map $request_method $is_change {{ GET 0; HEAD 0; default 1; }} log_format dot '.';
 server {{ listen {self.host(site)}:{SERVICE}; default_type application/json; access_log {self.directory}/changes{site} dot if=$is_change;
 location / {{ return 201 '{{"id":"$request_id"}}'; }}
 location ~ ^/items/(.+) {{ if ($is_change) {{ return 201 '{{"id":"$request_id"}}'; }} return 200 '{{"id":"$1"}}'; }} }} }}

@@ -43,22 +43,7 @@ public sealed class FileBodyStore(
 
     private void Release(long count) => Interlocked.Add(ref _spilled, -count);
 
-    private SafeFileHandle OpenUnlinked()
-    {
-        Directory.CreateDirectory(directory);
-        var path = Path.Combine(directory, Path.GetRandomFileName());
-        var handle = File.OpenHandle(path, FileMode.CreateNew, FileAccess.ReadWrite, FileShare.None, FileOptions.Asynchronous);
-        try
-        {
-            File.Delete(path);
-            return handle;
-        }
-        catch
-        {
-            handle.Dispose();
-            throw;
-        }
-    }
+    private SafeFileHandle OpenUnlinked() => LinuxFile.OpenUnlinked(directory, FileOptions.Asynchronous);
 
     private sealed class Spool(FileBodyStore store) : BodySpool
     {

@@ -42,6 +42,7 @@ public sealed class FasterOperationLog : IOperationLog
     private long _begin;
     private long _durableUntil;
     private long _durableBegin;
+    private long _lastWanted = -1;
     private bool _isPosted;
     private bool _isCommitting;
     private Task _commit = Task.CompletedTask;
@@ -152,7 +153,14 @@ public sealed class FasterOperationLog : IOperationLog
     public ValueTask<long> AppendAsync(LogRecord record, CancellationToken cancellation = default) => AppendAsync(record, RoomFor.Record, cancellation);
 
     /// <inheritdoc/>
-    public ValueTask<long> AppendAsync(LogRecord record, RoomFor room, CancellationToken cancellation = default)
+    public ValueTask<long> AppendAsync(LogRecord record, RoomFor room, CancellationToken cancellation = default) =>
+        AppendAsync(record, room, beginsSync: true, cancellation);
+
+    /// <inheritdoc/>
+    public ValueTask<long> AppendToBatchAsync(LogRecord record, RoomFor room, CancellationToken cancellation = default) =>
+        AppendAsync(record, room, beginsSync: false, cancellation);
+
+    private ValueTask<long> AppendAsync(LogRecord record, RoomFor room, bool beginsSync, CancellationToken cancellation)
     {
         if (record.Payload.Length > _options.PayloadSizeMax)
         {
@@ -165,7 +173,7 @@ public sealed class FasterOperationLog : IOperationLog
             ThrowIfFailed();
             if (_waiting.Count == 0 && TryAppend(record, room, out var position))
             {
-                Post();
+                if (beginsSync) Want(position);
                 return ValueTask.FromResult(position);
             }
 
@@ -189,6 +197,7 @@ public sealed class FasterOperationLog : IOperationLog
                 if (position < _durableUntil) return;
                 ThrowIfFailed();
                 if (position >= _log.TailAddress) throw NoRecord(position);
+                Want(position);
                 round = _committed.Task;
             }
 
@@ -311,11 +320,17 @@ public sealed class FasterOperationLog : IOperationLog
         _files.Dispose();
     }
 
-    // How appends become durable. 1. Whoever appends posts a round to the device's thread. 2. The round admits who waits for room,
+    // How appends become durable. 1. Whoever needs one posts a round to the device's thread. 2. The round admits who waits for room,
     // and has FASTER write what was appended. 3. CommitSlots syncs it, once for all. 4. Whoever waited goes on, and what was appended
     // meanwhile gets the next round. 5. A little later a slot tells how far the log goes now.
 
-    // ---- 1. Under the gate.
+    // ---- 1. Under the gate. The end of a commit posts the next round itself.
+    private void Want(long position)
+    {
+        _lastWanted = Math.Max(_lastWanted, position);
+        if (!_isCommitting) Post();
+    }
+
     private void Post()
     {
         if (_isPosted) return;
@@ -384,7 +399,7 @@ public sealed class FasterOperationLog : IOperationLog
             Volatile.Write(ref _durableUntil, point.Until);
             Volatile.Write(ref _durableBegin, point.Begin);
             (round, _committed) = (_committed, NewRound());
-            if (_log.TailAddress > point.Until || _begin > point.Begin || _waiting.Count > 0) Post();
+            if (_lastWanted >= point.Until || _begin > point.Begin || _waiting.Count > 0) Post();
             if (!_isSlotDue && !_closed)
                 _isSlotDue = _slotTimer.Change(TimeSpan.FromMilliseconds(LogSlotDelayMs), Timeout.InfiniteTimeSpan);
         }
@@ -417,6 +432,7 @@ public sealed class FasterOperationLog : IOperationLog
             else if (TryAppend(waiting.Record, waiting.Room, out var position))
             {
                 _waiting.Dequeue();
+                _lastWanted = position;
                 waiting.Complete(position);
             }
             else if (refusal is not null && i < refusedMax && !_room.Has(waiting.Room, _log.TailAddress))

@@ -50,6 +50,14 @@ public interface IOperationLog : IAsyncDisposable
     /// <exception cref="OperationLogException">The record was not appended, for the reason given.</exception>
     ValueTask<long> AppendAsync(LogRecord record, RoomFor room, CancellationToken cancellation = default);
 
+    /// <summary>
+    /// Appends a record as the other methods do, but begins no sync for it. So all records that are appended before somebody calls
+    /// <see cref="WaitDurableAsync"/> share one.
+    /// </summary>
+    /// <exception cref="OperationLogException">The record was not appended, for the reason given.</exception>
+    ValueTask<long> AppendToBatchAsync(LogRecord record, RoomFor room, CancellationToken cancellation = default) =>
+        AppendAsync(record, room, cancellation);
+
     /// <summary>Completes when the record at <paramref name="position"/>, and so everything before it, is on stable storage.</summary>
     /// <exception cref="OperationLogException">The log failed: whether the record will be found again is not known.</exception>
     ValueTask WaitDurableAsync(long position, CancellationToken cancellation = default);

@@ -18,6 +18,9 @@ internal sealed class RestResources : IResourceRules
     public ReadOnlyMemory<byte> WithoutControllerFields(ReadOnlyMemory<byte> body, ReadOnlyMemory<byte> replica) => body;
 
     /// <inheritdoc/>
+    public bool HasControllers => false;
+
+    /// <inheritdoc/>
     public bool IsOfControllers(ReadOnlyMemory<byte> resource) => false;
 
     /// <inheritdoc/>

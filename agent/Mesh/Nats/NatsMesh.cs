@@ -59,7 +59,7 @@ public sealed class NatsMesh : IAsyncDisposable
     internal static MeshOptions WithBulk(MeshOptions options) =>
         options with { SharesBulk = options.Tls is { } tls && !File.Exists(MeshTls.BulkPath(tls.Certificate)) };
 
-    private NatsServerProcess NewServer(MeshOptions options) => new(options, _log) { Links = () => Node.DirectLinks };
+    private NatsServerProcess NewServer(MeshOptions options) => new(options, _log) { Links = () => Node.DirectLinks, Time = _time };
 
     private NatsLinkTransport MakeTransport(string peer) =>
         _transports[peer] = new NatsLinkTransport(_options.Site, peer, SharesBulk(peer), bulk => SignIn(peer, bulk), _time)

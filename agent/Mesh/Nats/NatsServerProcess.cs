@@ -93,6 +93,9 @@ internal sealed partial class NatsServerProcess : IDisposable
     /// <summary>Its process number; null when it does not run.</summary>
     public int? ProcessId { get; private set; }
 
+    /// <summary>The clock of what it repeats.</summary>
+    public TimeProvider Time { get; init; } = TimeProvider.System;
+
     /// <summary>Starts it and waits until it was started once.</summary>
     /// <exception cref="IOException">It cannot be started at all.</exception>
     public async Task StartAsync()
@@ -106,7 +109,7 @@ internal sealed partial class NatsServerProcess : IDisposable
 
     private async Task KeepPaceAsync()
     {
-        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(Bounds.HeartbeatMs));
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(Bounds.HeartbeatMs), Time);
         while (await timer.WaitForNextTickAsync() && !_stopping.IsSet)
         {
             var wanted = _pace.Next(_options, Links(), Now, out var restarts);
@@ -144,7 +147,7 @@ internal sealed partial class NatsServerProcess : IDisposable
 
     private async Task KeepAddressesAsync()
     {
-        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(PeerLookupMs));
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(PeerLookupMs), Time);
         try
         {
             while (await timer.WaitForNextTickAsync(_ending.Token))

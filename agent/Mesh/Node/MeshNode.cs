@@ -22,6 +22,7 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
 {
     private readonly MeshOptions _options;
     private readonly TimeProvider _time;
+    private readonly Lock _pacing = new();
     private readonly ConcurrentDictionary<string, CompressionBudget> _compression = new();
     private readonly Action<string> _warn;
     private readonly Func<string, ILinkTransport> _transport;
@@ -36,6 +37,7 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
     private volatile Digests _digests = Digests.None;
     private volatile ImmutableSortedDictionary<string, LinkSession> _links;
     private ITimer? _timer;
+    private bool _isResting;
     private ImmutableDictionary<string, string> _services;
     private volatile ImmutableDictionary<string, string> _troubles = ImmutableDictionary<string, string>.Empty;
     private ImmutableArray<SiteStatus> _sites;
@@ -228,6 +230,7 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
         foreach (var link in Sessions) link.Start();
         var period = TimeSpan.FromMilliseconds(Bounds.LinkTickMs);
         _timer = _time.CreateTimer(static state => ((MeshNode)state!).Tick(), this, period, period);
+        Pace();
     }
 
     /// <summary>
@@ -243,6 +246,7 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
         _relayed.Forget(gone.Select(link => link.Key));
         _occasional.SetLasting(_links.ContainsKey);
         foreach (var link in added) link.Value.Start();
+        Pace();
         Publish();
     }
 
@@ -252,6 +256,7 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
     public void SetOccasional(IEnumerable<OccasionalSite> sites)
     {
         _relayed.Forget(_occasional.Set(sites, _links.ContainsKey).Where(site => !_links.ContainsKey(site)));
+        Pace();
         Publish();
     }
 
@@ -280,6 +285,18 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
         _troubles = troubles;
         Publish();
         Beat();
+    }
+
+    // A site that knows no other has nothing to tick.
+    private void Pace()
+    {
+        lock (_pacing)
+        {
+            var isAlone = _links.IsEmpty && _occasional.Statuses.IsEmpty;
+            if (_timer is null || isAlone == _isResting) return;
+            var period = (_isResting = isAlone) ? Timeout.InfiniteTimeSpan : TimeSpan.FromMilliseconds(Bounds.LinkTickMs);
+            _timer.Change(period, period);
+        }
     }
 
     private void Tick()

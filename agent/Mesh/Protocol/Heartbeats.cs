@@ -87,6 +87,7 @@ internal sealed class Heartbeats(
                     Counts = Counts,
                     HeardAt = InstantOf(liveness.SignUs),
                     RoundTrip = liveness.RoundTripUs < 0 ? null : TimeSpan.FromMicroseconds(liveness.RoundTripUs),
+                    ShortestRoundTrip = liveness.RoundTripUs < 0 ? null : TimeSpan.FromMicroseconds(liveness.ShortestRoundTripUs),
                     Delay = TimeSpan.FromMicroseconds(liveness.DelayUs),
                     RoundTripAt = liveness.RoundTripUs < 0 ? null : InstantOf(liveness.RoundTripAtUs),
                     RoundTripsFromThere = _roundTripsFromThere,

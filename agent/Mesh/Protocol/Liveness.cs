@@ -109,6 +109,9 @@ internal sealed class Liveness(uint session, BeatSchedule beats)
     /// <inheritdoc cref="RoundTripFilter.MedianUs"/>
     public long RoundTripUs => _roundTrip.MedianUs;
 
+    /// <inheritdoc cref="RoundTripFilter.ShortestUs"/>
+    public long ShortestRoundTripUs => _roundTrip.ShortestUs;
+
     /// <inheritdoc cref="RoundTripFilter.DelayUs"/>
     public long DelayUs => _roundTrip.DelayUs;
 

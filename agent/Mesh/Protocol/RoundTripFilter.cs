@@ -25,6 +25,9 @@ internal sealed class RoundTripFilter
     /// <summary>The round-trip time in microseconds; -1 before the first sample.</summary>
     public long MedianUs { get; private set; } = -1;
 
+    /// <summary>The shortest of the last samples; -1 before the first.</summary>
+    public long ShortestUs { get; private set; } = -1;
+
     /// <summary>
     /// How long a round trip may take now; 0 before the first sample. It follows the last sample up at once. A slow sample counts
     /// beyond the next one only if there are two: a queue fills again and again, and a stall is over.
@@ -46,7 +49,7 @@ internal sealed class RoundTripFilter
         Span<long> sorted = stackalloc long[(int)Math.Min(_count, Kept)];
         _samplesUs.AsSpan(0, sorted.Length).CopyTo(sorted);
         sorted.Sort();
-        MedianUs = sorted[(sorted.Length - 1) / 2];
+        (MedianUs, ShortestUs) = (sorted[(sorted.Length - 1) / 2], sorted[0]);
 
         long longestUs = 0, secondUs = 0;
         for (var i = 0; i < sorted.Length; i++)

@@ -143,8 +143,17 @@ internal sealed class EffectRules(Baseline baseline, ReplicaFields after, Writte
         var added = fields.Where(static field => field.Before == 0).Select(static field => field.Name).ToHashSet();
         return from leaf in after.All
                where !leaf.LooksOwn && !leaf.IsAmong(name => named.Contains(name) || baseline.Find(name) is not null)
-               where isCreate || FieldNames.Along(leaf.Path)
-                   .Any(above => added.Contains(FieldNames.Of(leaf.Path[..above.Length] + FieldPointer.Empty)))
+               where isCreate || IsInAdded(leaf.Path)
                select Renewal.Of(leaf.Path, WatchMarks.Unshared);
+
+        bool IsInAdded(string path)
+        {
+            foreach (var (_, length) in FieldNames.Along(path))
+            {
+                if (added.Contains(FieldNames.Of(path[..length] + FieldPointer.Empty))) return true;
+            }
+
+            return false;
+        }
     }
 }

@@ -13,17 +13,7 @@ internal static class FieldNames
     }
 
     /// <summary>The names of the document, of each field above a path, and of the path itself, each with its path's length.</summary>
-    public static IEnumerable<(uint Name, int Length)> Along(string path)
-    {
-        var name = Root;
-        for (var at = 0; at < path.Length; at++)
-        {
-            if (path[at] == '/') yield return (name, at);
-            name = unchecked((name ^ path[at]) * Prime);
-        }
-
-        yield return (name, path.Length);
-    }
+    public static Steps Along(string path) => new(path);
 
     /// <summary>The outermost of some names that a path is at or below; null for none.</summary>
     public static uint? Covering(string path, Predicate<uint> isAmong)
@@ -34,5 +24,23 @@ internal static class FieldNames
         }
 
         return null;
+    }
+
+    /// <summary>Goes along a path without allocating.</summary>
+    public struct Steps(string path)
+    {
+        public (uint Name, int Length) Current { get; private set; } = (Root, -1);
+
+        public readonly Steps GetEnumerator() => this;
+
+        public bool MoveNext()
+        {
+            var (name, at) = Current;
+            if (at == path.Length) return false;
+            if (at >= 0) name = unchecked((name ^ path[at]) * Prime);
+            for (at++; at < path.Length && path[at] != '/'; at++) name = unchecked((name ^ path[at]) * Prime);
+            Current = (name, at);
+            return true;
+        }
     }
 }

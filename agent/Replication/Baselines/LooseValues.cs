@@ -30,6 +30,7 @@ internal sealed class LooseValues
     /// <summary>Those of a document's lists.</summary>
     public static IReadOnlyCollection<Leaf> In(JsonObject document)
     {
+        if (!HasLists(document)) return [];
         var values = new LooseValues();
         values.AddListsIn("", document);
         return values.IsFull ? [] : values._leaves.Values;
@@ -54,6 +55,16 @@ internal sealed class LooseValues
         IsLoose(path) && FieldPointer.LastSegment(path) is ['~', 'v', ..] ? Unmarked(FieldPointer.Parent(path)) : Unmarked(path);
 
     private static string Unmarked(string path) => path.Replace(Mark, "", StringComparison.Ordinal);
+
+    private static bool HasLists(JsonObject members)
+    {
+        for (var at = 0; at < members.Count; at++)
+        {
+            if (members.GetAt(at).Value is var value && (value is JsonArray || (value is JsonObject inner && HasLists(inner)))) return true;
+        }
+
+        return false;
+    }
 
     private void AddListsIn(string path, JsonObject members)
     {

@@ -3,6 +3,7 @@ using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Resources;
 
@@ -41,7 +42,7 @@ internal sealed record Leaf(string Path, string Content, bool LooksOwn = false)
         buffer[size++] = 0;
         size += Encoding.UTF8.GetBytes(Content, buffer.AsSpan(size));
         Span<byte> hash = stackalloc byte[SHA256.HashSizeInBytes];
-        SHA256.HashData(buffer.AsSpan(0, size), hash);
+        Sha256.Hash(buffer.AsSpan(0, size), hash);
         ArrayPool<byte>.Shared.Return(buffer);
         return Math.Max(BinaryPrimitives.ReadUInt32LittleEndian(hash), 1);
     }
@@ -55,7 +56,7 @@ internal sealed class ReplicaFields(IEnumerable<Leaf> leaves, Func<HashSet<uint>
     private readonly Dictionary<string, Leaf> _leaves = leaves.ToDictionary(static leaf => leaf.Path, StringComparer.Ordinal);
 
     /// <summary>What a replica has before its create.</summary>
-    public static ReplicaFields None => new([]);
+    public static ReplicaFields None { get; } = new([]);
 
     /// <summary>Whether the kind says which fields are users', so that all of them are watched, and additions count.</summary>
     public bool AreAllUsers { get; init; }
@@ -70,13 +71,13 @@ internal sealed class ReplicaFields(IEnumerable<Leaf> leaves, Func<HashSet<uint>
         get
         {
             if (field is not null) return field;
-            field = [];
+            var places = new Dictionary<uint, (string, int)>(_leaves.Count + 1);
             foreach (var path in _leaves.Keys)
             {
-                foreach (var (name, length) in FieldNames.Along(path)) field.TryAdd(name, (path, length));
+                foreach (var (name, length) in FieldNames.Along(path)) places.TryAdd(name, (path, length));
             }
 
-            return field;
+            return field = places;
         }
     }
 

@@ -26,8 +26,9 @@ internal sealed class WrittenFields
     public WrittenFields(IReadOnlyCollection<Field>? sent, ReadOnlyMemory<byte> body, ReplicaFields after)
     {
         (_after, AreKnown) = (after, sent is not null);
-        var values = sent?.Where(static field => field.Content is not null && !LooseValues.IsLoose(field.Path)).ToList() ?? [];
-        var (inner, outer, shown) = PlaceOf([.. values.Take(ProbesMax)]);
+        List<Field> values =
+            [.. (sent ?? []).Where(static field => field.Content is not null && !LooseValues.IsLoose(field.Path)).Take(ProbesMax)];
+        var (inner, outer, shown) = PlaceOf(values);
         var loose = new List<string>();
         foreach (var field in sent ?? [])
         {
@@ -38,8 +39,8 @@ internal sealed class WrittenFields
             else _cleared.Add(FieldNames.Of(path));
         }
 
-        NameLoose(loose);
-        var isWrapped = outer.Length > 0 && values.Take(ProbesMax).Count(field => after[field.Path] is not null) < shown;
+        if (loose.Count > 0) NameLoose(loose);
+        var isWrapped = outer.Length > 0 && values.Count(field => after[field.Path] is not null) < shown;
         HasOtherForm = (shown == 0 && NameHolders(body)) || isWrapped;
         HasWriteOnly = _written.Any(one => CredentialNames.Has(FieldPointer.LastName(one.Key)) && one.Value is ['"', not '"', ..]
             && !IsAsWritten(one.Key));
@@ -61,7 +62,8 @@ internal sealed class WrittenFields
     public static string ContentOf(ReadOnlySpan<byte> bytes) =>
         Field.Quote(Convert.ToBase64String(SHA256.HashData(JsonTree.TryParse(bytes) is { } json ? JsonTree.BytesOf(json) : bytes)));
 
-    public bool Names(string path) => _written.ContainsKey(path) || FieldNames.Covering(path, _cleared.Contains) is not null;
+    public bool Names(string path) =>
+        _written.ContainsKey(path) || (_cleared.Count > 0 && FieldNames.Covering(path, _cleared.Contains) is not null);
 
     /// <summary>Whether the replica has just what the request has put at a path, or lacks what it has cleared.</summary>
     public bool IsAsWritten(string path) => _written.TryGetValue(path, out var content)
@@ -83,7 +85,7 @@ internal sealed class WrittenFields
     private (string Inner, string Outer, int Shown) PlaceOf(List<Field> values)
     {
         var best = Rate("", "");
-        if (best.Shown == values.Count) return ("", "", best.Shown);
+        if (best.Shown == values.Count || _after.All.Count == 0) return ("", "", best.Shown);
         var outers = from leaf in _after.All
                      from field in values
                      where leaf.Path.Length > field.Path.Length && leaf.Path.EndsWith(field.Path, StringComparison.Ordinal)
@@ -136,6 +138,7 @@ internal sealed class WrittenFields
             return false;
         }
 
+        if (!_after.All.Any(leaf => 3L * leaf.Shown.Length >= body.Length)) return false;
         string[] forms = [Convert.ToBase64String(body.Span), Encoding.UTF8.GetString(body.Span)];
         var holders = _after.All.Where(leaf => leaf.Shown is ['"', ..] && leaf.Shown.Length >= forms[1].Length
             && forms.Contains(JsonTree.TextOf(Field.Parse(leaf.Shown)))).ToList();

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Mesh.Node;
@@ -13,6 +14,10 @@ internal sealed class MeshGroupTransport : IGroupTransport
     private readonly MeshNode _mesh;
     private readonly ImmutableArray<string> _self;
     private readonly Func<IEnumerable<string>> _goneSites;
+    private readonly ConcurrentDictionary<string, KnownPeer> _peers = new(StringComparer.Ordinal);
+
+    // Groups ask many times for each entry.
+    private sealed record KnownPeer(SiteStatus Status, Grant Grant, GroupPeer Peer);
 
     public MeshGroupTransport(string site, string incarnation, MeshNode mesh, Func<IEnumerable<string>> goneSites)
     {
@@ -42,17 +47,24 @@ internal sealed class MeshGroupTransport : IGroupTransport
         foreach (var known in _mesh.Sites)
         {
             if (known.Name != site) continue;
-
-            var (isBarred, bars) = (IsBar(_mesh.GrantTo(site)), IsBar(known.Grant));
-            if (isBarred || bars) return new GroupPeer(false, "", known.RoundTrip) { IsAway = true, IsBarred = isBarred, Bars = bars };
-
-            // Until an idle site has been heard, it is not known whether it still has the same data.
-            var isUp = known.State is SiteState.Up or SiteState.Draining && !(known.IsIdle && known.Incarnation.Length == 0);
-            var isAway = known.State is SiteState.Down or SiteState.Incompatible;
-            return new GroupPeer(isUp, known.Incarnation, known.RoundTrip) { IsAway = isAway, Delay = known.Delay };
+            var grant = _mesh.GrantTo(site);
+            if (_peers.GetValueOrDefault(site) is not { } last || !ReferenceEquals(last.Status, known) || !ReferenceEquals(last.Grant, grant))
+                _peers[site] = last = new(known, grant, PeerOf(known, grant));
+            return last.Peer;
         }
 
         return null;
+    }
+
+    private static GroupPeer PeerOf(SiteStatus known, Grant granted)
+    {
+        var (isBarred, bars) = (IsBar(granted), IsBar(known.Grant));
+        if (isBarred || bars) return new GroupPeer(false, "", known.RoundTrip) { IsAway = true, IsBarred = isBarred, Bars = bars };
+
+        // Until an idle site has been heard, it is not known whether it still has the same data.
+        var isUp = known.State is SiteState.Up or SiteState.Draining && !(known.IsIdle && known.Incarnation.Length == 0);
+        var isAway = known.State is SiteState.Down or SiteState.Incompatible;
+        return new(isUp, known.Incarnation, known.RoundTrip) { IsAway = isAway, Delay = known.Delay, ShortestRoundTrip = known.ShortestRoundTrip };
     }
 
     /// <inheritdoc/>

@@ -23,7 +23,7 @@ internal sealed class RaftAdministration(string site, ReplicaGroups groups, Move
     /// <inheritdoc/>
     /// <remarks>A witness that another site has replaced has no part in its group any more.</remarks>
     public ImmutableArray<GroupView> DescribeGroups() =>
-        [.. groups.Where(runner => runner.Founding.Sites.Contains(site) || !runner.Group!.Status.Removed.Contains(site)).Select(Describe)];
+        [.. groups.Where(runner => runner.Founding.Sites.Contains(site) || !runner.Group!.Removed.Contains(site)).Select(Describe)];
 
     /// <inheritdoc/>
     public ImmutableArray<MoveView> DescribeMoves(GroupId group) => groups.Find(group) is not { } runner ? [] :

@@ -23,7 +23,7 @@ internal sealed class RaftGroup(
     /// <inheritdoc/>
     /// <remarks>A removed site does not get the entry that records its removal, and knows of it from the roster alone.</remarks>
     public ImmutableArray<string> RemainingSites =>
-        runner.Read(state => Sites.RemoveRange(state.Removed.Keys)) is var sites && runner.Group?.Status.Removed.Contains(self) == true
+        runner.Read(state => Sites.RemoveRange(state.Removed.Keys)) is var sites && runner.Group?.Removed.Contains(self) == true
             ? sites.Remove(self)
             : sites;
 

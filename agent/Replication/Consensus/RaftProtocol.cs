@@ -131,6 +131,7 @@ internal sealed class RaftProtocol : IOrderedProtocol
     /// <inheritdoc/>
     public async Task CheckpointAsync()
     {
+        _parts.Index.Store.Tidy();
         var (changes, rewrites) = (_parts.Index.UnloggedChanges, _parts.Index.Rewrites);
         await Runners.CheckpointAsync(evenIfUnchanged: changes != _durableChanges || rewrites != _durableRewrites);
         (_durableChanges, _durableRewrites) = (changes, rewrites);

@@ -66,7 +66,7 @@ internal sealed class SiteRemover
     public async Task<string> LeaveAsync()
     {
         var (self, mesh) = (_context.Site, _context.Mesh);
-        var own = _groups.Where(runner => !runner.Group!.Status.Removed.Contains(self)).Select(runner => runner.Group!.Founding).ToArray();
+        var own = _groups.Where(runner => !runner.Group!.Removed.Contains(self)).Select(runner => runner.Group!.Founding).ToArray();
         var others = own.SelectMany(founding => founding.Voters).Where(name => name != self).ToHashSet();
         await mesh.ReachAllAsync(others);
 
@@ -98,7 +98,7 @@ internal sealed class SiteRemover
     {
         if (++_ticks % Bounds.GoneSitesTicks != 0) return;
         _queue.Sync(_goneSites().Where(site =>
-            _groups.Any(runner => runner.Group!.Founding.Voters.Contains(site) && !runner.Group.Status.Removed.Contains(site))));
+            _groups.Any(runner => runner.Group!.Founding.Voters.Contains(site) && !runner.Group.Removed.Contains(site))));
         _queue.Tick();
     }
 

@@ -50,7 +50,7 @@ internal sealed class WitnessSearch
 
     private ImmutableArray<string> CandidatesFor(GroupRunner runner)
     {
-        var (founding, removed, shared) = (runner.Founding, runner.Group!.Status.Removed, _parts.Shared);
+        var (founding, removed, shared) = (runner.Founding, runner.Group!.Removed, _parts.Shared);
         var mesh = shared.Context.Mesh;
         foreach (var site in removed.Where(site => shared.Silent.IsSilent(site) || !mesh.MayWitness(site, founding.Sites)))
             _departed.Add((founding.Id, site));

@@ -62,7 +62,7 @@ internal sealed class DocumentShape
     {
         if (!content.IsJson) return null;
 
-        if (PartFields.Of(this, content) is { Count: > 0 } parts) content.Item[FieldPointer.PartsMember] = parts;
+        if (!Parts.IsEmpty && PartFields.Of(this, content) is { Count: > 0 } parts) content.Item[FieldPointer.PartsMember] = parts;
         return Read(content.Item);
     }
 
@@ -71,10 +71,7 @@ internal sealed class DocumentShape
     {
         try
         {
-            return json is JsonObject whole
-                && JsonTree.TryParse(JsonFields.Edit(JsonTree.BytesOf(whole), new BodyEdit(_ignored))) is JsonObject merged
-                    ? new(whole, new FieldSet(merged, Kind.Keys, FieldPathsLengthMax))
-                    : null;
+            return json is JsonObject whole ? new(whole, new FieldSet(_ignored.Without(whole), Kind.Keys, FieldPathsLengthMax)) : null;
         }
         catch (InvalidOperationException)
         {
@@ -96,6 +93,7 @@ internal sealed class DocumentShape
     /// <summary>Finds the paths of a replica that its site's controllers have written.</summary>
     public Predicate<string> OfControllers(Document replica)
     {
+        if (!Kind.Rules.Resources.HasControllers) return static _ => false;
         var whole = JsonTree.BytesOf(replica.Json);
         var others = Read(JsonTree.TryParse(Kind.Rules.Resources.WithoutControllerFields(whole, whole).Span)) ?? replica;
         return path => replica.Fields.Has(path) && !others.Fields.Has(path);

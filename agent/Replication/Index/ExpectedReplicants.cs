@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Profiles;
 using Cheops.Proto.Operations;
@@ -23,8 +22,10 @@ internal sealed record Expectation(GroupId Group, bool HasAnotherId, OperationId
 /// </remarks>
 internal sealed class ExpectedReplicants(ProfileSet profiles)
 {
-    private ImmutableDictionary<string, Expectation> _expected = ImmutableDictionary.Create<string, Expectation>(StringComparer.Ordinal);
+    private readonly Dictionary<string, Expectation> _expected = new(StringComparer.Ordinal);
+    private readonly Lock _gate = new();
     private volatile bool _isReplaying;
+    private volatile bool _hasAny;
 
     /// <summary>Whether entries that were committed before the start are still being applied.</summary>
     public bool IsReplaying
@@ -34,46 +35,80 @@ internal sealed class ExpectedReplicants(ProfileSet profiles)
     }
 
     /// <summary>Whether the table has everything that it had before the start.</summary>
-    public bool IsRecovered => !_isReplaying && Volatile.Read(ref _expected).IsEmpty;
+    public bool IsRecovered => !_isReplaying && !_hasAny;
 
     /// <summary>Whether the table may lack replicants from before the start. Undecided creates do not count.</summary>
-    public bool IsRecovering => _isReplaying || Volatile.Read(ref _expected).Values.Any(static one => one.Undecided is null);
+    public bool IsRecovering
+    {
+        get
+        {
+            lock (_gate) return _isReplaying || (_hasAny && _expected.Values.Any(static one => one.Undecided is null));
+        }
+    }
 
     /// <summary>Expects a replicant by its meta-id and by its replica's id here, which is empty when it is not known.</summary>
     public void Expect(GroupId group, ReplicantKey key, string localId, OperationId? undecided = null)
     {
         var byMetaId = new Expectation(group, HasAnotherId: localId.Length > 0 && localId != key.MetaId, undecided);
-        ImmutableInterlocked.AddOrUpdate(ref _expected, NameOf(key, key.MetaId), byMetaId, (_, known) =>
-            localId.Length > 0 ? byMetaId : known with { Group = group, Undecided = undecided ?? known.Undecided });
-        if (!byMetaId.HasAnotherId) return;
-        var byLocalId = new Expectation(group, HasAnotherId: false, undecided);
-        ImmutableInterlocked.Update(ref _expected, expected => expected.SetItem(NameOf(key, localId), byLocalId));
+        var name = NameOf(key, key.MetaId);
+        lock (_gate)
+        {
+            _expected[name] = localId.Length == 0 && _expected.TryGetValue(name, out var known)
+                ? known with { Group = group, Undecided = undecided ?? known.Undecided }
+                : byMetaId;
+            if (byMetaId.HasAnotherId) _expected[NameOf(key, localId)] = new(group, HasAnotherId: false, undecided);
+            _hasAny = true;
+        }
     }
 
     /// <summary>Expects the replica that this site has made after another site's decision, under an id that is not the meta-id.</summary>
     public void ExpectFollowed(GroupId group, ReplicantKey key, string localId, OperationId create)
     {
         var byLocalId = new Expectation(group, HasAnotherId: false, create) { IsFollowed = true };
-        ImmutableInterlocked.Update(ref _expected, expected => expected
-            .SetItem(NameOf(key, localId), byLocalId).SetItem(NameOf(key, key.MetaId), byLocalId with { HasAnotherId = true }));
+        lock (_gate)
+        {
+            _expected[NameOf(key, localId)] = byLocalId;
+            (_expected[NameOf(key, key.MetaId)], _hasAny) = (byLocalId with { HasAnotherId = true }, true);
+        }
     }
 
     /// <summary>Ends a group's recovery: its replicants are in the table, or will not come. Undecided creates stay expected.</summary>
-    public void Forget(GroupId group) => ImmutableInterlocked.Update(ref _expected, expected => expected.RemoveRange(
-        expected.Where(pair => pair.Value.Group == group && pair.Value.Undecided is null).Select(pair => pair.Key)));
+    public void Forget(GroupId group)
+    {
+        lock (_gate)
+        {
+            foreach (var (name, one) in _expected)
+            {
+                if (one.Group == group && one.Undecided is null) _expected.Remove(name);
+            }
+
+            _hasAny = _expected.Count > 0;
+        }
+    }
 
     /// <summary>Ends the expectation of one replicant.</summary>
-    public void Forget(ReplicantKey key, string localId) =>
-        ImmutableInterlocked.Update(ref _expected, expected => expected.Remove(NameOf(key, key.MetaId)).Remove(NameOf(key, localId)));
+    public void Forget(ReplicantKey key, string localId)
+    {
+        lock (_gate)
+        {
+            _expected.Remove(NameOf(key, key.MetaId));
+            if (localId != key.MetaId) _expected.Remove(NameOf(key, localId));
+            _hasAny = _expected.Count > 0;
+        }
+    }
 
     /// <summary>The replicant that is expected at an item's path; null for none.</summary>
-    public Expectation? At(string service, ReadOnlySpan<byte> item) =>
-        Volatile.Read(ref _expected).GetValueOrDefault(NameOf(service, item));
+    public Expectation? At(string service, ReadOnlySpan<byte> item)
+    {
+        if (!_hasAny) return null;
+        var name = NameOf(service, item);
+        lock (_gate) return _expected.GetValueOrDefault(name);
+    }
 
     /// <summary>Whether an item's path may name a replicant that the table still lacks.</summary>
     public bool MayBeAt(string service, ReadOnlySpan<byte> item) =>
         (_isReplaying && profiles.For(service).Paths.Match(item).Resource is { Visibility: Visibility.Global })
-        || Volatile.Read(ref _expected).ContainsKey(NameOf(service, item));
+        || At(service, item) is not null;
 
     private static string NameOf(ReplicantKey key, string id) => NameOf(key.Service, IndexKeys.ItemPath(key, id));
 

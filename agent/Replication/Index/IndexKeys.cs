@@ -41,6 +41,9 @@ internal static class IndexKeys
     private static readonly SearchValues<byte> Unreserved =
         SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_~"u8);
 
+    private static readonly SearchValues<char> UnreservedCharacters =
+        SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_~");
+
     public static ReadOnlySpan<byte> Records => "R"u8;
 
     public static ReadOnlySpan<byte> Handovers => "H"u8;
@@ -60,6 +63,14 @@ internal static class IndexKeys
     /// <summary>The normalized, percent-encoded path of a replicant by its meta-id or by a local id. Its parents have meta-ids.</summary>
     public static byte[] ItemPath(ReplicantKey key, string id)
     {
+        if (IsNormal(key.Collection) && id.Length > 0 && !id.AsSpan().ContainsAnyExcept(UnreservedCharacters))
+        {
+            var plain = new byte[key.Collection.Length + 1 + id.Length];
+            plain[Encoding.ASCII.GetBytes(key.Collection, plain)] = (byte)'/';
+            Encoding.ASCII.GetBytes(id, plain.AsSpan(key.Collection.Length + 1));
+            return plain;
+        }
+
         // Where no path is known, the one by the meta-id stands in. No other resource is there.
         var address = ReplicaAddress.Parse(id);
         var path = Encoding.UTF8.GetBytes(address.Kind == AddressKind.Elsewhere
@@ -115,5 +126,19 @@ internal static class IndexKeys
     {
         key[0] = (byte)'P';
         return 1 + Encoding.ASCII.GetBytes(service, key[1..]);
+    }
+
+    // Whether normalizing certainly leaves a collection's path as it is.
+    private static bool IsNormal(string path)
+    {
+        for (var at = 0; at < path.Length; at++)
+        {
+            var isPlain = at == 0 || path[at] == '/'
+                ? path[at] == '/' && at + 1 < path.Length && path[at + 1] is not ('/' or '.')
+                : path[at] == '.' || UnreservedCharacters.Contains(path[at]);
+            if (!isPlain) return false;
+        }
+
+        return true;
     }
 }

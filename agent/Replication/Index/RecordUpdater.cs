@@ -59,7 +59,8 @@ internal sealed class RecordUpdater(string site, ReplicantStore store, GroupNote
                 Identities = isReplay ? existing!.Identities : NoSites,
                 Earlier = isReplay ? existing!.Earlier : EarlierOf(existing),
             };
-            store.Write(WithReplica(created, atSite, localId, identity), updatesAliases: true);
+            var isOpen = existing is null && !create.IsFinished;
+            store.Write(WithReplica(created, atSite, localId, identity), updatesAliases: true, mayWait: isOpen);
         }
     }
 
@@ -79,8 +80,9 @@ internal sealed class RecordUpdater(string site, ReplicantStore store, GroupNote
 
             // A replica that was created late belongs to the group that the replicant has moved to, if its site is a member.
             var isOfRecord = record.CreatedBy == create.Makes || create.Method != "POST";
+            var isOpen = record.Group == group && !create.IsFinished;
             if (isOfRecord && (record.Group == group || MayBeMember(record.Group, atSite, group, create.Key)))
-                store.Write(WithReplica(record, atSite, localId, identity), updatesAliases: atSite == site);
+                store.Write(WithReplica(record, atSite, localId, identity), updatesAliases: atSite == site, mayWait: isOpen);
             else if (record.CreatedBy != create.Makes && atSite == site && !record.LocalIds.ContainsKey(site))
                 store.Write(record with { Earlier = new EarlierReplica(create.Makes, localId, identity) }, updatesAliases: false);
         }

@@ -12,7 +12,7 @@ namespace Cheops.Agent.Replication.Index;
 internal readonly record struct NamedReplicants(IReadOnlyList<ReplicantRecord> Found, bool IsExhaustive);
 
 /// <summary>Finds replicants by the path or the id that a person types.</summary>
-internal sealed class ReplicantSearch(string site, ProfileSet profiles, IReplicantTable table, ResourceIndex index, TimeProvider time)
+internal sealed class ReplicantSearch(string site, ProfileSet profiles, ResourceIndex index, TimeProvider time)
 {
     /// <summary>How long a replicant is looked for among all of them by a name alone; less than a command waits.</summary>
     internal const int NameSearchTimeMaxMs = 2_000;
@@ -90,7 +90,7 @@ internal sealed class ReplicantSearch(string site, ProfileSet profiles, IReplica
     {
         var (found, started, text) = (new List<ReplicantRecord>(), time.GetTimestamp(), Array.Empty<char>());
         var (scanned, isInTime) = (0, true);
-        table.Visit(IndexKeys.Records, (_, value) =>
+        index.Store.VisitValues((_, value) =>
         {
             if (text.Length < value.Length) text = new char[2 * value.Length];
             if (text.AsSpan(0, Encoding.UTF8.GetChars(value, text)).Contains(hint, StringComparison.OrdinalIgnoreCase)

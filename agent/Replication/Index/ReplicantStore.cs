@@ -23,6 +23,9 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
 
     private static readonly (char ByPath, char ByResource) OfMetaIds = ('M', 'm'), OfLocalIds = ('L', 'l');
 
+    [ThreadStatic]
+    private static ArrayBufferWriter<byte>? AliasTarget;
+
     // The flags under T, C and U that this process has written. They are never removed.
     private readonly ConcurrentDictionary<string, bool> _flagged = new();
 
@@ -67,7 +70,7 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
     public bool IsFoundByKey(ReplicantRecord record)
     {
         var alias = IndexKeys.Path(' ', record.Key.Service, IndexKeys.ItemPath(record.Key, record.Key.MetaId));
-        var target = new ArrayBufferWriter<byte>(128);
+        var target = EmptyTarget();
         foreach (var space in alias.Length <= Bounds.TableKeySizeMax ? MetaIdSpaces : [])
         {
             alias[0] = space;
@@ -80,7 +83,10 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
 
     /// <summary>Visits all replicants until the visitor returns false.</summary>
     public void Visit(Func<ReplicantRecord, bool> visitor) =>
-        table.Visit(IndexKeys.Records, (_, value) => StoredRecords.RecordIn(value.ToArray()) is not { } record || visitor(record));
+        VisitValues((_, value) => StoredRecords.RecordIn(value.ToArray()) is not { } record || visitor(record));
+
+    /// <inheritdoc cref="StoredRecords.Visit"/>
+    public void VisitValues(TableVisitor visitor) => _records.Visit(visitor);
 
     /// <summary>Scans the whole table for the replicants that pass a filter.</summary>
     public List<ReplicantRecord> FindAll(Func<ReplicantRecord, bool> filter)
@@ -207,7 +213,7 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
     private ReplicantRecord? Resolve(ReadOnlySpan<byte> alias)
     {
         if (alias.Length > Bounds.TableKeySizeMax || !table.MayHold(alias)) return null;
-        var recordKey = new ArrayBufferWriter<byte>(128);
+        var recordKey = EmptyTarget();
         if (!table.TryGet(alias, recordKey)) return null;
         if (Read(recordKey.WrittenSpan) is { } record) return record;
 
@@ -217,6 +223,12 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
             recordKey.Clear();
             return table.TryGet(alias, recordKey) ? Read(recordKey.WrittenSpan) : null;
         }
+    }
+
+    private static ArrayBufferWriter<byte> EmptyTarget()
+    {
+        (AliasTarget ??= new(128)).ResetWrittenCount();
+        return AliasTarget;
     }
 
     private ReplicantRecord? Read(ReadOnlySpan<byte> recordKey) => _records.Read(recordKey);
@@ -349,10 +361,13 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
     }
 
     /// <summary>Stores a record, under the <see cref="Gate"/>. Its aliases depend on this site's local id alone.</summary>
-    public void Write(ReplicantRecord record, bool updatesAliases)
+    /// <param name="record">The record.</param>
+    /// <param name="updatesAliases">Whether its aliases are written too.</param>
+    /// <param name="mayWait">Whether an open create has made the change. <see cref="Flush"/> must follow when that is finished.</param>
+    public void Write(ReplicantRecord record, bool updatesAliases, bool mayWait = false)
     {
         var recordKey = ReplicantRecord.TableKey(record.Group, record.Key);
-        Update(record);
+        _records.Put(record, Find, mayWait);
         if (record.Shares.Length > 0) AddSitesWithShares(record);
         if (IsUncertain(record)) FlagUncertain(record.Key, recordKey);
         var kind = profiles.For(record.Key.Service).Resources.GetValueOrDefault(record.Resource);
@@ -386,6 +401,26 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
 
     /// <summary>Stores a record alone, under the <see cref="Gate"/>. Its aliases may stay: each look-up checks for a replica.</summary>
     public void Update(ReplicantRecord record) => _records.Put(record, Find);
+
+    /// <summary>Gives the table the record of a create that is finished, since no start applies its entries again.</summary>
+    public void Flush(GroupId group, ReplicantKey key)
+    {
+        lock (Gate) _records.Flush(group, key);
+    }
+
+    /// <summary>Gives the table the records of open creates too, for the sake of their notes, and drops unused ones from memory.</summary>
+    public void Tidy()
+    {
+        try
+        {
+            _records.Age();
+            lock (Gate) _records.Flush();
+        }
+        catch (TableException e) when (e.Error == TableError.Full)
+        {
+            // The log has them.
+        }
+    }
 
     /// <summary>Stores a record as terminating, under the <see cref="Gate"/>.</summary>
     public void MarkTerminating(ReplicantRecord record)
@@ -450,8 +485,15 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
         _flagged.TryAdd(name, true);
     }
 
-    private static bool IsUncertain(ReplicantRecord record) =>
-        record.LocalIds.Values.Any(static id => ReplicaAddress.Parse(id).IsUncertain);
+    private static bool IsUncertain(ReplicantRecord record)
+    {
+        foreach (var (_, id) in record.LocalIds)
+        {
+            if (ReplicaAddress.Parse(id).IsUncertain) return true;
+        }
+
+        return false;
+    }
 
     private bool IsByConvention(ReplicantRecord record) =>
         profiles.For(record.Key.Service).Resources.GetValueOrDefault(record.Resource) is { Collection.IsConvention: true };
@@ -510,7 +552,7 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
     private bool IsTakenByReplica(byte[] alias, byte[] recordKey, ReplicantRecord record)
     {
         if (record.LocalIds.ContainsKey(site) || !table.MayHold(alias)) return false;
-        var target = new ArrayBufferWriter<byte>(128);
+        var target = EmptyTarget();
         return table.TryGet(alias, target) && !target.WrittenSpan.SequenceEqual(recordKey)
             && Read(target.WrittenSpan)?.LocalIds.ContainsKey(site) == true;
     }
@@ -518,8 +560,8 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
     // Another group may have a replicant of the same name, and the alias may lead to that one by now.
     private void Release(byte[] alias, byte[] recordKey)
     {
-        var target = new ArrayBufferWriter<byte>(128);
-        if (table.TryGet(alias, target) && target.WrittenSpan.SequenceEqual(recordKey)) table.Remove(alias);
+        var target = EmptyTarget();
+        if (table.MayHold(alias) && table.TryGet(alias, target) && target.WrittenSpan.SequenceEqual(recordKey)) table.Remove(alias);
     }
 
     private void ReleasePath(char space, ReplicantKey key, byte[] recordKey)

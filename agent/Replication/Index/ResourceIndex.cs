@@ -37,7 +37,7 @@ internal sealed class ResourceIndex : IReplicantIndex
         Skipped = new SkippedChanges(table);
         Differences = new DifferenceTable(table, keyring ?? Keyring.InMemory());
         Store = new ReplicantStore(site, profiles, table, Unverified);
-        Sweep = new SweepOrder(table);
+        Sweep = new SweepOrder(table, Store);
         Expected = new ExpectedReplicants(profiles);
         _updater = new RecordUpdater(site, Store, new GroupNotes(table), groups);
     }

@@ -12,7 +12,7 @@ internal sealed record SweepPlace(ulong Distance, ReplicantKey Key);
 
 /// <summary>Gives a service's replicants a circular order, by the hashes of their keys, and stores the sweep's position in it.</summary>
 /// <remarks>The table has no order, and cannot resume a visit. So one scan finds the next replicants, however many there are.</remarks>
-internal sealed class SweepOrder(IReplicantTable table)
+internal sealed class SweepOrder(IReplicantTable table, ReplicantStore store)
 {
     /// <summary>Scans the table for the next replicants of a round.</summary>
     /// <param name="service">The service.</param>
@@ -24,7 +24,7 @@ internal sealed class SweepOrder(IReplicantTable table)
     {
         var (prefix, count) = (Encoding.UTF8.GetBytes($"{service}\0"), 0);
         var nearest = new PriorityQueue<byte[], ulong>();
-        table.Visit(IndexKeys.Records, (key, _) =>
+        store.VisitValues((key, _) =>
         {
             count++;
             var name = key[(1 + GroupId.Size)..];

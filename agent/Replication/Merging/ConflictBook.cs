@@ -46,6 +46,7 @@ internal sealed class ConflictBook
             var former = _known.GetValueOrDefault(key) ?? [];
             if (!_changed.Remove(key)) return former;
 
+            using var loan = _store.Shelf.Borrow(_store.Find(key));
             var found = _store.Find(key) is { } slot ? Conflict.In(slot.Record) : [];
             if (found.Count > 0 && _context.ProfileOf(key).Rules.Resources.AdviseOnConflict(key.ItemPath()) is { } advice)
                 found = found.ConvertAll(conflict => conflict with { Advice = advice });

@@ -13,12 +13,21 @@ internal sealed class MergeBacklog
     private readonly RecordStore _store;
 
     // The changes that some site may have left, and the operations that have finished lately.
-    private readonly Dictionary<OperationId, Place> _open = [];
+    private readonly Dictionary<OperationId, OpenChange> _open = [];
     private readonly Queue<OperationView> _finished = new();
     private readonly HashSet<RecordSlot> _withUnapplied = [];
 
     /// <summary>Where a change is.</summary>
     internal sealed record Place(RecordSlot Slot, Change Change);
+
+    // It does not hold the change itself, whose record may rest on the shelf for as long as a site is down.
+    private sealed record OpenChange(RecordSlot Slot, Dot Dot)
+    {
+        public Place Place => new(Slot, Slot.Record.Find(Dot)!);
+
+        /// <summary>The operation that was last made of it, with the slot's version and the sites at that time.</summary>
+        public (OperationView View, int Version, ImmutableArray<string> Remaining) Shown { get; set; }
+    }
 
     public MergeBacklog(RecordStore store)
     {
@@ -31,8 +40,13 @@ internal sealed class MergeBacklog
 
     public int OpenCount => _open.Count;
 
-    public Place? Locate(OperationId id) => _store.Read(() =>
-        _open.GetValueOrDefault(id) ?? WithUnapplied(_withUnapplied).FirstOrDefault(place => place.Change.Id == id));
+    /// <summary>The slots with a change that some site may have left. The caller holds the group's lock.</summary>
+    public IEnumerable<RecordSlot> OpenSlots() => _open.Values.Select(static open => open.Slot).Distinct();
+
+    public Place? Locate(OperationId id)
+    {
+        lock (_store.Gate) return _open.GetValueOrDefault(id)?.Place ?? UnappliedOf(id);
+    }
 
     public OperationView? Find(OperationId id) => _store.Read(() => Locate(id) is { } place
         ? ViewOf(place)
@@ -44,9 +58,20 @@ internal sealed class MergeBacklog
         {
             if (_store.Find(key) is not { Record: var record } slot) return new([], []);
 
-            var ahead = _store.Remaining.SelectMany(site => record.Ahead(record.ProgressOf(site).Passed, Bounds.MergeBacklogMax));
-            var views = ViewsOf(ahead.Select(change => new Place(slot, change)).Concat(WithUnapplied([slot])));
-            return new(views.RemoveAll(static view => view.IsFinished), []) { Failed = views.RemoveAll(static view => !view.IsDiverged) };
+            var views = new List<OperationView>();
+            foreach (var site in _store.Remaining)
+            {
+                foreach (var change in record.Ahead(record.ProgressOf(site).Passed, Bounds.MergeBacklogMax)) Add(change);
+            }
+
+            foreach (var place in _withUnapplied.Contains(slot) ? WithUnapplied([slot]) : []) Add(place.Change);
+            views.Sort(static (one, other) => one.Position.CompareTo(other.Position));
+            return new([.. views.Where(static view => !view.IsFinished)], []) { Failed = [.. views.Where(static view => view.IsDiverged)] };
+
+            void Add(Change change)
+            {
+                if (!views.Exists(view => view.Position == change.Dot.Number && view.Id == change.Id)) views.Add(_store.ViewOf(slot, change));
+            }
         }
     }
 
@@ -56,7 +81,8 @@ internal sealed class MergeBacklog
         {
             var unsettled = _store.Slots.Where(static slot => slot is { Intent: not null, IsWorking: true, Waiting: not null })
                 .Select(slot => new OperationView(slot.Intent!.Request, 0, _store.Site, _store.Sites));
-            return ViewsOf(_open.Values.Concat(WithUnapplied(_withUnapplied))).AddRange(unsettled)
+            var unapplied = WithUnapplied(_withUnapplied).Select(place => (place.Change.Dot, View: ViewOf(place)));
+            return InOrder(_open.Values.Select(open => (open.Dot, View: ViewOf(open))).Concat(unapplied)).AddRange(unsettled)
                 .RemoveAll(view => view is { IsFinished: true, IsDiverged: false } || !filter(view));
         }
     }
@@ -86,9 +112,21 @@ internal sealed class MergeBacklog
 
     private OperationView ViewOf(Place place) => _store.ViewOf(place.Slot, place.Change);
 
-    private ImmutableArray<OperationView> ViewsOf(IEnumerable<Place> places)
+    private OperationView ViewOf(OpenChange open)
     {
-        var views = places.DistinctBy(static place => place.Change.Dot).Select(ViewOf).ToList();
+        if (open.Shown is ({ } view, var version, var sites) && version == open.Slot.Version && sites == _store.Remaining) return view;
+        using var loan = _store.Shelf.Borrow(open.Slot);
+        return (open.Shown = (ViewOf(open.Place), open.Slot.Version, _store.Remaining)).View;
+    }
+
+    private Place? UnappliedOf(OperationId id) => WithUnapplied(_withUnapplied).FirstOrDefault(place => place.Change.Id == id);
+
+    private ImmutableArray<OperationView> ViewsOf(IEnumerable<Place> places) =>
+        InOrder(places.Select(place => (place.Change.Dot, ViewOf(place))));
+
+    private static ImmutableArray<OperationView> InOrder(IEnumerable<(Dot Dot, OperationView View)> changes)
+    {
+        var views = changes.DistinctBy(static change => change.Dot).Select(static change => change.View).ToList();
         views.Sort(static (one, other) => one.Position.CompareTo(other.Position));
         return [.. views];
     }
@@ -103,14 +141,18 @@ internal sealed class MergeBacklog
         if (change.Kind is ChangeKind.Action or ChangeKind.Deletion) Accumulated += (now is null ? 0 : 1) - (former is null ? 0 : 1);
         if (now is Change { Request: not null } open)
         {
-            _open[open.Id] = new(slot, open);
+            _open[open.Id] = new(slot, open.Dot);
         }
         else if (_open.Remove(change.Id))
         {
             // A change that was replaced or deleted is left out where it was still to come.
             var view = _store.ViewOf(slot, change);
-            foreach (var site in view.Sites.Where(site => view.IsOpenAt(site) || view.StepAt(site) == SiteStep.Failed))
-                view = view.With(site, SiteStep.Skipped, new(0, "", "a later change has replaced it"));
+            foreach (var site in view.Sites)
+            {
+                if (view.IsOpenAt(site) || view.StepAt(site) == SiteStep.Failed)
+                    view = view.With(site, SiteStep.Skipped, new(0, "", "a later change has replaced it"));
+            }
+
             AddFinished(view);
         }
     }

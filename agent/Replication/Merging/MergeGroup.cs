@@ -34,7 +34,7 @@ internal sealed class MergeGroup : ISiteGroup
     public MergeGroup(StepParts parts, AgentClient client)
     {
         (_parts, _backlog, _mirror) = (parts, new(parts.Store), new(parts.Shared, parts.Store));
-        (Conflicts, Deletions, _upkeep) = (new(parts.Context, Store), new(parts), new(parts));
+        (Conflicts, Deletions, _upkeep) = (new(parts.Context, Store), new(parts, _backlog.OpenSlots), new(parts));
         _recorder = new(parts, Deletions, _mirror.Release);
         _local = new(parts, _recorder, _mirror.ExpectCreate);
         Salvaged = new(parts, _recorder);
@@ -118,6 +118,7 @@ internal sealed class MergeGroup : ISiteGroup
             Partners.Tick();
             foreach (var peer in Peers) peer.Tick();
             Store.Tail.DropWhile(dot => Peers.All(peer => peer.Seen.Covers(dot) || Roster.IsOut(peer.Site)));
+            Store.Shelf.Tick();
         }
 
         Roster.Tick();

@@ -222,6 +222,7 @@ internal sealed class MergeProtocol : IReplicationProtocol
             var store = FindGroup(record.Group)!.Store;
             store.Transact(() =>
             {
+                using var loan = store.Shelf.Borrow(store.Find(record.Key));
                 if (store.Find(record.Key) is not { } slot || store.ReplicantOf(slot) is null)
                     _parts.Index.Mirror(record.Group, record.Key, null);
             });

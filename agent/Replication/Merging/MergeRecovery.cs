@@ -84,6 +84,7 @@ internal sealed class MergeRecovery(
         (slot.HasHistory, slot.KeyName) = (slot.KeyName == keyName || !StoreFrames.IsWholeRecord(frame), keyName);
         HasUnlockedFrames |= keyName == 0;
         store.IsUnsettled = true;
+        store.Shelf.Trim();
     }
 
     // The frames before a digest may have lost their keys, as long as all its records are there.

@@ -54,6 +54,7 @@ internal sealed class RecordMirror
     /// <summary>Gives the index a replicant as it is now. The caller holds the group's lock.</summary>
     public void Update(ReplicantKey key)
     {
+        using var loan = _store.Shelf.Borrow(_store.Find(key));
         Write(key);
 
         // A request for a replicant that the index lacks would change this site's replica alone.

@@ -1,3 +1,5 @@
+using Cheops.Proto;
+
 namespace Cheops.Agent.Replication.Model;
 
 /// <summary>
@@ -12,23 +14,12 @@ internal static class ActingHeaders
     private static readonly string[] Words =
         [.. OfUser, "tenant", "orgid", "org-id", "organization", "project-id", "account-id", "workspace"];
 
+    private static readonly Memo<bool> ByName = new(static name =>
+        !OperationHeaders.IsForAgents(name) && Array.Exists(Words, word => name.Contains(word, StringComparison.OrdinalIgnoreCase)));
+
     /// <summary>Whether a header says who acts, and not in which tenant. A stand-in gets none of these: its name covers them.</summary>
     public static bool SaysWho(string name) =>
         !OperationHeaders.IsForAgents(name) && Array.Exists(OfUser, word => name.Contains(word, StringComparison.OrdinalIgnoreCase));
 
-    public static bool Has(string name)
-    {
-        if (OperationHeaders.IsForAgents(name)) return false;
-
-        // Nearly every request has these, and the search costs 2 % of a replicated write.
-        if (name is "Host" or "Content-Type" or "content-type" or "Accept" or "X-Forwarded-Proto" or "X-Forwarded-Host") return false;
-
-        var lower = name.ToLowerInvariant();
-        foreach (var word in Words)
-        {
-            if (lower.Contains(word, StringComparison.Ordinal)) return true;
-        }
-
-        return false;
-    }
+    public static bool Has(string name) => ByName.Of(name);
 }

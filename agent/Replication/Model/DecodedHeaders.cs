@@ -8,6 +8,8 @@ internal sealed class DecodedHeaders(ReadOnlyMemory<byte> lines, ServiceProfile 
 {
     private static readonly string[] OfSiteOperations = ["Host", "Accept", "Content-Type"];
 
+    private bool? _areOfClient;
+
     /// <summary>The media type of the body, in lower case and without parameters.</summary>
     public string MediaType => field ??= HeaderLines.MediaType(HeaderLines.ValueOf(lines.Span, "Content-Type"));
 
@@ -19,11 +21,11 @@ internal sealed class DecodedHeaders(ReadOnlyMemory<byte> lines, ServiceProfile 
         HeaderLines.Where(lines.Span, name => ActingHeaders.Has(name) && profile.Rules.FrontProxy?.IsUserHeader(name) != true);
 
     /// <summary>Whether any header is a client's. A client's request has at least the client's address.</summary>
-    public bool AreOfClient => Names.Any(static name =>
+    public bool AreOfClient => _areOfClient ??= Names.Any(static name =>
         !OperationHeaders.IsForAgents(name) && !OfSiteOperations.Contains(name, StringComparer.OrdinalIgnoreCase));
 
     /// <summary>The names of all headers, in their order.</summary>
-    public IReadOnlyList<string> Names => field ??= [.. HeaderLines.Names(lines.Span)];
+    public IReadOnlyList<string> Names => field ??= HeaderLines.Names(lines.Span);
 
     /// <summary>Whether they were read from these very lines, for this profile.</summary>
     public bool AreFrom(ReadOnlyMemory<byte> other, ServiceProfile byProfile) => lines.Equals(other) && ReferenceEquals(profile, byProfile);

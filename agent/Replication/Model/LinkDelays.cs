@@ -17,7 +17,7 @@ internal static class LinkDelays
     {
         foreach (var site in context.Mesh.Sites)
         {
-            if (site is { State: SiteState.Up, RoundTrip.TotalMilliseconds: >= Bounds.FarRoundTripMs } && sites.Contains(site.Name))
+            if (site is { State: SiteState.Up, ShortestRoundTrip.TotalMilliseconds: >= Bounds.FarRoundTripMs } && sites.Contains(site.Name))
                 return true;
         }
 

@@ -150,6 +150,18 @@ internal static class ReplicationProblems
         RetrySafe = false,
     };
 
+    public static Problem Overloaded(string site, string service, int waiting) => new()
+    {
+        Kind = "too-many-operations",
+        Title = "Too many operations wait",
+        Status = 503,
+        Detail = $"more replicated changes of {service} arrive at {site} than it can carry: {waiting} wait there already. "
+            + "This one was not made; send it again later, or send fewer at a time",
+        Stage = Stage.Replicate,
+        RetrySafe = true,
+        RetryAfter = 1,
+    };
+
     public static Problem ReplicaLost(string detail) => new()
     {
         Kind = "replica-lost",

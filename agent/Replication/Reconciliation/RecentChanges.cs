@@ -45,10 +45,9 @@ internal sealed class RecentChanges
         var body = _context.ResourceOf(operation) is { } resource
             ? RequestBodies.WithoutSiteSpecific(resource, operation.MediaType(), operation.Body)
             : operation.Body;
-        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        hash.AppendData(Encoding.UTF8.GetBytes($"{operation.Method} {operation.Target}\n{operation.Header("Content-Type")}\n"));
-        hash.AppendData(body.Span);
-        return BitConverter.ToUInt128(hash.GetHashAndReset());
+        Span<byte> hash = stackalloc byte[SHA256.HashSizeInBytes];
+        Sha256.Hash(Encoding.UTF8.GetBytes($"{operation.Method} {operation.Target}\n{operation.Header("Content-Type")}\n"), body.Span, hash);
+        return BitConverter.ToUInt128(hash);
     }
 
     /// <summary>The replicants of a service that changed last, newest first.</summary>

@@ -272,7 +272,8 @@ internal sealed class EffectCheck(
             result.Note = result.Note with { Suspected = ReplicaFields.Display(followed.Differing) };
             Remark(result, EffectRemarks.Differs(result.Note.Suspected, result.Job.View.Decider));
         }
-        else if (followed.Own.Union(RulesFor(result, baseline).IssuedOtherwise(effect, IssuedIn(result))).ToList() is [_, ..] own)
+        else if ((followed.Own.Count > 0 || effect.Fields.Any(static field => field.Role == EffectRole.Issued))
+            && followed.Own.Union(RulesFor(result, baseline).IssuedOtherwise(effect, IssuedIn(result))).ToList() is [_, ..] own)
         {
             var fields = ReplicaFields.Display(own);
             Remark(result, EffectRemarks.Own(fields, result.Job.View.Decider));
@@ -382,10 +383,13 @@ internal sealed class EffectCheck(
         new(baseline, result.After.Fields ?? ReplicaFields.None, result.Written, result.Operation.Id);
 
     // What a read shows otherwise belongs to the response, and not to the resource.
-    private static IEnumerable<Leaf> IssuedIn(Result result) => result is { IsCreate: true, IsCopy: false, Response: { } response }
-        ? FieldSelection.IssuedIn(result.Operation.ResourceProfile!, response, new(result.Sent, default, response))
-            .Where(leaf => result.After.Fields![leaf.Path] is not { } read || read.Content == leaf.Content)
-        : [];
+    private static IEnumerable<Leaf> IssuedIn(Result result)
+    {
+        if (result is not { IsCreate: true, IsCopy: false, Response: { All.Count: > 0 } response }) return [];
+        var isSame = response == result.After.Fields && !result.Written.HasOtherForm;
+        return FieldSelection.IssuedIn(result.Operation.ResourceProfile!, response, isSame ? result.Written : new(result.Sent, default, response))
+            .Where(leaf => result.After.Fields![leaf.Path] is not { } read || read.Content == leaf.Content);
+    }
 
     private static void Remark(Result result, string remark)
     {

@@ -59,10 +59,17 @@ internal static class FieldSelection
             }
 
             compared.Remove(FieldPointer.PartsMember);
-            if (PartFields.Of(DocumentShape.Of(kind), content) is { Count: > 0 } parts) compared[FieldPointer.PartsMember] = parts;
+            if (!kind.Copy.Parts.IsEmpty && PartFields.Of(DocumentShape.Of(kind), content) is { Count: > 0 } parts)
+                compared[FieldPointer.PartsMember] = parts;
             var isWritten = kind.Rules.Resources.FindWritten(content.Item);
-            var leaves = ValuesIn(kind, compared).Select(field => LeafOf(kind, field, content.Item, isWritten)).OfType<Leaf>();
-            return new(leaves.Concat(LooseIn(kind, compared)), () => ExemptIn(kind, content, compared))
+            var leaves = new List<Leaf>(compared.Count);
+            foreach (var field in FieldsOf(kind, compared))
+            {
+                if (IsValue(kind, field) && LeafOf(kind, field, content.Item, isWritten) is { } leaf) leaves.Add(leaf);
+            }
+
+            leaves.AddRange(LooseIn(kind, compared));
+            return new(leaves, () => ExemptIn(kind, content, compared))
             {
                 AreAllUsers = kind.Traits.RecordsWriters || !kind.Copy.Fields.IsEmpty || !kind.Copy.Compares.IsEmpty,
             };
@@ -117,31 +124,35 @@ internal static class FieldSelection
         if (response.AreAllUsers || kind.Traits.NamesAllSiteFields) return [];
 
         // An object whose id the comparison ignores is another resource.
-        var embedded = response.Exempt;
         return from leaf in response.All
+               where !written.Names(leaf.Path)
                let name = FieldPointer.LastName(leaf.Path)
                let isSecret = CredentialNames.Has(name)
                where leaf.Content is ['"', not '"', ..] && !FieldPointer.IsInElement(leaf.Path) && !FieldPointer.IsOpaque(leaf.Path)
                where !LooseValues.IsLoose(leaf.Path)
-               where !written.Names(leaf.Path) && (!leaf.LooksOwn || isSecret)
-                   && (isSecret || !name.EndsWith("id", StringComparison.OrdinalIgnoreCase))
+               where isSecret || (!leaf.LooksOwn && !name.EndsWith("id", StringComparison.OrdinalIgnoreCase))
                where FieldPointer.Parent(leaf.Path) is var above
-                   && (above.Length == 0 || isSecret || !embedded.Contains(FieldNames.Of($"{above}/id")))
+                   && (above.Length == 0 || isSecret || !response.Exempt.Contains(FieldNames.Of($"{above}/id")))
                select leaf;
     }
 
     /// <summary>A field of <c>&amp;~</c> as a baseline names it. An element's presence must not stand for its members too.</summary>
     public static string PathOf(Field field) => field.Kind == FieldKind.Element ? field.Path + FieldPointer.Empty : field.Path;
 
-    private static List<Field> SentIn(ResourceProfile kind, JsonObject members) =>
-    [
-        .. new FieldSet(members, kind.Keys, PathsLengthMax).All.Where(field => field.Kind != FieldKind.Order || !IsStated(kind))
-            .Select(field =>
-                field.Kind == FieldKind.Empty ? new Field(FieldPointer.Parent(field.Path), null)
+    private static List<Field> SentIn(ResourceProfile kind, JsonObject members)
+    {
+        var sent = new List<Field>(members.Count);
+        foreach (var field in FieldsOf(kind, members))
+        {
+            if (field.Kind == FieldKind.Order && IsStated(kind)) continue;
+            sent.Add(field.Kind == FieldKind.Empty ? new Field(FieldPointer.Parent(field.Path), null)
                 : field.Content == "null" ? field with { Content = null }
-                : new Field(PathOf(field), ContentOf(kind, field))),
-        .. LooseIn(kind, members).Select(static leaf => new Field(leaf.Path, leaf.Content)),
-    ];
+                : new Field(PathOf(field), ContentOf(kind, field)));
+        }
+
+        foreach (var leaf in LooseIn(kind, members)) sent.Add(new(leaf.Path, leaf.Content));
+        return sent;
+    }
 
     // Where a kind says which fields are the service's, a list counts as a whole.
     private static IReadOnlyCollection<Leaf> LooseIn(ResourceProfile kind, JsonObject document) =>
@@ -162,12 +173,17 @@ internal static class FieldSelection
     }
 
     private static IEnumerable<Field> ValuesIn(ResourceProfile kind, JsonObject document) =>
-        new FieldSet(document, kind.Keys, PathsLengthMax).All.Where(field => field.Kind switch
-        {
-            FieldKind.Element => true,
-            FieldKind.Order => kind.Traits.EchoesWrites || !IsStated(kind),
-            _ => !Field.IsUnset(field.Content),
-        });
+        FieldsOf(kind, document).Where(field => IsValue(kind, field));
+
+    private static IReadOnlyCollection<Field> FieldsOf(ResourceProfile kind, JsonObject document) =>
+        new FieldSet(document, kind.Keys, PathsLengthMax).All;
+
+    private static bool IsValue(ResourceProfile kind, Field field) => field.Kind switch
+    {
+        FieldKind.Element => true,
+        FieldKind.Order => kind.Traits.EchoesWrites || !IsStated(kind),
+        _ => !Field.IsUnset(field.Content),
+    };
 
     // Null for a value that is never watched.
     private static Leaf? LeafOf(ResourceProfile kind, Field field, JsonObject item, Predicate<string>? isWritten)

@@ -40,6 +40,7 @@ internal static class CommonPhases
         // Reads the body, and makes an operation that means the same at every site.
         .With(
             Phase.Capture,
+            steps.RefuseOverload,
             steps.RefuseUnidentified,
             steps.RefuseDeclaredSize,
             steps.ExamineUnnamed,

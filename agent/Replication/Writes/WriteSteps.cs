@@ -52,6 +52,8 @@ internal sealed class WriteSteps(WriteParts parts, VerbatimParts verbatim, Func<
 
     public RefuseUnidentified RefuseUnidentified { get; } = new();
 
+    public RefuseOverload RefuseOverload { get; } = new(parts.Context);
+
     public RefuseDeclaredSize RefuseDeclaredSize { get; } = new();
 
     public OperationCapture OperationCapture => new(Context, parts.Credentials, Instance);
@@ -134,7 +136,7 @@ internal sealed class WriteSteps(WriteParts parts, VerbatimParts verbatim, Func<
 
     public RecordRuns RecordRuns => new(Context, Groups, Index.Store.Runs, parts.Runs);
 
-    public Submit Submit => new(OperationCapture);
+    public Submit Submit => new(OperationCapture, RefuseOverload);
 
     public StopIfObjected StopIfObjected { get; } = new();
 

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.Json;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Translation.Text;
+using Cheops.Proto;
 
 namespace Cheops.Agent.Translation.Documents;
 
@@ -10,11 +11,18 @@ internal static class FieldOwnership
 {
     private const double EpochTimeMin = 1e9;
 
+    private const FieldOwner OfAnyName =
+        FieldOwner.UniqueId | FieldOwner.EpochTime | FieldOwner.TimeShape | FieldOwner.TimeText | FieldOwner.LinkUrl;
+
+    private const FieldOwner OfAnyValue = FieldOwner.PlainId | FieldOwner.AssignedId | FieldOwner.RunningNumber | FieldOwner.IdName
+        | FieldOwner.LinkName | FieldOwner.RevisionName | FieldOwner.DocumentRevision | FieldOwner.ExpectedRevision;
+
     private static readonly string[] EventEndings = ["ed", "ed_at", "edAt", "ed_on", "edOn"];
     private static readonly string[] LinkEndings = ["url", "uri", "href", "self", "link"];
     private static readonly string[] CounterEndings = ["_count", "_counter", "Count"];
     private static readonly string[] RevisionEndings = ["rev", "revision", "version", "etag", "generation"];
     private static readonly string[] ExpectedEndings = ["rev", "revision", "version", "etag"];
+    private static readonly Memo<FieldOwner> Names = new(SignsOf);
 
     /// <param name="kind">The kind of resource. Nothing is guessed where its profile names all fields of a site.</param>
     /// <param name="path">The field's <see cref="FieldPointer"/>.</param>
@@ -27,8 +35,7 @@ internal static class FieldOwnership
     }
 
     /// <summary>The guesses alone, for a member of any object.</summary>
-    public static FieldOwner Of(string name, FieldContent value) =>
-        AsId(name, value) | AsTime(name, value) | AsLink(name, value) | AsCounter(name, value) | AsRevision(name, value);
+    public static FieldOwner Of(string name, FieldContent value) => Names.Of(name) & SignsOf(value);
 
     /// <summary>The signs of <see cref="FieldOwner.Stated"/> alone.</summary>
     public static FieldOwner Stated(ResourceProfile kind, string path, Predicate<string>? isOfController = null) =>
@@ -39,18 +46,49 @@ internal static class FieldOwnership
     /// <summary>Whether a field has any of some signs.</summary>
     public static bool IsAny(this FieldOwner owner, FieldOwner signs) => (owner & signs) != FieldOwner.User;
 
-    private static FieldOwner AsId(string name, FieldContent value)
+    // The signs that a name allows.
+    private static FieldOwner SignsOf(string name)
     {
-        var isNamed = name is "id" or "_id" or "uuid";
-        return If(FieldOwner.PlainId, name == "id")
-            | If(FieldOwner.AssignedId, name is "id" or "uuid")
-            | If(FieldOwner.RunningNumber, name is "number" or "index" or "iid" or "pk")
-            | If(FieldOwner.IdName, isNamed)
-            | If(FieldOwner.GeneratedId, isNamed && IdShape.Of(value.Text) != IdKind.Name)
-            | If(FieldOwner.UniqueId, value.Kind == JsonValueKind.String && IdShape.IsUnique(value.Text));
+        var isLink = EndsInAny(name, LinkEndings, StringComparison.OrdinalIgnoreCase);
+
+        // A past participle names what has happened at that site.
+        var isEvent = name.StartsWith("last", StringComparison.Ordinal) || EndsInAny(name, EventEndings, StringComparison.Ordinal);
+        return OfAnyName | AsId(name) | AsRevision(name) | If(FieldOwner.EventTime, isEvent)
+            | If(FieldOwner.LinkName, isLink || name.EndsWith("links", StringComparison.OrdinalIgnoreCase))
+            | If(FieldOwner.LinkText, isLink)
+            | If(FieldOwner.LinkList, name is "links" or "_links")
+            | If(FieldOwner.Counter, EndsInAny(name, CounterEndings, StringComparison.Ordinal));
     }
 
-    private static FieldOwner AsTime(string name, FieldContent value)
+    private static FieldOwner AsId(string name) =>
+        If(FieldOwner.PlainId, name == "id")
+        | If(FieldOwner.AssignedId, name is "id" or "uuid")
+        | If(FieldOwner.RunningNumber, name is "number" or "index" or "iid" or "pk")
+        | If(FieldOwner.IdName | FieldOwner.GeneratedId, name is "id" or "_id" or "uuid");
+
+    private static FieldOwner AsRevision(string name) =>
+        If(FieldOwner.RevisionName, EndsInAny(name, RevisionEndings, StringComparison.OrdinalIgnoreCase))
+        | If(FieldOwner.RevisionNumber, name.AsSpan().TrimStart('_') is "version" or "revision" or "rev" or "generation")
+        | If(FieldOwner.RevisionTag, name is "_rev" or "_etag" or "etag")
+        | If(FieldOwner.DocumentRevision, name == "_rev")
+        | If(FieldOwner.ExpectedRevision, NamesExpectedRevision(name));
+
+    // The signs that a value allows.
+    private static FieldOwner SignsOf(FieldContent value)
+    {
+        var isScalar = value.Kind is JsonValueKind.String or JsonValueKind.Number or JsonValueKind.True or JsonValueKind.False;
+        var text = value.Text.AsSpan();
+        return OfAnyValue | AsTime(value)
+            | If(FieldOwner.GeneratedId, IdShape.Of(value.Text) != IdKind.Name)
+            | If(FieldOwner.UniqueId, value.Kind == JsonValueKind.String && IdShape.IsUnique(value.Text))
+            | If(FieldOwner.LinkText, value.Kind == JsonValueKind.String)
+            | If(FieldOwner.LinkList, value.Kind is JsonValueKind.Object or JsonValueKind.Array)
+            | If(FieldOwner.LinkUrl, text.StartsWith("http://") || text.StartsWith("https://"))
+            | If(FieldOwner.Counter | FieldOwner.RevisionNumber, value.Kind == JsonValueKind.Number)
+            | If(FieldOwner.RevisionTag, isScalar);
+    }
+
+    private static FieldOwner AsTime(FieldContent value)
     {
         if (value.Kind == JsonValueKind.Number)
         {
@@ -58,36 +96,9 @@ internal static class FieldOwnership
             return If(FieldOwner.EpochTime, !isSmall);
         }
 
-        if (value.Text is not [var first, _, _, _, '-', _, _, '-', _, _, 'T' or ' ', _, _, ':', ..]) return FieldOwner.User;
-
-        // A past participle names what has happened at that site.
-        var isEvent = name.StartsWith("last", StringComparison.Ordinal) || EndsInAny(name, EventEndings, StringComparison.Ordinal);
-        return FieldOwner.TimeShape | If(FieldOwner.TimeText, char.IsAsciiDigit(first)) | If(FieldOwner.EventTime, isEvent);
-    }
-
-    private static FieldOwner AsLink(string name, FieldContent value)
-    {
-        var isNamed = EndsInAny(name, LinkEndings, StringComparison.OrdinalIgnoreCase);
-        var text = value.Text.AsSpan();
-        return If(FieldOwner.LinkName, isNamed || name.EndsWith("links", StringComparison.OrdinalIgnoreCase))
-            | If(FieldOwner.LinkText, isNamed && value.Kind == JsonValueKind.String)
-            | If(FieldOwner.LinkList, name is "links" or "_links" && value.Kind is JsonValueKind.Object or JsonValueKind.Array)
-            | If(FieldOwner.LinkUrl, text.StartsWith("http://") || text.StartsWith("https://"));
-    }
-
-    private static FieldOwner AsCounter(string name, FieldContent value) =>
-        If(FieldOwner.Counter, value.Kind == JsonValueKind.Number && EndsInAny(name, CounterEndings, StringComparison.Ordinal));
-
-    private static FieldOwner AsRevision(string name, FieldContent value)
-    {
-        var isCount = value.Kind == JsonValueKind.Number
-            && name.AsSpan().TrimStart('_') is "version" or "revision" or "rev" or "generation";
-        var isScalar = value.Kind is JsonValueKind.String or JsonValueKind.Number or JsonValueKind.True or JsonValueKind.False;
-        return If(FieldOwner.RevisionName, EndsInAny(name, RevisionEndings, StringComparison.OrdinalIgnoreCase))
-            | If(FieldOwner.RevisionNumber, isCount)
-            | If(FieldOwner.RevisionTag, isScalar && name is "_rev" or "_etag" or "etag")
-            | If(FieldOwner.DocumentRevision, name == "_rev")
-            | If(FieldOwner.ExpectedRevision, NamesExpectedRevision(name));
+        return value.Text is [var first, _, _, _, '-', _, _, '-', _, _, 'T' or ' ', _, _, ':', ..]
+            ? FieldOwner.TimeShape | FieldOwner.EventTime | If(FieldOwner.TimeText, char.IsAsciiDigit(first))
+            : FieldOwner.User;
     }
 
     private static bool NamesExpectedRevision(string name) =>

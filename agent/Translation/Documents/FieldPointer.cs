@@ -72,15 +72,27 @@ internal static class FieldPointer
     /// <summary>Whether a path is at or below one of a profile's fields.</summary>
     public static bool IsAmong(string path, ImmutableArray<FieldPath> fields)
     {
-        var segments = fields.IsEmpty ? [] : Segments(path);
         foreach (var field in fields)
         {
-            var at = 0;
-            while (at < field.Segments.Length && at < segments.Length && FieldPath.Covers(field.Segments[at], Unescape(segments[at]))) at++;
-            if (at == field.Segments.Length) return true;
+            if (IsAtOrBelow(path, field)) return true;
         }
 
         return false;
+    }
+
+    private static bool IsAtOrBelow(string path, FieldPath field)
+    {
+        var start = path.IndexOf('/', StringComparison.Ordinal) + 1;
+        foreach (var wanted in field.Segments)
+        {
+            if (start == 0) return false;
+            var end = path.IndexOf('/', start);
+            var segment = path.AsSpan(start, (end < 0 ? path.Length : end) - start);
+            if (!FieldPath.Covers(wanted, segment.Contains('~') ? Unescape(segment.ToString()) : segment)) return false;
+            start = end + 1;
+        }
+
+        return true;
     }
 
     /// <summary>A path for people, such as <c>spec.containers[name=web].image</c>.</summary>
@@ -100,9 +112,11 @@ internal static class FieldPointer
         return text.ToString();
     }
 
-    public static string Unescape(string segment) =>
-        segment.Replace("~1", "/", StringComparison.Ordinal).Replace("~0", "~", StringComparison.Ordinal);
+    public static string Unescape(string segment) => !segment.Contains('~', StringComparison.Ordinal)
+        ? segment
+        : segment.Replace("~1", "/", StringComparison.Ordinal).Replace("~0", "~", StringComparison.Ordinal);
 
-    private static string Escape(string name) =>
-        name.Replace("~", "~0", StringComparison.Ordinal).Replace("/", "~1", StringComparison.Ordinal);
+    private static string Escape(string name) => !name.AsSpan().ContainsAny('~', '/')
+        ? name
+        : name.Replace("~", "~0", StringComparison.Ordinal).Replace("/", "~1", StringComparison.Ordinal);
 }

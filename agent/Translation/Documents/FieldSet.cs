@@ -1,12 +1,13 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
+using Cheops.Agent.Translation.Json;
 
 namespace Cheops.Agent.Translation.Documents;
 
 /// <summary>The fields of one document.</summary>
 internal sealed class FieldSet
 {
-    private readonly Dictionary<string, Field> _fields = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, Field> _fields;
     private readonly HashSet<string> _containers = new(StringComparer.Ordinal);
     private readonly ImmutableArray<string> _keys;
     private long _pathsLengthLeft;
@@ -17,7 +18,7 @@ internal sealed class FieldSet
     /// <exception cref="InvalidOperationException">The paths have more.</exception>
     public FieldSet(JsonObject document, ImmutableArray<string> keys, long pathsLengthMax = long.MaxValue)
     {
-        (_keys, _pathsLengthLeft) = (keys, pathsLengthMax);
+        (_keys, _pathsLengthLeft, _fields) = (keys, pathsLengthMax, new(document.Count, StringComparer.Ordinal));
         AddMembers("", document, but: null);
     }
 
@@ -85,7 +86,7 @@ internal sealed class FieldSet
         if (node is JsonObject { Count: 0 } or JsonArray { Count: 0 }) AddEmpty(path, node);
         else if (node is JsonObject members) AddMembers(path, members, but: null);
         else if (node is JsonArray list && KeyOf(list, _keys) is { } key) AddElements(path, list, key);
-        else _fields[path] = new(path, node?.ToJsonString() ?? "null");
+        else _fields[path] = new(path, JsonTree.WrittenFormOf(node));
     }
 
     // It has a path of its own, so that it never takes the place of a value that hides others.

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Unicode;
@@ -14,10 +15,13 @@ namespace Cheops.Agent.Translation.Ids;
 /// </remarks>
 public sealed class BodyIdReader
 {
+    private static readonly ConditionalWeakTable<ResourceProfile, WantedFields> ByKind = [];
+
     private readonly ResourceProfile _resource;
     private readonly JsonCursor<Wanted> _cursor;
-    private readonly FieldNode<Wanted> _root = new();
-    private readonly List<byte> _prefix = [];
+    private readonly WantedFields _wanted;
+    private readonly string?[] _texts;
+    private List<byte>? _prefix;
     private BodyHead? _head;
     private bool? _isBinary;
     private bool _isDone;
@@ -25,10 +29,8 @@ public sealed class BodyIdReader
     /// <summary>Creates a reader for one body of a kind of resource.</summary>
     public BodyIdReader(ResourceProfile resource)
     {
-        _resource = resource;
-        foreach (var field in Fields.Ids.Concat([resource.Id, resource.NewId, Fields.IdPrefix]).OfType<FieldPath>())
-            _root.Reach(field.Segments);
-        _cursor = new JsonCursor<Wanted>(new JsonTokenizer(), _root);
+        (_resource, _wanted) = (resource, ByKind.GetValue(resource, static kind => new(kind)));
+        (_cursor, _texts) = (new JsonCursor<Wanted>(new JsonTokenizer(), _wanted.Root), new string?[_wanted.Places.Count]);
     }
 
     /// <summary>The id in the field that the profile names; null when it names none, or the field is absent.</summary>
@@ -53,10 +55,11 @@ public sealed class BodyIdReader
         else FeedJson(input);
     }
 
-    private string? TextAt(FieldPath? field) => field is null ? null : _root.Reach(field.Segments).Data.Text;
+    private string? TextAt(FieldPath? field) => field is null ? null : _texts[_wanted.Places[field]];
 
     private void FeedBinary(ReadOnlySpan<byte> input)
     {
+        _prefix ??= [];
         _prefix.AddRange(input[..Math.Min(input.Length, Bounds.BodyHeadSizeMax - _prefix.Count)]);
         _head = _resource.Rules.BinaryFormat!.ReadHead(CollectionsMarshal.AsSpan(_prefix));
         _isDone = _head?.Id.Length > 0 || _prefix.Count == Bounds.BodyHeadSizeMax;
@@ -71,15 +74,15 @@ public sealed class BodyIdReader
 
     private void Take(in JsonToken token, Wanted wanted)
     {
-        if (wanted.Text is not null) return;
+        if (wanted.Place < 0 || _texts[wanted.Place] is not null) return;
         if (token.Kind == JsonTokenKind.Number)
         {
-            if (JsonText.IsPlainInteger(token.Bytes)) wanted.Text = Encoding.UTF8.GetString(token.Bytes);
+            if (JsonText.IsPlainInteger(token.Bytes)) _texts[wanted.Place] = Encoding.UTF8.GetString(token.Bytes);
         }
         else if (token.Kind == JsonTokenKind.String && _cursor.TryUnescape(token.Bytes, out var text)
             && text.Length is > 0 and <= Bounds.LocalIdSizeMax && Utf8.IsValid(text) && !text.ContainsAnyInRange((byte)0, (byte)31))
         {
-            wanted.Text = Encoding.UTF8.GetString(text);
+            _texts[wanted.Place] = Encoding.UTF8.GetString(text);
         }
     }
 
@@ -87,7 +90,24 @@ public sealed class BodyIdReader
 
     private sealed class Wanted
     {
-        /// <summary>The field's value; null until it is read.</summary>
-        public string? Text { get; set; }
+        /// <summary>Where a reader keeps the field's value; negative for a field that only leads to others.</summary>
+        public int Place { get; set; } = -1;
+    }
+
+    private sealed class WantedFields
+    {
+        public WantedFields(ResourceProfile kind)
+        {
+            foreach (var field in kind.Rules.Fields.Ids.Concat([kind.Id, kind.NewId, kind.Rules.Fields.IdPrefix]).OfType<FieldPath>())
+            {
+                var wanted = Root.Reach(field.Segments).Data;
+                if (wanted.Place < 0) wanted.Place = Places.Count;
+                Places[field] = wanted.Place;
+            }
+        }
+
+        public FieldNode<Wanted> Root { get; } = new();
+
+        public Dictionary<FieldPath, int> Places { get; } = [];
     }
 }

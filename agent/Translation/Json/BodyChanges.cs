@@ -1,5 +1,7 @@
 using System.Collections.Immutable;
 using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
 
 namespace Cheops.Agent.Translation.Json;
 
@@ -34,6 +36,47 @@ public sealed class BodyChanges
 
     internal ReadOnlyMemory<byte> Value { get; }
 
+    /// <summary>A document without the fields that are removed: a copy, or the document itself if it has none of them.</summary>
+    /// <exception cref="InvalidOperationException">What is removed has half of a surrogate pair.</exception>
+    internal JsonObject Without(JsonObject document)
+    {
+        if (!Removes(document, Root, isCarriedOut: false)) return document;
+        var copy = document.DeepClone().AsObject();
+        Removes(copy, Root, isCarriedOut: true);
+        return copy;
+    }
+
+    // Whether anything within a value is to be removed.
+    private static bool Removes(JsonNode? value, FieldNode<FieldEdit> node, bool isCarriedOut)
+    {
+        var removes = false;
+        for (var at = ((value as JsonObject)?.Count ?? (value as JsonArray)?.Count ?? 0) - 1; at >= 0 && (isCarriedOut || !removes); at--)
+        {
+            var members = value as JsonObject;
+            if ((members is null ? node.Each : node.Find(members.GetAt(at).Key)) is not { } below) continue;
+            var inner = members is null ? value![at] : members.GetAt(at).Value;
+            if (!below.Data.IsRemoved)
+            {
+                removes |= Removes(inner, below, isCarriedOut);
+            }
+            else if (members is null || !below.Data.Keeps(inner))
+            {
+                removes = true;
+                if (isCarriedOut) RemoveAt(value!, at, inner);
+            }
+        }
+
+        return removes;
+    }
+
+    private static void RemoveAt(JsonNode holder, int at, JsonNode? removed)
+    {
+        // Whoever gets the rest may take it that the whole can be written.
+        _ = JsonTree.WrittenFormOf(removed);
+        if (holder is JsonObject members) members.RemoveAt(at);
+        else holder.AsArray().RemoveAt(at);
+    }
+
     private static bool IsScalar(ReadOnlySpan<byte> value)
     {
         var at = 0;
@@ -59,4 +102,8 @@ internal sealed class FieldEdit
 
     /// <summary>For an object, the nested names that lead to the field to set; empty for none.</summary>
     public ImmutableArray<string> Missing { get; set; } = [];
+
+    /// <summary>Whether a value is the one with which the field stays.</summary>
+    public bool Keeps(JsonNode? value) => Kept is not null && value?.GetValueKind() == JsonValueKind.String
+        && Encoding.UTF8.GetBytes(value.GetValue<string>()).AsSpan().SequenceEqual(Kept);
 }

@@ -33,6 +33,13 @@ internal sealed class FieldNode<T> where T : class, new()
         return null;
     }
 
+    /// <inheritdoc cref="Find(ReadOnlySpan{byte})"/>
+    public FieldNode<T>? Find(string name)
+    {
+        var bytes = name.Length <= 64 ? stackalloc byte[3 * 64] : new byte[3 * name.Length];
+        return Find(bytes[..Encoding.UTF8.GetBytes(name, bytes)]);
+    }
+
     /// <summary>The node of a member, which is added if absent.</summary>
     public FieldNode<T> Child(string name)
     {

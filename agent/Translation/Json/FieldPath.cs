@@ -61,9 +61,9 @@ public sealed record FieldPath(string Text, ImmutableArray<string> Segments)
     public static bool IsFamily(string name) => name.Length > 1 && name[^1] == '*';
 
     /// <summary>Whether a segment matches a member's name.</summary>
-    public static bool Covers(string segment, string name) =>
-        segment == name || segment == Each
-        || (IsFamily(segment) && name.AsSpan().StartsWith(segment.AsSpan(0, segment.Length - 1), StringComparison.Ordinal));
+    public static bool Covers(string segment, ReadOnlySpan<char> name) =>
+        name.SequenceEqual(segment) || segment == Each
+        || (IsFamily(segment) && name.StartsWith(segment.AsSpan(0, segment.Length - 1), StringComparison.Ordinal));
 
     /// <inheritdoc/>
     public bool Equals(FieldPath? other) => other is not null && Text == other.Text;

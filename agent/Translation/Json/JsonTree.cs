@@ -1,5 +1,7 @@
+using System.Buffers;
 using System.Collections.Immutable;
 using System.Globalization;
+using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -10,6 +12,10 @@ namespace Cheops.Agent.Translation.Json;
 internal static class JsonTree
 {
     private static readonly JsonDocumentOptions Options = new() { MaxDepth = 128 };
+
+    // A quote within a string comes with a backslash, which is not among them.
+    private static readonly SearchValues<byte> NeverEscaped =
+        SearchValues.Create(" !\"#$%()*,-./0123456789:;=?@ABCDEFGHIJKLMNOPQRSTUVWXYZ[]^_abcdefghijklmnopqrstuvwxyz{|}~"u8);
 
     /// <summary>
     /// Parses a text. Of duplicate members the last counts; <see cref="JsonNode"/> alone would throw when their object is first used.
@@ -67,7 +73,14 @@ internal static class JsonTree
 
     /// <summary>A string's text, or any other value as it is written; empty for none.</summary>
     public static string TextOf(JsonNode? value) =>
-        value is null ? "" : value.GetValueKind() == JsonValueKind.String ? value.GetValue<string>() : value.ToJsonString();
+        value is null ? "" : value.GetValueKind() == JsonValueKind.String ? value.GetValue<string>() : WrittenFormOf(value);
+
+    /// <summary>The same as <see cref="JsonNode.ToJsonString"/>, which for most values is the text that was parsed.</summary>
+    public static string WrittenFormOf(JsonNode? value) =>
+        value is JsonValue scalar && scalar.TryGetValue(out JsonElement parsed) && JsonMarshal.GetRawUtf8Value(parsed) is var text
+        && !text.ContainsAnyExcept(NeverEscaped)
+            ? Encoding.ASCII.GetString(text)
+            : value?.ToJsonString() ?? "null";
 
     public static byte[] BytesOf(JsonNode node) => Encoding.UTF8.GetBytes(node.ToJsonString());
 

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using System.Runtime.CompilerServices;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Translation.Documents;
@@ -10,8 +11,11 @@ namespace Cheops.Agent.Translation.Resources;
 /// <summary>Compares one site's content of a resource with the wanted one, in both directions, and edits the one into the other.</summary>
 internal sealed class ContentComparison
 {
+    // For each kind, the ignored fields of the last comparison. Nearly all have the same.
+    private static readonly ConditionalWeakTable<ResourceProfile, IgnoredFields> LastIgnored = [];
+
     private readonly ResourceProfile _resource;
-    private readonly ImmutableArray<FieldPath> _ignored;
+    private readonly BodyChanges _ignored;
     private readonly bool _isNamed;
     private readonly ResourceContent _own;
     private readonly ResourceContent _wanted;
@@ -27,8 +31,7 @@ internal sealed class ContentComparison
         ResourceProfile resource, bool isNamed, ImmutableArray<FieldPath> ignored, ResourceContent own, ResourceContent wanted)
     {
         (_resource, _isNamed, _own, _wanted) = (resource, isNamed, own, wanted);
-        var embedded = resource.Copy.Parts.Where(part => part.Read is null).Select(part => part.Elements!);
-        _ignored = [.. ignored, .. embedded, .. isNamed ? [] : BodyFields.IdsOf(resource)];
+        _ignored = Ignored(resource, isNamed, ignored);
         _ownFields = ComparedFields(own);
         _wantedFields = ReferenceEquals(own, wanted) ? _ownFields : ComparedFields(wanted);
     }
@@ -89,15 +92,9 @@ internal sealed class ContentComparison
 
     private JsonObject ComparedFields(ResourceContent content)
     {
-        if (_resource.Copy.Fields is { IsEmpty: false } named)
-            return Without(JsonTree.BytesOf(content.Select(named)), _ignored.AddRange(_resource.Bookkeeping));
+        if (_resource.Copy.Fields is { IsEmpty: false } named) return Without(JsonTree.BytesOf(content.Select(named)));
         if (!IsCompared) return [];
-
-        // A field that a controller owns at either site is no difference.
-        var rules = _resource.Rules.Resources;
-        var body = rules.WithoutControllerFields(JsonTree.BytesOf(content.Item), JsonTree.BytesOf(_own.Item));
-        if (!ReferenceEquals(_own, _wanted)) body = rules.WithoutControllerFields(body, JsonTree.BytesOf(_wanted.Item));
-        var fields = Without(body.Span, [.. ResourceDiff.IgnoredFields(_resource), .. _ignored]);
+        var fields = WithoutControllerFields(content) is { } body ? Without(body.Span) : CopyWithout(content.Item);
 
         if (_resource.Traits.NamesAllSiteFields) return fields;
         var members = (BodyFields.WrapperOf(_resource) is { } wrapper ? fields[wrapper] as JsonObject : null) ?? fields;
@@ -106,10 +103,37 @@ internal sealed class ContentComparison
         return fields;
     }
 
-    private JsonObject Without(ReadOnlySpan<byte> body, ImmutableArray<FieldPath> fields)
+    // A field that a controller owns at either site is no difference. Null where one content is looked at, and has no such fields.
+    private ReadOnlyMemory<byte>? WithoutControllerFields(ResourceContent content)
     {
-        var changes = new BodyChanges(fields, keep: _resource.SiteSpecificExcept.AsSpan());
-        return JsonTree.TryParse(JsonFields.Edit(body, new BodyEdit(changes))) as JsonObject ?? [];
+        var (rules, isAlone) = (_resource.Rules.Resources, ReferenceEquals(_own, _wanted));
+        if (isAlone && !rules.HasControllers) return null;
+        var body = JsonTree.BytesOf(content.Item);
+        return isAlone
+            ? rules.WithoutControllerFields(body, body)
+            : rules.WithoutControllerFields(
+                rules.WithoutControllerFields(body, JsonTree.BytesOf(_own.Item)), JsonTree.BytesOf(_wanted.Item));
+    }
+
+    private JsonObject Without(ReadOnlySpan<byte> body) =>
+        JsonTree.TryParse(JsonFields.Edit(body, new BodyEdit(_ignored))) as JsonObject ?? [];
+
+    private JsonObject CopyWithout(JsonObject item) =>
+        _ignored.Without(item) is var rest && rest != item ? rest : item.DeepClone().AsObject();
+
+    private static BodyChanges Ignored(ResourceProfile resource, bool isNamed, ImmutableArray<FieldPath> onPurpose)
+    {
+        if (LastIgnored.TryGetValue(resource, out var last) && last.IsNamed == isNamed && last.OnPurpose.SequenceEqual(onPurpose))
+            return last.Changes;
+        var changes = new BodyChanges(
+            [
+                .. resource.Copy.Fields.IsEmpty ? ResourceDiff.IgnoredFields(resource) : resource.Bookkeeping, .. onPurpose,
+                .. resource.Copy.Parts.Where(static part => part.Read is null).Select(static part => part.Elements!),
+                .. isNamed ? [] : BodyFields.IdsOf(resource),
+            ],
+            keep: resource.SiteSpecificExcept.AsSpan());
+        LastIgnored.AddOrUpdate(resource, new(isNamed, onPurpose, changes));
+        return changes;
     }
 
     // The compared fields say where to edit, and the representations have the values.
@@ -127,4 +151,6 @@ internal sealed class ContentComparison
         var kind = wanted?.ContainsKey(member.Name) == true ? DifferenceKind.Replaced : DifferenceKind.Removed;
         return [member with { After = value, Kind = kind }];
     }
+
+    private sealed record IgnoredFields(bool IsNamed, ImmutableArray<FieldPath> OnPurpose, BodyChanges Changes);
 }

@@ -19,8 +19,9 @@ internal static class OwnValues
     /// <param name="isOfService">Whether the service makes and numbers the resource, rather than storing a client's document.</param>
     public static void Remove(JsonObject resource, bool isOfService)
     {
-        foreach (var (name, value) in resource.ToList())
+        for (var at = resource.Count - 1; at >= 0; at--)
         {
+            var (name, value) = resource.GetAt(at);
             var owner = OwnerOf(name, value);
             if (owner.IsAny(FieldOwner.LinkText)) resource[name] = WithoutSite(JsonTree.TextOf(value));
             else if (owner.IsAny(isOfService ? InServiceResource : InAnyResource)) resource.Remove(name);
@@ -41,7 +42,8 @@ internal static class OwnValues
     {
         if (value is JsonObject embedded && OwnerOf("id", embedded["id"]).IsAny(FieldOwner.GeneratedId))
             Remove(embedded, isOfService: true);
-        foreach (var element in value as JsonArray ?? []) RemoveInEmbedded(element);
+        if (value is not JsonArray list) return;
+        foreach (var element in list) RemoveInEmbedded(element);
     }
 
     private static FieldOwner OwnerOf(string name, JsonNode? value) => FieldOwnership.Of(name, FieldContent.Of(value));

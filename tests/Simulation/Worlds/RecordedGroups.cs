@@ -70,6 +70,9 @@ internal sealed class RecordedGroups(IGroupHost inner, Func<GroupId, SiteLog> lo
         public ValueTask<long> ReportAsync(ReadOnlyMemory<byte> entry, CancellationToken cancellation = default) =>
             log.ProposeAsync(inner, entry, () => inner.ReportAsync(entry, cancellation));
 
+        public ValueTask<long> ProposeTogetherAsync(ReadOnlyMemory<byte> entry, CancellationToken cancellation = default) =>
+            log.ProposeAsync(inner, entry, () => inner.ProposeTogetherAsync(entry, cancellation));
+
         public ValueTask<ReadOnlyMemory<byte>> ReadAsync(long index, CancellationToken cancellation = default) =>
             inner.ReadAsync(index, cancellation);
 

@@ -73,8 +73,8 @@ internal sealed class SiteDisk(World world, Random chance)
     /// <summary>The log of <c>&amp;~</c>. Worlds are short, so in half of them it is compacted early, and whole records travel.</summary>
     public MergeStorage OpenMerges()
     {
-        var storage = new MergeStorage(Reopen, Exists: _merges is not null);
-        return world.Scenario.Seed % 2 == 0 ? storage : storage with { TailSizeMax = 2_000, LogSlack = 4_000 };
+        var storage = new MergeStorage(Reopen, Exists: _merges is not null) { Shelf = new MemoryShelf() };
+        return world.Scenario.Seed % 2 == 0 ? storage : storage with { TailSizeMax = 2_000, LogSlack = 4_000, InMemorySizeMax = 0 };
 
         IOperationLog Reopen(LogRecordVisitor visit, Action<LogDamage?>? damaged)
         {

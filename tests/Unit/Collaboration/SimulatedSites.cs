@@ -238,6 +238,8 @@ internal sealed class SimulatedSites : IAsyncDisposable
         /// <summary>The log of its mergeable replicants; null before it has one.</summary>
         public MemoryOperationLog? MergeLog { get; set; }
 
+        public MemoryShelf Shelf { get; private set; } = new();
+
         /// <summary>Makes its next start one without data; it is called when other sites have reported.</summary>
         public Action? NoteReported { get; set; }
 
@@ -274,7 +276,7 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 Mesh = this,
                 Table = Table,
                 Journal = journal.Open(OperationLog, new LogRetention()),
-                MergeStorage = new(OpenMergeLog, Exists: MergeLog is not null),
+                MergeStorage = new(OpenMergeLog, Exists: MergeLog is not null) { Shelf = this.Shelf = new(), InMemorySizeMax = 0 },
                 Incidents = Incidents,
                 Blobs = contents,
                 LongCommands = LongCommands = new(Name, _all.Time),

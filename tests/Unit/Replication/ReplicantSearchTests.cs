@@ -33,7 +33,7 @@ public sealed class ReplicantSearchTests
         Assert.True(ProfileLoader.TryRead(Encoding.UTF8.GetBytes(Profile), out var profile, out _));
         var profiles = ProfileLoader.Combine([profile!], out _);
         _index = new ResourceIndex("Site1", profiles, _table, new FixedGroups("Site1", "Site2"));
-        _search = new ReplicantSearch("Site1", profiles, _table, _index, _time);
+        _search = new ReplicantSearch("Site1", profiles, _index, _time);
         Add("shop", "orders", "/v1/orders", Order, "17");
         Add("shop", "images", "/v2/images", Image, Image);
         Add("shop", "images", "/v2/images", "a b/c", "a b/c");

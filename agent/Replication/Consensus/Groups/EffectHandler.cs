@@ -50,6 +50,7 @@ internal sealed class EffectHandler(
                 Wake(changed.Operation);
                 break;
             case Finished { Operation: var finished }:
+                if (_hasReplicas) parts.Index.Store.Flush(founding.Id, finished.Key);
                 payloads.Release(finished, dispatcher.IsAwaited(finished.Id));
                 dispatcher.Forget(finished.Id);
                 if (_hasReplicas) replicas.DropIfLost(finished);
@@ -134,7 +135,7 @@ internal sealed class EffectHandler(
                 replicas.DropDeleted(deletion, dispatcher.IsTerminating(deletion.Id), payloads.Find(deletion.Id));
                 break;
             case ReplicantOpened opened when !group.Now.LeavesAfter(opened.Record.Key, index):
-                var wasRemoved = parts.Groups.Find(opened.From)?.Group?.Status.Removed.Contains(parts.Site) == true;
+                var wasRemoved = parts.Groups.Find(opened.From)?.Group?.Removed.Contains(parts.Site) == true;
                 parts.Index.MoveIn(founding.Id, opened.Record.BroughtAt(index), opened.From, wasRemoved);
                 break;
             case ReplicantAdopted adopted when !group.Now.LeavesAfter(adopted.Record.Key, index):

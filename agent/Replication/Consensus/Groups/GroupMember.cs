@@ -34,7 +34,7 @@ internal sealed class GroupMember(GroupFounding founding, GroupRunnerParts parts
 
     /// <summary>Whether this site is removed from the group.</summary>
     /// <remarks>A removed site executes none of the group's operations: no site waits for them, and it could record no result.</remarks>
-    public bool IsRemoved() => _isRemoved = Group?.Status.Removed.Contains(parts.Site) == true;
+    public bool IsRemoved() => _isRemoved = Group?.Removed.Contains(parts.Site) == true;
 
     // Raft makes a state machine, and may apply entries to it, a moment before the group can be used.
     private async Task<IReplicaGroup> GroupAsync()
@@ -67,7 +67,9 @@ internal sealed class GroupMember(GroupFounding founding, GroupRunnerParts parts
             try
             {
                 var raft = await GroupAsync();
-                await (isReport ? raft.ReportAsync(bytes, parts.Closing) : raft.ProposeAsync(bytes, parts.Closing));
+                await (isReport ? raft.ReportAsync(bytes, parts.Closing)
+                    : entry is AppliedManyEntry ? raft.ProposeTogetherAsync(bytes, parts.Closing)
+                    : raft.ProposeAsync(bytes, parts.Closing));
                 return;
             }
             catch (GroupException) when (!parts.Closing.IsCancellationRequested)

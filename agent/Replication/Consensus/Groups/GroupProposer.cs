@@ -124,7 +124,7 @@ internal sealed class GroupProposer(
     /// <summary>Records in the log each site that has left Raft's roster and is not recorded as removed yet.</summary>
     public async Task RecordRemovedAsync(CancellationToken cancellation)
     {
-        foreach (var site in member.Group!.Status.Removed.Where(founding.Sites.Contains))
+        foreach (var site in member.Group!.Removed.Where(founding.Sites.Contains))
         {
             if (!group.Read(state => state.Removed.ContainsKey(site))) await ProposeAsync(new RemovedEntry(site), cancellation);
         }

@@ -181,5 +181,5 @@ internal sealed class GroupReplicas(GroupFounding founding, GroupRunnerParts par
         .FirstOrDefault(static reason => reason is not null);
 
     private static bool IsRemoved(GroupFounding founding, GroupRunnerParts parts, string member) =>
-        parts.Groups.Host.IsCompletedSuccessfully && parts.Groups.Host.Result.Find(founding.Id)?.Status.Removed.Contains(member) == true;
+        parts.Groups.Host.IsCompletedSuccessfully && parts.Groups.Host.Result.Find(founding.Id)?.Removed.Contains(member) == true;
 }

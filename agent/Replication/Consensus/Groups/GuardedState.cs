@@ -12,7 +12,7 @@ namespace Cheops.Agent.Replication.Consensus.Groups;
 internal sealed class GuardedState(GroupState initial)
 {
     private readonly OperationWaiters _waiters = new();
-    private TaskCompletionSource _changed = NewSignal();
+    private TaskCompletionSource? _changed;
 
     public Lock Gate { get; } = new();
 
@@ -20,7 +20,7 @@ internal sealed class GuardedState(GroupState initial)
     public GroupState Now { get; private set; } = initial;
 
     /// <summary>Completes at the next change of the state.</summary>
-    public Task Changed => Read(_ => _changed.Task);
+    public Task Changed => Read(_ => (_changed ??= NewSignal()).Task);
 
     /// <summary>Whether the table lacks effects of an applied entry, as when the disk is full. <see cref="Gate"/> guards it.</summary>
     public bool IsAheadOfTable { get; set; }
@@ -31,7 +31,7 @@ internal sealed class GuardedState(GroupState initial)
     /// <summary>Completes when the table has the effects of every applied entry.</summary>
     public async Task TableCaughtUpAsync(CancellationToken cancellation)
     {
-        while (Read(_ => IsAheadOfTable ? _changed.Task : null) is { } changed) await changed.OrCancelled(cancellation);
+        while (Read(_ => IsAheadOfTable ? Changed : null) is { } changed) await changed.OrCancelled(cancellation);
     }
 
     /// <summary>Reads the state under the lock. The result must hold none of the state's collections, which go on changing.</summary>
@@ -83,8 +83,7 @@ internal sealed class GuardedState(GroupState initial)
     /// <summary>Wakes the waiters for <see cref="Changed"/>.</summary>
     public void Wake()
     {
-        var changed = _changed;
-        _changed = NewSignal();
-        changed.SetResult();
+        _changed?.SetResult();
+        _changed = null;
     }
 }

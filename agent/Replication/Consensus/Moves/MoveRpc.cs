@@ -278,7 +278,7 @@ internal sealed class MoveRpc(ReplicationContext context, ReplicaGroups groups, 
             var runner = await groups.FoundAsync(sites, context.Closing);
 
             // Two sites that are both removed must not ask each other in turn.
-            if (runner.Group!.Status.Removed.Contains(_site)) return AgentResponse.Text(503, $"{_site} was removed from it");
+            if (runner.Group!.Removed.Contains(_site)) return AgentResponse.Text(503, $"{_site} was removed from it");
             if (Readmit is not null) await Readmit(runner, context.Closing);
             return new(200);
         }

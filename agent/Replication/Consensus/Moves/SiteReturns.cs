@@ -65,10 +65,10 @@ internal sealed class SiteReturns
     }
 
     private static bool IsOut(GroupRunner runner, string site) =>
-        runner.Group?.Status.Removed.Contains(site) == true || runner.Read(state => state.Removed.ContainsKey(site));
+        runner.Group?.Removed.Contains(site) == true || runner.Read(state => state.Removed.ContainsKey(site));
 
     private bool IsReturning(GroupRunner runner) =>
-        runner.Read(state => state.Removed.ContainsKey(_parts.Site)) && !runner.Group!.Status.Removed.Contains(_parts.Site);
+        runner.Read(state => state.Removed.ContainsKey(_parts.Site)) && !runner.Group!.Removed.Contains(_parts.Site);
 
     private async Task<string?> WhyNotReadmittedAsync(GroupRunner runner, string site, CancellationToken cancellation)
     {
@@ -76,7 +76,7 @@ internal sealed class SiteReturns
         if (context.Mesh.Sites.Any(known => known.Name == site && known.IsIdle)) await context.Mesh.ReachAllAsync([site]);
         var status = context.Mesh.Sites.FirstOrDefault(known => known.Name == site);
         if (status is not ({ IsSelf: true } or { State: SiteState.Up })) return "it is not reached";
-        if (runner.Group!.Status.Removed.Contains(site) && WhyNotAllowed(runner, site) is { } refusal) return refusal;
+        if (runner.Group!.Removed.Contains(site) && WhyNotAllowed(runner, site) is { } refusal) return refusal;
 
         // An old member would go on leaving the site out.
         string[] old = [.. runner.Replicas.MembersLacking(PeerFeature.Returns)];
@@ -93,7 +93,7 @@ internal sealed class SiteReturns
         using var deadline = context.GroupDeadlineIn(ReturnTimeMaxMs, cancellation);
         try
         {
-            if (runner.Group!.Status.Removed.Contains(site)) await AddToRosterAsync(runner, site, deadline.Token);
+            if (runner.Group!.Removed.Contains(site)) await AddToRosterAsync(runner, site, deadline.Token);
             for (var changed = runner.Changed; IsOut(runner, site); changed = runner.Changed) await changed.OrCancelled(deadline.Token);
             return null;
         }
@@ -113,7 +113,7 @@ internal sealed class SiteReturns
         if (site == _parts.Site)
         {
             await _rpc.FoundElsewhereAsync(founding.Sites, cancellation);
-            if (group.Status.Removed.Contains(site)) throw new GroupException(GroupError.NotMember, "no other member has taken it back");
+            if (group.Removed.Contains(site)) throw new GroupException(GroupError.NotMember, "no other member has taken it back");
             await group.BarrierAsync(cancellation);
             return;
         }

@@ -19,7 +19,10 @@ internal readonly record struct FoundPath(ReplicaAddress Address, string Warning
 /// Finds the path of a new replica where neither the profile nor <c>Location</c> gives it. The guess is the collection's path with the
 /// response's id. It is read as the user before anything relies on it. If it is wrong, the response's own links and names are tried.
 /// </summary>
-/// <remarks>Each site finds its own path, since a guess can be right at one site by chance: two counters may stand equal there.</remarks>
+/// <remarks>
+/// Each site finds its own path, since a guess can be right at one site by chance: two counters may stand equal there. After one proof,
+/// <see cref="ReplicaIds.LocalIdIn"/> trusts the collection's unique ids.
+/// </remarks>
 internal sealed class PathFinder(ReplicationContext context, ReplicaIds ids, JobReader replicas)
 {
     /// <summary>The first pause before a new resource's path is read again after a 404. Each further pause is twice as long.</summary>
@@ -62,10 +65,13 @@ internal sealed class PathFinder(ReplicationContext context, ReplicaIds ids, Job
         search.WasBusy = false;
         if (search.Id.Length > 0)
         {
+            var isFirst = search.AtGuess is null;
             search.AtGuess = await ReadAsync(search, $"{aboveItem}/{Uri.EscapeDataString(search.Id)}");
 
             // A representation without an id contradicts nothing, so the guess stands.
-            if (search.AtGuess is { Status: 200 } read && search.IsShownBy(read) != false) return new(new ReplicaAddress(search.Id));
+            var isShown = search.AtGuess is { Status: 200 } read ? search.IsShownBy(read) : false;
+            if (isShown == true && isFirst) ids.NoteProven(search.Operation, search.Response, search.Id);
+            if (isShown != false) return new(new ReplicaAddress(search.Id));
         }
 
         if (search.ShowsItemAbove) return Nothing;

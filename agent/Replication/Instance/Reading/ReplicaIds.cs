@@ -3,6 +3,7 @@ using Cheops.Agent.Calls.Rewrites;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Ids;
 using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Resources;
@@ -15,6 +16,11 @@ namespace Cheops.Agent.Replication.Instance.Reading;
 /// <summary>Relates the meta-ids in operations to the ids at this site.</summary>
 internal sealed class ReplicaIds(ReplicationContext context, IdTranslation translation, RandomBytes random)
 {
+    /// <summary>Most collections of which it is remembered that their items are at their ids.</summary>
+    private const int ProvenMax = 1_024;
+
+    private readonly ExpiringMap<ReplicantKey, bool> _proven = new(ProvenMax, TimeSpan.MaxValue, context.Time);
+
     /// <summary>Whether no other resource can ever have an id. A name that a client chooses may only look like such an id.</summary>
     public static bool IsUnique(ResourceProfile? resource, string id) =>
         (resource is not { IdChosenBy: IdChooser.Client } || resource.Id?.Segments[^1] is "id" or "uuid") && IdShape.IsUnique(id);
@@ -23,7 +29,8 @@ internal sealed class ReplicaIds(ReplicationContext context, IdTranslation trans
     public string LocalTarget(DecodedOperation operation) =>
         translation.Translate(operation.Target, operation.Profile, operation.Replicant.Service, Direction.ToLocal, operation.MatchedPath);
 
-    public string LocalPath(DecodedOperation operation) => LocalTarget(operation).Split('?')[0];
+    public string LocalPath(DecodedOperation operation) =>
+        LocalTarget(operation) is var target && target.IndexOf('?', StringComparison.Ordinal) is >= 0 and var end ? target[..end] : target;
 
     /// <summary>The path above the operation's item, with this site's ids.</summary>
     public string LocalCollection(DecodedOperation operation) => translation.Translate(
@@ -94,6 +101,7 @@ internal sealed class ReplicaIds(ReplicationContext context, IdTranslation trans
         var found = CreatedId.Find(service, Encoding.ASCII.GetBytes(LocalPath(operation)), location, reader);
         var (id, key) = (found?.Id ?? "", operation.Replicant);
         if (found is { Kind: AddressKind.ById } || (key.MetaId.Length > 0 && resource.IdChosenBy == IdChooser.Client)) return id;
+        if (CouldBeTrusted(operation, response, id) && _proven.Find(KindOf(operation))) return id;
         var aboveItem = LocalCollection(operation);
         var others = PathCandidates.Of(resource, aboveItem, response.Header("Location"), response.Body);
         if (id.Length == 0)
@@ -119,6 +127,18 @@ internal sealed class ReplicaIds(ReplicationContext context, IdTranslation trans
         random(bytes);
         return IdShape.Make(shape == IdKind.Name ? IdKind.Uuid : shape, bytes);
     }
+
+    /// <summary>Notes that the first read at the guessed path has shown what a create has made. Later guesses there are trusted.</summary>
+    public void NoteProven(DecodedOperation create, BufferedResponse response, string id)
+    {
+        if (CouldBeTrusted(create, response, id)) _proven.Set(KindOf(create), true);
+    }
+
+    // A counter may lead to the right resource by chance, and a Location that differs from the guess says more than that.
+    private static bool CouldBeTrusted(DecodedOperation create, BufferedResponse response, string id) =>
+        response.Status == 201 && IsUnique(create.ResourceProfile, id) && response.Header("Location").Length == 0;
+
+    private static ReplicantKey KindOf(DecodedOperation create) => create.Replicant with { MetaId = "" };
 
     private static bool IsId(string text) => Encoding.UTF8.GetByteCount(text) <= Bounds.LocalIdSizeMax && !text.Any(char.IsControl);
 }

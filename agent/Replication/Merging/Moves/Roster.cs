@@ -129,7 +129,7 @@ internal sealed class Roster(ReplicationContext context, RecordStore store, Immu
     {
         if (IsOut(store.Site) || store.Remaining.Length == 1) return "";
         var others = peers.RemoveAll(peer => IsOut(peer.Site));
-        if (store.Slots.Count > 0 && !await FlushAsync(others))
+        if (store.SlotCount > 0 && !await FlushAsync(others))
             return $"{string.Join(" &~ ", store.Sites)}: no other site is known to have all changes of {store.Site}";
 
         // A change may have come meanwhile. From now on none does.
@@ -186,7 +186,7 @@ internal sealed class Roster(ReplicationContext context, RecordStore store, Immu
     {
         if (IsOut(store.Site) || store.MendedEpoch == EpochOf(store.Site) || Up() is not { IsEmpty: false } up) return;
         if (!up.All(site => _told.GetValueOrDefault(site) is { } told && store.Seen.Covers(told.Seen))) return;
-        foreach (var slot in store.Slots.ToList())
+        foreach (var slot in store.Borrowing([.. store.Slots]))
         {
             store.Edit(slot.Key, edit =>
             {

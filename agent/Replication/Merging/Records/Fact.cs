@@ -200,4 +200,8 @@ internal sealed record Removal(Dot Dot, string Path = "");
 internal sealed record Delta(ReplicantKey Key, ImmutableArray<Fact> Added, ImmutableArray<Removal> Removed)
 {
     public Dot Dot => Added[^1].Dot;
+
+    /// <summary>Whether it only says that its site has carried changes out.</summary>
+    public bool IsMereProgress =>
+        Removed.IsEmpty && Added is [SiteProgress { Unapplied.IsEmpty: true, Touched.IsEmpty: true, Observed.IsEmpty: true }];
 }

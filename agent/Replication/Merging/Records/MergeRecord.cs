@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Merging.Records;
@@ -8,8 +9,7 @@ namespace Cheops.Agent.Replication.Merging.Records;
 /// </summary>
 /// <remarks>A record may hold very many actions, so no step that every change takes visits them all.</remarks>
 /// <param name="key">The replicant.</param>
-/// <param name="onChange">Told of each fact that comes (the first is null), changes, or goes (the second is null).</param>
-internal sealed class MergeRecord(ReplicantKey key, Action<Fact?, Fact?>? onChange = null)
+internal sealed class MergeRecord(ReplicantKey key)
 {
     // Each writer's changes, in the order of their numbers.
     private readonly List<List<Change>> _chains = [];
@@ -18,6 +18,9 @@ internal sealed class MergeRecord(ReplicantKey key, Action<Fact?, Fact?>? onChan
     private readonly List<Fact> _remarks = [];
 
     public ReplicantKey Key => key;
+
+    /// <summary>Told of each fact that comes (the first is null), changes, or goes (the second is null).</summary>
+    public Action<Fact?, Fact?>? Changed { get; set; }
 
     public bool IsEmpty => _chains.Count + _ofSites.Count + _remarks.Count == 0;
 
@@ -61,14 +64,23 @@ internal sealed class MergeRecord(ReplicantKey key, Action<Fact?, Fact?>? onChan
 
     /// <summary>Whether a site's replica is just what the changes that it has passed have made of it.</summary>
     public bool IsWhole(SiteProgress progress) =>
-        progress.Deviation == Deviation.None && progress.Unapplied.All(unapplied => Find(unapplied.Change) is null);
+        progress.Deviation == Deviation.None && (progress.Unapplied.IsEmpty || progress.Unapplied.All(one => Find(one.Change) is null));
 
     /// <summary>Whether a site has denied a user the right to a request that has changed fields without setting them.</summary>
     public bool IsForbiddenAction(UnappliedChange unapplied) =>
         unapplied.Result.Status == 403 && Find(unapplied.Change) is { Touched.IsEmpty: false };
 
     /// <summary>A site's replica, unless all that it stands for was deleted.</summary>
-    public Replica? LiveReplicaOf(string site) => ReplicaOf(site) is { } replica && replica.Creates.Any(IsLive) ? replica : null;
+    public Replica? LiveReplicaOf(string site)
+    {
+        var replica = ReplicaOf(site);
+        foreach (var create in replica?.Creates ?? [])
+        {
+            if (IsLive(create)) return replica;
+        }
+
+        return null;
+    }
 
     public Change? Find(Dot dot) =>
         ChainOf(dot.Writer) is { } chain && CountUpTo(chain, dot.Number) is > 0 and var count && chain[count - 1].Dot == dot
@@ -85,7 +97,7 @@ internal sealed class MergeRecord(ReplicantKey key, Action<Fact?, Fact?>? onChan
             for (var at = from; at < chain.Count && at - from < countMax; at++) ahead.Add(chain[at]);
         }
 
-        ahead.Sort(static (one, other) => one.IsAfter(other) ? 1 : other.IsAfter(one) ? -1 : 0);
+        if (ahead.Count > 1) ahead.Sort(static (one, other) => one.IsAfter(other) ? 1 : other.IsAfter(one) ? -1 : 0);
         if (ahead.Count > countMax) ahead.RemoveRange(countMax, ahead.Count - countMax);
         return ahead;
     }
@@ -93,12 +105,8 @@ internal sealed class MergeRecord(ReplicantKey key, Action<Fact?, Fact?>? onChan
     public void Apply(Delta delta)
     {
         foreach (var fact in delta.Added) Add(fact);
-        foreach (var ofOne in delta.Removed.GroupBy(static removal => removal.Dot, static removal => removal.Path))
-        {
-            var paths = new HashSet<string>(ofOne, StringComparer.Ordinal);
-            if (paths.Contains("")) Remove(ofOne.Key);
-            else if (Find(ofOne.Key) is { } change) Shrink(change with { Values = change.Values.RemoveAll(v => paths.Contains(v.Path)) });
-        }
+        if (delta.Removed is [var only]) Remove(only.Dot, [only.Path]);
+        else if (!delta.Removed.IsEmpty) RemoveAll(delta.Removed);
     }
 
     /// <summary>
@@ -159,7 +167,7 @@ internal sealed class MergeRecord(ReplicantKey key, Action<Fact?, Fact?>? onChan
             _remarks.Add(fact);
         }
 
-        onChange?.Invoke(null, fact);
+        Changed?.Invoke(null, fact);
     }
 
     public void Remove(Dot dot)
@@ -174,7 +182,7 @@ internal sealed class MergeRecord(ReplicantKey key, Action<Fact?, Fact?>? onChan
         chain.RemoveAt(CountUpTo(chain, dot.Number) - 1);
         if (chain.Count == 0) _chains.Remove(chain);
         if (change.Kind != ChangeKind.Action) _edits.RemoveAt(_edits.FindLastIndex(one => one.Dot == dot));
-        onChange?.Invoke(change, null);
+        Changed?.Invoke(change, null);
     }
 
     /// <summary>Replaces a change by itself with fewer values, or without its request.</summary>
@@ -184,7 +192,7 @@ internal sealed class MergeRecord(ReplicantKey key, Action<Fact?, Fact?>? onChan
         var at = CountUpTo(chain, change.Dot.Number) - 1;
         (var former, chain[at]) = (chain[at], change);
         if (change.Kind != ChangeKind.Action) _edits[_edits.FindLastIndex(one => one.Dot == change.Dot)] = change;
-        onChange?.Invoke(former, change);
+        Changed?.Invoke(former, change);
     }
 
     /// <summary>How many changes of a chain have at most some number.</summary>
@@ -200,13 +208,27 @@ internal sealed class MergeRecord(ReplicantKey key, Action<Fact?, Fact?>? onChan
         return low;
     }
 
+    private void RemoveAll(ImmutableArray<Removal> removals)
+    {
+        foreach (var ofOne in removals.GroupBy(static removal => removal.Dot, static removal => removal.Path))
+            Remove(ofOne.Key, new HashSet<string>(ofOne, StringComparer.Ordinal));
+    }
+
+    private void Remove(Dot dot, ICollection<string> paths)
+    {
+        if (paths.Contains("")) Remove(dot);
+        else if (Find(dot) is { } change) Shrink(change with { Values = change.Values.RemoveAll(value => paths.Contains(value.Path)) });
+    }
+
     private bool RemoveFrom(List<Fact> facts, Dot dot)
     {
-        if (facts.FindIndex(fact => fact.Dot == dot) is not (>= 0 and var at)) return false;
+        var at = 0;
+        while (at < facts.Count && facts[at].Dot != dot) at++;
+        if (at == facts.Count) return false;
 
         var removed = facts[at];
         facts.RemoveAt(at);
-        onChange?.Invoke(removed, null);
+        Changed?.Invoke(removed, null);
         return true;
     }
 

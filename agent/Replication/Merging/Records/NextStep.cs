@@ -48,8 +48,9 @@ internal sealed record NextStep(StepKind Kind, Change? Change = null, Ruling? Ru
     {
         var progress = record.ProgressOf(site);
         var head = record.Ahead(progress.Passed, 1).FirstOrDefault();
-        foreach (var ruling in record.Remarks.OfType<Ruling>().Where(ruling => ruling.At == site))
+        for (var at = 0; at < record.Remarks.Count; at++)
         {
+            if (record.Remarks[at] is not Ruling ruling || ruling.At != site) continue;
             var change = record.Find(ruling.Change);
             var isWaiting = change is not null && (!progress.Passed.Covers(change.Dot)
                 || progress.UnappliedOf(change.Dot) is { Kind: UnappliedState.Deferred or UnappliedState.Retried });

@@ -35,7 +35,15 @@ internal sealed class VersionVector(ImmutableArray<Dot> dots)
 
     public bool Covers(Dot dot) => this[dot.Writer] >= dot.Number;
 
-    public bool Covers(VersionVector other) => other.Dots.All(Covers);
+    public bool Covers(VersionVector other)
+    {
+        foreach (var dot in other.Dots)
+        {
+            if (!Covers(dot)) return false;
+        }
+
+        return true;
+    }
 
     public bool IsSameAs(VersionVector other) => dots.SequenceEqual(other.Dots);
 
@@ -43,7 +51,8 @@ internal sealed class VersionVector(ImmutableArray<Dot> dots)
         : this[dot.Writer] > 0 ? new(dots.SetItem(PlaceOf(dot.Writer), dot))
         : new(dots.Insert(PlaceOf(dot.Writer), dot));
 
-    public VersionVector With(VersionVector other) => other.Dots.Aggregate(this, static (all, dot) => all.With(dot));
+    public VersionVector With(VersionVector other) =>
+        other.Covers(this) && other.Dots.Length >= dots.Length ? other : other.Dots.Aggregate(this, static (all, dot) => all.With(dot));
 
     private int PlaceOf(long writer)
     {

@@ -10,7 +10,7 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Merging.Steps;
 
 /// <summary>Keeps what a deletion would destroy unseen, and ends the replicants that go with a container.</summary>
-internal sealed class Deletions(StepParts parts)
+internal sealed class Deletions(StepParts parts, Func<IEnumerable<RecordSlot>> openSlots)
 {
     private readonly RecordStore _store = parts.Store;
     private readonly string _site = parts.Site;
@@ -139,7 +139,7 @@ internal sealed class Deletions(StepParts parts)
     {
         HashSet<string> deleted;
         lock (_store.Gate) (deleted, _deleted) = (_deleted, new(StringComparer.Ordinal));
-        foreach (var slot in _store.Read(() => _store.Slots.Where(slot => ReferrerIn(slot) is not null).ToList()))
+        foreach (var slot in _store.Read(() => _store.Borrowing(openSlots()).Where(slot => ReferrerIn(slot) is not null).ToList()))
         {
             using var turn = await _store.TakeTurnAsync(slot.Key, parts.Context.Closing);
             if (_store.Read(() => ReferrerIn(slot)) is not { } request || _store.ReplicantOf(slot) is not { } replicant) continue;

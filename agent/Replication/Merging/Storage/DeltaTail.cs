@@ -11,14 +11,21 @@ internal sealed class DeltaTail(int sizeMax)
     // A site that lacks any of these needs whole records.
     private VersionVector _dropped = VersionVector.Empty;
 
-    private sealed record Kept(Dot Dot, ReadOnlyMemory<byte> Bytes);
+    private sealed record Kept(Dot Dot, ReadOnlyMemory<byte> Bytes, bool MayLackSeal);
 
-    public void Add(Dot dot, ReadOnlyMemory<byte> bytes)
+    /// <param name="dot">The delta's.</param>
+    /// <param name="bytes">The delta.</param>
+    /// <param name="mayLackSeal">Whether a request in it may lack the credentials of some site.</param>
+    public void Add(Dot dot, ReadOnlyMemory<byte> bytes, bool mayLackSeal)
     {
-        _deltas.Enqueue(new(dot, bytes));
+        _deltas.Enqueue(new(dot, bytes, mayLackSeal));
         _size += bytes.Length;
-        DropWhile(_ => _size > sizeMax);
+        if (_size > sizeMax) DropWhile(_ => _size > sizeMax);
     }
+
+    /// <summary>Whether each request that a site lacks is known to have the credentials of all sites.</summary>
+    public bool AreSealedForAll(VersionVector seen) =>
+        seen.Covers(_dropped) && !_deltas.Any(delta => delta.MayLackSeal && !seen.Covers(delta.Dot));
 
     /// <summary>Notes what this site has got without its deltas.</summary>
     public void Skip(VersionVector missed) => _dropped = _dropped.With(missed);

@@ -24,9 +24,13 @@ internal sealed class MergeLog(MergeStorage storage, CredentialSeal seal, Random
     private bool _isWriting;
     private IOperationLog? _log;
     private AesGcm? _cipher;
+    private IOException? _failure;
 
     /// <summary>Why the last batch is not stored; null when it is. Its frames go with the next one.</summary>
-    public IOException? Problem { get; private set; }
+    public IOException? Problem { get => _failure ?? field; private set; }
+
+    /// <summary>Told once, when <see cref="Fail"/> has ended the log.</summary>
+    public Action<string>? Failed { get; init; }
 
     /// <summary>The position of the last durable batch.</summary>
     public long LastBatch { get; private set; }
@@ -87,6 +91,7 @@ internal sealed class MergeLog(MergeStorage storage, CredentialSeal seal, Random
         Task durable;
         lock (_gate)
         {
+            if (_failure is not null) return Task.FromException(_failure);
             if (_waiting.Count == 0) return _last;
 
             durable = (_next ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
@@ -99,6 +104,23 @@ internal sealed class MergeLog(MergeStorage storage, CredentialSeal seal, Random
         return durable;
     }
 
+    /// <summary>Makes nothing durable any more, since a transaction may be half done. The next start goes on from what is durable.</summary>
+    /// <returns>The error for the caller.</returns>
+    public IOException Fail(string reason, IOException cause)
+    {
+        var failure = new IOException(reason, cause);
+        lock (_gate)
+        {
+            if (_failure is not null) return failure;
+            (_failure, _waiting) = (failure, []);
+            _next?.SetException(failure);
+            _next = null;
+        }
+
+        Failed?.Invoke(reason);
+        return failure;
+    }
+
     /// <summary>Lets go of all batches before one.</summary>
     public ValueTask TruncateAsync(long batch) => _log!.TruncateAsync(batch);
 
@@ -107,6 +129,7 @@ internal sealed class MergeLog(MergeStorage storage, CredentialSeal seal, Random
         await SyncAsync().IgnoringErrors();
         if (_log is not null) await _log.DisposeAsync();
         _cipher?.Dispose();
+        storage.Shelf?.Dispose();
     }
 
     private async Task WriteAsync()

@@ -1,4 +1,5 @@
 using Cheops.Store.Log;
+using Cheops.Store.Shelves;
 
 namespace Cheops.Agent.Replication.Merging.Storage;
 
@@ -14,6 +15,9 @@ internal sealed record MergeStorage(Func<LogRecordVisitor, Action<LogDamage?>?, 
 
     /// <summary>Bytes by which the log of records grows at least before it is compacted.</summary>
     internal const int MergeLogSlack = 1024 * 1024;
+
+    /// <summary>Bytes of a group's resting records that stay in memory for a few seconds. Decoded they take about six times as much.</summary>
+    private const int MergeInMemorySizeMax = 2 * 1024 * 1024;
 
     /// <summary>Small pages and segments, since the log is compacted often. They cannot change for a log that exists.</summary>
     public static OperationLogOptions Options { get; } = new()
@@ -31,6 +35,12 @@ internal sealed record MergeStorage(Func<LogRecordVisitor, Action<LogDamage?>?, 
 
     /// <summary>Whether the data may be older than what the site has done.</summary>
     public bool IsCopy { get; init; }
+
+    /// <summary>Takes the records that rest; with null, all stay in memory.</summary>
+    public IShelf? Shelf { get; init; }
+
+    /// <inheritdoc cref="MergeInMemorySizeMax"/>
+    public int InMemorySizeMax { get; init; } = MergeInMemorySizeMax;
 
     /// <inheritdoc cref="MergeTailSizeMax"/>
     public int TailSizeMax { get; init; } = MergeTailSizeMax;

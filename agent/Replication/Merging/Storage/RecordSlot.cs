@@ -1,7 +1,9 @@
 using System.Collections.Immutable;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Replication.Merging.Records;
+using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Operations;
+using Cheops.Store.Shelves;
 
 namespace Cheops.Agent.Replication.Merging.Storage;
 
@@ -17,12 +19,50 @@ internal sealed record Intent(Operation Request, JsonNode? Before, int Status = 
 /// <summary>A record with all that concerns this site alone. The group's lock guards it.</summary>
 internal sealed class RecordSlot
 {
-    public RecordSlot(ReplicantKey key, Action<RecordSlot, Fact?, Fact?> onChange) =>
-        Record = new MergeRecord(key, (former, now) => onChange(this, former, now));
+    private readonly RecordStore _store;
+    private MergeRecord? _record;
 
-    public MergeRecord Record { get; }
+    public RecordSlot(ReplicantKey key, RecordStore store) => (Key, _store, _record) = (key, store, new(key) { Changed = OnChanged });
 
-    public ReplicantKey Key => Record.Key;
+    /// <summary>The record, which is read from the shelf if it is there alone.</summary>
+    /// <exception cref="IOException">The disk has lost it.</exception>
+    public MergeRecord Record
+    {
+        get
+        {
+            IdleTicks = 0;
+            return _record ?? Load();
+        }
+    }
+
+    public ReplicantKey Key { get; }
+
+    /// <summary>Counts the changes of the record.</summary>
+    public int Version { get; private set; }
+
+    /// <summary>What was last derived from the record; null for nothing.</summary>
+    public SlotViews? Views { get; set; }
+
+    public bool IsShelved => _record is null;
+
+    /// <summary>Whether the record has any fact. It needs no read.</summary>
+    public bool HasFacts => _record?.IsEmpty != true;
+
+    /// <summary>Whether the record is in memory, and nothing is under way that needs it there.</summary>
+    public bool MayRest => _record is { IsEmpty: false } record && !IsWorking && Intent is null && Begun is null
+        && record.Progresses.All(static progress => progress.Unapplied.IsEmpty);
+
+    /// <summary>Where the shelf has the record as it is now; the default for nowhere.</summary>
+    public ShelfPlace Place { get; set; }
+
+    /// <summary>The bytes with which <see cref="RecordShelf"/> counts the record while it is in memory.</summary>
+    public int Size { get; set; }
+
+    /// <summary>Whether <see cref="RecordShelf"/> has the slot among those in memory.</summary>
+    public bool IsQueued { get; set; }
+
+    /// <summary>The ticks since the record was used.</summary>
+    public int IdleTicks { get; set; }
 
     /// <summary>Stored. Nothing else changes the replica until its effect is recorded.</summary>
     public Intent? Intent { get; set; }
@@ -54,7 +94,7 @@ internal sealed class RecordSlot
     /// <summary>Wakes those who wait for the slot to change; null while nobody does.</summary>
     public TaskCompletionSource? Watchers { get; set; }
 
-    public bool IsEmpty => Record.IsEmpty && Intent is null && Begun is null && !IsWorking;
+    public bool IsEmpty => !HasFacts && Intent is null && Begun is null && !IsWorking;
 
     public Task Changed => (Watchers ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
 
@@ -63,4 +103,39 @@ internal sealed class RecordSlot
         Watchers?.SetResult();
         Watchers = null;
     }
+
+    /// <summary>Lets go of a record that the shelf has.</summary>
+    public void Unload() => (_record, Views) = (null, null);
+
+    // Those who follow the changes know all these facts already.
+    private MergeRecord Load()
+    {
+        lock (_store.Gate)
+        {
+            if (_record is { } loaded) return loaded;
+            var record = new MergeRecord(Key);
+            record.Apply(_store.Shelf.Load(this));
+            record.Changed = OnChanged;
+            return _record = record;
+        }
+    }
+
+    private void OnChanged(Fact? former, Fact? now)
+    {
+        (Version, Views) = (Version + 1, null);
+        _store.Shelf.Free(this);
+        _store.FactChanged?.Invoke(this, former, now);
+    }
+}
+
+/// <summary>What the steps of one change ask of a record again and again.</summary>
+/// <param name="Remaining">The sites for which it holds.</param>
+internal sealed record SlotViews(ImmutableArray<string> Remaining)
+{
+    public ReplicantRecord? Replicant { get; set; }
+
+    /// <summary>The change that <see cref="Operation"/> shows.</summary>
+    public Change? Change { get; set; }
+
+    public OperationView? Operation { get; set; }
 }

@@ -7,7 +7,7 @@ using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Merging.Storage;
 
-/// <summary>The records of one set of sites. They are in memory, and each step of them is a frame in the log.</summary>
+/// <summary>The records of one set of sites. Each step of them is a frame in the log, and those that rest are on the shelf.</summary>
 /// <remarks>Memory runs ahead of the disk, so nothing is sent, acknowledged or carried out before <see cref="SyncAsync"/>.</remarks>
 internal sealed class RecordStore
 {
@@ -26,6 +26,7 @@ internal sealed class RecordStore
         (Site, Sites, Remaining, _log, _writer) = (site, sites, sites, log, writer);
         (Id, Epochs, Tail) = (GroupId.Of(sites.AsSpan(), Operation.Mergeable), new int[sites.Length], new(log.Storage.TailSizeMax));
         Turns = new(Gate, key => Transact(() => _changed.Add(SlotOf(key))));
+        Shelf = new(this, log);
     }
 
     /// <summary>Tells of each fact that comes, changes or goes, also while the log is read. It runs under the lock.</summary>
@@ -76,11 +77,16 @@ internal sealed class RecordStore
 
     public DeltaTail Tail { get; }
 
-    public IReadOnlyCollection<RecordSlot> Slots => _slots.Values;
+    public RecordShelf Shelf { get; }
+
+    /// <summary>All slots. A record that a loop over them reads from the shelf leaves memory again with the next slot.</summary>
+    public IEnumerable<RecordSlot> Slots => Borrowing(_slots.Values);
+
+    public int SlotCount => _slots.Count;
 
     /// <summary>The exclusive or of the names of the records' keys. It shows whether a start has read the last version of each.</summary>
     public UInt128 Digest =>
-        Slots.Where(static slot => !slot.Record.IsEmpty).Aggregate(UInt128.Zero, static (digest, slot) => digest ^ slot.KeyName);
+        _slots.Values.Where(static slot => slot.HasFacts).Aggregate(UInt128.Zero, static (digest, slot) => digest ^ slot.KeyName);
 
     /// <summary>Whether the log has frames of records that no <see cref="SaveDigest"/> stands for, or a record has history.</summary>
     public bool IsUnsettled { get; set; }
@@ -90,8 +96,17 @@ internal sealed class RecordStore
 
     public RecordSlot? Find(ReplicantKey key) => _slots.GetValueOrDefault(key);
 
-    public RecordSlot SlotOf(ReplicantKey key) =>
-        Find(key) ?? (_slots[key] = new(key, (slot, former, now) => FactChanged?.Invoke(slot, former, now)));
+    public RecordSlot SlotOf(ReplicantKey key) => Find(key) ?? (_slots[key] = new(key, this));
+
+    /// <summary>Goes through some slots as <see cref="Slots"/> does, under the lock.</summary>
+    public IEnumerable<RecordSlot> Borrowing(IEnumerable<RecordSlot> slots)
+    {
+        foreach (var slot in slots)
+        {
+            using var loan = Shelf.Borrow(Gate.IsHeldByCurrentThread ? slot : null);
+            yield return slot;
+        }
+    }
 
     public bool IsUnused(RecordSlot slot) => slot.IsEmpty && !Turns.IsTaken(slot.Key);
 
@@ -109,10 +124,21 @@ internal sealed class RecordStore
     public bool MayBeForgotten(Change change) =>
         HeardSinceLoss is { } heard && (!heard.TryGetValue(change.Site, out var highest) || change.Dot.Number <= highest);
 
-    public ReplicantRecord? ReplicantOf(RecordSlot slot) => Read(() => RecordViews.ReplicantAt(slot.Record, Site, Id, Remaining));
+    public ReplicantRecord? ReplicantOf(RecordSlot slot)
+    {
+        lock (Gate) return ViewsOf(slot).Replicant ??= RecordViews.ReplicantAt(slot.Record, Site, Id, Remaining);
+    }
 
-    public OperationView ViewOf(RecordSlot slot, Change change) =>
-        Read(() => RecordViews.OperationOf(slot.Record, change, Sites, Remaining));
+    public OperationView ViewOf(RecordSlot slot, Change change)
+    {
+        lock (Gate)
+        {
+            var views = ViewsOf(slot);
+            if (!ReferenceEquals(views.Change, change))
+                (views.Operation, views.Change) = (RecordViews.OperationOf(slot.Record, change, Sites, Remaining), change);
+            return views.Operation!;
+        }
+    }
 
     /// <summary>Waits until all who have asked before are done with a replica.</summary>
     /// <remarks>The replica has a slot for as long as its turn is taken.</remarks>
@@ -155,9 +181,10 @@ internal sealed class RecordStore
     public void Apply(Delta delta)
     {
         var frame = StoreFrames.OfDelta(Id, delta);
-        if (delta.Dot.Writer == _writer && !StoreFrames.IsReadable(frame)) throw GroupException.NotReadable(null, isOfExecuted: true);
-        Store(SlotOf(delta.Key), frame);
-        _changed.Add(Replay(delta, frame[StoreFrames.HeadSize..].ToArray()));
+        if (delta.Dot.Writer == _writer && !delta.IsMereProgress && !StoreFrames.IsReadable(frame))
+            throw GroupException.NotReadable(null, isOfExecuted: true);
+        _changed.Add(Replay(delta, frame[StoreFrames.HeadSize..]));
+        Store(_changed[^1], frame);
     }
 
     /// <summary>Applies a delta that the log has already.</summary>
@@ -167,7 +194,8 @@ internal sealed class RecordStore
         slot.Record.Apply(delta);
         RecordPruning.Prune(slot.Record, Remaining);
         Seen = Seen.With(delta.Dot);
-        Tail.Add(delta.Dot, bytes);
+        Tail.Add(delta.Dot, bytes, delta.Added.Any(fact => fact.Request is { } request && MayLackSeal(request)));
+        Shelf.Note(slot, Math.Max(slot.Size, bytes.Length));
         return slot;
     }
 
@@ -181,8 +209,10 @@ internal sealed class RecordStore
         Transact(() =>
         {
             if (isChanged) _changed.Add(slot);
-            Store(slot, StoreFrames.OfRecord(Id, slot.Record));
+            var frame = Shelf.FrameOf(slot);
+            Store(slot, frame);
             size = _frames[^1].Length;
+            if (!slot.IsShelved) Shelf.Note(slot, frame.Length);
         });
         return size;
     }
@@ -223,7 +253,7 @@ internal sealed class RecordStore
     /// <remarks>A site that has seen a record and lacks it would make the other sites drop it.</remarks>
     public void BeginAnew() => Transact(() =>
     {
-        foreach (var slot in Slots.ToList())
+        foreach (var slot in Borrowing(Slots.ToList()))
         {
             slot.Record.Clear();
             SaveUnderWay(slot, null, null);
@@ -239,10 +269,22 @@ internal sealed class RecordStore
     /// <exception cref="IOException">The disk is full, or has failed.</exception>
     public async Task SyncAsync()
     {
-        var seen = Read(() => Seen);
+        VersionVector seen;
+        var isOutermost = !Gate.IsHeldByCurrentThread;
+        lock (Gate)
+        {
+            seen = Seen;
+            if (isOutermost) Shelf.Trim();
+        }
+
         await _log.SyncAsync();
         lock (Gate) Durable = Durable.With(seen);
     }
+
+    private bool MayLackSeal(Operation request) =>
+        !request.Credentials.IsEmpty && !Sites.All(site => request.Credentials.Any(one => one.Site == site));
+
+    private SlotViews ViewsOf(RecordSlot slot) => slot.Views?.Remaining == Remaining ? slot.Views : slot.Views = new(Remaining);
 
     private void Store(RecordSlot slot, ReadOnlyMemory<byte> frame)
     {
@@ -253,12 +295,14 @@ internal sealed class RecordStore
 
     private void Commit()
     {
-        _log.Append(_frames);
+        if (_frames.Count > 0) _log.Append(_frames);
         _frames.Clear();
-        RecordSlot[] changed = [.. _changed.Distinct()];
+        if (_changed.Count == 0) return;
+        RecordSlot[] changed = _changed is [var only] ? [only] : [.. _changed.Distinct()];
         _changed.Clear();
         foreach (var slot in changed)
         {
+            using var loan = Shelf.Borrow(slot);
             SlotChanged?.Invoke(slot);
             slot.Wake();
             DropIfUnused(slot);

@@ -23,13 +23,15 @@ internal static class StoreFrames
         return writer.Small(store.MendedEpoch).Written;
     }
 
-    public static ReadOnlyMemory<byte> OfDelta(GroupId group, Delta delta) => Head(DeltaKind, group).Put(delta).Written;
+    public static ReadOnlyMemory<byte> OfDelta(GroupId group, Delta delta) =>
+        Head(DeltaKind, group, delta.IsMereProgress ? 256 : 1024).Put(delta).Written;
 
-    public static ReadOnlyMemory<byte> OfRecord(GroupId group, MergeRecord record) =>
-        Head(RecordKind, group).Put(new Delta(record.Key, [.. record.Facts], [])).Written;
+    public static ReadOnlyMemory<byte> OfRecord(GroupId group, MergeRecord record, int likelySize = 0) =>
+        Head(RecordKind, group, likelySize + 1024).Put(new Delta(record.Key, [.. record.Facts], [])).Written;
 
     public static ReadOnlyMemory<byte> OfUnderWay(GroupId group, RecordSlot slot) =>
-        Head(UnderWayKind, group).Put(new Delta(slot.Key, slot.Begun is null ? [] : [slot.Begun], [])).Put(slot.Intent?.Request)
+        Head(UnderWayKind, group, slot.Intent is null ? 128 : 1024)
+            .Put(new Delta(slot.Key, slot.Begun is null ? [] : [slot.Begun], [])).Put(slot.Intent?.Request)
             .Text(slot.Intent?.Before?.ToJsonString() ?? "").Small(slot.Intent?.Status ?? 0).Written;
 
     public static ReadOnlyMemory<byte> OfDigest(RecordStore store) => Head(DigestKind, store.Id).Id(new(store.Digest)).Written;
@@ -102,6 +104,7 @@ internal static class StoreFrames
         {
             slot.Record.Clear();
             slot.Record.Apply(delta);
+            store.Shelf.Note(slot, frame.Length);
         }
         else
         {
@@ -115,8 +118,8 @@ internal static class StoreFrames
     public static ImmutableArray<string> ReadSites(ref EntryReader reader) =>
         [.. reader.Texts(Bounds.GroupSitesReadMax, Bounds.SiteNameLengthMax)];
 
-    private static EntryWriter Head(byte kind, GroupId group) =>
-        new EntryWriter(kind == RecordKind ? 2048 : 1024).Byte(kind).Id(new OperationId(group.Value));
+    private static EntryWriter Head(byte kind, GroupId group, int capacity = 256) =>
+        new EntryWriter(capacity).Byte(kind).Id(new OperationId(group.Value));
 
     private static void ReadGroup(ref EntryReader reader, RecordStore store)
     {

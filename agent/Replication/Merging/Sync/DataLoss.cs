@@ -15,7 +15,7 @@ internal static class DataLoss
         var isNew = passed is null || store.HasHeardAll;
         if (isNew) store.HeardSinceLoss = new(StringComparer.Ordinal);
         store.SaveGroup();
-        foreach (var slot in store.Slots.Where(slot => !slot.Record.IsEmpty && (isNew || passed!.ContainsKey(slot.Key))).ToList())
+        foreach (var slot in store.Borrowing([.. store.Slots.Where(slot => slot.HasFacts && (isNew || passed!.ContainsKey(slot.Key)))]))
         {
             store.Edit(slot.Key, edit =>
             {

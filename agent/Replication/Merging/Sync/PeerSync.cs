@@ -118,16 +118,19 @@ internal sealed class PeerSync(
     private async Task SendAsync(bool isQuestion)
     {
         ReadOnlyMemory<byte> transfer;
+        bool isSealedForAll;
         lock (store.Gate)
         {
             _isUrgent = false;
             if (!isQuestion && Seen.Covers(store.Seen)) return;
 
-            transfer = Transfer.Encode(store, isQuestion ? store.Seen : Seen);
+            var since = isQuestion ? store.Seen : Seen;
+            (transfer, isSealedForAll) = (Transfer.Encode(store, since), store.Tail.AreSealedForAll(since));
         }
 
         await store.SyncAsync();
-        var seen = await TransferService.SendAsync(client, site, store.Sites, LateSeals.Add(transfer, site, credentials));
+        if (!isSealedForAll) transfer = LateSeals.Add(transfer, site, credentials);
+        var seen = await TransferService.SendAsync(client, site, store.Sites, transfer);
         lock (store.Gate)
         {
             (Seen, _isAsked, _askedAt) = (seen, true, context.Time.GetTimestamp());

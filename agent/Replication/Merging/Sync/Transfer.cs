@@ -18,8 +18,9 @@ internal sealed record Transfer(VersionVector Seen, VersionVector Since, Immutab
     /// <summary>Encodes what a site lacks, under the group's lock.</summary>
     public static ReadOnlyMemory<byte> Encode(RecordStore store, VersionVector since)
     {
-        var writer = new EntryWriter().Put(store.Seen).Put(since);
-        if (store.Tail.Since(since) is { } deltas)
+        var deltas = store.Tail.Since(since);
+        var writer = new EntryWriter(256 + (deltas?.Sum(static delta => delta.Length) ?? 0)).Put(store.Seen).Put(since);
+        if (deltas is not null)
         {
             writer.Small(deltas.Count);
             foreach (var delta in deltas) writer.Append(delta.Span);
@@ -28,7 +29,7 @@ internal sealed record Transfer(VersionVector Seen, VersionVector Since, Immutab
 
         // Each delta leaves its site's progress in the record, so a record has news exactly when one of its facts is new.
         var (records, unchanged) = (new List<Delta>(), new EntryWriter());
-        foreach (var slot in store.Slots.Where(static slot => !slot.Record.IsEmpty))
+        foreach (var slot in store.Slots.Where(static slot => slot.HasFacts))
         {
             if (slot.Record.Facts.All(fact => since.Covers(fact.Dot))) unchanged.Number(HashOf(slot.Key));
             else records.Add(new(slot.Key, [.. slot.Record.Facts], []));
@@ -68,8 +69,9 @@ internal sealed record Transfer(VersionVector Seen, VersionVector Since, Immutab
 
             foreach (var item in Items)
             {
-                foreach (var own in item.Added.OfType<SiteProgress>().Where(one => one.Site == store.Site && !store.Seen.Covers(one.Dot)))
+                foreach (var fact in item.Added)
                 {
+                    if (fact is not SiteProgress own || own.Site != store.Site || store.Seen.Covers(own.Dot)) continue;
                     forgotten[item.Key] = own.Passed.With(store.SlotOf(item.Key).Record.ProgressOf(store.Site).Passed)
                         .With(forgotten.GetValueOrDefault(item.Key, VersionVector.Empty));
                     var replica = madeSince.GetValueOrDefault(item.Key, store.SlotOf(item.Key).Record.ReplicaOf(store.Site));
@@ -108,6 +110,7 @@ internal sealed record Transfer(VersionVector Seen, VersionVector Since, Immutab
         foreach (var item in Items.AddRange(absent.ToList()))
         {
             var slot = store.SlotOf(item.Key);
+            using var loan = store.Shelf.Borrow(slot);
             slot.Record.Join(store.Seen, item.Added, Seen);
             RecordPruning.Prune(slot.Record, store.Remaining);
             store.SaveRecord(slot, isChanged: true);

@@ -87,7 +87,7 @@ public sealed class MergeRuleTests : MergingSites
         var told = await ApiAsync("Site3", HttpMethod.Post, $"conflicts/{id}/{verb}");
         Assert.True(told["ended"]?[0]?.ToString() == id, told.ToJsonString());
         await ExpectAsync(after);
-        Assert.All(Names, name => Assert.Equal(after is null ? 0 : 1, Sites[name].Replication!.Merging.All[0].Store.Slots.Count));
+        Assert.All(Names, name => Assert.Equal(after is null ? 0 : 1, Sites[name].Replication!.Merging.All[0].Store.SlotCount));
     }
 
     [Fact]

@@ -1,0 +1,124 @@
+using System.Buffers;
+using System.Buffers.Binary;
+using System.Numerics;
+using System.Security.Cryptography;
+using Microsoft.Win32.SafeHandles;
+
+namespace Cheops.Store.Shelves;
+
+/// <summary>
+/// A shelf in a file without a name, so the kernel gives its room back however the process ends. The file's key is in memory alone, since
+/// its blocks stay on the disk. A freed place is used again for bytes of about its size.
+/// </summary>
+/// <param name="directory">Where the file is made; created when first needed.</param>
+public sealed class FileShelf(string directory) : IShelf
+{
+    private const int TagSize = 16, NonceSize = 12, RoomMin = 256;
+
+    private readonly Lock _gate = new();
+    private readonly Dictionary<int, Stack<long>> _freeByRoom = [];
+    private SafeFileHandle? _file;
+    private AesGcm? _cipher;
+    private long _lastNumber;
+    private long _end;
+
+    /// <summary>Bytes that the file takes.</summary>
+    public long DiskBytes => Volatile.Read(ref _end);
+
+    /// <inheritdoc/>
+    public ShelfPlace Put(ReadOnlySpan<byte> bytes)
+    {
+        var (size, room) = (bytes.Length + TagSize, RoomFor(bytes.Length));
+        var stored = ArrayPool<byte>.Shared.Rent(size);
+        try
+        {
+            lock (_gate)
+            {
+                _file ??= LinuxFile.OpenUnlinked(directory, FileOptions.None);
+                _cipher ??= new(RandomNumberGenerator.GetBytes(32), TagSize);
+                var free = _freeByRoom.GetValueOrDefault(room) is { Count: > 0 } some ? some : null;
+                var place = new ShelfPlace(++_lastNumber, free?.Peek() ?? _end, bytes.Length);
+                _cipher.Encrypt(
+                    NonceOf(place, stackalloc byte[NonceSize]), bytes, stored.AsSpan(TagSize, bytes.Length), stored.AsSpan(0, TagSize));
+                RandomAccess.Write(_file, stored.AsSpan(0, size), place.Offset);
+                if (free is null) _end += room;
+                else free.Pop();
+                return place;
+            }
+        }
+        catch (UnauthorizedAccessException e)
+        {
+            throw new IOException(e.Message, e);
+        }
+        finally
+        {
+            ArrayPool<byte>.Shared.Return(stored);
+        }
+    }
+
+    /// <inheritdoc/>
+    public byte[] Read(ShelfPlace place)
+    {
+        var (bytes, size) = (new byte[place.Size], place.Size + TagSize);
+        var stored = ArrayPool<byte>.Shared.Rent(size);
+        try
+        {
+            lock (_gate)
+            {
+                for (var done = 0; done < size;)
+                {
+                    var read = RandomAccess.Read(_file!, stored.AsSpan(done..size), place.Offset + done);
+                    done += read > 0 ? read : throw new IOException($"a file in {directory} is shorter than what was written");
+                }
+
+                _cipher!.Decrypt(NonceOf(place, stackalloc byte[NonceSize]), stored.AsSpan(TagSize..size), stored.AsSpan(0, TagSize), bytes);
+            }
+
+            return bytes;
+        }
+        catch (CryptographicException e)
+        {
+            throw new IOException($"a file in {directory} has other bytes than were written", e);
+        }
+        finally
+        {
+            ArrayPool<byte>.Shared.Return(stored);
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Free(ShelfPlace place)
+    {
+        lock (_gate)
+        {
+            var room = RoomFor(place.Size);
+            if (!_freeByRoom.TryGetValue(room, out var free)) _freeByRoom[room] = free = [];
+            free.Push(place.Offset);
+        }
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        lock (_gate)
+        {
+            _file?.Dispose();
+            _cipher?.Dispose();
+        }
+    }
+
+    // There are four rooms for each power of two, so at most a fifth of one is unused.
+    private static int RoomFor(int size)
+    {
+        var needed = Math.Max(size + TagSize, RoomMin);
+        var step = 1 << (BitOperations.Log2((uint)needed) - 2);
+        return (needed + step - 1) / step * step;
+    }
+
+    private static Span<byte> NonceOf(ShelfPlace place, Span<byte> nonce)
+    {
+        nonce.Clear();
+        BinaryPrimitives.WriteInt64LittleEndian(nonce, place.Number);
+        return nonce;
+    }
+}
