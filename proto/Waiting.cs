@@ -10,7 +10,8 @@ public static class Waiting
 {
     /// <summary>Waits for a task, or for the cancellation.</summary>
     /// <exception cref="OperationCanceledException">The cancellation came first.</exception>
-    public static Task OrCancelled(this Task task, CancellationToken cancellation) => Seen(task).WaitAsync(cancellation);
+    public static Task OrCancelled(this Task task, CancellationToken cancellation) =>
+        task.IsCompleted || !cancellation.CanBeCanceled ? task : Seen(task).WaitAsync(cancellation);
 
     /// <summary>Waits for a task, for the cancellation, or for a time to pass.</summary>
     /// <exception cref="OperationCanceledException">The cancellation came first.</exception>
@@ -26,8 +27,8 @@ public static class Waiting
     public static ConfiguredTaskAwaitable Ended(this Task task) =>
         task.ConfigureAwait(ConfigureAwaitOptions.ContinueOnCapturedContext | ConfigureAwaitOptions.SuppressThrowing);
 
-    // Whoever completes an async method's task runs what waits for it.
-    private static async Task Seen(Task task) => await task;
+    /// <summary>The same task for the framework's combinators: whoever completes an async method's task runs what waits for it.</summary>
+    public static async Task Seen(this Task task) => await task;
 
     private static async Task<T> Seen<T>(Task<T> task) => await task;
 }

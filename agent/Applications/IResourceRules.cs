@@ -24,8 +24,8 @@ public interface IResourceRules
     /// </summary>
     ReadOnlyMemory<byte> WithoutControllerFields(ReadOnlyMemory<byte> body, ReadOnlyMemory<byte> replica);
 
-    /// <summary>Whether <see cref="WithoutControllerFields"/> may take anything out.</summary>
-    bool HasControllers => true;
+    /// <summary>Whether <see cref="WithoutControllerFields"/> may take anything out for a replica.</summary>
+    bool MayHaveControllerFields(JsonObject replica);
 
     /// <summary>A replica without the fields that its site's controllers have written. They stay that site's own.</summary>
     ReadOnlyMemory<byte> WithoutSiteWritten(ReadOnlyMemory<byte> replica);

@@ -33,6 +33,7 @@ internal sealed class AgentListeners(
     private readonly byte[] _siteLines = Encoding.ASCII.GetBytes($"Cheops-Site: {context.Settings.Site}\r\nVia: 1.1 {context.Settings.Site}\r\n");
     private readonly LinkedClients _signedIn = new(deadlines);
     private readonly ConcurrentDictionary<ServerConnection, Task> _inbound = new();
+    private readonly ServerContext?[] _ofLinks = new ServerContext?[2];
     private FrozenDictionary<System.Net.IPEndPoint, ListenerService> _instances = FrozenDictionary<System.Net.IPEndPoint, ListenerService>.Empty;
     private ImmutableArray<Listener> _listeners = [];
     private Listener? _api;
@@ -157,7 +158,7 @@ internal sealed class AgentListeners(
 
         // Agents call each other all the time, and for no client.
         var isTraced = !origin.Service.StartsWith("cheops.", StringComparison.Ordinal);
-        var connection = new ServerConnection(inbound.Channel, origin, Context(handler, LinkCounters, isTraced));
+        var connection = new ServerConnection(inbound.Channel, origin, _ofLinks[isTraced ? 1 : 0] ??= Context(handler, LinkCounters, isTraced));
         var running = connection.RunAsync();
         _inbound[connection] = running;
         await running;

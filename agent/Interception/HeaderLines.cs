@@ -47,13 +47,13 @@ internal static class HeaderLines
     /// <summary>The first header of each of the names, in the order of the names. Empty values are left out.</summary>
     public static byte[] Pick(ReadOnlyMemory<byte> lines, IEnumerable<string> names)
     {
-        var picked = "";
+        var picked = new StringBuilder(128);
         foreach (var name in names)
         {
-            if (ValueOf(lines.Span, name) is { Length: > 0 } value) picked = $"{picked}{name}: {value}\r\n";
+            if (ValueOf(lines.Span, name) is { Length: > 0 } value) picked.Append(name).Append(": ").Append(value).Append("\r\n");
         }
 
-        return Encoding.Latin1.GetBytes(picked);
+        return Encoding.Latin1.GetBytes(picked.ToString());
     }
 
     /// <summary>The names of the headers, in their order.</summary>

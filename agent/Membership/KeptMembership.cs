@@ -317,7 +317,7 @@ internal sealed class KeptMembership(MembersParts parts) : IDisposable
         var period = atMost.TotalMilliseconds >= Bounds.MemberTickMs ? atMost : Timeout.InfiniteTimeSpan;
         using var timer = parts.Time.CreateTimer(_ => due.TrySetResult(), null, atMost, period);
         await using var closing = cancellation.Register(Wake);
-        if (await Task.WhenAny(_woken ??= _wake.WaitAsync(CancellationToken.None), due.Task) != due.Task) _woken = null;
+        if (await Task.WhenAny(_woken ??= _wake.WaitAsync(CancellationToken.None).Seen(), due.Task) != due.Task) _woken = null;
         cancellation.ThrowIfCancellationRequested();
     }
 

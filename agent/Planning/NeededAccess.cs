@@ -12,6 +12,7 @@ namespace Cheops.Agent.Planning;
 /// </summary>
 internal static class NeededAccess
 {
+    private static readonly char[] Separators = ['/', '\\'];
     private static readonly string[] ReadMethods = ["HEAD", "OPTIONS", "PROPFIND", "REPORT", "SEARCH", "QUERY"];
     private static readonly string[] CredentialStems = ["token", "secret", "credential", "passw", "keypair", "apikey", "kubeconfig"];
     private static readonly string[] CredentialWords = ["auth", "oauth", "oauth2", "login", "signin", "session", "sessions", "key", "keys"];
@@ -29,16 +30,21 @@ internal static class NeededAccess
 
     /// <summary>The same of its target.</summary>
     public static string? WhyNoRead(this ServiceProfile profile, ReadOnlySpan<byte> target) =>
-        WhyMayGiveAccess(profile, target) ?? (HasAny(profile.Confidential.AsSpan(), target) ? "confidential data" : null);
+        WhyNoRead(profile, target, SegmentsOf(TargetParts.PathOf(target)));
 
-    private static string? WhyMayGiveAccess(ServiceProfile profile, ReadOnlySpan<byte> target)
+    private static string? WhyNoRead(ServiceProfile profile, ReadOnlySpan<byte> target, string[] segments) =>
+        WhyMayGiveAccess(profile, target, segments) ?? (HasAny(profile.Confidential.AsSpan(), segments) ? "confidential data" : null);
+
+    private static string? WhyMayGiveAccess(ServiceProfile profile, ReadOnlySpan<byte> target, string[] segments)
     {
         var query = Uri.UnescapeDataString(Encoding.UTF8.GetString(TargetParts.QueryOf(target)));
-        if (query.Split('?', '&', ';').Any(static parameter => parameter.StartsWith("_method=", StringComparison.OrdinalIgnoreCase)))
+        if (query.Contains("_method=", StringComparison.OrdinalIgnoreCase)
+            && query.Split('?', '&', ';').Any(static parameter => parameter.StartsWith("_method=", StringComparison.OrdinalIgnoreCase)))
+        {
             return "another method in the query";
+        }
 
         var path = TargetParts.PathOf(target);
-        var segments = SegmentsOf(path);
         if (segments.Contains("..")) return "a path with '..'";
         for (var at = 0; at < segments.Length; at++)
         {
@@ -57,12 +63,13 @@ internal static class NeededAccess
 
     /// <summary>What in a target may give a client the credential of its stand-in, for a person; null for nothing.</summary>
     public static string? WhyNoStandIn(this ServiceProfile profile, ReadOnlySpan<byte> target) =>
-        profile.Whoami is { } whoami && HasAny([whoami.Path], target) ? "whoami" : WhyMayGiveAccess(profile, target);
+        SegmentsOf(TargetParts.PathOf(target)) is var segments && profile.Whoami is { } whoami && HasAny([whoami.Path], segments)
+            ? "whoami"
+            : WhyMayGiveAccess(profile, target, segments);
 
     // The service may be mounted below a prefix.
-    private static bool HasAny(ReadOnlySpan<SitePath> paths, ReadOnlySpan<byte> target)
+    private static bool HasAny(ReadOnlySpan<SitePath> paths, string[] segments)
     {
-        var segments = paths.IsEmpty ? [] : SegmentsOf(TargetParts.PathOf(target));
         for (var at = 0; at < segments.Length; at++)
         {
             foreach (var path in paths)
@@ -79,9 +86,26 @@ internal static class NeededAccess
     /// profile, so the words of the path count too. A wrong guess only keeps a body from being compressed.
     /// </summary>
     public static bool MayHoldCredentials(this ServiceProfile profile, ReadOnlySpan<byte> target) =>
-        profile.WhyNoRead(target) is not null
-        || SegmentsOf(TargetParts.PathOf(target)).SelectMany(static segment => segment.Split('-', '_', '.', ':')).Any(static word =>
-            CredentialWords.Contains(word) || CredentialStems.Any(stem => word.Contains(stem, StringComparison.Ordinal)));
+        SegmentsOf(TargetParts.PathOf(target)) is var segments
+        && (WhyNoRead(profile, target, segments) is not null || Array.Exists(segments, HasCredentialWord));
+
+    private static bool HasCredentialWord(string segment)
+    {
+        foreach (var stem in CredentialStems)
+        {
+            if (segment.Contains(stem, StringComparison.Ordinal)) return true;
+        }
+
+        foreach (var range in segment.AsSpan().SplitAny("-_.:"))
+        {
+            foreach (var word in CredentialWords)
+            {
+                if (segment.AsSpan(range).SequenceEqual(word)) return true;
+            }
+        }
+
+        return false;
+    }
 
     /// <summary>Why a grant does not cover a request; null when it does.</summary>
     /// <param name="whyNot">Gives the grant's refusal of an access.</param>
@@ -92,12 +116,14 @@ internal static class NeededAccess
         : reason;
 
     // Proxies and services may each decode a path, ignore its case, and drop empty segments and the parameters after a semicolon.
-    private static string[] SegmentsOf(ReadOnlySpan<byte> path) =>
-    [
-        .. Uri.UnescapeDataString(Uri.UnescapeDataString(Encoding.UTF8.GetString(path))).ToLowerInvariant().Split('/', '\\')
-            .Select(static segment => segment.Split(';')[0].Trim())
-            .Where(static segment => segment is not ("" or ".")),
-    ];
+    private static string[] SegmentsOf(ReadOnlySpan<byte> path)
+    {
+        var decoded = Uri.UnescapeDataString(Uri.UnescapeDataString(Encoding.UTF8.GetString(path))).ToLowerInvariant();
+        var segments = decoded.Split(Separators, StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
+        return !decoded.Contains(';', StringComparison.Ordinal) && !segments.Contains(".")
+            ? segments
+            : [.. segments.Select(static segment => segment.Split(';')[0].Trim()).Where(static segment => segment is not ("" or "."))];
+    }
 
     // An ending such as .json chooses a format.
     private static bool Names(SitePath credential, ReadOnlySpan<string> segments)

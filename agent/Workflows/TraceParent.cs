@@ -1,4 +1,5 @@
 using System.Globalization;
+using Cheops.Proto;
 
 namespace Cheops.Agent.Workflows;
 
@@ -49,7 +50,7 @@ public readonly record struct TraceParent(UInt128 TraceId, ulong ParentId, byte 
 
     /// <summary>The field's value, version 00.</summary>
     public override string ToString() =>
-        string.Create(CultureInfo.InvariantCulture, $"00-{TraceId:x32}-{ParentId:x16}-{Flags:x2}");
+        string.Create(CultureInfo.InvariantCulture, $"00-{HexText.Of(TraceId)}-{ParentId:x16}-{Flags:x2}");
 
     private static bool TryHex<T>(ReadOnlySpan<byte> text, out T value) where T : IUtf8SpanParsable<T>, System.Numerics.INumberBase<T>
     {

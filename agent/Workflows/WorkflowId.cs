@@ -3,6 +3,7 @@ using System.Buffers.Binary;
 using System.Globalization;
 using System.Text;
 using Cheops.Agent.Profiles;
+using Cheops.Proto;
 
 namespace Cheops.Agent.Workflows;
 
@@ -69,7 +70,7 @@ public readonly record struct WorkflowId(UInt128 Value)
     }
 
     /// <summary>32 lower-case hexadecimal digits.</summary>
-    public override string ToString() => Value.ToString("x32", CultureInfo.InvariantCulture);
+    public override string ToString() => HexText.Of(Value);
 }
 
 /// <summary>Lower-case hexadecimal digits, which W3C's formats demand.</summary>

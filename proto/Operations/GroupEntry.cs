@@ -75,7 +75,10 @@ public abstract record GroupEntry
     public ReadOnlyMemory<byte> Encode(byte read = Newest)
     {
         var version = Math.Max(Math.Min(read, Needs), !Parts.IsEmpty ? Sealing : HasWideUser ? WideUsers : (byte)0);
-        var writer = new EntryWriter { Version = version }.Byte(version).Byte(Tag);
+        var size = 256;
+        foreach (var part in Parts) size += 32 + part.Keys.Length + part.Content.Length;
+        if (this is ProposedEntry { Operation: var request }) size += request.Headers.Length + request.Body.Length;
+        var writer = new EntryWriter(size) { Version = version }.Byte(version).Byte(Tag);
         if (version >= Sealing) SealedPart.Write(writer, Parts);
         Write(writer);
         return writer.Written;

@@ -27,5 +27,5 @@ public readonly record struct OperationId(UInt128 Value)
     }
 
     /// <summary>Thirty-two hexadecimal digits.</summary>
-    public override string ToString() => Value.ToString("x32", CultureInfo.InvariantCulture);
+    public override string ToString() => HexText.Of(Value);
 }

@@ -25,7 +25,7 @@ public sealed record SealedPart(OperationId Id, bool IsResponse, ReadOnlyMemory<
         var parts = Read(ref reader);
         if (reader.Failed || parts.IsEmpty) return entry;
 
-        var writer = new EntryWriter(entry.Length + (64 * parts.Length)).Byte(version).Byte(tag);
+        var writer = new EntryWriter(entry.Length + (32 * parts.Length)).Byte(version).Byte(tag);
         Write(writer, [.. parts.Select(part => part.Keys.IsEmpty ? part : part with { Keys = replace(part.Id, part.Keys) })]);
         return writer.Append(reader.Rest.Span).Written;
     }
@@ -45,7 +45,7 @@ public sealed record SealedPart(OperationId Id, bool IsResponse, ReadOnlyMemory<
     /// <summary>The clear text of a request's part.</summary>
     public static ReadOnlyMemory<byte> ContentOf(Operation request)
     {
-        var writer = new EntryWriter(512 + request.Headers.Length + request.Body.Length).Text(request.Target[QueryStart(request)..]);
+        var writer = new EntryWriter(64 + (256 * request.Credentials.Length) + request.Headers.Length + request.Body.Length).Text(request.Target[QueryStart(request)..]);
         request.WriteCredentials(writer.Bytes(request.Headers.Span).Bytes(request.Body.Span));
         return writer.Written;
     }
@@ -66,7 +66,7 @@ public sealed record SealedPart(OperationId Id, bool IsResponse, ReadOnlyMemory<
     }
 
     /// <summary>The clear text of a response's part.</summary>
-    public static ReadOnlyMemory<byte> ContentOf(ServiceResult response) => new EntryWriter()
+    public static ReadOnlyMemory<byte> ContentOf(ServiceResult response) => new EntryWriter(96)
         .Text(response.Excerpt).Byte(response.Effect is null ? (byte)0 : (byte)1).Bytes(response.Effect.GetValueOrDefault().Span).Written;
 
     /// <summary>The whole response; null when the clear text is malformed or breaks a bound.</summary>

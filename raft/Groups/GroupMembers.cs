@@ -158,10 +158,12 @@ internal sealed class GroupMembers
     }
 
     /// <summary>Whether a majority is reached.</summary>
-    public bool ReachesMajority => IsAlone || Others.Count(IsReachable) >= (Others.Length + 1) / 2;
+    public bool ReachesMajority =>
+        IsAlone || CountOthers(static (members, other) => members.IsReachable(other)) >= (Others.Length + 1) / 2;
 
     /// <summary>Whether a majority is known to be away. Waiting for one is worth it only while it may come back in a moment.</summary>
-    public bool IsMajorityAway => !IsAlone && Others.Count(v => !_site.Post.IsAway(v) && !IsUnheard(v)) < (Others.Length + 1) / 2;
+    public bool IsMajorityAway => !IsAlone
+        && CountOthers(static (members, other) => !members._site.Post.IsAway(other) && !members.IsUnheard(other)) < (Others.Length + 1) / 2;
 
     /// <summary>Who is not reached.</summary>
     public string Unreached =>
@@ -247,4 +249,11 @@ internal sealed class GroupMembers
 
     private GroupFrame Answer(GroupFrameKind kind, long a, long b, long c) =>
         new() { Kind = kind, Group = Id, Generation = (uint)Record.Generation, A = a, B = b, C = c };
+
+    private int CountOthers(Func<GroupMembers, string, bool> counts)
+    {
+        var count = 0;
+        foreach (var other in Others) count += counts(this, other) ? 1 : 0;
+        return count;
+    }
 }

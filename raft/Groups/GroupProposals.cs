@@ -294,10 +294,9 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
     private async Task<bool> IsAppliedInTimeAsync(Task applied, Deadline deadline, CancellationToken cancellation)
     {
         Deadline? away = null;
-        while (!applied.IsCompleted)
+        for (var seen = applied.Seen(); !applied.IsCompleted;)
         {
-            await Task.WhenAny(applied, deadline.Left < LookPause ? Task.Delay(deadline.Left, _site.Time) : NextLook())
-                .OrCancelled(cancellation);
+            await Task.WhenAny(seen, deadline.Left < LookPause ? Task.Delay(deadline.Left, _site.Time) : NextLook()).WaitAsync(cancellation);
             away = !applied.IsCompleted && _members.IsMajorityAway ? away ?? new Deadline(_site.Time, _site.Options.AwayTimeMax) : null;
             if (!applied.IsCompleted && (deadline.IsPast || away is { IsPast: true })) return false;
         }

@@ -44,6 +44,10 @@ internal sealed class KubernetesResources(IResourceRules others) : IResourceRule
         others.WithoutControllerFields(ManagedFields.Without(body, replica), replica);
 
     /// <inheritdoc/>
+    public bool MayHaveControllerFields(JsonObject replica) =>
+        (replica["metadata"] as JsonObject)?["managedFields"] is not null || others.MayHaveControllerFields(replica);
+
+    /// <inheritdoc/>
     public ReadOnlyMemory<byte> WithoutSiteWritten(ReadOnlyMemory<byte> replica) => ManagedFields.WithoutSiteWritten(replica);
 
     /// <inheritdoc/>

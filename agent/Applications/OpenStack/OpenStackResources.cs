@@ -29,6 +29,9 @@ internal sealed class OpenStackResources(IResourceRules others) : IResourceRules
         others.WithoutControllerFields(body, replica);
 
     /// <inheritdoc/>
+    public bool MayHaveControllerFields(JsonObject replica) => others.MayHaveControllerFields(replica);
+
+    /// <inheritdoc/>
     public ReadOnlyMemory<byte> WithoutSiteWritten(ReadOnlyMemory<byte> replica) => others.WithoutSiteWritten(replica);
 
     /// <inheritdoc/>

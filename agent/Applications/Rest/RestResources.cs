@@ -18,7 +18,7 @@ internal sealed class RestResources : IResourceRules
     public ReadOnlyMemory<byte> WithoutControllerFields(ReadOnlyMemory<byte> body, ReadOnlyMemory<byte> replica) => body;
 
     /// <inheritdoc/>
-    public bool HasControllers => false;
+    public bool MayHaveControllerFields(JsonObject replica) => false;
 
     /// <inheritdoc/>
     public bool IsOfControllers(ReadOnlyMemory<byte> resource) => false;

@@ -93,7 +93,7 @@ internal sealed class DocumentShape
     /// <summary>Finds the paths of a replica that its site's controllers have written.</summary>
     public Predicate<string> OfControllers(Document replica)
     {
-        if (!Kind.Rules.Resources.HasControllers) return static _ => false;
+        if (!Kind.Rules.Resources.MayHaveControllerFields(replica.Json)) return static _ => false;
         var whole = JsonTree.BytesOf(replica.Json);
         var others = Read(JsonTree.TryParse(Kind.Rules.Resources.WithoutControllerFields(whole, whole).Span)) ?? replica;
         return path => replica.Fields.Has(path) && !others.Fields.Has(path);

@@ -57,12 +57,15 @@ internal sealed class AttemptRunner(
         if (isProvisional && !job.Operation.TiesAt(context.Site) && !job.Operation.IsDoneAt(context.Site))
             return new(ExecutionOutcome.NoReplica($"no change has tied the equal resource of {context.Site}, so it stays its own"));
         if (containers?.Handles(job) == true) return await containers.RunAsync(attempt with { Job = job }, RunAsync);
-        job = job with
+        attempt = attempt with
         {
-            Replicant = (isProvisional ? job.Replicant!.TiedAt(context.Site) : job.Replicant)?.WithoutAdoptionAt(context.Site),
+            Job = job = job with
+            {
+                Replicant = (isProvisional ? job.Replicant!.TiedAt(context.Site) : job.Replicant)?.WithoutAdoptionAt(context.Site),
+                Operation = job.Operation.WithFallback(new(job.MayUseSiteCredential, attempt.Context.ReadSuccessorsAsync)),
+                IsTagDemanded = attempt.Retry.IsTagDemanded,
+            },
         };
-        job = job with { Operation = job.Operation.WithFallback(new(job.MayUseSiteCredential, attempt.Context.ReadSuccessorsAsync)) };
-        attempt = attempt with { Job = job with { IsTagDemanded = attempt.Retry.IsTagDemanded } };
         try
         {
             if (job.Operation.IsRepair()) return await variants.RunAsync(attempt, repairer.RunAsync);

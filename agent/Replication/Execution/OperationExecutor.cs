@@ -188,7 +188,8 @@ internal sealed class OperationExecutor
     private async Task<ExecutionJob> NextJobAsync(IExecutionContext execution)
     {
         var job = WithVerdictOfOrigin(await execution.NextAttemptAsync());
-        job = job with { Operation = _variants.ForThisSite(_origins.Admit(job.Operation), job.Replicant, isDecided: !job.Decides) };
+        var here = _variants.ForThisSite(_origins.Admit(job.Operation), job.Replicant, isDecided: !job.Decides);
+        if (!ReferenceEquals(here, job.Operation)) job = job with { Operation = here };
         if (job.Replicant is { } replicant) _context.Events.Publish(new AttemptStarted(job.Operation, replicant));
         return job;
     }

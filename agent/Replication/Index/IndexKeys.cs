@@ -98,11 +98,11 @@ internal static class IndexKeys
     /// <summary>The alias by the path of the item with an id in a collection.</summary>
     public static byte[] Item(char space, string service, string collection, ReadOnlySpan<byte> id) => id.ContainsAnyExcept(Unreserved)
         ? Path(space, service, ItemPath(new ReplicantKey(service, collection, ""), Encoding.UTF8.GetString(id)))
-        : [(byte)space, .. Encoding.ASCII.GetBytes(service), 0, .. Encoding.UTF8.GetBytes(collection), (byte)'/', .. id];
+        : Joined(space, service, collection, (byte)'/', id);
 
     /// <summary>The alias by an id without a path.</summary>
     public static byte[] Id(char space, string service, string resource, ReadOnlySpan<byte> id) =>
-        [(byte)space, .. Encoding.ASCII.GetBytes(service), 0, .. Encoding.ASCII.GetBytes(resource), 0, .. id];
+        Joined(space, service, Ascii.IsValid(resource) ? resource : Encoding.ASCII.GetString(Encoding.ASCII.GetBytes(resource)), 0, id);
 
     /// <summary>A replicant's key under a letter. It is hashed, since its texts may be longer than a key of the table.</summary>
     public static byte[] Hashed(char space, ReplicantKey key) =>
@@ -126,6 +126,15 @@ internal static class IndexKeys
     {
         key[0] = (byte)'P';
         return 1 + Encoding.ASCII.GetBytes(service, key[1..]);
+    }
+
+    private static byte[] Joined(char space, string service, string first, byte separator, ReadOnlySpan<byte> second)
+    {
+        var key = new byte[2 + service.Length + Encoding.UTF8.GetByteCount(first) + 1 + second.Length];
+        WritePath(key, space, service, default);
+        key[2 + service.Length + Encoding.UTF8.GetBytes(first, key.AsSpan(2 + service.Length))] = separator;
+        second.CopyTo(key.AsSpan(^second.Length));
+        return key;
     }
 
     // Whether normalizing certainly leaves a collection's path as it is.

@@ -84,7 +84,7 @@ internal sealed class EffectCheck(
         using var change = activity.Change(job.View.Key);
         using var create = operation.Kind == OperationKind.Create ? creates.Begin(operation) : null;
         var before = await ReadBeforeAsync(attempt);
-        var result = await run(attempt with { Job = job with { Before = before?.Read } });
+        var result = await run(ReferenceEquals(job.Before, before?.Read) ? attempt : attempt with { Job = job with { Before = before?.Read } });
         if (result.Outcome is not { Kind: OutcomeKind.Done } done)
         {
             if (result.Outcome is { Kind: OutcomeKind.Absent, Result.Status: ServiceResult.NoReplica }) Suspect(job.View.Key);

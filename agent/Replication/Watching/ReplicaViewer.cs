@@ -64,7 +64,8 @@ internal sealed class ReplicaViewer(ReplicationContext context, LocalInstance in
             return new(LookState.Unreadable);
 
         using var deadline = context.DeadlineIn(ReadTimeMaxMs, cancellation);
-        reader = reader with { Replicant = record.Key, Resource = record.Resource };
+        if (reader.Replicant != record.Key || reader.Resource != record.Resource)
+            reader = reader with { Replicant = record.Key, Resource = record.Resource };
         if (isBulky || kind.IsVerbatim)
         {
             var options = ReadOptions.WithFallback | ReadOptions.HeadOnly;

@@ -22,7 +22,7 @@ public sealed class JsonTranslator : IBodyFilter
     private readonly IdTranslator _ids;
     private readonly UrlTranslator _urls;
     private readonly BodyFields? _fields;
-    private readonly ArrayBufferWriter<byte> _url = new(256);
+    private readonly ArrayBufferWriter<byte> _url = new();
     private readonly bool _passes;
     private readonly string _resource;
     private readonly byte[] _listName = [];
@@ -51,7 +51,8 @@ public sealed class JsonTranslator : IBodyFilter
         ReadOnlySpan<byte> path = default,
         MatchedPath? known = null)
     {
-        _path = PathNormalizer.Normalize(path, new byte[PathNormalizer.SizeMax(path.Length)]).ToArray();
+        var size = PathNormalizer.SizeMax(path.Length);
+        _path = PathNormalizer.Normalize(path, size <= 512 ? stackalloc byte[512] : new byte[size]).ToArray();
         _ids = new IdTranslator(service, direction, ids, known);
         if (_ids.Match(_path) is { Kind: PathKind.Action } action) _actionOf = Encoding.UTF8.GetString(action.Id);
         _urls = new UrlTranslator(_ids);

@@ -17,7 +17,7 @@ internal sealed class JsonTokenizer
     private static readonly SearchValues<byte> InNumber = SearchValues.Create("0123456789+-.eE"u8);
     private static readonly SearchValues<byte> Space = SearchValues.Create(" \t\r\n"u8);
 
-    private readonly ulong[] _isArray = new ulong[Bounds.JsonDepthMax / 64];
+    private ulong[] _isArray = new ulong[1];
     private byte[] _held = [];
     private int _heldLength;
     private Expected _expected;
@@ -125,6 +125,7 @@ internal sealed class JsonTokenizer
     private JsonToken Open(bool isArray, ReadOnlySpan<byte> input, int at)
     {
         var bit = 1UL << (Depth % 64);
+        if (Depth / 64 == _isArray.Length) Array.Resize(ref _isArray, Bounds.JsonDepthMax / 64);
         ref var bits = ref _isArray[Depth / 64];
         bits = isArray ? bits | bit : bits & ~bit;
         Depth++;

@@ -107,7 +107,7 @@ internal sealed class ContentComparison
     private ReadOnlyMemory<byte>? WithoutControllerFields(ResourceContent content)
     {
         var (rules, isAlone) = (_resource.Rules.Resources, ReferenceEquals(_own, _wanted));
-        if (isAlone && !rules.HasControllers) return null;
+        if (isAlone && !rules.MayHaveControllerFields(content.Item)) return null;
         var body = JsonTree.BytesOf(content.Item);
         return isAlone
             ? rules.WithoutControllerFields(body, body)

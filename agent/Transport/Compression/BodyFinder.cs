@@ -27,12 +27,15 @@ internal sealed class BodyFinder
     private static readonly string[] PlainHeaders = ["content-encoding", "upgrade", "set-cookie"];
     private static readonly string[] PlainTypes = ["html", "x-www-form-urlencoded", "form-data", "jwt", "pem", "pkcs"];
 
+    private static readonly Memo<bool> ByType =
+        new(static type => Array.Exists(PlainTypes, plain => type.Contains(plain, StringComparison.OrdinalIgnoreCase)));
+
     private MessagePart _part;
     private bool _isChunked;
     private long _left;
 
     /// <summary>Whether bodies of a media type are never compressed.</summary>
-    public static bool IsPlainType(string type) => PlainTypes.Any(plain => type.Contains(plain, StringComparison.OrdinalIgnoreCase));
+    public static bool IsPlainType(string type) => ByType.Of(type);
 
     /// <summary>Tells what the next bytes are, and passes over them.</summary>
     /// <param name="data">The bytes that follow those passed over so far.</param>
@@ -50,11 +53,10 @@ internal sealed class BodyFinder
     {
         if (data.IndexOf("\r\n\r\n"u8) is not (>= 0 and var end) || data.StartsWith("HTTP/1.1 101"u8)) return 0;
         if (data.StartsWith("HTTP/1.1 1"u8)) return end + 4;
-        foreach (var line in Encoding.Latin1.GetString(data[..end]).ToLowerInvariant().Split("\r\n").AsSpan(1))
+        for (var lines = data[(data.IndexOf("\r\n"u8) + 2)..(end + 2)]; !lines.IsEmpty; lines = lines[(lines.IndexOf((byte)'\n') + 1)..])
         {
-            if (line.Split(':', 2, StringSplitOptions.TrimEntries) is not [var name, var value] || KeepsPlain(name, value)) return 0;
-            if (name == "content-length" && !long.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out _left)) return 0;
-            _isChunked |= name == "transfer-encoding";
+            var line = lines[..lines.IndexOf((byte)'\n')];
+            if (line.IndexOf((byte)':') is not (>= 0 and var colon) || !TakeHeader(line[..colon], line[(colon + 1)..])) return 0;
         }
 
         if (_isChunked) _left = 0;
@@ -63,12 +65,23 @@ internal sealed class BodyFinder
         return end + 4;
     }
 
-    private static bool KeepsPlain(string name, string value) => name switch
+    // False when the body stays plain.
+    private bool TakeHeader(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value)
     {
-        "content-type" => IsPlainType(value),
-        "cache-control" => value.Contains("no-store", StringComparison.Ordinal),
-        _ => PlainHeaders.Contains(name),
-    };
+        name = name[Ascii.Trim(name)];
+        _isChunked |= Ascii.EqualsIgnoreCase(name, "transfer-encoding"u8);
+        if (Ascii.EqualsIgnoreCase(name, "content-length"u8))
+            return long.TryParse(value[Ascii.Trim(value)], NumberStyles.None, CultureInfo.InvariantCulture, out _left);
+        if (Ascii.EqualsIgnoreCase(name, "content-type"u8)) return !IsPlainType(Encoding.Latin1.GetString(value));
+        if (Ascii.EqualsIgnoreCase(name, "cache-control"u8))
+            return !Encoding.Latin1.GetString(value).Contains("no-store", StringComparison.OrdinalIgnoreCase);
+        foreach (var plain in PlainHeaders)
+        {
+            if (Ascii.EqualsIgnoreCase(name, plain)) return false;
+        }
+
+        return true;
+    }
 
     private int TakeBody(ReadOnlySpan<byte> data)
     {

@@ -23,8 +23,15 @@ internal sealed class LocalProgress(string self, OperationQueues queues)
     public long DoneCount { get; private set; }
 
     /// <summary>Whether this site is done with the included services' accepted operations that precede an index.</summary>
-    public bool IsCaughtUp(long before, Func<string, bool> includesService) =>
-        !_pendingByService.Any(pending => pending.Value.Count > 0 && pending.Value.Min.Index < before && includesService(pending.Key));
+    public bool IsCaughtUp(long before, Func<string, bool> includesService)
+    {
+        foreach (var (service, pending) in _pendingByService)
+        {
+            if (pending.Count > 0 && pending.Min.Index < before && includesService(service)) return false;
+        }
+
+        return true;
+    }
 
     /// <summary>The included services' accepted operations that precede an index and are pending at this site.</summary>
     public IEnumerable<OperationState> PendingBefore(long before, Func<string, bool> includesService) => _pendingByService

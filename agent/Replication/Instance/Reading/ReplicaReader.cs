@@ -204,7 +204,8 @@ internal sealed class ReplicaReader(ReplicationContext context, InstanceClient c
     {
         var profile = context.ProfileOf(key);
         if (!translation.IsNeeded(profile, key.Service)) return target;
-        var slash = target.Split('?')[0].TrimEnd('/').LastIndexOf('/');
+        var path = target.AsSpan(0, target.IndexOf('?', StringComparison.Ordinal) is >= 0 and var query ? query : target.Length);
+        var slash = path.TrimEnd('/').LastIndexOf('/');
         return slash > 0 && target[..slash].Split('/').Any(static segment => IdShape.IsUnique(segment))
             ? translation.Translate(target[..slash], profile, key.Service, Direction.ToLocal) + target[slash..]
             : target;

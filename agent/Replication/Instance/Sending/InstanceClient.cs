@@ -74,7 +74,7 @@ internal sealed class InstanceClient(
 
         var (user, acting) = UserOf(operation);
         var ofCopy = operation.IsCopy() ? operation.ResourceProfile?.Copy.Headers : null;
-        byte[] lines = [.. acting, .. Encoding.ASCII.GetBytes(ofCopy ?? "")];
+        var lines = ofCopy is null ? acting : [.. acting, .. Encoding.ASCII.GetBytes(ofCopy)];
         if (lines.Length > 0) build = WithHeaders(build, lines);
         var reply = await SendAsUserAsync(operation, user, build, receive, cancellation);
 
