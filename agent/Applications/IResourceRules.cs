@@ -25,7 +25,7 @@ public interface IResourceRules
     ReadOnlyMemory<byte> WithoutControllerFields(ReadOnlyMemory<byte> body, ReadOnlyMemory<byte> replica);
 
     /// <summary>Whether <see cref="WithoutControllerFields"/> may take anything out for a replica.</summary>
-    bool MayHaveControllerFields(JsonObject replica);
+    bool MayHaveControllerFields(JsonObject replica) => true;
 
     /// <summary>A replica without the fields that its site's controllers have written. They stay that site's own.</summary>
     ReadOnlyMemory<byte> WithoutSiteWritten(ReadOnlyMemory<byte> replica);

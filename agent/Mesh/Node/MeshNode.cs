@@ -37,7 +37,7 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
     private volatile Digests _digests = Digests.None;
     private volatile ImmutableSortedDictionary<string, LinkSession> _links;
     private ITimer? _timer;
-    private bool _isResting;
+    private int _ticksAtOnce = 1;
     private ImmutableDictionary<string, string> _services;
     private volatile ImmutableDictionary<string, string> _troubles = ImmutableDictionary<string, string>.Empty;
     private ImmutableArray<SiteStatus> _sites;
@@ -229,7 +229,7 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
     {
         foreach (var link in Sessions) link.Start();
         var period = TimeSpan.FromMilliseconds(Bounds.LinkTickMs);
-        _timer = _time.CreateTimer(static state => ((MeshNode)state!).Tick(), this, period, period);
+        _timer = _time.CreateTimer(static state => ((MeshNode)state!).OnTimer(), this, period, period);
         Pace();
     }
 
@@ -287,16 +287,24 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
         Beat();
     }
 
-    // A site that knows no other has nothing to tick.
+    // A site that knows no other has nothing to tick. Links without streams do with two ticks at a time, which saves wake-ups.
     private void Pace()
     {
         lock (_pacing)
         {
             var isAlone = _links.IsEmpty && _occasional.Statuses.IsEmpty;
-            if (_timer is null || isAlone == _isResting) return;
-            var period = (_isResting = isAlone) ? Timeout.InfiniteTimeSpan : TimeSpan.FromMilliseconds(Bounds.LinkTickMs);
+            var ticks = isAlone ? 0 : _occasional.Statuses.IsEmpty && Sessions.All(static link => link.StreamCount == 0) ? 2 : 1;
+            if (_timer is null || ticks == _ticksAtOnce) return;
+            _ticksAtOnce = ticks;
+            var period = isAlone ? Timeout.InfiniteTimeSpan : TimeSpan.FromMilliseconds(ticks * Bounds.LinkTickMs);
             _timer.Change(period, period);
         }
+    }
+
+    private void OnTimer()
+    {
+        for (var left = _ticksAtOnce; left > 0; left--) Tick();
+        Pace();
     }
 
     private void Tick()

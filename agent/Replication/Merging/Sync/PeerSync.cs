@@ -28,6 +28,7 @@ internal sealed class PeerSync(
     /// <summary>How often a site without a standing link is asked what it lacks, since nothing tells of its new start.</summary>
     private const int MergeIdlePollMs = 600_000;
 
+    private readonly DeltaTail.Bookmark _bookmark = new();
     private bool _isSending;
     private bool _isUrgent;
     private bool _isAsked;
@@ -118,18 +119,17 @@ internal sealed class PeerSync(
     private async Task SendAsync(bool isQuestion)
     {
         ReadOnlyMemory<byte> transfer;
-        bool isSealedForAll;
+        bool mayLackSeals;
         lock (store.Gate)
         {
             _isUrgent = false;
             if (!isQuestion && Seen.Covers(store.Seen)) return;
 
-            var since = isQuestion ? store.Seen : Seen;
-            (transfer, isSealedForAll) = (Transfer.Encode(store, since), store.Tail.AreSealedForAll(since));
+            transfer = Transfer.Encode(store, isQuestion ? store.Seen : Seen, isQuestion ? null : _bookmark, out mayLackSeals);
         }
 
         await store.SyncAsync();
-        if (!isSealedForAll) transfer = LateSeals.Add(transfer, site, credentials);
+        if (mayLackSeals) transfer = LateSeals.Add(transfer, site, credentials);
         var seen = await TransferService.SendAsync(client, site, store.Sites, transfer);
         lock (store.Gate)
         {

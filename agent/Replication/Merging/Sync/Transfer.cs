@@ -16,9 +16,13 @@ namespace Cheops.Agent.Replication.Merging.Sync;
 internal sealed record Transfer(VersionVector Seen, VersionVector Since, ImmutableArray<Delta> Items, byte[]? Unchanged)
 {
     /// <summary>Encodes what a site lacks, under the group's lock.</summary>
-    public static ReadOnlyMemory<byte> Encode(RecordStore store, VersionVector since)
+    /// <param name="store">The group.</param>
+    /// <param name="since">What the site has.</param>
+    /// <param name="bookmark">The site's; null for none.</param>
+    /// <param name="mayLackSeals">Whether the result needs <see cref="LateSeals"/>.</param>
+    public static ReadOnlyMemory<byte> Encode(RecordStore store, VersionVector since, DeltaTail.Bookmark? bookmark, out bool mayLackSeals)
     {
-        var deltas = store.Tail.Since(since);
+        var deltas = store.Tail.Since(since, bookmark, out mayLackSeals);
         var writer = new EntryWriter(256 + (deltas?.Sum(static delta => delta.Length) ?? 0)).Put(store.Seen).Put(since);
         if (deltas is not null)
         {

@@ -49,13 +49,13 @@ public sealed class MergeFormatTests : IDisposable
             edit.Mark(Deviation.Reordered);
         });
 
-        var transfer = Transfer.Encode(store, VersionVector.Empty);
+        var transfer = Transfer.Encode(store, VersionVector.Empty, null, out _);
         byte[] all = [.. transfer.Span, .. StoreFrames.OfGroup(store).Span, .. StoreFrames.OfUnderWay(store.Id, store.SlotOf(key)).Span];
         Assert.True(Convert.FromBase64String(Pinned).SequenceEqual(all), Convert.ToBase64String(all));
 
         var other = new RecordStore("B", store.Sites, Unwritten, writer: 8);
         Transfer.Decode(transfer)!.ApplyTo(other);
-        Assert.Equal(transfer.ToArray(), Transfer.Encode(other, VersionVector.Empty).ToArray());
+        Assert.Equal(transfer.ToArray(), Transfer.Encode(other, VersionVector.Empty, null, out _).ToArray());
     }
 
     [Fact]

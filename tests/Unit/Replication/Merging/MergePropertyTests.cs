@@ -86,7 +86,7 @@ public sealed class MergePropertyTests : MergingSites
         await CutWithAsync("{'stock':1,'l':[{'name':'x','v':1}]}");
         await SendAsync(1, "PATCH", "{'l':[]}");
         await SendAsync(1, "POST", path: $"{Item}/sell");
-        var bytes = Transfer.Encode(Sites["Site1"].Replication!.Merging.All[0].Store, VersionVector.Empty);
+        var bytes = Transfer.Encode(Sites["Site1"].Replication!.Merging.All[0].Store, VersionVector.Empty, null, out _);
         Assert.NotEmpty(Transfer.Decode(bytes)!.Items);
         for (var at = 0; at < bytes.Length; at++)
         {

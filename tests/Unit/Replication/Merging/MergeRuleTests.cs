@@ -136,7 +136,7 @@ public sealed class MergeRuleTests : MergingSites
         for (var round = 0; round < 120; round++) await SendAsync(1, "PATCH", $"{{'a':'{round}{new string('x', 10_000)}'}}");
         await SendAsync(1, "PATCH", "{'a':2}");
         var store = Sites["Site1"].Replication!.Merging.All[0].Store;
-        Assert.Null(store.Tail.Since(Sites["Site2"].Replication!.Merging.All[0].Store.Seen));
+        Assert.Null(store.Tail.Since(Sites["Site2"].Replication!.Merging.All[0].Store.Seen, null, out _));
         Assert.InRange(store.Slots.Sum(slot => slot.Record.Edits.Count), 2, Bounds.MergeReplacedKept + 4);
 
         await LinkAsync((one, other) => one == other || one == "Site3" || other == "Site3");
