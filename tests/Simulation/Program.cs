@@ -14,6 +14,7 @@ internal static class Program
                  [--real-ids 0|1] [--offers 0|1] [--rights 0|1] [--strong 0|1] [--cascades 0|1] [--slow 0|1] [--mixed 0|1]
                  [--no-extras] [--no-shrink]
         simulate --round-trips    counts the round trips of writes
+        simulate --costs          counts what an operation costs
 
           --seeds N    how many worlds, each from a seed of its own (default 100)
           --seed S     the first seed (default: by chance)
@@ -36,6 +37,7 @@ internal static class Program
 
     public static int Main(string[] args)
     {
+        if (args is ["--costs"]) return Counting.Costs.Judge(Console.Out, Counting.Costs.Rows) ? 0 : 1;
         if (args is ["--round-trips"]) return new Counting.RoundTrips(Console.Out).Judge() ? 0 : 1;
         if (!TryRead(args, out var seeds, out var seed, out var wishes, out var shrinks))
         {

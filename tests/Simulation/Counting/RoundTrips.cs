@@ -8,6 +8,12 @@ internal sealed record Setting(string Name, int Sites, int Members, int RoundTri
     /// <summary>The sites' <c>CHEOPS_HEARTBEAT</c>; zero for the default.</summary>
     public TimeSpan Heartbeat { get; init; }
 
+    /// <summary>How long a sync of a log takes.</summary>
+    public TimeSpan SyncTime { get; init; }
+
+    /// <summary>How long a service takes for a request.</summary>
+    public TimeSpan ServiceTime { get; init; }
+
     public TimeSpan RoundTripOf(string one, string other) =>
         TimeSpan.FromMilliseconds(IsSite2Near && (one, other) is ("Site1", "Site2") or ("Site2", "Site1") ? 4 : RoundTripMs);
 }

@@ -1,8 +1,13 @@
+using System.Runtime.ExceptionServices;
 using System.Text.Json.Nodes;
+using Cheops.Agent.Transport;
 using Cheops.Tests.Simulation.Worlds;
 using Cheops.Tests.Twins;
 
 namespace Cheops.Tests.Simulation.Counting;
+
+/// <summary>What has become of requests that were sent at a fixed rate, without those of the first half.</summary>
+internal sealed record Offered(double Carried, double Refused, TimeSpan Slowest, TimeSpan SlowestRefusal, double Exceptions);
 
 /// <summary>Agents on a scheduler on which what is ready takes no time. So only lines and pauses do, and a count is exact.</summary>
 internal sealed class SteppedMesh
@@ -20,7 +25,7 @@ internal sealed class SteppedMesh
     {
         (_setting, _life) = (setting, new Life(_scheduler, 0, "the mesh"));
         _time = new LifeClock(_scheduler, _life);
-        _sites = [.. Enumerable.Range(1, setting.Sites).Select(number => new SteppedSite(number))];
+        _sites = [.. Enumerable.Range(1, setting.Sites).Select(number => new SteppedSite(number, setting, _time))];
         var links = new MemoryLinks(_time, new Random(1));
         foreach (var site in _sites)
         {
@@ -31,7 +36,7 @@ internal sealed class SteppedMesh
                 (way.Delay, way.BytesPerSecond) = (setting.RoundTripOf(site.Name, other) / 2, setting.BytesPerSecond);
             }
 
-            Run(() => site.StartAsync(others, links, _time, setting.Heartbeat));
+            Run(() => site.StartAsync(others, links));
         }
 
         Pass(8_000);
@@ -74,6 +79,44 @@ internal sealed class SteppedMesh
         return trips;
     }
 
+    /// <summary>What one request costs, when each client of Site1 sends its own over one connection, without a pause.</summary>
+    public Cost Load(int clients, int each, Func<int, byte[]> request)
+    {
+        var requests = Enumerable.Range(0, clients * each).Select(request).ToArray();
+        var channels = _life.Make(() => Enumerable.Range(0, clients).Select(_ => _sites[0].Connect()).ToArray());
+        return CostOf(requests.Length, () => Task.WhenAll(channels.Select(async (channel, client) =>
+        {
+            for (var at = client; at < requests.Length; at += clients)
+            {
+                await channel.Output.WriteAsync(requests[at]);
+                if (await Message.ReadAsync(channel) is var answer and not { Status: < 300 }) throw Failure(Clients.Describe(answer));
+            }
+        })));
+    }
+
+    /// <summary>Sends requests to Site1 at a fixed rate, whether or not earlier ones are answered.</summary>
+    /// <exception cref="InvalidOperationException">One has failed otherwise than by a refusal that may be retried, or was lost.</exception>
+    public Offered Offer(int perSecond, int seconds, Func<int, byte[]> request)
+    {
+        var (answers, before) = (new (bool IsTaken, TimeSpan Took)[perSecond * seconds], _sites[0].Executed);
+        var idle = new Stack<Channel>();
+        var cost = CostOf(answers.Length, () => Task.WhenAll(answers.Select(async (_, at) =>
+        {
+            await Task.Delay(TimeSpan.FromSeconds(at) / perSecond, _time);
+            var (begun, channel) = (_time.GetTimestamp(), idle.TryPop(out var open) ? open : _sites[0].Connect());
+            await channel.Output.WriteAsync(request(at));
+            var answer = await Message.ReadAsync(channel);
+            if (answer?.Field("Connection") != "close") idle.Push(channel);
+            if (answer is not { Status: 201 } && (answer?.Status != 503 || answer.Field("Retry-After") is null))
+                throw Failure(Clients.Describe(answer));
+            answers[at] = (answer.Status == 201, _time.GetElapsedTime(begun));
+        })));
+        if (_sites.Any(site => site.Executed - before != answers.Count(static one => one.IsTaken)))
+            throw Failure("the sites have not executed just the writes that were taken");
+        var late = answers[(answers.Length / 2)..].ToLookup(static one => one.IsTaken, static one => one.Took);
+        return new(late[true].Count(), late[false].Count(), late[true].Max(), late[false].DefaultIfEmpty().Max(), cost.Exceptions);
+    }
+
     /// <summary>Founds the group at Site1, which then keeps the lead.</summary>
     public void Found()
     {
@@ -87,6 +130,28 @@ internal sealed class SteppedMesh
         Lead();
         Until("the group sleeps", () => !Groups.Any(group => group.IsAwake));
         if (_setting.Heartbeat > TimeSpan.Zero) Pass(8_000);
+    }
+
+    // What the sites do after the last answer is part of it.
+    private Cost CostOf(int operations, Func<Task> work)
+    {
+        var (thread, exceptions) = (Environment.CurrentManagedThreadId, 0);
+        Cost Now() => _sites.Aggregate(
+            new Cost { Kilobytes = GC.GetAllocatedBytesForCurrentThread() / 1000.0, WorkItems = _scheduler.Steps, Exceptions = exceptions },
+            static (sum, site) => sum.Plus(site.Cost));
+        void Note(object? sender, FirstChanceExceptionEventArgs e) => exceptions += Environment.CurrentManagedThreadId == thread ? 1 : 0;
+        AppDomain.CurrentDomain.FirstChanceException += Note;
+        try
+        {
+            var before = Now();
+            Run(work);
+            Pass(500);
+            return Now().Since(before, operations);
+        }
+        finally
+        {
+            AppDomain.CurrentDomain.FirstChanceException -= Note;
+        }
     }
 
     private void Lead() => Run(() => _sites[0].Host!.Groups.Single().LeadAsync("Site1").AsTask());

@@ -9,6 +9,7 @@ using Cheops.Agent.Identity;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Mesh.Node;
+using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication;
 using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Consensus;
@@ -23,8 +24,8 @@ using Cheops.Tests.Twins;
 
 namespace Cheops.Tests.Simulation.Counting;
 
-/// <summary>An agent with real link sessions and groups, and a service that keeps documents. Disk and service take no time.</summary>
-internal sealed class SteppedSite(int number) : IRequestLog
+/// <summary>An agent with real link sessions and groups, and a service that keeps documents.</summary>
+internal sealed class SteppedSite(int number, Setting setting, TimeProvider time) : IRequestLog
 {
     private const string ProfileText = """
         { "profile": "p", "services": { "shop": { "resources": {
@@ -36,7 +37,13 @@ internal sealed class SteppedSite(int number) : IRequestLog
 
     private readonly Dictionary<string, string> _kept = [];
     private readonly Random _chance = new(number);
+    private readonly CountedTable _table = new();
+    private readonly List<CountedLog> _logs = [];
+    private readonly Profile _profile = World.ProfileIn(ProfileText);
     private ServerContext _context = null!;
+    private SiteReplication _replication = null!;
+    private int _requests;
+    private long _serviceBytes;
 
     public string Name { get; } = $"Site{number}";
 
@@ -47,16 +54,27 @@ internal sealed class SteppedSite(int number) : IRequestLog
     /// <summary>The writes that the service has executed.</summary>
     public int Executed { get; private set; }
 
-    public async Task StartAsync(IEnumerable<string> others, MemoryLinks links, TimeProvider time, TimeSpan heartbeat)
+    /// <summary>What this site has counted since its start. What its table and its service have allocated is taken off.</summary>
+    public Cost Cost => new()
     {
-        var profiles = ProfileLoader.Combine([World.ProfileIn(ProfileText)], out _);
-        var (deadlines, seal, log, retention) = (new Deadlines(time), Seals.Of(number), new MemoryOperationLog(), new LogRetention());
+        Kilobytes = -(_table.OwnBytes + _serviceBytes) / 1000.0,
+        ServiceRequests = _requests,
+        TablePuts = _table.Puts,
+        PathMatches = _profile.Services[World.Service].Paths.MatchCount,
+        Deltas = _replication.Merging.All.Sum(static group => group.Store.Tail.AddedCount),
+        Syncs = _logs.Sum(static log => log.Syncs),
+    };
+
+    public async Task StartAsync(IEnumerable<string> others, MemoryLinks links)
+    {
+        var profiles = ProfileLoader.Combine([_profile], out _);
+        var (deadlines, seal, log, retention) = (new Deadlines(time), Seals.Of(number), NewLog(), new LogRetention());
         var options = new MeshOptions
         {
             Site = Name,
             Peers = [.. others.Select(other => new MeshPeer(other, null, 0))],
             Directory = "",
-            Heartbeat = heartbeat,
+            Heartbeat = setting.Heartbeat,
             AgentVersion = "1.0.0",
             Incarnation = $"of {Name}",
             Services = ImmutableDictionary<string, string>.Empty.Add(World.Service, ""),
@@ -69,14 +87,14 @@ internal sealed class SteppedSite(int number) : IRequestLog
         var transport = new MeshGroupTransport(Name, options.Incarnation, mesh, static () => []);
         var pool = new UpstreamPool((_, _) => new(Dial()), deadlines, time);
         var services = new[] { new LocalService(World.Service, profiles.For(World.Service), pool) }.ToFrozenDictionary(one => one.Name);
-        var replication = await SiteReplication.OpenAsync(new SiteReplicationParts
+        var replication = _replication = await SiteReplication.OpenAsync(new SiteReplicationParts
         {
             Site = Name,
             Profiles = profiles,
             Mesh = mesh,
-            Table = new MemoryReplicantTable(),
+            Table = _table,
             Journal = new Journal.Recovery().Open(log, retention),
-            MergeStorage = new((_, _) => new MemoryOperationLog(), Exists: false),
+            MergeStorage = new((_, _) => NewLog(), Exists: false),
             Blobs = new BlobStore(Name, new MemoryContentStore(time), mesh, deadlines, time),
             Service = new PooledReplicaService(Name, services),
             Seal = seal,
@@ -114,11 +132,16 @@ internal sealed class SteppedSite(int number) : IRequestLog
 
     public async Task<Message?> AskAsync(byte[] request)
     {
-        var (client, server) = MemoryTransport.Pair();
-        await using var closing = client;
-        _ = ServeAsync(server, World.Service, null);
+        await using var client = Connect();
         await client.Output.WriteAsync(request);
         return await Message.ReadAsync(client);
+    }
+
+    public Channel Connect()
+    {
+        var (client, server) = MemoryTransport.Pair();
+        _ = ServeAsync(server, World.Service, null);
+        return client;
     }
 
     public void Failed(Exchange exchange) => Warn($"{exchange.Failure?.Detail}");
@@ -126,6 +149,13 @@ internal sealed class SteppedSite(int number) : IRequestLog
     public void Unexpected(Exchange exchange, Exception error) => Warn($"{error}");
 
     private void Warn(string message) => Warnings.Add($"{Name}: {message}");
+
+    private IOperationLog NewLog()
+    {
+        if (setting.SyncTime == TimeSpan.Zero) return new MemoryOperationLog();
+        _logs.Add(new(time, setting.SyncTime));
+        return _logs[^1];
+    }
 
     private byte[] NewId()
     {
@@ -148,13 +178,18 @@ internal sealed class SteppedSite(int number) : IRequestLog
     {
         while (await Message.ReadAsync(channel) is { } request)
         {
+            if (setting.ServiceTime > TimeSpan.Zero) await Task.Delay(setting.ServiceTime, time);
+            (_requests, _serviceBytes) = (_requests + 1, _serviceBytes - GC.GetAllocatedBytesForCurrentThread());
             var (status, body) = Execute(request.First.Split(' ')[0], request.First.Split(' ')[1], request.Body);
-            await channel.Output.WriteAsync(Message.Encode($"HTTP/1.1 {status} Said", body, ("Content-Type", "application/json")));
+            var response = Message.Encode($"HTTP/1.1 {status} Said", body, ("Content-Type", "application/json"));
+            _serviceBytes += GC.GetAllocatedBytesForCurrentThread();
+            await channel.Output.WriteAsync(response);
         }
     }
 
     private (int Status, string Body) Execute(string method, string path, string body)
     {
+        if (path.StartsWith("/plain/", StringComparison.Ordinal)) return (200, $$"""{"pad":"{{new string('x', 246)}}"}""");
         if (method == "GET") return _kept.TryGetValue(path, out var found) ? (200, found) : (404, "{}");
         Executed++;
         if (method == "DELETE") return (_kept.Remove(path) ? 200 : 404, "{}");

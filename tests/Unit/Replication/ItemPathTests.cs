@@ -2,9 +2,12 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Identity;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Translation.Text;
 using Cheops.Proto.Operations;
 using Cheops.Tests.Twins;
 using Cheops.Tests.Unit.Collaboration;
+using CsCheck;
 
 namespace Cheops.Tests.Unit.Replication;
 
@@ -72,6 +75,32 @@ public sealed class ItemPathTests : IAsyncLifetime
         await AskAsync("Site1", "DELETE", $"{Issues}/{Json(made)["id"]}");
         AssertTitles([], ["own"]);
     }
+
+    [Theory]
+    [InlineData(true, 0)]
+    [InlineData(false, 1)]
+    public async Task After_one_proof_unique_ids_are_trusted_and_counters_are_still_read(bool isUnique, int reads)
+    {
+        var count = 0;
+        if (isUnique) Set(tracker => tracker.NewId = () => $"00000000-0000-4000-8000-{++count:d12}");
+        await CreateAsync(Issues, "first");
+        var before = RequestsAt("Site2").Length;
+
+        var made = await CreateAsync(Issues, "second");
+
+        Assert.Equal(1 + reads, RequestsAt("Site2").Length - before);
+        await AskAsync("Site1", "DELETE", $"{Issues}/{Json(made)["id"]}");
+        AssertTitles(["first"], ["first"]);
+    }
+
+    [Fact]
+    public void The_path_of_an_item_is_normalized() => Gen.Select(Pieces(6), Pieces(2)).Sample((collection, id) =>
+    {
+        var path = Encoding.UTF8.GetBytes($"/{collection}/{Uri.EscapeDataString($"i{id}")}");
+        Assert.Equal(
+            PathNormalizer.Normalize(path, new byte[PathNormalizer.SizeMax(path.Length)]).ToArray(),
+            IndexKeys.ItemPath(new("s", $"/{collection}", "meta"), $"i{id}"));
+    }, iter: 5_000);
 
     [Theory]
     [InlineData("wrapped", "1")]
@@ -564,6 +593,9 @@ public sealed class ItemPathTests : IAsyncLifetime
         store.Remove(record.Group, record.Key);
         store.Write(change(record) with { Resource = "resources" }, updatesAliases: true);
     }
+
+    private static Gen<string> Pieces(int most) =>
+        Gen.OneOf("a", "B1", "/", ".", "..", "~", "%41", "%2f", "é").Array[0, most].Select(static all => string.Concat(all));
 
     private static void AssertHas(string part, string? text) => Assert.Contains(part, text, StringComparison.Ordinal);
 

@@ -118,6 +118,26 @@ public sealed class BodyEditTests
         Assert.Equal(json, Edit(json, "nothing.is[].called", null, size));
     }, iter: 5_000);
 
+    [Fact]
+    public void A_parsed_document_loses_the_same_fields_as_its_text() => Documents(0).Where(static json => json[0] == '{').Sample(json =>
+    {
+        const string Removed = "a b.c d[].a d[].d[] e.a f";
+        var document = JsonNode.Parse(json)!.AsObject();
+        var changes = new BodyChanges([.. Removed.Split(' ').Select(text => FieldPath.Parse(text)!)], keep: FieldValue.Parse("f=true")!);
+
+        Assert.True(JsonNode.DeepEquals(JsonNode.Parse(Edit(json, Removed, keep: "f=true")), changes.Without(document)), json);
+        Assert.True(JsonNode.DeepEquals(JsonNode.Parse(json), document), json);
+    }, iter: 3_000);
+
+    [Fact]
+    public void The_written_form_of_a_parsed_value_is_that_of_the_framework()
+    {
+        string[] values = ["1", "-1.50e+3", "1E2", "true", "null", "\"\\u0061\"", "\"é\"", "\"\\\"\"", "[ 1 ]"];
+        var letters = Enumerable.Range(' ', 96).Where(static one => one is not ('"' or '\\')).Select(static one => $"\"{(char)one}\"");
+        Assert.All(values.Concat(letters), text =>
+            Assert.Equal(JsonNode.Parse(text)?.ToJsonString() ?? "null", JsonTree.WrittenFormOf(JsonNode.Parse(text))));
+    }
+
     private static void Change(JsonObject root)
     {
         root.Remove("a");

@@ -99,6 +99,20 @@ public sealed class DeadlinesTests : IDisposable
     }
 
     [Fact]
+    public void There_is_a_sweep_only_when_a_deadline_was_armed_for_it()
+    {
+        var clock = new CountingClock(_time);
+        using var deadlines = new Deadlines(clock);
+        using var deadline = deadlines.Register(static () => { });
+        Advance(60_000);
+        Assert.Equal((0, TimeSpan.Zero), (clock.Firings, deadlines.Overdue));
+
+        deadline.Arm(30_000);
+        Advance(120_000);
+        Assert.Equal((1, TimeSpan.Zero), (clock.Firings, deadlines.Overdue));
+    }
+
+    [Fact]
     public void The_time_it_tells_is_that_of_the_last_sweep()
     {
         Assert.Equal(0, _deadlines.NowMs);
@@ -107,4 +121,21 @@ public sealed class DeadlinesTests : IDisposable
     }
 
     public void Dispose() => _deadlines.Dispose();
+
+    private sealed class CountingClock(TimeProvider time) : TimeProvider
+    {
+        public int Firings { get; private set; }
+
+        public override long TimestampFrequency => time.TimestampFrequency;
+
+        public override long GetTimestamp() => time.GetTimestamp();
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) => time.CreateTimer(
+            _ =>
+            {
+                Firings++;
+                callback(state);
+            },
+            null, dueTime, period);
+    }
 }

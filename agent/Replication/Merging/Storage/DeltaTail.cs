@@ -14,6 +14,9 @@ internal sealed class DeltaTail(int sizeMax)
     // A site that lacks any of these needs whole records.
     private VersionVector _dropped = VersionVector.Empty;
 
+    /// <summary>How many deltas were ever added.</summary>
+    public long AddedCount => _placesGivenBack + _deltas.Count;
+
     private sealed record Kept(Dot Dot, ReadOnlyMemory<byte> Bytes, bool MayLackSeal);
 
     /// <summary>How far one site has been found to have the deltas, so that each transfer does not look at them all again.</summary>

@@ -90,6 +90,18 @@ public abstract class OperationLogContract : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_batch_is_durable_once_somebody_has_waited_for_its_last_record()
+    {
+        var last = 0L;
+        for (var i = 0UL; i < 1_000; i++) last = await Log.AppendToBatchAsync(Record(i, FillSize), RoomFor.Record);
+        await Log.WaitDurableAsync(last);
+
+        var found = new List<(long Position, ulong Index)>();
+        Log = await CrashAsync(Log, new Random(1), Collect(found));
+        Assert.Equal((1_000, last), (found.Count, found[^1].Position));
+    }
+
+    [Fact]
     public async Task The_largest_record_is_taken_and_a_larger_one_refused()
     {
         for (var i = 0UL; i < 5; i++)

@@ -1,0 +1,57 @@
+using Cheops.Agent.Replication.Writes.Context;
+using Microsoft.Extensions.Time.Testing;
+
+namespace Cheops.Tests.Unit.Replication;
+
+public sealed class WriteLoadTests
+{
+    private readonly FakeTimeProvider _time = new();
+    private readonly WriteLoad _load;
+
+    public WriteLoadTests() => _load = new(_time);
+
+    [Fact]
+    public void Writes_below_the_bound_may_wait_for_any_time()
+    {
+        Assert.Equal(WriteLoad.WritesWaitingMax - 1, Offer(WriteLoad.WritesWaitingMax - 1));
+        Pass(60_000);
+        Assert.True(_load.Admits());
+    }
+
+    [Fact]
+    public void A_burst_passes_and_a_queue_that_stands_is_held_at_the_bound()
+    {
+        Assert.Equal(1_000, Offer(1_000));
+        Pass(WriteLoad.BurstMaxMs);
+        Assert.Equal(0, Offer(1));
+
+        End(1_000 - WriteLoad.WritesWaitingMax + 10);
+        Assert.Equal(10, Offer(1_000));
+    }
+
+    [Fact]
+    public void After_an_overload_a_burst_passes_again()
+    {
+        Offer(1_000);
+        Pass(WriteLoad.BurstMaxMs);
+        Assert.Equal(0, Offer(1));
+        End(1_000);
+        Pass(WriteLoad.BurstMaxMs);
+
+        Assert.Equal(1_000, Offer(1_000));
+    }
+
+    private void Pass(int ms) => _time.Advance(TimeSpan.FromMilliseconds(ms));
+
+    private int Offer(int writes)
+    {
+        var taken = 0;
+        for (; taken < writes && _load.Admits(); taken++) _load.Begin();
+        return taken;
+    }
+
+    private void End(int writes)
+    {
+        for (var left = writes; left > 0; left--) _load.End();
+    }
+}

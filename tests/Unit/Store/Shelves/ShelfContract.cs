@@ -1,0 +1,104 @@
+using Cheops.Store.Shelves;
+using Cheops.Tests.Twins;
+
+namespace Cheops.Tests.Unit.Store.Shelves;
+
+/// <summary>What every shelf promises.</summary>
+public abstract class ShelfContract
+{
+    protected abstract IShelf Make();
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void Each_place_keeps_its_bytes_while_others_come_and_go(int seed)
+    {
+        using var shelf = Make();
+        var (chance, kept) = (new Random(seed), new List<(ShelfPlace Place, byte[] Bytes)>());
+        for (var step = 0; step < 3_000; step++)
+        {
+            if (kept.Count > 0 && chance.Next(5) < 2 && chance.Next(kept.Count) is var at)
+            {
+                Assert.Equal(kept[at].Bytes, shelf.Read(kept[at].Place));
+                shelf.Free(kept[at].Place);
+                kept.RemoveAt(at);
+                continue;
+            }
+
+            var bytes = new byte[chance.Next(1 << chance.Next(14))];
+            chance.NextBytes(bytes);
+            kept.Add((shelf.Put(bytes), bytes));
+            Assert.NotEqual(default, kept[^1].Place);
+        }
+
+        Assert.All(kept, one => Assert.Equal(one.Bytes, shelf.Read(one.Place)));
+    }
+}
+
+public sealed class MemoryShelfTests : ShelfContract
+{
+    protected override IShelf Make() => new MemoryShelf();
+}
+
+public sealed class FileShelfTests : ShelfContract, IDisposable
+{
+    private static readonly byte[] Secret = "the password of a replicant"u8.ToArray();
+
+    private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("cheops-unit-");
+
+    public void Dispose() => _directory.Delete(recursive: true);
+
+    [Fact]
+    public void The_file_does_not_grow_while_records_only_change()
+    {
+        using var shelf = new FileShelf(_directory.FullName);
+        var places = Enumerable.Range(0, 100).Select(_ => shelf.Put(new byte[2_100])).ToArray();
+        var size = shelf.DiskBytes;
+        for (var change = 0; change < 1_000; change++)
+        {
+            shelf.Free(places[change % 100]);
+            places[change % 100] = shelf.Put(new byte[2_100 + (change % 300)]);
+        }
+
+        Assert.InRange(size, 210_000, 210_000 * 5 / 4);
+        Assert.Equal(size, shelf.DiskBytes);
+    }
+
+    [Fact]
+    public void The_file_has_no_name_and_shows_nothing()
+    {
+        using var shelf = Make();
+        shelf.Put(Secret);
+
+        Assert.Empty(_directory.GetFileSystemInfos());
+        Assert.InRange(File.ReadAllBytes(OpenFile()).Length, Secret.Length, 256);
+        Assert.Equal(-1, File.ReadAllBytes(OpenFile()).AsSpan().IndexOf("password"u8));
+    }
+
+    [Theory]
+    [InlineData(0, "shorter")]
+    [InlineData(256, "other bytes")]
+    public void Bytes_that_the_disk_has_lost_are_an_error(int zeros, string error)
+    {
+        using var shelf = Make();
+        var place = shelf.Put(Secret);
+        File.WriteAllBytes(OpenFile(), new byte[zeros]);
+
+        Assert.Contains(error, Assert.Throws<IOException>(() => shelf.Read(place)).Message, StringComparison.Ordinal);
+    }
+
+    protected override IShelf Make() => new FileShelf(_directory.FullName);
+
+    private string OpenFile() => Directory.GetFiles("/proc/self/fd").Single(path =>
+    {
+        try
+        {
+            return new FileInfo(path).LinkTarget?.StartsWith(_directory.FullName, StringComparison.Ordinal) == true;
+        }
+        catch (IOException)
+        {
+            // Another test has closed that descriptor meanwhile.
+            return false;
+        }
+    });
+}
