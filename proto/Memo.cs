@@ -1,6 +1,6 @@
 namespace Cheops.Proto;
 
-/// <summary>Remembers what a pure function has returned for the last texts, in constant memory. Safe from any thread, without a lock.</summary>
+/// <summary>Remembers a pure function's results for the last texts, in constant memory. Safe from any thread, without a lock.</summary>
 /// <param name="compute">The function.</param>
 public sealed class Memo<T>(Func<string, T> compute)
 {

@@ -177,11 +177,14 @@ internal sealed class Applier
             if (Index >= _log.CommitIndex) return !TryStop();
 
             // Whoever wants a snapshot gets the machine between two batches.
-            for (long next = Index + 1, last = _isReplayed ? Math.Min(_log.CommitIndex, Index + BatchEntriesMax) : next; next <= last; next++)
+            var last = _isReplayed ? Math.Min(_log.CommitIndex, Index + BatchEntriesMax) : Index + 1;
+            for (var next = Index + 1; next <= last; next++)
             {
                 var entry = await _log.ReadAsync(next, _closing);
-                if (entry.Kind == EntryKind.Proposed) await _machine.ApplyAsync(next, entry.Data, next <= _replayUntil);
-                else if (entry.Kind == EntryKind.Roster && RosterChanged is { } changed) await changed(next, FoundingRecord.Read(entry.Data.Span)!);
+                if (entry.Kind == EntryKind.Proposed)
+                    await _machine.ApplyAsync(next, entry.Data, next <= _replayUntil);
+                else if (entry.Kind == EntryKind.Roster && RosterChanged is { } changed)
+                    await changed(next, FoundingRecord.Read(entry.Data.Span)!);
                 Advance(next);
             }
 

@@ -158,7 +158,8 @@ internal sealed class AgentListeners(
 
         // Agents call each other all the time, and for no client.
         var isTraced = !origin.Service.StartsWith("cheops.", StringComparison.Ordinal);
-        var connection = new ServerConnection(inbound.Channel, origin, _ofLinks[isTraced ? 1 : 0] ??= Context(handler, LinkCounters, isTraced));
+        var context = _ofLinks[isTraced ? 1 : 0] ??= Context(handler, LinkCounters, isTraced);
+        var connection = new ServerConnection(inbound.Channel, origin, context);
         var running = connection.RunAsync();
         _inbound[connection] = running;
         await running;

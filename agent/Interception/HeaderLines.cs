@@ -70,7 +70,8 @@ internal static class HeaderLines
 
     /// <summary>The media type of a <c>Content-Type</c> value, in lower case and without parameters.</summary>
     public static string MediaType(string contentType) =>
-        (contentType.IndexOf(';', StringComparison.Ordinal) is >= 0 and var end ? contentType[..end] : contentType).Trim().ToLowerInvariant();
+        (contentType.IndexOf(';', StringComparison.Ordinal) is >= 0 and var end ? contentType[..end] : contentType)
+            .Trim().ToLowerInvariant();
 
     private static ReadOnlySpan<byte> TakeLine(ref ReadOnlySpan<byte> lines)
     {

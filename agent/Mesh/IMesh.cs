@@ -138,7 +138,7 @@ public sealed record SiteStatus
     /// <summary>Round-trip time, as the median of the last heartbeats; null when not measured. Zero for this site.</summary>
     public TimeSpan? RoundTrip { get; init; }
 
-    /// <summary>The shortest of those heartbeats' round trips. A busy processor lengthens most, so only this one tells the distance.</summary>
+    /// <summary>The shortest of those heartbeats' round trips. It tells the distance also while the processor is busy.</summary>
     public TimeSpan? ShortestRoundTrip { get => field ?? RoundTrip; init; }
 
     /// <summary>How long a round trip may take now, with the line's queue; zero when not measured.</summary>

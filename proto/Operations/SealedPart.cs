@@ -45,7 +45,8 @@ public sealed record SealedPart(OperationId Id, bool IsResponse, ReadOnlyMemory<
     /// <summary>The clear text of a request's part.</summary>
     public static ReadOnlyMemory<byte> ContentOf(Operation request)
     {
-        var writer = new EntryWriter(64 + (256 * request.Credentials.Length) + request.Headers.Length + request.Body.Length).Text(request.Target[QueryStart(request)..]);
+        var writer = new EntryWriter(64 + (256 * request.Credentials.Length) + request.Headers.Length + request.Body.Length)
+            .Text(request.Target[QueryStart(request)..]);
         request.WriteCredentials(writer.Bytes(request.Headers.Span).Bytes(request.Body.Span));
         return writer.Written;
     }

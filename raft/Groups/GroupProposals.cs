@@ -296,7 +296,8 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
         Deadline? away = null;
         for (var seen = applied.Seen(); !applied.IsCompleted;)
         {
-            await Task.WhenAny(seen, deadline.Left < LookPause ? Task.Delay(deadline.Left, _site.Time) : NextLook()).WaitAsync(cancellation);
+            var look = deadline.Left < LookPause ? Task.Delay(deadline.Left, _site.Time, CancellationToken.None) : NextLook();
+            await Task.WhenAny(seen, look).WaitAsync(cancellation);
             away = !applied.IsCompleted && _members.IsMajorityAway ? away ?? new Deadline(_site.Time, _site.Options.AwayTimeMax) : null;
             if (!applied.IsCompleted && (deadline.IsPast || away is { IsPast: true })) return false;
         }

@@ -1,16 +1,13 @@
 #!/usr/bin/python3
 """Measures what the agent takes before it does anything: size, memory alone and with a link, time from exec to ready."""
 import argparse, json, os, pathlib, re, shutil, statistics, subprocess, tempfile, time, urllib.request
+from sites import children
 
 HOST = '127.0.93.{}'
 
 
 def status(pid, field):
     return int(re.search(field + r':\s+(\d+)', pathlib.Path(f'/proc/{pid}/status').read_text())[1]) / 1024
-
-
-def children(pid):
-    return [int(n) for c in pathlib.Path(f'/proc/{pid}/task').glob('*/children') for n in c.read_text().split()]
 
 
 def start(cheops, directory, site, peers):

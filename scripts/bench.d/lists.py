@@ -57,6 +57,7 @@ def measure(cheops, count, pace, rounds, network):
     os.chmod(directory, 0o755)
     sites = Listing(pace, cheops, directory, network, count)
     first, whole, slowest, joined, memory = [], [], [], [], []
+    used = dict.fromkeys(('agents', 'nats', 'services'), 0)
     try:
         sites.start_all()
         everywhere = '/@everywhere' if count > 1 else '/@Site1'
@@ -65,7 +66,9 @@ def measure(cheops, count, pace, rounds, network):
         for _ in range(rounds):
             idle = rss(sites.agents[1].pid)
             sites.peak()
+            before = sites.cpu()
             begun, ended = sites.list(1, everywhere)
+            used = {who: used[who] + (now - before[who]) * 1000 / rounds for who, now in sites.cpu().items()}
             memory.append(sites.peak() - idle)
             first.append(begun)
             whole.append(ended)
@@ -75,7 +78,7 @@ def measure(cheops, count, pace, rounds, network):
         sites.close()
         shutil.rmtree(directory)
     return {'sites': count, 'pace': pace, 'first_ms': spread(first), 'whole_ms': spread(whole), 'slowest_ms': spread(slowest), 'ratio': spread([a / b for a, b in zip(whole, slowest)]),
-            'jq_ms': spread(joined), 'above_idle_mib': spread(memory)}
+            'jq_ms': spread(joined), 'above_idle_mib': spread(memory), 'cpu_ms': used}
 
 
 def main():
@@ -90,11 +93,11 @@ def main():
         rows.append(measure(args.cheops, count, pace, args.rounds, 95 + number))
     if args.json:
         pathlib.Path(args.json).write_text(json.dumps({'rounds': args.rounds, 'rows': rows}, indent=1))
-    print('| sites | MB/s of each | first byte, ms | whole list, ms (spread) | cost × the slowest site alone | each asked after the other, then jq, ms | MiB above idle |')
-    print('|---|---|---|---|---|---|---|')
+    print('| sites | MB/s of each | first byte, ms | whole list, ms (spread) | cost × the slowest site alone | each asked after the other, then jq, ms | MiB above idle | CPU of agents; nats-servers; services, ms |')
+    print('|---|---|---|---|---|---|---|---|')
     for row in rows:
         print(('| {sites} | {pace} | {first_ms[median]:.0f} | {whole_ms[median]:.0f} ({whole_ms[low]:.0f} to {whole_ms[high]:.0f}) | {ratio[median]:.2f} | {jq_ms[median]:.0f} '
-               '| {above_idle_mib[median]:.1f} |').format(**row))
+               '| {above_idle_mib[median]:.1f} | {cpu_ms[agents]:.0f}; {cpu_ms[nats]:.0f}; {cpu_ms[services]:.0f} |').format(**row))
 
 
 if __name__ == '__main__':

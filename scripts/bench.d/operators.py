@@ -18,7 +18,7 @@ from shops import ITEMS, NAMES, Load, Shops, request
 from sites import API, MESH, get, rss, spread, stop, wait
 
 NETWORK, RELAY = 94, MESH + 1
-ROUND_TRIP_MS, SAMPLES, SECONDS, REST_SECONDS = 100, 9, 2, 5
+ROUND_TRIP_MS, SAMPLES, SECONDS, REST_SECONDS, FAR_AFTER_SECONDS = 100, 9, 2, 5, 11
 Figures = dict[str, list[float]]
 
 
@@ -51,7 +51,13 @@ def speed(shops: Shops, rounds: int, figures: Figures) -> None:
         for number in range(rounds):
             say(f'round {number + 1} of {rounds}')
             for clients, name in itertools.product((1, 64), ('&~', 'etcd', '&')[::-1 if number % 2 else 1]):
+                used = etcd.cpu if name == 'etcd' else shops.own_cpu
+                before = used()
                 load = Load(*etcd.run(SECONDS, clients)) if name == 'etcd' else timed(shops, name, clients)
+                if clients > 1:
+                    # etcd's client has warmed up for a second.
+                    count = load.rate * (SECONDS + 1) if name == 'etcd' else len(load.times)
+                    figures[f'cpu {name}'].append((used() - before) / count * 1e6)
                 figures[f'latency {name}' if clients == 1 else f'rate {name}'].append(load.median if clients == 1 else load.rate)
     finally:
         stop(*etcd.members)
@@ -69,7 +75,7 @@ def round_trips(shops: Shops, lines: Lines, figures: Figures) -> None:
         medians = []
         for lines.round_trip in (0, ROUND_TRIP_MS / 1000):
             # The agents choose their protocol by the delay, which they measure only with their heartbeats.
-            time.sleep(REST_SECONDS)
+            time.sleep(FAR_AFTER_SECONDS if lines.round_trip else REST_SECONDS)
             medians.append(shops.send(site, 1, itertools.islice(requests, SAMPLES)).median)
             shops.settle()
         figures[name].append(max(medians[1] - medians[0], 0) / ROUND_TRIP_MS)
@@ -122,6 +128,7 @@ def table(figures: Figures, changes: int, apart: int) -> str:
         ['`&~`: round trips that a change waits for', 'none', median('change &~'), median('change &'), ''],
         ['`&~`: latency of one client, ms', 'cost at most 2 × etcd', *beside_etcd('latency', 2)],
         ['`&~`: changes/s of 64 clients', 'cost at most 1.67 × etcd', *beside_etcd('rate', 0)],
+        ['`&~`: CPU for a change, with nats-server, µs', 'cost at most 2 × etcd', *beside_etcd('cpu', 0)],
         [f'`&~`: {apart:,} changes made apart, merged at {ROUND_TRIP_MS} ms', '10 s for 10,000', f'{median("merge")} s', '', ''],
         grown('disk'),
         grown('memory'),

@@ -63,6 +63,7 @@ def comparisons(results: Results) -> list[Comparison]:
         change('updates with `&`, 64 clients', 'rate', '&', '{:,.0f} /s'),
         change('latency of an update with `&~`', 'latency', '&~', '{:.2f} ms', True),
         change('updates with `&~`, 64 clients', 'rate', '&~', '{:,.0f} /s'),
+        change('CPU per update with `&~`', 'cpu', '&~', '{:,.0f} µs'),
         *(Comparison(f'a list of {row["sites"]} sites that send {row["pace"]} MB/s each', 'the slowest site alone',
                      row['whole_ms']['median'], row['slowest_ms']['median'], '{:,.0f} ms')
           for row in results['lists']['rows'] if row['sites'] > 1),

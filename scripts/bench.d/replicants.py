@@ -32,7 +32,12 @@ def recoveries(args, directory):
     for count, ids in [(0, 'client')] + COUNTS:
         data = directory / 'replicants'
         made = tool(args.tools, 'replicants', data, count, ids) if count else {'replicants': 0, 'keys': 0, 'disk_mib': 0, 'lookup_ns': 0}
-        starts = [started(args.cheops, directory, data, 3) for _ in range(args.rounds)]
+        released = shutil.copytree(data, directory / 'released') if args.release and (count, ids) == COUNTS[-1] else None
+        starts, earlier = [], []
+        for _ in range(args.rounds):
+            starts.append(started(args.cheops, directory, data, 3))
+            earlier += [started(args.release, directory, released, 3)[0]] if released else []
+        made |= {'release_ready_ms': spread(earlier)} if earlier else {}
         rows.append(made | {'ids': ids, 'ready_ms': spread([ms for ms, _ in starts]), 'rss_mib': spread([mib for _, mib in starts])})
         shutil.rmtree(data, ignore_errors=True)
     return rows
@@ -147,6 +152,7 @@ def main():
     parser.add_argument('--cheops', required=True)
     parser.add_argument('--tools', required=True, help='the benchmarks\' program')
     parser.add_argument('--directory', required=True, help='where data are kept')
+    parser.add_argument('--release', help='the executable of 0.1.0, which starts with a copy of the largest table')
     parser.add_argument('--rounds', type=int, default=3)
     parser.add_argument('--kills', type=int, default=20)
     parser.add_argument('--updates', type=int, default=20_000)
@@ -176,6 +182,8 @@ def show(document):
         name = f'{row["replicants"]:,} replicants, ids chosen by the {row["ids"]}' if row['replicants'] else 'no replicants'
         note = f'{row["disk_mib"]:.0f} MiB on disk; a request that is not replicated: {row["lookup_ns"]:.0f} ns' if row['replicants'] else ''
         print(f'| {name} | {{ready_ms[median]:.0f}} ({{ready_ms[low]:.0f}} to {{ready_ms[high]:.0f}}) | {{rss_mib[median]:.1f}} ({{rss_mib[low]:.1f}} to {{rss_mib[high]:.1f}}) | {note} |'.format(**row))
+        if earlier := row.get('release_ready_ms'):
+            print('| the same with version 0.1.0 | {median:.0f} ({low:.0f} to {high:.0f}) | | |'.format(**earlier))
     if groups := document.get('groups'):
         print('| {groups:,} groups of eleven sites, asleep | {ready_ms[median]:.0f} ({ready_ms[low]:.0f} to {ready_ms[high]:.0f}) | {rss_mib[median]:.1f} ({rss_mib[low]:.1f} to {rss_mib[high]:.1f}); without them {rss_mib_without[median]:.1f} | {messages_per_second_asleep:.1f} messages/s |'.format(**groups))
     if many := document.get('updates'):

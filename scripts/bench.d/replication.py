@@ -37,6 +37,9 @@ class Etcd:
         told = self.status()
         return next(one['Endpoint'] for one in told if one['Status']['header']['member_id'] == one['Status']['leader'])
 
+    def cpu(self) -> float:
+        return sum(cpu(member.pid) for member in self.members)
+
     def revision(self):
         return max(one['Status']['header']['revision'] for one in self.status())
 
@@ -94,8 +97,8 @@ def main():
         wait('all sites carried out the first', lambda: len({sites.executed(site) for site in sites.all}) == 1, 60)
 
         def run(name, clients):
-            pids = [p.pid for p in sites.agents.values()] if name == 'cheops' else [p.pid for p in etcd.members] if name == 'etcd' else [sites.services[0].pid]
-            before = sum(map(cpu, pids))
+            used = {'cheops': sites.own_cpu, 'etcd': etcd.cpu, 'service': lambda: sites.cpu()['services']}[name]
+            before = used()
             if name == 'cheops':
                 rate, times, late = cheops(sites, directory, args.seconds, clients)
                 if clients == 64:
@@ -109,7 +112,7 @@ def main():
             r[f'p50_{clients}'].append(percentile(times, 0.5))
             r[f'p99_{clients}'].append(percentile(times, 0.99))
             if clients == 64:
-                r['cpu_us_64'].append((sum(map(cpu, pids)) - before) / (rate * (args.seconds + 1)) * 1e6)
+                r['cpu_us_64'].append((used() - before) / (rate * (args.seconds + 1)) * 1e6)
 
         for round_number in range(args.rounds):
             print(f'  round {round_number + 1} of {args.rounds}', file=sys.stderr, flush=True)
@@ -132,7 +135,7 @@ def main():
     if args.json:
         pathlib.Path(args.json).write_text(json.dumps(document, indent=1))
     names = {'cheops': 'cheops, create at three sites', 'etcd': 'etcd, put', 'service': 'the service alone'}
-    print('| | p50 at 1, ms (spread) | cost × etcd (spread) | operations/s at 64 (spread) | cost × etcd (spread) | p99 at 64, ms | CPU per operation, µs |')
+    print('| | p50 at 1, ms (spread) | cost × etcd (spread) | operations/s at 64 (spread) | cost × etcd (spread) | p99 at 64, ms | CPU per operation, with nats-server, µs |')
     print('|---|---|---|---|---|---|---|')
     for name, row in rows.items():
         latency, through = ('', '') if name != 'cheops' else (

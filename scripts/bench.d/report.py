@@ -17,6 +17,7 @@ TITLES = {
                    '(an operation is committed twice, before it is executed and with its outcome, and its client gets the response when the other sites have followed; etcd commits a put once); {of}, of the service alone one round:',
     'operators': 'Changes of 1,000 replicants of 256 bytes at three sites; latency and rate are {of}, the rest is of one run:',
     'replicants': 'With many replicants and groups, {of}; after updates, from one run and over its sites; and without the leader:',
+    'small_box': 'On a small box, in one run:',
     'micro': 'Single operations (BenchmarkDotNet, {of}):',
 }
 

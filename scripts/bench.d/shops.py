@@ -119,11 +119,11 @@ class Shops(Sites):
                     send_next(client)
         return Load(len(times) / (time.perf_counter() - begun), sorted(times))
 
-    def fill(self, operator: str, count: int = ITEMS) -> None:
+    def fill(self, operator: str, count: int = ITEMS, padding: int = 192, first: int = 0) -> None:
         """Creates the items of an operator at all sites."""
         scope = f'Scope: {self.scope.replace("&", operator)}\r\n'
-        names = [f'{NAMES[operator]}{number}' for number in range(count)]
-        self._expected |= {name: {'name': name, 'at1': 0, 'at2': 0, 'at3': 0, 'data': 'y' * 192} for name in names}
+        names = [f'{NAMES[operator]}{number}' for number in range(first, count)]
+        self._expected |= {name: {'name': name, 'at1': 0, 'at2': 0, 'at3': 0, 'data': 'y' * padding} for name in names}
         creates = [request('POST', '/items', self._expected[name], scope) for name in names]
         self.send(1, 1, creates[:1])
         self.send(1, 16, creates[1:])

@@ -1,6 +1,6 @@
 # mypy: ignore-errors
 """Agents on loopback with a service each that does nothing, for the parts of scripts/bench that replicate."""
-import base64, json, os, pathlib, re, socket, statistics, subprocess, tempfile, time, urllib.error, urllib.request
+import base64, contextlib, json, os, pathlib, re, socket, statistics, subprocess, tempfile, time, urllib.error, urllib.request
 
 SERVICE, LISTEN, MESH, API = 18091, 18090, 17422, 17070
 
@@ -36,6 +36,14 @@ def cpu(pid):
     """CPU time of a process, in seconds."""
     fields = pathlib.Path(f'/proc/{pid}/stat').read_text().rsplit(')', 1)[1].split()
     return (int(fields[11]) + int(fields[12])) / os.sysconf('SC_CLK_TCK')
+
+
+def children(pid: int) -> list[int]:
+    found = []
+    for thread in os.listdir(f'/proc/{pid}/task'):
+        with contextlib.suppress(OSError):  # the thread has ended
+            found += map(int, pathlib.Path(f'/proc/{pid}/task/{thread}/children').read_text().split())
+    return found
 
 
 def stop(*processes):
@@ -83,6 +91,16 @@ location / {{ return 201 '{{"id":"$request_id"}}'; }}
 location ~ ^/items/(.+) {{ if ($is_change) {{ return 201 '{{"id":"$request_id"}}'; }} return 200 '{{"id":"$1"}}'; }} }} }}
 ''')
         return subprocess.Popen(['nginx', '-c', str(path), '-e', 'stderr'], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+
+    def cpu(self) -> dict[str, float]:
+        """CPU time of all sites so far, in seconds. An agent's child is its nats-server, and a service's is its worker."""
+        agents, services = [agent.pid for agent in self.agents.values()], [service.pid for service in self.services]
+        return {'agents': sum(map(cpu, agents)), 'nats': sum(cpu(child) for pid in agents for child in children(pid)),
+                'services': sum(cpu(child) for pid in services for child in children(pid))}
+
+    def own_cpu(self) -> float:
+        """CPU time of the agents and their nats-servers so far, in seconds."""
+        return (used := self.cpu())['agents'] + used['nats']
 
     def executed(self, site):
         """Changes that a site's service has executed. The agents' own reads differ between sites, and do not count."""

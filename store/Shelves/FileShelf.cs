@@ -71,7 +71,8 @@ public sealed class FileShelf(string directory) : IShelf
                     done += read > 0 ? read : throw new IOException($"a file in {directory} is shorter than what was written");
                 }
 
-                _cipher!.Decrypt(NonceOf(place, stackalloc byte[NonceSize]), stored.AsSpan(TagSize..size), stored.AsSpan(0, TagSize), bytes);
+                _cipher!.Decrypt(
+                    NonceOf(place, stackalloc byte[NonceSize]), stored.AsSpan(TagSize..size), stored.AsSpan(0, TagSize), bytes);
             }
 
             return bytes;

@@ -6,7 +6,8 @@ namespace Cheops.Store.Shelves;
 /// <param name="Size">How many they are.</param>
 public readonly record struct ShelfPlace(long Number, long Offset, int Size);
 
-/// <summary>Keeps bytes out of memory until they are needed again. Nothing outlives the process. Safe from any thread; calls may block.</summary>
+/// <summary>Keeps bytes out of memory until they are needed again. Nothing outlives the process.</summary>
+/// <remarks>Safe from any thread. Calls may block.</remarks>
 public interface IShelf : IDisposable
 {
     /// <summary>Keeps bytes until their place is freed.</summary>

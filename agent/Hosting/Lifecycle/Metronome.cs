@@ -47,7 +47,8 @@ internal sealed class Metronome(TimeSpan beat, string name) : TimeProvider
             while ((timer = _armed.MinBy(static one => one.Beat)) is null || timer.Beat * beat > Now)
             {
                 _awaitedBeat = timer?.Beat ?? long.MaxValue;
-                Monitor.Wait(_armed, timer is null ? Timeout.Infinite : Math.Max(0, (int)((timer.Beat * beat) - Now).TotalMilliseconds) + 1);
+                var ms = timer is null ? Timeout.Infinite : Math.Max(0, (int)((timer.Beat * beat) - Now).TotalMilliseconds) + 1;
+                Monitor.Wait(_armed, ms);
             }
 
             _awaitedBeat = 0;

@@ -8,7 +8,7 @@ internal sealed class RestingMemory : IAsyncDisposable
     /// <summary>An agent rests when it allocates less than this between two looks.</summary>
     private const long RestingBytesMax = 1024 * 1024;
 
-    /// <summary>Bytes that the heap must have taken beyond its last size at rest. A collection stops all threads for some milliseconds.</summary>
+    /// <summary>Bytes by which the heap must have grown since it last rested, as a collection stops all threads for a moment.</summary>
     private const long GrowthMin = 2 * 1024 * 1024;
 
     private static readonly TimeSpan LookPause = TimeSpan.FromSeconds(3);

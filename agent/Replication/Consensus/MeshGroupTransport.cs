@@ -48,7 +48,8 @@ internal sealed class MeshGroupTransport : IGroupTransport
         {
             if (known.Name != site) continue;
             var grant = _mesh.GrantTo(site);
-            if (_peers.GetValueOrDefault(site) is not { } last || !ReferenceEquals(last.Status, known) || !ReferenceEquals(last.Grant, grant))
+            var last = _peers.GetValueOrDefault(site);
+            if (last is null || !ReferenceEquals(last.Status, known) || !ReferenceEquals(last.Grant, grant))
                 _peers[site] = last = new(known, grant, PeerOf(known, grant));
             return last.Peer;
         }
@@ -64,7 +65,12 @@ internal sealed class MeshGroupTransport : IGroupTransport
         // Until an idle site has been heard, it is not known whether it still has the same data.
         var isUp = known.State is SiteState.Up or SiteState.Draining && !(known.IsIdle && known.Incarnation.Length == 0);
         var isAway = known.State is SiteState.Down or SiteState.Incompatible;
-        return new(isUp, known.Incarnation, known.RoundTrip) { IsAway = isAway, Delay = known.Delay, ShortestRoundTrip = known.ShortestRoundTrip };
+        return new(isUp, known.Incarnation, known.RoundTrip)
+        {
+            IsAway = isAway,
+            Delay = known.Delay,
+            ShortestRoundTrip = known.ShortestRoundTrip,
+        };
     }
 
     /// <inheritdoc/>

@@ -2,7 +2,6 @@ using System.Text;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Translation.Text;
 using Cheops.Proto.Operations;
-using Cheops.Store.Table;
 
 namespace Cheops.Agent.Replication.Index;
 

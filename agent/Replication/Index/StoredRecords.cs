@@ -120,7 +120,8 @@ internal sealed class StoredRecords(string site, IReplicantTable table)
     private static bool IsSmall(byte[] recordKey, ReplicantRecord record)
     {
         var length = recordKey.Length + record.Resource.Length + record.User.Length + record.Shares.Length;
-        foreach (var (at, id) in record.LocalIds) length += (2 * at.Length) + id.Length + record.Identities.GetValueOrDefault(at, "").Length;
+        foreach (var (at, id) in record.LocalIds)
+            length += (2 * at.Length) + id.Length + record.Identities.GetValueOrDefault(at, "").Length;
         foreach (var group in record.UserGroups) length += sizeof(int) + group.Length;
         return recordKey.Length <= Bounds.TableKeySizeMax && length <= UnwrittenLengthMax && record.Earlier is null;
     }

@@ -70,7 +70,8 @@ internal sealed class MergeBacklog
 
             void Add(Change change)
             {
-                if (!views.Exists(view => view.Position == change.Dot.Number && view.Id == change.Id)) views.Add(_store.ViewOf(slot, change));
+                if (!views.Exists(view => view.Position == change.Dot.Number && view.Id == change.Id))
+                    views.Add(_store.ViewOf(slot, change));
             }
         }
     }

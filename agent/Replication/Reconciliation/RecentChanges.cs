@@ -46,7 +46,8 @@ internal sealed class RecentChanges
             ? RequestBodies.WithoutSiteSpecific(resource, operation.MediaType(), operation.Body)
             : operation.Body;
         Span<byte> hash = stackalloc byte[SHA256.HashSizeInBytes];
-        Sha256.Hash(Encoding.UTF8.GetBytes($"{operation.Method} {operation.Target}\n{operation.Header("Content-Type")}\n"), body.Span, hash);
+        var head = $"{operation.Method} {operation.Target}\n{operation.Header("Content-Type")}\n";
+        Sha256.Hash(Encoding.UTF8.GetBytes(head), body.Span, hash);
         return BitConverter.ToUInt128(hash);
     }
 

@@ -84,7 +84,8 @@ internal sealed class EffectCheck(
         using var change = activity.Change(job.View.Key);
         using var create = operation.Kind == OperationKind.Create ? creates.Begin(operation) : null;
         var before = await ReadBeforeAsync(attempt);
-        var result = await run(ReferenceEquals(job.Before, before?.Read) ? attempt : attempt with { Job = job with { Before = before?.Read } });
+        var result = await run(
+            ReferenceEquals(job.Before, before?.Read) ? attempt : attempt with { Job = job with { Before = before?.Read } });
         if (result.Outcome is not { Kind: OutcomeKind.Done } done)
         {
             if (result.Outcome is { Kind: OutcomeKind.Absent, Result.Status: ServiceResult.NoReplica }) Suspect(job.View.Key);
@@ -387,7 +388,8 @@ internal sealed class EffectCheck(
     {
         if (result is not { IsCreate: true, IsCopy: false, Response: { All.Count: > 0 } response }) return [];
         var isSame = response == result.After.Fields && !result.Written.HasOtherForm;
-        return FieldSelection.IssuedIn(result.Operation.ResourceProfile!, response, isSame ? result.Written : new(result.Sent, default, response))
+        var written = isSame ? result.Written : new(result.Sent, default, response);
+        return FieldSelection.IssuedIn(result.Operation.ResourceProfile!, response, written)
             .Where(leaf => result.After.Fields![leaf.Path] is not { } read || read.Content == leaf.Content);
     }
 

@@ -1,5 +1,4 @@
 using Cheops.Tests.Simulation.Worlds;
-using Cheops.Tests.Twins;
 
 namespace Cheops.Tests.Simulation.Counting;
 
@@ -52,7 +51,8 @@ internal static class Costs
 
     public static byte[] Create(int number) => Write("POST /things", "Site1 & Site2 & Site3", $"n{number}", 0);
 
-    private static byte[] Update(int number) => Write($"PUT /keys/k{number % Many}", "Site1 &~ Site2 &~ Site3", $"k{number % Many}", number);
+    private static byte[] Update(int number) =>
+        Write($"PUT /keys/k{number % Many}", "Site1 &~ Site2 &~ Site3", $"k{number % Many}", number);
 
     private static byte[] Forwarded(int number) =>
         Message.Encode($"GET /plain/{number} HTTP/1.1", "", ("Host", World.Service), ("Scope", "Site2"));

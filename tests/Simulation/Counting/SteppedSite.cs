@@ -150,11 +150,12 @@ internal sealed class SteppedSite(int number, Setting setting, TimeProvider time
 
     private void Warn(string message) => Warnings.Add($"{Name}: {message}");
 
-    private IOperationLog NewLog()
+    private IOperationLog NewLog() => setting.SyncTime == TimeSpan.Zero ? new MemoryOperationLog() : Counted(new(time, setting.SyncTime));
+
+    private CountedLog Counted(CountedLog log)
     {
-        if (setting.SyncTime == TimeSpan.Zero) return new MemoryOperationLog();
-        _logs.Add(new(time, setting.SyncTime));
-        return _logs[^1];
+        _logs.Add(log);
+        return log;
     }
 
     private byte[] NewId()

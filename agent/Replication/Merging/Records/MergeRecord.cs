@@ -214,7 +214,7 @@ internal sealed class MergeRecord(ReplicantKey key)
             Remove(ofOne.Key, new HashSet<string>(ofOne, StringComparer.Ordinal));
     }
 
-    private void Remove(Dot dot, ICollection<string> paths)
+    private void Remove(Dot dot, HashSet<string> paths)
     {
         if (paths.Contains("")) Remove(dot);
         else if (Find(dot) is { } change) Shrink(change with { Values = change.Values.RemoveAll(value => paths.Contains(value.Path)) });

@@ -104,7 +104,7 @@ internal sealed class MergeLog(MergeStorage storage, CredentialSeal seal, Random
         return durable;
     }
 
-    /// <summary>Makes nothing durable any more, since a transaction may be half done. The next start goes on from what is durable.</summary>
+    /// <summary>Makes nothing durable any more, since a transaction may be half done. The next start has what is durable.</summary>
     /// <returns>The error for the caller.</returns>
     public IOException Fail(string reason, IOException cause)
     {

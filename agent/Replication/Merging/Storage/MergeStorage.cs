@@ -16,7 +16,7 @@ internal sealed record MergeStorage(Func<LogRecordVisitor, Action<LogDamage?>?, 
     /// <summary>Bytes by which the log of records grows at least before it is compacted.</summary>
     internal const int MergeLogSlack = 1024 * 1024;
 
-    /// <summary>Bytes of a group's resting records that stay in memory for a few seconds. Decoded they take about six times as much.</summary>
+    /// <summary>Bytes of a group's resting records that stay in memory for a few seconds. Decoded they take six times as much.</summary>
     private const int MergeInMemorySizeMax = 2 * 1024 * 1024;
 
     /// <summary>Small pages and segments, since the log is compacted often. They cannot change for a log that exists.</summary>

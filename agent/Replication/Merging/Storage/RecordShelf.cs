@@ -1,5 +1,4 @@
 using Cheops.Agent.Replication.Merging.Records;
-using Cheops.Store.Shelves;
 
 namespace Cheops.Agent.Replication.Merging.Storage;
 
@@ -64,7 +63,8 @@ internal sealed class RecordShelf(RecordStore store, MergeLog log)
         }
         catch (IOException e)
         {
-            throw log.Fail($"the record of {slot.Key} cannot be read from the disk ({e.Message}): see to the disk, and restart the agent", e);
+            throw log.Fail(
+                $"the record of {slot.Key} cannot be read from the disk ({e.Message}): see to the disk, and restart the agent", e);
         }
     }
 

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
-using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Writes.Capture;
 
