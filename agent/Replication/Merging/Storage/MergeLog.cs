@@ -108,7 +108,7 @@ internal sealed class MergeLog(MergeStorage storage, CredentialSeal seal, Random
     /// <returns>The error for the caller.</returns>
     public IOException Fail(string reason, IOException cause)
     {
-        var failure = new IOException(reason, cause);
+        var failure = new OperationLogException(OperationLogError.Failed, reason, cause);
         lock (_gate)
         {
             if (_failure is not null) return failure;

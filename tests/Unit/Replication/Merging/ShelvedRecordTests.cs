@@ -40,6 +40,7 @@ public sealed class ShelvedRecordTests : MergingSites
     {
         Sites["Site1"].Shelf.IsFull = true;
         await SendAsync(1, "PUT", "{'a':1}");
+        await LinkAsync();
         await SendAsync(2, "PATCH", "{'b':1}");
         await ExpectAsync("{'a':1,'b':1}");
         Assert.False(Assert.Single(Store.Slots).IsShelved);

@@ -1,5 +1,7 @@
+using System.Globalization;
 using Cheops.Store.Shelves;
 using Cheops.Tests.Twins;
+using Microsoft.Win32.SafeHandles;
 
 namespace Cheops.Tests.Unit.Store.Shelves;
 
@@ -71,8 +73,10 @@ public sealed class FileShelfTests : ShelfContract, IDisposable
         shelf.Put(Secret);
 
         Assert.Empty(_directory.GetFileSystemInfos());
-        Assert.InRange(File.ReadAllBytes(OpenFile()).Length, Secret.Length, 256);
-        Assert.Equal(-1, File.ReadAllBytes(OpenFile()).AsSpan().IndexOf("password"u8));
+        using var file = OpenFile();
+        var stored = new byte[1_000];
+        Assert.InRange(RandomAccess.Read(file, stored, 0), Secret.Length, 256);
+        Assert.Equal(-1, stored.AsSpan().IndexOf("password"u8));
     }
 
     [Theory]
@@ -82,14 +86,19 @@ public sealed class FileShelfTests : ShelfContract, IDisposable
     {
         using var shelf = Make();
         var place = shelf.Put(Secret);
-        File.WriteAllBytes(OpenFile(), new byte[zeros]);
+        using var file = OpenFile();
+        RandomAccess.SetLength(file, 0);
+        RandomAccess.SetLength(file, zeros);
 
         Assert.Contains(error, Assert.Throws<IOException>(() => shelf.Read(place)).Message, StringComparison.Ordinal);
     }
 
     protected override IShelf Make() => new FileShelf(_directory.FullName);
 
-    private string OpenFile() => Directory.GetFiles("/proc/self/fd").Single(path =>
+    private SafeFileHandle OpenFile() => new(
+        int.Parse(Path.GetFileName(Directory.GetFiles("/proc/self/fd").Single(IsOwn)), CultureInfo.InvariantCulture), ownsHandle: false);
+
+    private bool IsOwn(string path)
     {
         try
         {
@@ -100,5 +109,5 @@ public sealed class FileShelfTests : ShelfContract, IDisposable
             // Another test has closed that descriptor meanwhile.
             return false;
         }
-    });
+    }
 }
