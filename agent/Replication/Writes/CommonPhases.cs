@@ -40,7 +40,6 @@ internal static class CommonPhases
         // Reads the body, and makes an operation that means the same at every site.
         .With(
             Phase.Capture,
-            steps.RefuseOverload,
             steps.RefuseUnidentified,
             steps.RefuseDeclaredSize,
             steps.ExamineUnnamed,
@@ -63,9 +62,10 @@ internal static class CommonPhases
             steps.OtherUsersResource,
             steps.RequireUserName)
 
-        // Will each site have the bytes? Verbatim resources end here: they are never adopted, filtered or repaired.
+        // Is there room, and will each site have the bytes? Verbatim resources end here: they are never adopted, filtered or repaired.
         .With(
             Phase.Content,
+            steps.RefuseOverload,
             steps.VerbatimWrites,
             steps.RefuseProbedContent,
             steps.PlacesOfData)

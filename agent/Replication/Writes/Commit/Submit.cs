@@ -1,4 +1,5 @@
 using Cheops.Agent.Replication.Writes.Capture;
+using Cheops.Agent.Replication.Writes.Content;
 using Cheops.Agent.Replication.Writes.Context;
 
 namespace Cheops.Agent.Replication.Writes.Commit;

@@ -2,9 +2,10 @@ using System.Collections.Concurrent;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
 
-namespace Cheops.Agent.Replication.Writes.Capture;
+namespace Cheops.Agent.Replication.Writes.Content;
 
-/// <summary>Refuses a write before its body is read, while more arrive for its service than this site carries.</summary>
+/// <summary>Refuses a replicated write while more arrive for its service than this site carries.</summary>
+/// <remarks>The body is read by now, so the client keeps its connection, and a create that is this site's own has left.</remarks>
 internal sealed class RefuseOverload(ReplicationContext context) : IWriteStep
 {
     private readonly ConcurrentDictionary<string, WriteLoad> _loads = new(StringComparer.Ordinal);
@@ -13,8 +14,8 @@ internal sealed class RefuseOverload(ReplicationContext context) : IWriteStep
     public WriteLoad LoadOf(WriteContext write) =>
         _loads.GetOrAdd(write.Request.Exchange.Origin.Service, static (_, time) => new(time), context.Time);
 
-    // The deletion of a collection is taken or refused as a whole. A create without a scope may yet turn out to be this site's own.
-    public bool AppliesTo(WriteContext write) => write.Source != SiteSource.CollectionMember;
+    // The upload of a large body would have been in vain.
+    public bool AppliesTo(WriteContext write) => write.Operation.BodyHash.IsEmpty && write.EarlyResponse is null;
 
     public ValueTask<WriteOutcome?> RunAsync(WriteContext write) => new(LoadOf(write).Admits()
         ? null
