@@ -62,7 +62,9 @@ public sealed class ResourceIndexTests
         var made = StateOf(new ReplicantKey(service, one, "web"), service == "kube" ? "group" : "volumes");
 
         // By an agent that knew nothing of several paths.
-        new ResourceIndex("Site1", ProfileLoader.Combine([], out _), table, new FixedGroups("Site1", "Site2")).Create(group, made, "Site1", "web");
+        var earlier = new ResourceIndex("Site1", ProfileLoader.Combine([], out _), table, new FixedGroups("Site1", "Site2"));
+        earlier.Create(group, made, "Site1", "web");
+        earlier.Store.Flush(group, made.Key);
         var replicants = new ResourceIndex("Site1", profiles, table, new FixedGroups("Site1", "Site2"));
         Assert.Equal(one == "/v3/volumes", replicants.Find(service, Encoding.ASCII.GetBytes($"{other}/web")) is not null);
         replicants.Store.AddCommonPaths();
@@ -272,6 +274,7 @@ public sealed class ResourceIndexTests
         var group = GroupId.Of(["Site1", "Site2"]);
         var made = StateOf(1, "POST", "/v1/things", ConventionalResource);
         replicants.Create(group, made, "Site2", "23");
+        replicants.Store.Flush(group, made.Key);
         Assert.Equal(2 + 1, table.Count);
         replicants.AddReplica(group, made, "Site1", "17");
         Assert.Equal(3 + 2, table.Count);
