@@ -366,8 +366,15 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
     /// <param name="mayWait">Whether an open create has made the change. <see cref="Flush"/> must follow when that is finished.</param>
     public void Write(ReplicantRecord record, bool updatesAliases, bool mayWait = false)
     {
+        // A record that waits in memory comes last. On a full disk it would else be found while its aliases are missing.
+        if (!mayWait) _records.Put(record, Find);
+        WriteAround(record, updatesAliases);
+        if (mayWait) _records.Put(record, Find, mayWait);
+    }
+
+    private void WriteAround(ReplicantRecord record, bool updatesAliases)
+    {
         var recordKey = ReplicantRecord.TableKey(record.Group, record.Key);
-        _records.Put(record, Find, mayWait);
         if (record.Shares.Length > 0) AddSitesWithShares(record);
         if (IsUncertain(record)) FlagUncertain(record.Key, recordKey);
         var kind = profiles.For(record.Key.Service).Resources.GetValueOrDefault(record.Resource);
