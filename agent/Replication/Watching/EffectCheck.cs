@@ -323,6 +323,13 @@ internal sealed class EffectCheck(
 
         if (isOfItem) note = WithStored(note, result);
 
+        // A crash has lost a renewal. This one would hide that, and the lost operation's work would pass for drift.
+        if (result is { IsCreate: false, IsSuspect: true }
+            && groups.Find(result.Job.Group)?.LastAppliedUnixMs(key, _site) > note.ChangedUnixMs)
+        {
+            note = note.With(NoteMarks.Unsure);
+        }
+
         // A service that takes a stranger's write hides nothing from one.
         var isOpen = viewer.IsAnonymous(operation) && result.After.Reply.Response is not { Status: 401 or 403 };
         note = note.With(NoteMarks.Open, isOpen && !note.Has(NoteMarks.NeedsCredential));
