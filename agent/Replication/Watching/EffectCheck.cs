@@ -204,6 +204,7 @@ internal sealed class EffectCheck(
             Take(result, baseline, before?.Fields ?? ReplicaFields.None);
         else if (effect is not null) await FollowAsync(result, baseline, effect);
         else Presume(result, baseline);
+        DoubtIfOutdated(result);
         Conclude(result);
         return result.Outcome with { After = result.After.Read };
     }
@@ -309,6 +310,14 @@ internal sealed class EffectCheck(
         result.IsSuspect = true;
     }
 
+    // A crash has lost a renewal. The next one would hide that, and the lost operation's work would pass for drift.
+    private void DoubtIfOutdated(Result result)
+    {
+        if (result is not { IsCreate: false, IsSuspect: true }) return;
+        if (groups.Find(result.Job.Group)?.LastAppliedUnixMs(result.Record.Key, _site) > result.Note.ChangedUnixMs)
+            result.Note = result.Note.With(NoteMarks.Unsure);
+    }
+
     private void Conclude(Result result)
     {
         var (note, key, operation) = (result.Note, result.Record.Key, result.Operation);
@@ -322,13 +331,6 @@ internal sealed class EffectCheck(
         }
 
         if (isOfItem) note = WithStored(note, result);
-
-        // A crash has lost a renewal. This one would hide that, and the lost operation's work would pass for drift.
-        if (result is { IsCreate: false, IsSuspect: true }
-            && groups.Find(result.Job.Group)?.LastAppliedUnixMs(key, _site) > note.ChangedUnixMs)
-        {
-            note = note.With(NoteMarks.Unsure);
-        }
 
         // A service that takes a stranger's write hides nothing from one.
         var isOpen = viewer.IsAnonymous(operation) && result.After.Reply.Response is not { Status: 401 or 403 };
