@@ -64,13 +64,13 @@ internal sealed class Preflight(
     public async Task<PreflightRefusal?> AskAsync(DecodedOperation create, ImmutableArray<string> sites, Action<string>? responded = null)
     {
         if (!HasQuestion(create)) return null;
-        var asked = Askable(create, sites).Where(site => !HasPrerequisiteLeft(site.Name, create));
+        var asked = WithoutPrerequisiteLeft([.. Askable(create, sites).Select(static site => site.Name)], create);
 
         // A look at the name needs no body, which would cross the line twice. An objection is asked again, with all of the request.
         var isByName = create.IsOptimistic() && context.ProfileOf(create.Replicant).Trial is null && !names.HasUniqueKey(create)
             && TenantMarks.Of(create) is not { AreGuessed: true };
         var request = new ProposedEntry(isByName ? create.WithBody(default) : create).Encode();
-        var refusals = await ThatCountAsync(create, await Task.WhenAll(asked.Select(site => AskAsync(site.Name, "/", request, responded))));
+        var refusals = await ThatCountAsync(create, await Task.WhenAll(asked.Select(site => AskAsync(site, "/", request, responded))));
 
         // A 403 does not count from a site that has yet to execute what may grant the permission.
         var profile = context.ProfileOf(create.Replicant);
@@ -156,11 +156,39 @@ internal sealed class Preflight(
     }
 
     // A site that has yet to create the namespace, for example, would refuse a create that it accepts a moment later.
-    private bool HasPrerequisiteLeft(string site, DecodedOperation create) => groups.All.Any(group =>
-        group.Sites.Contains(site)
-        && (group.OpenCount > PreflightOpenMax
-            || group.Open(open => IsLeftBeside(create, open, site)).Any(earlier =>
-                MayNeed(context.ProfileOf(create.Replicant), create, earlier.Key) || MayFreeName(earlier, create))));
+    // This looks at every open operation for every create, so it must do little for each.
+    private List<string> WithoutPrerequisiteLeft(List<string> sites, DecodedOperation create)
+    {
+        var references = RequestReferences.Of(context.ProfileOf(create.Replicant), create);
+        foreach (var group in groups.All)
+        {
+            if (!sites.Exists(group.Sites.Contains)) continue;
+            if (group.OpenCount > PreflightOpenMax)
+            {
+                sites.RemoveAll(group.Sites.Contains);
+                continue;
+            }
+
+            foreach (var earlier in group.Open(IsLeftAtOne))
+            {
+                if (MayNeed(create, references, earlier.Key) || MayFreeName(earlier, create)) sites.RemoveAll(earlier.IsLeftAt);
+            }
+        }
+
+        return sites;
+
+        bool IsLeftAtOne(OperationView open)
+        {
+            foreach (var site in sites)
+            {
+                if (IsLeftBeside(create, open, site)) return true;
+            }
+
+            return false;
+        }
+    }
+
+    private bool HasPrerequisiteLeft(DecodedOperation create) => WithoutPrerequisiteLeft([context.Site], create).Count == 0;
 
     private static bool IsLeftBeside(Operation asked, OperationView open, string site) => !IsAttempt(asked, open) && open.IsLeftAt(site);
 
@@ -173,9 +201,8 @@ internal sealed class Preflight(
         && earlier.Key.Collection == create.Replicant.Collection && names.HasUniqueKey(create);
 
     /// <summary>Whether an operation may need a replicant, or be about it: its path or its body has the name.</summary>
-    public static bool MayNeed(ServiceProfile profile, Operation operation, ReplicantKey other) =>
-        other.MetaId.Length > 0
-        && (operation.Replicant.MetaId == other.MetaId || RequestReferences.Of(profile, operation).Mentions(other.MetaId));
+    public static bool MayNeed(Operation operation, RequestReferences references, ReplicantKey other) =>
+        other.MetaId.Length > 0 && (operation.Replicant.MetaId == other.MetaId || references.Mentions(other.MetaId));
 
     /// <inheritdoc/>
     protected override async Task<AgentResponse> HandleAsync(AgentRequest request)
@@ -188,7 +215,7 @@ internal sealed class Preflight(
         if (standIns.For(operation) is { Withheld: not null }) return RespondUnasked(operation, request.Target);
         var refusal = request.Target == ReferencesPath ? await CompareReferencesAsync(operation)
             : request.Target == DryRunPath ? await TryHereAsync(operation)
-            : HasPrerequisiteLeft(context.Site, operation) || IsForTheLog(operation) ? null
+            : HasPrerequisiteLeft(operation) || IsForTheLog(operation) ? null
             : await CheckAsync(variants.ForThisSite(operation, null, isDecided: false));
         if (refusal is { AlreadyExists: true } && IsForTheLog(operation)) refusal = null;
         return Respond(refusal);
@@ -209,7 +236,7 @@ internal sealed class Preflight(
 
     // Under '&&' this site's replica may be deleted already, or its create undecided. Only the group's order says whether a name is free.
     private bool IsForTheLog(DecodedOperation create) => create.Operator == Operation.Strong
-        && (HasPrerequisiteLeft(context.Site, create)
+        && (HasPrerequisiteLeft(create)
             || (names.ReplicantOf(create) is { } record && groups.SitesOf(record.Group).Contains(create.Origin)));
 
     private async Task<PreflightRefusal?> CompareReferencesAsync(DecodedOperation change)

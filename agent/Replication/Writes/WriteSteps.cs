@@ -136,7 +136,7 @@ internal sealed class WriteSteps(WriteParts parts, VerbatimParts verbatim, Func<
 
     public RecordRuns RecordRuns => new(Context, Groups, Index.Store.Runs, parts.Runs);
 
-    public Submit Submit => new(OperationCapture, RefuseOverload);
+    public Submit Submit => new(OperationCapture);
 
     public StopIfObjected StopIfObjected { get; } = new();
 

@@ -129,8 +129,13 @@ internal sealed class RequestReferences(
     public bool Mentions(string name)
     {
         if (name.Length == 0) return false;
-        if (collection.Split('/').Contains(name)) return true;
-        var wanted = Encoding.UTF8.GetBytes(name);
+        foreach (var segment in collection.AsSpan().Split('/'))
+        {
+            if (collection.AsSpan(segment).SequenceEqual(name)) return true;
+        }
+
+        Span<byte> room = stackalloc byte[128];
+        ReadOnlySpan<byte> wanted = Encoding.UTF8.TryGetBytes(name, room, out var length) ? room[..length] : Encoding.UTF8.GetBytes(name);
         var rest = body.Span;
         for (int at; (at = rest.IndexOf(wanted)) >= 0; rest = rest[(at + 1)..])
         {

@@ -6,6 +6,7 @@ using Cheops.Agent.Api;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Replication.Probing;
+using Cheops.Agent.Translation.Changes;
 using Cheops.Proto.Operations;
 using Cheops.Tests.Simulation.Worlds;
 using Cheops.Tests.Twins.Kubernetes;
@@ -301,7 +302,7 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
     {
         var create = MoveStateTests.Make(1, "Site1", OperationKind.Create) with { Body = Encoding.UTF8.GetBytes(body) };
         var profile = ProfileLoader.Combine([], out _).For(create.Replicant.Service);
-        Assert.Equal(may, Preflight.MayNeed(profile, create, create.Replicant with { MetaId = name }));
+        Assert.Equal(may, Preflight.MayNeed(create, RequestReferences.Of(profile, create), create.Replicant with { MetaId = name }));
     }
 
     [Theory]

@@ -15,7 +15,7 @@ public sealed class WriteLoadTests
     {
         Assert.Equal(WriteLoad.WritesWaitingMax - 1, Offer(WriteLoad.WritesWaitingMax - 1));
         Pass(60_000);
-        Assert.True(_load.Admits());
+        Assert.Equal(1, Offer(1));
     }
 
     [Fact]
@@ -41,17 +41,26 @@ public sealed class WriteLoadTests
         Assert.Equal(1_000, Offer(1_000));
     }
 
+    [Fact]
+    public void Writes_that_wait_for_one_group_leave_every_other_its_share()
+    {
+        Offer(1_000);
+        Pass(60_000);
+
+        Assert.Equal([0, WriteLoad.GroupShare, WriteLoad.GroupShare], [Offer(100, group: 1), Offer(100, group: 2), Offer(100, group: 3)]);
+    }
+
     private void Pass(int ms) => _time.Advance(TimeSpan.FromMilliseconds(ms));
 
-    private int Offer(int writes)
+    private int Offer(int writes, int group = 1)
     {
         var taken = 0;
-        for (; taken < writes && _load.Admits(); taken++) _load.Begin();
+        while (taken < writes && _load.TryEnter(group)) taken++;
         return taken;
     }
 
     private void End(int writes)
     {
-        for (var left = writes; left > 0; left--) _load.End();
+        for (var left = writes; left > 0; left--) _load.Leave(1);
     }
 }

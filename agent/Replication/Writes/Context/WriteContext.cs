@@ -56,6 +56,7 @@ internal sealed class WriteContext(
     private DeadlineScope? _deadline;
     private IDisposable? _pass;
     private ReplicaHold? _hold;
+    private (WriteLoad Load, int Group)? _counted;
 
     // ---- the request ----
 
@@ -235,7 +236,18 @@ internal sealed class WriteContext(
     /// <summary>Notes that a service may have executed the request. No error may then say that nothing was done.</summary>
     public void NoteMayBeExecuted() => MayBeExecuted = true;
 
-    public void NoteDecided(Submission submission) => (Group, _result) = (submission.Group, new(submission, Policy));
+    /// <summary>Counts the write in a load until it is decided or ends; false when the load refuses it.</summary>
+    public bool TryEnter(WriteLoad load, int group)
+    {
+        if (load.TryEnter(group)) _counted = (load, group);
+        return _counted is not null;
+    }
+
+    public void NoteDecided(Submission submission)
+    {
+        (Group, _result) = (submission.Group, new(submission, Policy));
+        LeaveLoad();
+    }
 
     /// <summary>Forgets an objected operation, and goes back to the one that was captured.</summary>
     public void StartOver(DecodedOperation captured)
@@ -259,6 +271,13 @@ internal sealed class WriteContext(
     {
         _deadline?.Dispose();
         ReleaseReplica();
+        LeaveLoad();
         if (_parent is null) lease.Dispose();
+    }
+
+    private void LeaveLoad()
+    {
+        if (_counted is var (load, group)) load.Leave(group);
+        _counted = null;
     }
 }
