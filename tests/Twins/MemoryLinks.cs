@@ -42,6 +42,10 @@ internal sealed class MemoryLinks(TimeProvider time, Random chance)
     private readonly Lock _running = new();
     private readonly long _startedAt = time.GetTimestamp();
     private long _scheduled;
+    private long _messages;
+
+    /// <summary>The messages that all sites have sent.</summary>
+    public long Messages => Interlocked.Read(ref _messages);
 
     /// <summary>What the way from a site to another is like.</summary>
     public MemoryLinkConditions Way(string from, string to) => _conditions.GetOrAdd((from, to), _ => new MemoryLinkConditions());
@@ -72,6 +76,7 @@ internal sealed class MemoryLinks(TimeProvider time, Random chance)
 
         public ValueTask SendAsync(LinkLane lane, ReadOnlyMemory<byte> message, ulong token, CancellationToken cancellation)
         {
+            Interlocked.Increment(ref links._messages);
             var way = links.Way(self, peer);
             if (way.IsGone || !links._ends.TryGetValue((peer, self), out var there) || there._receive is null)
             {

@@ -80,11 +80,23 @@ internal sealed class MergeBacklog
     {
         lock (_store.Gate)
         {
-            var unsettled = _store.Slots.Where(static slot => slot is { Intent: not null, IsWorking: true, Waiting: not null })
+            var unsettled = _store.WithIntent.Where(static slot => slot is { IsWorking: true, Waiting: not null })
                 .Select(slot => new OperationView(slot.Intent!.Request, 0, _store.Site, _store.Sites));
             var unapplied = WithUnapplied(_withUnapplied).Select(place => (place.Change.Dot, View: ViewOf(place)));
             return InOrder(_open.Values.Select(open => (open.Dot, View: ViewOf(open))).Concat(unapplied)).AddRange(unsettled)
                 .RemoveAll(view => view is { IsFinished: true, IsDiverged: false } || !filter(view));
+        }
+    }
+
+    public List<ReplicantKey> OpenKeys()
+    {
+        lock (_store.Gate)
+        {
+            var keys = new List<ReplicantKey>(_open.Count + _withUnapplied.Count + _store.WithIntent.Count);
+            foreach (var open in _open.Values) keys.Add(open.Slot.Key);
+            foreach (var slot in _withUnapplied) keys.Add(slot.Key);
+            foreach (var slot in _store.WithIntent) keys.Add(slot.Intent!.Request.Replicant);
+            return keys;
         }
     }
 

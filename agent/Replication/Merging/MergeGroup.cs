@@ -277,6 +277,8 @@ internal sealed class MergeGroup : ISiteGroup
 
     public ImmutableArray<OperationView> Open(Func<OperationView, bool> filter) => _backlog.Open(filter);
 
+    public List<ReplicantKey> OpenKeys() => _backlog.OpenKeys();
+
     public ImmutableArray<OperationView> Diverged() => _backlog.Diverged();
 
     public ImmutableArray<OperationView> History() => _backlog.History();
@@ -288,7 +290,7 @@ internal sealed class MergeGroup : ISiteGroup
             .Select(static change => change.Request!.AtUnixMs).Append(record.ProgressOf(site).Stamp / 1000).Max());
 
     public string? WhyWaiting(OperationId id) =>
-        Store.Read(() => _backlog.Locate(id)?.Slot ?? Store.Slots.FirstOrDefault(slot => slot.Intent?.Request.Id == id)) is { } waiting
+        Store.Read(() => _backlog.Locate(id)?.Slot ?? Store.WithIntent.FirstOrDefault(slot => slot.Intent!.Request.Id == id)) is { } waiting
             ? waiting.Waiting ?? _parts.Instance.Limiters.Of(waiting.Key.Service).WhyUnreachable
             : null;
 

@@ -159,7 +159,7 @@ internal sealed class Preflight(
     // This looks at every open operation for every create, so it must do little for each.
     private List<string> WithoutPrerequisiteLeft(List<string> sites, DecodedOperation create)
     {
-        var references = RequestReferences.Of(context.ProfileOf(create.Replicant), create);
+        var (inRequest, hasUniqueKey) = (RequestReferences.Of(context.ProfileOf(create.Replicant), create), names.HasUniqueKey(create));
         foreach (var group in groups.All)
         {
             if (!sites.Exists(group.Sites.Contains)) continue;
@@ -169,23 +169,15 @@ internal sealed class Preflight(
                 continue;
             }
 
-            foreach (var earlier in group.Open(IsLeftAtOne))
+            if (!group.OpenKeys().Exists(key => MayNeed(create, inRequest, key) || (hasUniqueKey && IsBeside(create, key)))) continue;
+            foreach (var earlier in group.Open(open => !IsAttempt(create, open)))
             {
-                if (MayNeed(create, references, earlier.Key) || MayFreeName(earlier, create)) sites.RemoveAll(earlier.IsLeftAt);
+                if (MayNeed(create, inRequest, earlier.Key) || (hasUniqueKey && MayFreeName(earlier, create)))
+                    sites.RemoveAll(earlier.IsLeftAt);
             }
         }
 
         return sites;
-
-        bool IsLeftAtOne(OperationView open)
-        {
-            foreach (var site in sites)
-            {
-                if (IsLeftBeside(create, open, site)) return true;
-            }
-
-            return false;
-        }
     }
 
     private bool HasPrerequisiteLeft(DecodedOperation create) => WithoutPrerequisiteLeft([context.Site], create).Count == 0;
@@ -196,9 +188,11 @@ internal sealed class Preflight(
     private static bool IsAttempt(Operation asked, OperationView open) => open.Decision is null && open.Key == asked.Replicant
         && open.Kind != OperationKind.Delete && open.Operator == (byte)ReplicationOperator.Eventual;
 
-    private bool MayFreeName(OperationView earlier, DecodedOperation create) =>
-        earlier.Kind != OperationKind.Create && earlier.Key.Service == create.Replicant.Service
-        && earlier.Key.Collection == create.Replicant.Collection && names.HasUniqueKey(create);
+    private static bool MayFreeName(OperationView earlier, Operation create) =>
+        earlier.Kind != OperationKind.Create && IsBeside(create, earlier.Key);
+
+    private static bool IsBeside(Operation create, ReplicantKey other) =>
+        other.Service == create.Replicant.Service && other.Collection == create.Replicant.Collection;
 
     /// <summary>Whether an operation may need a replicant, or be about it: its path or its body has the name.</summary>
     public static bool MayNeed(Operation operation, RequestReferences references, ReplicantKey other) =>

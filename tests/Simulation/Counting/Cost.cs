@@ -18,6 +18,9 @@ internal sealed record Cost
 
     public double Syncs { get; init; }
 
+    /// <summary>On links. Each has all frames that were waiting for its lane.</summary>
+    public double Messages { get; init; }
+
     /// <summary>Continuations and timers that have run. The real agent runs many of them at once, without the thread pool.</summary>
     public double WorkItems { get; init; }
 
@@ -34,7 +37,7 @@ internal sealed record Cost
     public override string ToString() => string.Create(
         CultureInfo.InvariantCulture,
         $"{Kilobytes,6:0.0} KB {ServiceRequests,5:0.00} requests {TablePuts,5:0.0} puts {PathMatches,5:0.0} matches {Deltas,4:0.0} deltas "
-        + $"{Syncs,5:0.00} syncs {WorkItems,5:0.0} work items {Exceptions:0.###} exceptions");
+        + $"{Syncs,5:0.00} syncs {Messages,5:0.00} messages {WorkItems,5:0.0} work items {Exceptions:0.###} exceptions");
 
     private Cost Combine(Cost other, Func<double, double, double> by) => new()
     {
@@ -44,6 +47,7 @@ internal sealed record Cost
         PathMatches = by(PathMatches, other.PathMatches),
         Deltas = by(Deltas, other.Deltas),
         Syncs = by(Syncs, other.Syncs),
+        Messages = by(Messages, other.Messages),
         WorkItems = by(WorkItems, other.WorkItems),
         Exceptions = by(Exceptions, other.Exceptions),
     };

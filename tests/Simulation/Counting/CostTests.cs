@@ -14,11 +14,16 @@ public sealed class CostTests
         Assert.True(Costs.Judge(counts, Costs.Rows[row]), counts.ToString());
     }
 
-    [Fact]
-    public void A_site_under_twice_its_load_carries_as_much_as_at_its_best_and_refuses_the_rest_at_once()
+    // A create of an item waits for the other sites' services before it is proposed, since its name may be in use there.
+    [Theory]
+    [InlineData("&")]
+    [InlineData("&&")]
+    [InlineData("&~")]
+    public void A_site_under_twice_its_load_carries_as_much_as_at_its_best_and_refuses_the_rest_at_once(string by)
     {
         var slow = new Setting("slow services", 3, 3, RoundTripMs: 2) { ServiceTime = TimeSpan.FromMilliseconds(200) };
-        var (best, twice) = (Offer(slow, perSecond: 500), Offer(slow, perSecond: 1_000));
+        byte[] Create(int number) => Costs.Write("POST /items", $"Site1 {by} Site2 {by} Site3", $"n{number}", 0);
+        var (best, twice) = (Offer(slow, perSecond: 500, Create), Offer(slow, perSecond: 1_000, Create));
 
         Assert.Equal(0, best.Refused);
         Assert.InRange(twice.Carried, best.Carried, 1.5 * best.Carried);
@@ -28,10 +33,10 @@ public sealed class CostTests
         Assert.InRange(twice.Exceptions, 0, 0.01);
     }
 
-    private static Offered Offer(Setting setting, int perSecond)
+    private static Offered Offer(Setting setting, int perSecond, Func<int, byte[]> create)
     {
         var mesh = new SteppedMesh(setting);
-        mesh.Load(1, 1, Costs.Create);
-        return mesh.Offer(perSecond, seconds: 4, static number => Costs.Create(number + 1));
+        mesh.Load(1, 1, create);
+        return mesh.Offer(perSecond, seconds: 4, number => create(number + 1));
     }
 }

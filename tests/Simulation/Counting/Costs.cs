@@ -10,19 +10,38 @@ internal static class Costs
 
     private static readonly Setting Near = new("three near sites", 3, 3, RoundTripMs: 2) { SyncTime = TimeSpan.FromMilliseconds(1) };
 
-    private static readonly Cost OfCreate =
-        new() { Kilobytes = 300, ServiceRequests = 3.05, TablePuts = 10.05, PathMatches = 10.05, Syncs = 0.4, WorkItems = 35 };
+    private static readonly Cost OfCreate = new()
+    {
+        Kilobytes = 300,
+        ServiceRequests = 3.05,
+        TablePuts = 10.05,
+        PathMatches = 10.05,
+        Syncs = 0.4,
+        Messages = 1.2,
+        WorkItems = 35,
+    };
 
-    private static readonly Cost OfUpdate =
-        new() { Kilobytes = 365, ServiceRequests = 4.05, TablePuts = 3.05, PathMatches = 8.05, Deltas = 7.5, Syncs = 0.1, WorkItems = 30 };
+    private static readonly Cost OfUpdate = new()
+    {
+        Kilobytes = 365,
+        ServiceRequests = 4.05,
+        TablePuts = 3.05,
+        PathMatches = 8.05,
+        Deltas = 7.5,
+        Syncs = 0.1,
+        Messages = 0.2,
+        WorkItems = 30,
+    };
+
+    private static readonly Cost OfForwarded = new() { Kilobytes = 29, ServiceRequests = 1, PathMatches = 2, Messages = 0.2, WorkItems = 18 };
 
     public static readonly Row[] Rows =
     [
         new("create with &", Many, Create, OfCreate),
-        new("create with &", 1, Create, OfCreate with { Kilobytes = 375, Syncs = 9.05, WorkItems = 107 }),
+        new("create with &", 1, Create, OfCreate with { Kilobytes = 375, Syncs = 9.05, Messages = 22, WorkItems = 107 }),
         new("update with &~", Many, Update, OfUpdate),
-        new("update with &~", 1, Update, OfUpdate with { Kilobytes = 355, Deltas = 9.05, Syncs = 1.3, WorkItems = 38 }),
-        new("request to another site", Many, Forwarded, new() { Kilobytes = 29, ServiceRequests = 1, PathMatches = 2, WorkItems = 18 }),
+        new("update with &~", 1, Update, OfUpdate with { Kilobytes = 355, Deltas = 9.05, Syncs = 1.3, Messages = 0.7, WorkItems = 38 }),
+        new("request to another site", Many, Forwarded, OfForwarded),
     ];
 
     /// <param name="What">The operation.</param>
@@ -57,7 +76,7 @@ internal static class Costs
     private static byte[] Forwarded(int number) =>
         Message.Encode($"GET /plain/{number} HTTP/1.1", "", ("Host", World.Service), ("Scope", "Site2"));
 
-    private static byte[] Write(string line, string scope, string name, int value) => Message.Encode(
+    public static byte[] Write(string line, string scope, string name, int value) => Message.Encode(
         $"{line} HTTP/1.1",
         $$"""{"name":"{{name}}","value":{{value}},"pad":"{{new string('x', 220)}}"}""",
         ("Host", World.Service), ("Content-Type", "application/json"), ("Scope", scope));

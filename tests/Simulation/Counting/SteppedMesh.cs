@@ -18,6 +18,7 @@ internal sealed class SteppedMesh
     private readonly Life _life;
     private readonly LifeClock _time;
     private readonly SteppedSite[] _sites;
+    private readonly MemoryLinks _links;
     private readonly Setting _setting;
     private int _writes;
 
@@ -26,17 +27,17 @@ internal sealed class SteppedMesh
         (_setting, _life) = (setting, new Life(_scheduler, 0, "the mesh"));
         _time = new LifeClock(_scheduler, _life);
         _sites = [.. Enumerable.Range(1, setting.Sites).Select(number => new SteppedSite(number, setting, _time))];
-        var links = new MemoryLinks(_time, new Random(1));
+        _links = new MemoryLinks(_time, new Random(1));
         foreach (var site in _sites)
         {
             var others = _sites.Where(other => other != site).Select(other => other.Name).ToArray();
             foreach (var other in others)
             {
-                var way = links.Way(site.Name, other);
+                var way = _links.Way(site.Name, other);
                 (way.Delay, way.BytesPerSecond) = (setting.RoundTripOf(site.Name, other) / 2, setting.BytesPerSecond);
             }
 
-            Run(() => site.StartAsync(others, links));
+            Run(() => site.StartAsync(others, _links));
         }
 
         Pass(8_000);
@@ -137,7 +138,13 @@ internal sealed class SteppedMesh
     {
         var (thread, exceptions) = (Environment.CurrentManagedThreadId, 0);
         Cost Now() => _sites.Aggregate(
-            new Cost { Kilobytes = GC.GetAllocatedBytesForCurrentThread() / 1000.0, WorkItems = _scheduler.Steps, Exceptions = exceptions },
+            new Cost
+            {
+                Kilobytes = GC.GetAllocatedBytesForCurrentThread() / 1000.0,
+                Messages = _links.Messages,
+                WorkItems = _scheduler.Steps,
+                Exceptions = exceptions,
+            },
             static (sum, site) => sum.Plus(site.Cost));
         void Note(object? sender, FirstChanceExceptionEventArgs e) => exceptions += Environment.CurrentManagedThreadId == thread ? 1 : 0;
         AppDomain.CurrentDomain.FirstChanceException += Note;

@@ -161,6 +161,8 @@ internal sealed class TrivialProtocol(SharedOrder order, ProtocolParts parts) : 
         public ImmutableArray<OperationView> Open(Func<OperationView, bool> filter) =>
             [.. History().Where(view => (!view.IsFinished || view.IsDiverged) && filter(view))];
 
+        public List<ReplicantKey> OpenKeys() => [.. Open(static _ => true).Select(static view => view.Key)];
+
         public ReplicantBacklog BacklogOf(ReplicantKey key) => new(Open(view => view.Key == key && !view.IsFinished), []);
 
         public OperationView? Find(OperationId operation) => History().FirstOrDefault(view => view.Id == operation);

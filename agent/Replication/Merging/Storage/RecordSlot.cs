@@ -65,7 +65,16 @@ internal sealed class RecordSlot
     public int IdleTicks { get; set; }
 
     /// <summary>Stored. Nothing else changes the replica until its effect is recorded.</summary>
-    public Intent? Intent { get; set; }
+    public Intent? Intent
+    {
+        get;
+        set
+        {
+            field = value;
+            if (value is null) _store.WithIntent.Remove(this);
+            else _store.WithIntent.Add(this);
+        }
+    }
 
     /// <summary>Stored. A create that may have been sent here. It is kept since a deletion may take it out of the record.</summary>
     public Change? Begun { get; set; }

@@ -84,6 +84,9 @@ internal sealed class RecordStore
 
     public int SlotCount => _slots.Count;
 
+    /// <summary>The slots that have an <see cref="RecordSlot.Intent"/>, so that no request has to look at all slots.</summary>
+    public HashSet<RecordSlot> WithIntent { get; } = [];
+
     /// <summary>The exclusive or of the names of the records' keys. It shows whether a start has read the last version of each.</summary>
     public UInt128 Digest =>
         _slots.Values.Where(static slot => slot.HasFacts).Aggregate(UInt128.Zero, static (digest, slot) => digest ^ slot.KeyName);
