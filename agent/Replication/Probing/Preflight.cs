@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Calls.Agents;
 using Cheops.Agent.Mesh;
-using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance.Credentials;
