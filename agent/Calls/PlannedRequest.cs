@@ -33,6 +33,9 @@ internal readonly struct PlannedRequest
     /// <summary>The word that encloses its service's location in the scope.</summary>
     public ScopeMode Mode => Workflow is { Scope: { HasMode: true } scope } ? scope.ModeOf(Service) : ScopeMode.Plain;
 
+    /// <summary>Whether its scope itself names sites for its service.</summary>
+    public bool NamesSites => Workflow?.Scope.LocationOf(Service) is not null;
+
     /// <summary>Whether its scope places a whole application: <c>deep</c> around <c>%</c>.</summary>
     public bool IsPlacing => Mode == ScopeMode.Deep && Workflow!.Scope.LocationOf(Service)!.Spreads;
 

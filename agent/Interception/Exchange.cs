@@ -320,6 +320,15 @@ public sealed class Exchange : ITimed, IInputOwner
         return start.WrittenMemory;
     }
 
+    /// <summary>Reads the body to its end, and drops it.</summary>
+    /// <exception cref="IOException">The client was lost, or its body is no valid HTTP.</exception>
+    internal async ValueTask SkipBodyAsync()
+    {
+        do ArmBody();
+        while (!(await RequestBody.ReadAsync()).IsEmpty);
+        Disarm();
+    }
+
     /// <summary>Writes the head of the application's answer, without sending it.</summary>
     /// <param name="head">The head.</param>
     /// <param name="framing">How the body is delimited where it comes from.</param>

@@ -17,12 +17,20 @@ internal sealed class ReplicatedRequests(WriteParts parts, WritePipeline pipelin
     /// <inheritdoc/>
     public async ValueTask RunAsync(PlannedRequest request, Plan plan)
     {
-        await Scheduling.Yield();
         var all = (AllPlan)plan;
-        var sites = ReplicaSites.Of(all, parts.Context.Mesh.Sites);
+        var (sites, isRead) = (ReplicaSites.Of(all, parts.Context.Mesh.Sites), RequestPlanner.IsRead(request.Exchange.Request));
+        var load = isRead ? default : pipeline.Overload.JudgeHead(request, all, parts.Policies.Of(all.Operator), sites);
+        using var place = load.Place;
+        if (load.IsRefused)
+        {
+            await pipeline.Overload.RespondAsync(request);
+            return;
+        }
+
+        await Scheduling.Yield();
 
         // Other reads are planned for one site, and do not come here.
-        if (RequestPlanner.IsRead(request.Exchange.Request))
+        if (isRead)
         {
             var isProbe = RequestPlanner.AsksBeforeUpload(request.Exchange, request.Profile);
             await (isProbe ? probes.RespondAsync(request, sites) : applyReads.RespondAsync(request, sites));
@@ -40,6 +48,7 @@ internal sealed class ReplicatedRequests(WriteParts parts, WritePipeline pipelin
         }
 
         var write = pipeline.NewWrite(request, all, sites, request.Mode == ScopeMode.Only ? SiteSource.Only : SiteSource.Plan);
+        write.PlaceInLoad = place;
         if (warning is not null) write.Warn(warning);
         await pipeline.HandleAsync(write);
     }

@@ -5,6 +5,7 @@ using Cheops.Agent.Planning;
 using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Capture;
+using Cheops.Agent.Replication.Writes.Content;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Replication.Writes.DryRun;
 using Cheops.Agent.Replication.Writes.Verbatim;
@@ -41,9 +42,12 @@ internal sealed class WritePipeline
     {
         var steps = new WriteSteps(parts, verbatim, DecideAsync);
         var common = CommonPhases.Of(steps);
+        Overload = steps.RefuseOverload;
         _phases = parts.Policies.All.ToDictionary(static policy => policy, policy => policy.PhasesFrom(common));
         (_parts, _responder, _bodies, _siteClient, _capture) = (parts, responder, bodies, verbatim.SiteClient, steps.OperationCapture);
     }
+
+    public RefuseOverload Overload { get; }
 
     /// <summary>A client's write, which <see cref="HandleAsync"/> must get next.</summary>
     public WriteContext NewWrite(
@@ -97,6 +101,7 @@ internal sealed class WritePipeline
         }
         finally
         {
+            write.PlaceInLoad?.Dispose();
             await write.Needs.EndAsync(isRefused);
         }
     }

@@ -20,6 +20,7 @@ using Cheops.Store.Contents;
 namespace Cheops.Agent.Replication.Writes;
 
 /// <summary>Turns the outcome of a write, or its exception, into the client's response. No other code responds to a write.</summary>
+/// <remarks>A request that <see cref="Content.RefuseOverload"/> refuses by its head never becomes a write.</remarks>
 internal sealed class WriteResponder(
     ReplicationContext context, IdTranslation translation, DirectSender sender, ICollaboration oneSite, RefusalGate gate)
 {

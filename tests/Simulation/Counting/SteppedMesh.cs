@@ -107,8 +107,9 @@ internal sealed class SteppedMesh
             var (begun, channel) = (_time.GetTimestamp(), idle.TryPop(out var open) ? open : _sites[0].Connect());
             await channel.Output.WriteAsync(request(at));
             var answer = await Message.ReadAsync(channel);
-            if (answer?.Field("Connection") != "close") idle.Push(channel);
-            if (answer is not { Status: 201 } && (answer?.Status != 503 || answer.Field("Retry-After") is null))
+            idle.Push(channel);
+            var isRefused = answer is { Status: 503 } && answer.Field("Retry-After") is not null;
+            if (answer is null || answer.Field("Connection") == "close" || (answer.Status != 201 && !isRefused))
                 throw Failure(Clients.Describe(answer));
             answers[at] = (answer.Status == 201, _time.GetElapsedTime(begun));
         })));

@@ -6,6 +6,7 @@ namespace Cheops.Tests.Unit.Replication;
 public sealed class WriteLoadTests
 {
     private readonly FakeTimeProvider _time = new();
+    private readonly Queue<IDisposable> _places = [];
     private readonly WriteLoad _load;
 
     public WriteLoadTests() => _load = new(_time);
@@ -50,17 +51,27 @@ public sealed class WriteLoadTests
         Assert.Equal([0, WriteLoad.GroupShare, WriteLoad.GroupShare], [Offer(100, group: 1), Offer(100, group: 2), Offer(100, group: 3)]);
     }
 
+    [Fact]
+    public void A_write_leaves_once()
+    {
+        Offer(1_000);
+        Pass(WriteLoad.BurstMaxMs);
+        for (var again = 0; again < 1_000; again++) _places.Peek().Dispose();
+
+        Assert.Equal(0, Offer(1));
+    }
+
     private void Pass(int ms) => _time.Advance(TimeSpan.FromMilliseconds(ms));
 
     private int Offer(int writes, int group = 1)
     {
         var taken = 0;
-        while (taken < writes && _load.TryEnter(group)) taken++;
+        for (; taken < writes && _load.TryEnter(group) is { } place; taken++) _places.Enqueue(place);
         return taken;
     }
 
     private void End(int writes)
     {
-        for (var left = writes; left > 0; left--) _load.Leave(1);
+        for (var left = writes; left > 0; left--) _places.Dequeue().Dispose();
     }
 }

@@ -1,33 +1,74 @@
 using System.Collections.Concurrent;
+using System.Collections.Immutable;
+using Cheops.Agent.Calls;
+using Cheops.Agent.Planning;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Proto;
+using Cheops.Proto.Http;
+using Cheops.Proto.Problems;
+using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Replication.Writes.Content;
 
 /// <summary>Refuses a replicated write while more arrive for its service than this site carries.</summary>
-/// <remarks>The body is read by now, so the client keeps its connection, and a create that is this site's own has left.</remarks>
+/// <remarks>As a step it comes after the body is read, so a write that turns out to be this site's own is never refused.</remarks>
 internal sealed class RefuseOverload(ReplicationContext context) : IWriteStep
 {
     private readonly ConcurrentDictionary<string, WriteLoad> _loads = new(StringComparer.Ordinal);
 
     // The upload of a large body would have been in vain.
-    public bool AppliesTo(WriteContext write) => write.Operation.BodyHash.IsEmpty && write.EarlyResponse is null;
+    public bool AppliesTo(WriteContext write) => write is { PlaceInLoad: null, EarlyResponse: null, Operation.BodyHash.IsEmpty: true };
 
     public ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
-        var service = write.Request.Exchange.Origin.Service;
-        var load = _loads.GetOrAdd(service, static (_, time) => new(time), context.Time);
-        return new(write.TryEnter(load, GroupOf(write))
-            ? null
-            : ReplicationProblems.Overloaded(context.Site, service, WriteLoad.WritesWaitingMax));
+        write.PlaceInLoad = LoadOf(write.Request).TryEnter(GroupOf(write.Policy, write.Sites));
+        return new(write.PlaceInLoad is null ? ProblemOf(write.Request) : null);
     }
 
+    /// <summary>Counts or refuses a write by its head, before it waits for a thread behind those that are taken.</summary>
+    /// <remarks>
+    /// A write whose scope does not name its sites is left to the step, since its refusal would tell a stranger that the path is a
+    /// replicant's. This runs on a socket thread, and must not block.
+    /// </remarks>
+    public (bool IsRefused, IDisposable? Place) JudgeHead(
+        in PlannedRequest request, AllPlan plan, OperatorPolicy policy, ImmutableArray<string> sites)
+    {
+        var isSmall = request.Exchange.Request is { Framing: BodyFraming.None }
+            or { Framing: BodyFraming.Length, ContentLength: <= Bounds.BodyMemorySizeMax };
+        if (!isSmall || request is not { NamesSites: true, Mode: not ScopeMode.Only }) return default;
+        var place = LoadOf(request).TryEnter(GroupOf(policy, sites));
+        return (place is null && RequestShape.Of(request, plan.Replicant).Shape is { Kind: not null }, place);
+    }
+
+    /// <summary>Responds to a write that is refused by its head. Its body is read first, so that the client keeps its connection.</summary>
+    public async ValueTask RespondAsync(PlannedRequest request)
+    {
+        var exchange = request.Exchange;
+        try
+        {
+            if (!exchange.Request.ExpectsContinue) await exchange.SkipBodyAsync();
+        }
+        catch (IOException)
+        {
+            exchange.NoteClientGone();
+            return;
+        }
+
+        await exchange.RespondAsync(ProblemOf(request));
+    }
+
+    private WriteLoad LoadOf(in PlannedRequest request) => _loads.GetOrAdd(request.Service, static (_, time) => new(time), context.Time);
+
+    private Problem ProblemOf(in PlannedRequest request) =>
+        ReplicationProblems.Overloaded(context.Site, request.Service, WriteLoad.WritesWaitingMax);
+
     // A group's id would cost a SHA-256. Groups with the same hash code only have one share together.
-    private static int GroupOf(WriteContext write)
+    private static int GroupOf(OperatorPolicy policy, ImmutableArray<string> sites)
     {
         var hash = default(HashCode);
-        hash.Add(write.Policy.Protocol);
-        foreach (var site in write.Sites) hash.Add(site);
+        hash.Add(policy.Protocol);
+        foreach (var site in sites) hash.Add(site);
         return hash.ToHashCode();
     }
 }

@@ -56,7 +56,6 @@ internal sealed class WriteContext(
     private DeadlineScope? _deadline;
     private IDisposable? _pass;
     private ReplicaHold? _hold;
-    private (WriteLoad Load, int Group)? _counted;
 
     // ---- the request ----
 
@@ -75,7 +74,7 @@ internal sealed class WriteContext(
     public UnplannedWrite? Unplanned { get; init; }
 
     /// <summary>Whether the scope itself names sites for the service. Only then may an existing resource become a replicant.</summary>
-    public bool NamesSites => request.Workflow?.Scope.LocationOf(request.Service, addressed: true) is not null;
+    public bool NamesSites => request.NamesSites;
 
     public RequestShape Shape { get; set; } = null!;
 
@@ -128,6 +127,9 @@ internal sealed class WriteContext(
     public string? NameAddress { get; set; }
 
     // ---- admission ----
+
+    /// <summary>Counts the write in its service's <see cref="WriteLoad"/> until it is decided or has another outcome.</summary>
+    public IDisposable? PlaceInLoad { get; set; }
 
     public NeedChecks Needs { get; set; } = NeedChecks.None;
 
@@ -236,17 +238,10 @@ internal sealed class WriteContext(
     /// <summary>Notes that a service may have executed the request. No error may then say that nothing was done.</summary>
     public void NoteMayBeExecuted() => MayBeExecuted = true;
 
-    /// <summary>Counts the write in a load until it is decided or ends; false when the load refuses it.</summary>
-    public bool TryEnter(WriteLoad load, int group)
-    {
-        if (load.TryEnter(group)) _counted = (load, group);
-        return _counted is not null;
-    }
-
     public void NoteDecided(Submission submission)
     {
         (Group, _result) = (submission.Group, new(submission, Policy));
-        LeaveLoad();
+        PlaceInLoad?.Dispose();
     }
 
     /// <summary>Forgets an objected operation, and goes back to the one that was captured.</summary>
@@ -271,13 +266,6 @@ internal sealed class WriteContext(
     {
         _deadline?.Dispose();
         ReleaseReplica();
-        LeaveLoad();
         if (_parent is null) lease.Dispose();
-    }
-
-    private void LeaveLoad()
-    {
-        if (_counted is var (load, group)) load.Leave(group);
-        _counted = null;
     }
 }

@@ -25,9 +25,9 @@ internal sealed class WriteLoad(TimeProvider time)
     private long _fullSince;
     private long? _refusedAt;
 
-    /// <summary>Counts a write until <see cref="Leave"/>; false when it is refused.</summary>
+    /// <summary>Counts a write until its place is disposed; null when it is refused.</summary>
     /// <param name="group">Tells the write's group from others.</param>
-    public bool TryEnter(int group)
+    public IDisposable? TryEnter(int group)
     {
         lock (_gate)
         {
@@ -35,16 +35,16 @@ internal sealed class WriteLoad(TimeProvider time)
             if (ofGroup >= GroupShare && IsStanding())
             {
                 _refusedAt = time.GetTimestamp();
-                return false;
+                return null;
             }
 
             ofGroup++;
             if (++_waiting == WritesWaitingMax) _fullSince = time.GetTimestamp();
-            return true;
+            return new Place(this, group);
         }
     }
 
-    public void Leave(int group)
+    private void Leave(int group)
     {
         lock (_gate)
         {
@@ -56,4 +56,11 @@ internal sealed class WriteLoad(TimeProvider time)
     private bool IsStanding() => _waiting >= WritesWaitingMax && (!IsRecent(_fullSince) || (_refusedAt is { } at && IsRecent(at)));
 
     private bool IsRecent(long timestamp) => time.GetElapsedTime(timestamp).TotalMilliseconds < BurstMaxMs;
+
+    private sealed class Place(WriteLoad load, int group) : IDisposable
+    {
+        private WriteLoad? _load = load;
+
+        public void Dispose() => Interlocked.Exchange(ref _load, null)?.Leave(group);
+    }
 }
