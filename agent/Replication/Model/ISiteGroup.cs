@@ -29,7 +29,7 @@ internal interface IOperationBacklog
     /// <summary>The operations that are unfinished or have diverged, and that pass a filter, oldest first.</summary>
     ImmutableArray<OperationView> Open(Func<OperationView, bool> filter);
 
-    /// <summary>The replicants of all that <see cref="Open"/> can return, and perhaps more. It makes no views, and so costs little.</summary>
+    /// <summary>The replicants of all that <see cref="Open"/> can return, and perhaps more. It makes no views.</summary>
     List<ReplicantKey> OpenKeys();
 
     /// <summary>The operations that some site's service has refused, oldest first.</summary>

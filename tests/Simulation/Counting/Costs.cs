@@ -18,7 +18,7 @@ internal static class Costs
         PathMatches = 10.05,
         Syncs = 0.4,
         Messages = 1.2,
-        WorkItems = 35,
+        WorkItems = 38,
     };
 
     private static readonly Cost OfUpdate = new()
@@ -30,17 +30,18 @@ internal static class Costs
         Deltas = 7.5,
         Syncs = 0.1,
         Messages = 0.2,
-        WorkItems = 30,
+        WorkItems = 34,
     };
 
-    private static readonly Cost OfForwarded = new() { Kilobytes = 29, ServiceRequests = 1, PathMatches = 2, Messages = 0.2, WorkItems = 18 };
+    private static readonly Cost OfForwarded =
+        new() { Kilobytes = 29, ServiceRequests = 1, PathMatches = 2, Messages = 0.2, WorkItems = 18 };
 
     public static readonly Row[] Rows =
     [
         new("create with &", Many, Create, OfCreate),
-        new("create with &", 1, Create, OfCreate with { Kilobytes = 375, Syncs = 9.05, Messages = 22, WorkItems = 107 }),
+        new("create with &", 1, Create, OfCreate with { Kilobytes = 375, Syncs = 9.05, Messages = 22, WorkItems = 110 }),
         new("update with &~", Many, Update, OfUpdate),
-        new("update with &~", 1, Update, OfUpdate with { Kilobytes = 355, Deltas = 9.05, Syncs = 1.3, Messages = 0.7, WorkItems = 38 }),
+        new("update with &~", 1, Update, OfUpdate with { Kilobytes = 355, Deltas = 9.05, Syncs = 1.3, Messages = 0.7, WorkItems = 42 }),
         new("request to another site", Many, Forwarded, OfForwarded),
     ];
 

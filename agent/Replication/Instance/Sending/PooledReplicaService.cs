@@ -78,6 +78,11 @@ internal sealed class PooledReplicaService(string site, FrozenDictionary<string,
             _ = connection.CloseAsync();
             return new(ReplyKind.Lost, null, $"{request.Service} at {site}: {e.Message}");
         }
+        finally
+        {
+            // The response arrives on the thread that serves all clients. Its readers parse documents, take locks and read the disk.
+            await Scheduling.Yield();
+        }
     }
 
     private OwnRequest WithVia(InstanceRequest request)

@@ -12,6 +12,7 @@ using Cheops.Agent.Replication.Instance.Credentials;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Traces;
 using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Ids;
 using Cheops.Agent.Translation.Resources;
@@ -197,12 +198,15 @@ internal sealed class OperationCapture(ReplicationContext context, SealedCredent
         var small = new ArrayBufferWriter<byte>();
         var smallMax = UserNames.BodySizeMax(Bounds.BodyMemorySizeMax, request.User?.Name ?? "", request.User?.Groups ?? []);
         ContentWriter? large = null;
+        var hasWaited = false;
         try
         {
             while (true)
             {
                 exchange.ArmBody();
-                var piece = await source.ReadAsync();
+                var reading = source.ReadAsync();
+                hasWaited |= !reading.IsCompleted;
+                var piece = await reading;
                 if (piece.IsEmpty) break;
                 name?.Feed(piece.Span);
                 if (large is null && small.WrittenCount + piece.Length <= smallMax)
@@ -223,6 +227,9 @@ internal sealed class OperationCapture(ReplicationContext context, SealedCredent
             }
 
             exchange.Disarm();
+
+            // A body that comes after its head arrives on a socket thread.
+            if (hasWaited) await Scheduling.Yield();
             if (large is null) return (small.WrittenMemory, default, small.WrittenCount);
             var (hash, size) = await write.Lease.StoreAsync(large);
             return (default, hash, size);
