@@ -26,6 +26,16 @@ def say(text: str) -> None:
     print(f'  {text}', file=sys.stderr, flush=True)
 
 
+def disk(shops: Shops, site: int) -> float:
+    """The MiB of a site's data, with the open files that have no name."""
+    data, blocks = shops.directory / str(site), 0
+    for descriptor in pathlib.Path(f'/proc/{shops.agents[site].pid}/fd').iterdir():
+        with contextlib.suppress(OSError):  # closed meanwhile
+            if descriptor.readlink().is_relative_to(data) and (file := descriptor.stat()).st_nlink == 0:
+                blocks += file.st_blocks
+    return (blocks + sum(file.stat().st_blocks for file in data.rglob('*'))) / 2048
+
+
 def growth(shops: Shops, changes: int, figures: Figures) -> None:
     """Each site's disk and memory after the first thousand changes, and after all."""
     for when, count in (('first', ITEMS), ('last', max(changes - ITEMS, 0))):
@@ -33,7 +43,7 @@ def growth(shops: Shops, changes: int, figures: Figures) -> None:
         shops.settle()
         time.sleep(REST_SECONDS)
         for site in shops.all:
-            figures[f'disk {when}'].append(sum(file.stat().st_blocks for file in (shops.directory / str(site)).rglob('*')) / 2048)
+            figures[f'disk {when}'].append(disk(shops, site))
             figures[f'memory {when}'].append(rss(shops.agents[site].pid))
 
 

@@ -30,7 +30,7 @@ internal static class CheckReplicantsCommand
             such as an autoscaler have set is no difference. Where a site is known to be wrong, it is the one that is listed.
             A field that each site's service sets for itself belongs into the profile's "bookkeeping".
             A replicant whose replicas are gone at all sites is forgotten. Exit code 1 when there is anything to list.
-            It ends after 60 s, with exit code 1 if it has not finished. --wait has no such limit.
+            It ends after 60 s or 1000 replicants, with exit code 1 if it has not finished. --wait has no such limits.
             """,
         Positionals = [new("REPLICANT", "its path, or its meta-id (default: all)") { IsOptional = true }],
         Options = [Service, Limit, WaitOptions.Wait, WaitOptions.Timeout, CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
@@ -54,7 +54,7 @@ internal static class CheckReplicantsCommand
         if (check.Incomplete is { } reason) rest = ApiText.Text(reason);
         var exitCode = await PrintAsync(invocation, reply, check, rest);
         if (rest == AtLimit) command.SuggestWaiting("--wait checks all of them");
-        if (rest is "" or AtLimit) return exitCode;
+        if (rest.Length == 0 || (rest == AtLimit && invocation.Has(Limit))) return exitCode;
         return invocation.WantsJson ? invocation.Fail(ExitCode.Failed, rest) : ExitCode.Failed;
     }
 

@@ -103,6 +103,14 @@ public sealed class WaitingTests
     }
 
     [Fact]
+    public async Task A_check_that_ends_at_the_default_limit_is_no_success()
+    {
+        var page = string.Join(',', Enumerable.Repeat(Same, 1000));
+        var ran = await RunAsync("replicants check", $$"""200 {"more":true,"replicants":[{{page}}]}""");
+        Assert.Equal((1, "1000 checked, all as they should be; there are more: --limit\n"), (ran.ExitCode, ran.Output));
+    }
+
+    [Fact]
     public async Task An_older_agent_is_asked_for_more_than_its_first_page()
     {
         var page = string.Join(',', Enumerable.Repeat(Same, 1000));
