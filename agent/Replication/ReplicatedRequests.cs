@@ -21,9 +21,9 @@ internal sealed class ReplicatedRequests(WriteParts parts, WritePipeline pipelin
         var (sites, isRead) = (ReplicaSites.Of(all, parts.Context.Mesh.Sites), RequestPlanner.IsRead(request.Exchange.Request));
         var load = isRead ? default : pipeline.Overload.JudgeHead(request, all, parts.Policies.Of(all.Operator), sites);
         using var place = load.Place;
-        if (load.IsRefused)
+        if (load.Refusal is { } refusal)
         {
-            await pipeline.Overload.RespondAsync(request);
+            await WriteResponder.RefuseUnreadAsync(request.Exchange, refusal);
             return;
         }
 

@@ -20,11 +20,26 @@ using Cheops.Store.Contents;
 namespace Cheops.Agent.Replication.Writes;
 
 /// <summary>Turns the outcome of a write, or its exception, into the client's response. No other code responds to a write.</summary>
-/// <remarks>A request that <see cref="Content.RefuseOverload"/> refuses by its head never becomes a write.</remarks>
 internal sealed class WriteResponder(
     ReplicationContext context, IdTranslation translation, DirectSender sender, ICollaboration oneSite, RefusalGate gate)
 {
     private readonly string _site = context.Site;
+
+    /// <summary>Refuses a write by its head. Its small body is read first, so that the client keeps its connection.</summary>
+    public static async ValueTask RefuseUnreadAsync(Exchange exchange, Problem problem)
+    {
+        try
+        {
+            if (!exchange.Request.ExpectsContinue) await exchange.SkipBodyAsync();
+        }
+        catch (IOException)
+        {
+            exchange.NoteClientGone();
+            return;
+        }
+
+        await exchange.RespondAsync(problem);
+    }
 
     public async Task RespondAsync(WriteContext write, Task<WriteOutcome> running)
     {

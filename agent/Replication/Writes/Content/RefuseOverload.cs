@@ -31,31 +31,14 @@ internal sealed class RefuseOverload(ReplicationContext context) : IWriteStep
     /// A write whose scope does not name its sites is left to the step, since its refusal would tell a stranger that the path is a
     /// replicant's. This runs on a socket thread, and must not block.
     /// </remarks>
-    public (bool IsRefused, IDisposable? Place) JudgeHead(
+    public (Problem? Refusal, IDisposable? Place) JudgeHead(
         in PlannedRequest request, AllPlan plan, OperatorPolicy policy, ImmutableArray<string> sites)
     {
         var isSmall = request.Exchange.Request is { Framing: BodyFraming.None }
             or { Framing: BodyFraming.Length, ContentLength: <= Bounds.BodyMemorySizeMax };
         if (!isSmall || request is not { NamesSites: true, Mode: not ScopeMode.Only }) return default;
         var place = LoadOf(request).TryEnter(GroupOf(policy, sites));
-        return (place is null && RequestShape.Of(request, plan.Replicant).Shape is { Kind: not null }, place);
-    }
-
-    /// <summary>Responds to a write that is refused by its head. Its body is read first, so that the client keeps its connection.</summary>
-    public async ValueTask RespondAsync(PlannedRequest request)
-    {
-        var exchange = request.Exchange;
-        try
-        {
-            if (!exchange.Request.ExpectsContinue) await exchange.SkipBodyAsync();
-        }
-        catch (IOException)
-        {
-            exchange.NoteClientGone();
-            return;
-        }
-
-        await exchange.RespondAsync(ProblemOf(request));
+        return (place is null && RequestShape.Of(request, plan.Replicant).Shape is { Kind: not null } ? ProblemOf(request) : null, place);
     }
 
     private WriteLoad LoadOf(in PlannedRequest request) => _loads.GetOrAdd(request.Service, static (_, time) => new(time), context.Time);
