@@ -54,7 +54,10 @@ public sealed class MembersAtWorkTests() : HostsTest(3)
         // Whoever has the former keys is out.
         var stolen = await File.ReadAllBytesAsync(Path.Combine(_directory, "data2", "members"));
         (await CheopsAsync(2, "mesh", "renew", "--new-key")).Succeeded();
-        await Wait.UntilAsync("its links are back", async () => await WhoAsync(1, "Site2") == "Site2" && await WhoAsync(2, "Site3") == "Site3", more: () => $"{_agents[1]!.Log}\n----\n{_agents[2]!.Log}");
+        await Wait.UntilAsync(
+            "its links are back",
+            async () => await ReachesAsync(1, "Site2") && await ReachesAsync(2, "Site3"),
+            more: () => $"{_agents[1]!.Log}\n----\n{_agents[2]!.Log}");
         await SeesAsync(2, "Site1 up Site3 up");
         await StopAsync(3);
         var thief = Directory.CreateDirectory(Path.Combine(_directory, "thief"), UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute).FullName;

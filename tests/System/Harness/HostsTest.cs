@@ -131,6 +131,12 @@ public abstract class HostsTest(int hosts) : IAsyncLifetime
     private static string StateOf(JsonElement site) =>
         site.GetProperty("state").ValueEquals("up") && site.TryGetProperty("through", out var through) ? $"through {through}" : site.GetProperty("state").ToString();
 
-    private protected async Task<string> WhoAsync(int host, string scope) =>
-        (await _network.RunAsync(host, "curl", "-s", "-m", "20", "-H", $"Scope: shop: {scope}", "http://127.0.0.1:8080/who")).Succeeded().Output;
+    private protected async Task<string> WhoAsync(int host, string scope) => (await AskWhoAsync(host, scope)).Succeeded().Output;
+
+    /// <summary>Whether a site responds, at a time when its link may drop in the middle of the response.</summary>
+    private protected async Task<bool> ReachesAsync(int host, string site) =>
+        await AskWhoAsync(host, site) is { ExitCode: 0 } ran && ran.Output == site;
+
+    private Task<Ran> AskWhoAsync(int host, string scope) =>
+        _network.RunAsync(host, "curl", "-s", "-m", "20", "-H", $"Scope: shop: {scope}", "http://127.0.0.1:8080/who");
 }
