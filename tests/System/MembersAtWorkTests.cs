@@ -56,7 +56,7 @@ public sealed class MembersAtWorkTests() : HostsTest(3)
         (await CheopsAsync(2, "mesh", "renew", "--new-key")).Succeeded();
         await Wait.UntilAsync(
             "its links are back",
-            async () => await ReachesAsync(1, "Site2") && await ReachesAsync(2, "Site3"),
+            async () => await RespondsAsync(1, "Site2") && await RespondsAsync(2, "Site3"),
             more: () => $"{_agents[1]!.Log}\n----\n{_agents[2]!.Log}");
         await SeesAsync(2, "Site1 up Site3 up");
         await StopAsync(3);

@@ -134,7 +134,7 @@ public abstract class HostsTest(int hosts) : IAsyncLifetime
     private protected async Task<string> WhoAsync(int host, string scope) => (await AskWhoAsync(host, scope)).Succeeded().Output;
 
     /// <summary>Whether a site responds, at a time when its link may drop in the middle of the response.</summary>
-    private protected async Task<bool> ReachesAsync(int host, string site) =>
+    private protected async Task<bool> RespondsAsync(int host, string site) =>
         await AskWhoAsync(host, site) is { ExitCode: 0 } ran && ran.Output == site;
 
     private Task<Ran> AskWhoAsync(int host, string scope) =>
