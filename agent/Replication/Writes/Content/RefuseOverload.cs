@@ -12,7 +12,7 @@ using Cheops.Proto.Scopes;
 namespace Cheops.Agent.Replication.Writes.Content;
 
 /// <summary>Refuses a replicated write while more arrive for its service than this site carries.</summary>
-/// <remarks>As a step it comes after the body is read, so a write that turns out to be this site's own is never refused.</remarks>
+/// <remarks>The step comes after the body is read, so a write without a scope is not refused if it is this site's own.</remarks>
 internal sealed class RefuseOverload(ReplicationContext context) : IWriteStep
 {
     private readonly ConcurrentDictionary<string, WriteLoad> _loads = new(StringComparer.Ordinal);
