@@ -16,13 +16,14 @@ public sealed class CostTests
 
     // A create of an item waits for the other sites' services before it is proposed, since its name may be in use there.
     [Theory]
-    [InlineData("&")]
-    [InlineData("&&")]
-    [InlineData("&~")]
-    public void A_site_under_twice_its_load_carries_as_much_as_at_its_best_and_refuses_the_rest_at_once(string by)
+    [InlineData("/things", "&")]
+    [InlineData("/items", "&")]
+    [InlineData("/items", "&&")]
+    [InlineData("/items", "&~")]
+    public void A_site_under_twice_its_load_carries_as_much_as_at_its_best_and_refuses_the_rest_at_once(string collection, string by)
     {
         var slow = new Setting("slow services", 3, 3, RoundTripMs: 2) { ServiceTime = TimeSpan.FromMilliseconds(200) };
-        byte[] Create(int number) => Costs.Write("POST /items", $"Site1 {by} Site2 {by} Site3", $"n{number}", 0);
+        byte[] Create(int number) => Costs.Write($"POST {collection}", $"Site1 {by} Site2 {by} Site3", $"n{number}", 0);
         var (best, twice) = (Offer(slow, perSecond: 500, Create), Offer(slow, perSecond: 1_000, Create));
 
         Assert.Equal(0, best.Refused);
