@@ -230,9 +230,12 @@ public sealed class UpstreamConnection : IAsyncDisposable, IInputOwner
         try
         {
             request.WriteTo(Output);
-            await Output.FlushAsync();
+
+            // A body that is at hand leaves with its head, so that the service wakes once.
+            if (request.Body is not MemoryBody { IsComplete: false }) await Output.FlushAsync();
             if (request.Body is not { } body) return;
-            for (ReadOnlyMemory<byte> piece; !(piece = await body.ReadAsync()).IsEmpty;) await BodyWriter.WriteAsync(Output, body.Framing, piece);
+            for (ReadOnlyMemory<byte> piece; !(piece = await body.ReadAsync()).IsEmpty;)
+                await BodyWriter.WriteAsync(Output, body.Framing, piece);
             BodyWriter.WriteEnd(Output, body.Framing, default);
             if (Output.UnflushedBytes > 0) await Output.FlushAsync();
         }

@@ -34,9 +34,15 @@ public static class Cipher
     public static byte[] Seal(AesGcm cipher, ReadOnlySpan<byte> clear, ReadOnlySpan<byte> context = default)
     {
         var bytes = new byte[HeadSize + clear.Length];
-        NextNonce().CopyTo(bytes);
-        cipher.Encrypt(bytes.AsSpan(0, NonceSize), clear, bytes.AsSpan(HeadSize), bytes.AsSpan(NonceSize, TagSize), context);
+        SealInto(bytes, cipher, clear, context);
         return bytes;
+    }
+
+    /// <summary>The same into room that has <see cref="HeadSize"/> bytes more than the clear text.</summary>
+    public static void SealInto(Span<byte> bytes, AesGcm cipher, ReadOnlySpan<byte> clear, ReadOnlySpan<byte> context = default)
+    {
+        NextNonce().CopyTo(bytes);
+        cipher.Encrypt(bytes[..NonceSize], clear, bytes[HeadSize..], bytes.Slice(NonceSize, TagSize), context);
     }
 
     /// <summary>Decrypts; null when the key or the context is another, or the bytes have changed.</summary>

@@ -72,13 +72,20 @@ public sealed class Keyring : IFileKeys
     }
 
     /// <summary>Encrypts bytes with the key of a name.</summary>
-    public byte[] Lock(UInt128 name, ReadOnlySpan<byte> clear)
+    /// <param name="name">The name.</param>
+    /// <param name="clear">What is encrypted.</param>
+    /// <param name="before">What the result begins with, in clear.</param>
+    public byte[] Lock(UInt128 name, ReadOnlySpan<byte> clear, ReadOnlySpan<byte> before = default)
     {
+        var bytes = new byte[before.Length + Cipher.HeadSize + clear.Length];
+        before.CopyTo(bytes);
         lock (_gate)
         {
             NoteUsed(name);
-            return Cipher.Seal(CipherOf(name), clear);
+            Cipher.SealInto(bytes.AsSpan(before.Length), CipherOf(name), clear);
         }
+
+        return bytes;
     }
 
     /// <summary>Undoes <see cref="Lock"/>; null when the key was dropped or lost.</summary>

@@ -11,11 +11,8 @@ public sealed class Workflow
 {
     private string? _firstCalled;
 
-    internal Workflow(WorkflowId id, Scope scope, string service, DateTimeOffset begunAt)
-    {
+    internal Workflow(WorkflowId id, Scope scope, string service, DateTimeOffset begunAt) =>
         (Id, Scope, Service, BegunAt) = (id, scope, service, begunAt);
-        Alone = [this];
-    }
 
     /// <summary>Its id.</summary>
     public WorkflowId Id { get; }
@@ -32,8 +29,8 @@ public sealed class Workflow
     /// <summary>The other sites that it has passed before this one (<see cref="Mesh.Via"/>); empty when it began here.</summary>
     internal string Via { get; init; } = "";
 
-    /// <summary>An array of this workflow alone, so that finding it allocates nothing.</summary>
-    internal Workflow[] Alone { get; }
+    /// <summary>An array of this workflow alone, so that finding it again allocates nothing. Most are never looked for.</summary>
+    internal Workflow[] Alone => field ??= [this];
 
     /// <summary>The trace it belongs to: the client's when it brought one, else its own id.</summary>
     internal UInt128 TraceId { get; set; }

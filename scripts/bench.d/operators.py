@@ -75,9 +75,7 @@ def speed(shops: Shops, rounds: int, figures: Figures) -> None:
 
 def round_trips(shops: Shops, lines: Lines, figures: Figures) -> None:
     """What slow lines add to a request, in round trips. Site1 leads."""
-    for group in shops.status(1, 'groups')['groups']:
-        if group.get('leader'):
-            get(urllib.request.Request(f'http://{shops.host(1)}:{API}/_cheops/v1/groups/{group["id"]}/lead/Site1', method='POST'))
+    led = [group['id'] for group in shops.status(1, 'groups')['groups'] if group.get('leader')]
     cases = [(f'change {operator}', 1, shops.changes(operator, 1, SAMPLES)) for operator in ('&~', '&')]
     for operator, site in itertools.product(('&&', '&'), (1, 2)):
         cases.append((f'read {operator} {site}', site, itertools.repeat(request('GET', f'/items/{NAMES[operator]}0'))))
@@ -86,6 +84,9 @@ def round_trips(shops: Shops, lines: Lines, figures: Figures) -> None:
         for lines.round_trip in (0, ROUND_TRIP_MS / 1000):
             # The agents choose their protocol by the delay, which they measure only with their heartbeats.
             time.sleep(FAR_AFTER_SECONDS if lines.round_trip else REST_SECONDS)
+            # A group has fallen asleep meanwhile, and the site that uses it next would take the lead.
+            for group in led:
+                get(urllib.request.Request(f'http://{shops.host(1)}:{API}/_cheops/v1/groups/{group}/lead/Site1', method='POST'))
             medians.append(shops.send(site, 1, itertools.islice(requests, SAMPLES)).median)
             shops.settle()
         figures[name].append(max(medians[1] - medians[0], 0) / ROUND_TRIP_MS)

@@ -18,6 +18,8 @@ from sites import LISTEN, Sites
 
 NETWORK = 91
 REST_SECONDS, WATCH_SECONDS, LOAD_SECONDS = 12, 10, 8
+# An agent drops unused keys a minute after its start, for which it writes all new records again. It rests only after that.
+SWEPT_SECONDS = 90
 REPLICANTS, PADDING = 10_000, 2_000
 Figures = dict[str, float]
 
@@ -67,9 +69,11 @@ def replicants(shops: Shops) -> Figures:
         time.sleep(REST_SECONDS)
         return max(private(agent.pid) for agent in shops.agents.values())
 
+    swept = time.monotonic() + SWEPT_SECONDS
     shops.fill('&~', 1, PADDING)
     one = rested()
     shops.fill('&~', REPLICANTS, PADDING, first=1)
+    time.sleep(max(0, swept - time.monotonic() - REST_SECONDS))
     return {'private one': one, 'private many': rested()}
 
 

@@ -11,8 +11,8 @@ public sealed record OperationLogOptions
     /// </summary>
     internal const int LogPayloadSizeMax = 384 * 1024;
 
-    /// <summary>Memory that holds the newest pages of the operation log, as a power of two (4 MiB).</summary>
-    internal const int LogMemorySizeBits = 22;
+    /// <summary>Memory that holds the newest pages of the operation log, as a power of two (2 MiB).</summary>
+    internal const int LogMemorySizeBits = 21;
 
     /// <summary>
     /// Size of one file of the operation log, as a power of two (4 MiB): what is no longer needed is given back in such pieces.
@@ -20,7 +20,7 @@ public sealed record OperationLogOptions
     internal const int LogSegmentSizeBits = 22;
 
     /// <summary>Bytes appended to the operation log that are not yet on stable storage; appends past it wait.</summary>
-    internal const int LogInFlightSizeMax = 2 * 1024 * 1024;
+    internal const int LogInFlightSizeMax = 2 * LogPayloadSizeMax;
 
     /// <summary>Size of a page, as a power of two.</summary>
     public int PageSizeBits { get; init; } = Bounds.LogPageSizeBits;

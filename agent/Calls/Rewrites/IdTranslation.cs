@@ -133,8 +133,10 @@ internal sealed class IdTranslation(IReplicaIds ids)
         if (!IsNeeded(profile, name)) return null;
         var service = profile.Named(name);
         var bytes = Encoding.ASCII.GetBytes(target);
+        var path = TargetParts.PathOf(bytes);
+        if (known is null || !path.SequenceEqual(known.Bytes)) known = new(service.Paths, path.ToArray());
         var resource = ResourceOf(service, bytes, out var resourceName, known);
-        var translator = new JsonTranslator(service, resource, direction, ids, resourceName, TargetParts.PathOf(bytes), known);
+        var translator = new JsonTranslator(service, resource, direction, ids, resourceName, path, known);
         return translator.IsNeeded ? translator : null;
     }
 

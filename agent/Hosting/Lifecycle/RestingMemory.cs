@@ -1,3 +1,4 @@
+using System.Buffers;
 using Cheops.Agent.Support;
 
 namespace Cheops.Agent.Hosting.Lifecycle;
@@ -10,6 +11,12 @@ internal sealed class RestingMemory : IAsyncDisposable
 
     /// <summary>Bytes by which the heap must have grown since it last rested, as a collection stops all threads for a moment.</summary>
     private const long GrowthMin = 2 * 1024 * 1024;
+
+    /// <summary>The sizes of the pooled buffers that are worth giving back.</summary>
+    private const int PooledSizeMin = 16 * 1024, PooledSizeMax = 1024 * 1024;
+
+    /// <summary>Most buffers of one size that are taken. Other threads may give some back meanwhile.</summary>
+    private const int PooledCountMax = 1024;
 
     private static readonly TimeSpan LookPause = TimeSpan.FromSeconds(3);
 
@@ -24,14 +31,26 @@ internal sealed class RestingMemory : IAsyncDisposable
     /// <inheritdoc/>
     public ValueTask DisposeAsync() => _timer.DisposeAsync();
 
+    /// <summary>Takes a pool's large buffers away. The pool itself drops them only in later collections, one at a time.</summary>
+    internal static void EmptyPool(ArrayPool<byte> pool)
+    {
+        for (var size = PooledSizeMin; size <= PooledSizeMax; size *= 2)
+        {
+            // A pool that has none left makes a new one.
+            var allocated = GC.GetAllocatedBytesForCurrentThread();
+            for (var left = PooledCountMax; left > 0 && GC.GetAllocatedBytesForCurrentThread() - allocated < size; left--) pool.Rent(size);
+        }
+    }
+
     // Caches let go of what nobody uses within one pause, so the second look at rest collects.
     private void Look()
     {
         (var before, _allocated) = (_allocated, GC.GetTotalAllocatedBytes());
         (var hadRested, _hasRested) = (_hasRested, _allocated - before < RestingBytesMax);
         if (!hadRested || !_hasRested || GC.GetGCMemoryInfo().TotalCommittedBytes < _heapAtRest + GrowthMin) return;
+        EmptyPool(ArrayPool<byte>.Shared);
         GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
         Posix.TrimHeap();
-        _heapAtRest = GC.GetGCMemoryInfo().TotalCommittedBytes;
+        (_heapAtRest, _allocated) = (GC.GetGCMemoryInfo().TotalCommittedBytes, GC.GetTotalAllocatedBytes());
     }
 }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Cheops.Agent.Mesh.Protocol;
+using Cheops.Agent.Support;
 using Cheops.Proto;
 using NATS.Client.Core;
 
@@ -31,6 +32,9 @@ internal sealed record NatsSignIn(string Url, string User, string Password)
 /// </summary>
 internal sealed class NatsLinkTransport : ILinkTransport, IAsyncDisposable
 {
+    /// <summary>How long the first connection waits for a server that is starting.</summary>
+    private const int ServerStartMaxMs = 1_000;
+
     private readonly string _self;
     private readonly string _peer;
     private readonly Func<bool, NatsSignIn> _signIn;
@@ -73,6 +77,9 @@ internal sealed class NatsLinkTransport : ILinkTransport, IAsyncDisposable
 
     /// <summary>Called when the link's connections are open but do not deliver (<see cref="LaneWatch"/>). Set before the start.</summary>
     public Action? Dead { get; init; }
+
+    /// <summary>Completes when the local server takes clients. Set before the start.</summary>
+    public Task Listening { get; init; } = Task.CompletedTask;
 
     /// <inheritdoc/>
     public bool SharesBulk { get; }
@@ -143,6 +150,8 @@ internal sealed class NatsLinkTransport : ILinkTransport, IAsyncDisposable
             connection.ConnectionDisconnected += (_, _) => Tell("the connection was lost");
         }
 
+        // The framework writes a stack trace for a refused connection, and keeps over a MiB of method names from then on.
+        await Listening.WaitAsync(TimeSpan.FromMilliseconds(ServerStartMaxMs), _time, _stopping.Token).IgnoringErrors();
         var made = 0;
         while (!_stopping.IsCancellationRequested)
         {

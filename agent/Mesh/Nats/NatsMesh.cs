@@ -66,6 +66,7 @@ public sealed class NatsMesh : IAsyncDisposable
         {
             Connecting = _options.NatsUrl is { } url && !IsMember(peer) ? new OperatorsServerNews(url, peer, line => _log(line, true)).Note : null,
             Dead = () => MakeAnew(peer),
+            Listening = (IsMember(peer) ? _membersServer : _server)?.Listening ?? Task.CompletedTask,
         };
 
     // No server ends a single leaf connection on request.

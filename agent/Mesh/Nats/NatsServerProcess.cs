@@ -57,6 +57,7 @@ internal sealed partial class NatsServerProcess : IDisposable
     private bool _wroteDebug;
     private TimeSpan? _debugsSince;
     private TimeSpan _quietUntil;
+    private readonly TaskCompletionSource _listening = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile Process? _process;
     private volatile TaskCompletionSource? _reloaded;
     private volatile string? _leafPort;
@@ -80,6 +81,9 @@ internal sealed partial class NatsServerProcess : IDisposable
 
     /// <summary>How to sign in; null until the server first started.</summary>
     public NatsAccess? Access => _access;
+
+    /// <summary>Completes when the server first takes clients.</summary>
+    public Task Listening => _listening.Task;
 
     /// <summary>How often the server was started.</summary>
     public int Starts { get; private set; }
@@ -281,6 +285,7 @@ internal sealed partial class NatsServerProcess : IDisposable
     {
         // Someone took the port between the choice and the start: choose another.
         if (line.Contains("Error listening on port", StringComparison.Ordinal)) _portTaken = true;
+        if (line.Contains("Listening for client connections", StringComparison.Ordinal)) _listening.TrySetResult();
         if (line.Contains("Listening for leafnode connections", StringComparison.Ordinal)) _leafPort = "";
         if (line.Contains("Error listening on leafnode port", StringComparison.Ordinal)) _leafPort = line[line.IndexOf("Error", StringComparison.Ordinal)..];
         if (line.Contains("Reloaded server configuration", StringComparison.Ordinal)) _reloaded?.TrySetResult();

@@ -34,6 +34,34 @@ public sealed class CostTests
         Assert.InRange(twice.Exceptions, 0, 0.01);
     }
 
+    [Fact]
+    public void Clients_that_are_slow_to_send_their_bodies_are_no_overload()
+    {
+        var mesh = new SteppedMesh(new("three near sites", 3, 3, RoundTripMs: 2));
+        mesh.Load(1, 1, Costs.Create);
+
+        mesh.Stall(2 * WriteLoad.WritesWaitingMax, Costs.Create(1).AsMemory(..^1));
+
+        Assert.Equal(0, mesh.Offer(perSecond: 10, seconds: 1, static number => Costs.Create(number + 2)).Refused);
+    }
+
+    // The first thousand fill the caches that have a bound.
+    [Fact]
+    public void A_mergeable_replicant_at_rest_holds_less_than_a_kilobyte_of_the_heap()
+    {
+        const int Clients = 64, Each = 16;
+        var mesh = new SteppedMesh(new("three near sites", 3, 3, RoundTripMs: 2));
+        long[] HeldAfter(string prefix)
+        {
+            mesh.Load(Clients, Each, at => Costs.Write($"PUT /keys/{prefix}{at}", "Site1 &~ Site2 &~ Site3", $"{prefix}{at}", 0, 2_000));
+            return mesh.HeldAtRest();
+        }
+
+        var (before, after) = (HeldAfter("a"), HeldAfter("b"));
+
+        Assert.All(after.Zip(before), held => Assert.InRange((held.First - held.Second) / (Clients * Each), 100, 1_000));
+    }
+
     private static Offered Offer(Setting setting, int perSecond, Func<int, byte[]> create)
     {
         var mesh = new SteppedMesh(setting);

@@ -15,7 +15,7 @@ internal static class Costs
         Kilobytes = 300,
         ServiceRequests = 3.05,
         TablePuts = 10.05,
-        PathMatches = 10.05,
+        PathMatches = 8.05,
         Syncs = 0.4,
         Messages = 1.2,
         WorkItems = 38,
@@ -23,7 +23,7 @@ internal static class Costs
 
     private static readonly Cost OfUpdate = new()
     {
-        Kilobytes = 365,
+        Kilobytes = 335,
         ServiceRequests = 4.05,
         TablePuts = 3.05,
         PathMatches = 8.05,
@@ -41,7 +41,7 @@ internal static class Costs
         new("create with &", Many, Create, OfCreate),
         new("create with &", 1, Create, OfCreate with { Kilobytes = 375, Syncs = 9.05, Messages = 22, WorkItems = 110 }),
         new("update with &~", Many, Update, OfUpdate),
-        new("update with &~", 1, Update, OfUpdate with { Kilobytes = 355, Deltas = 9.05, Syncs = 1.3, Messages = 0.7, WorkItems = 42 }),
+        new("update with &~", 1, Update, OfUpdate with { Kilobytes = 325, Deltas = 9.05, Syncs = 1.3, Messages = 0.7, WorkItems = 42 }),
         new("request to another site", Many, Forwarded, OfForwarded),
     ];
 
@@ -77,8 +77,8 @@ internal static class Costs
     private static byte[] Forwarded(int number) =>
         Message.Encode($"GET /plain/{number} HTTP/1.1", "", ("Host", World.Service), ("Scope", "Site2"));
 
-    public static byte[] Write(string line, string scope, string name, int value) => Message.Encode(
+    public static byte[] Write(string line, string scope, string name, int value, int padding = 220) => Message.Encode(
         $"{line} HTTP/1.1",
-        $$"""{"name":"{{name}}","value":{{value}},"pad":"{{new string('x', 220)}}"}""",
+        $$"""{"name":"{{name}}","value":{{value}},"pad":"{{new string('x', padding)}}"}""",
         ("Host", World.Service), ("Content-Type", "application/json"), ("Scope", scope));
 }

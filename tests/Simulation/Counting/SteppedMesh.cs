@@ -85,7 +85,7 @@ internal sealed class SteppedMesh
     {
         var requests = Enumerable.Range(0, clients * each).Select(request).ToArray();
         var channels = _life.Make(() => Enumerable.Range(0, clients).Select(_ => _sites[0].Connect()).ToArray());
-        return CostOf(requests.Length, () => Task.WhenAll(channels.Select(async (channel, client) =>
+        var cost = CostOf(requests.Length, () => Task.WhenAll(channels.Select(async (channel, client) =>
         {
             for (var at = client; at < requests.Length; at += clients)
             {
@@ -93,6 +93,8 @@ internal sealed class SteppedMesh
                 if (await Message.ReadAsync(channel) is var answer and not { Status: < 300 }) throw Failure(Clients.Describe(answer));
             }
         })));
+        Run(() => Task.WhenAll(channels.Select(static channel => channel.DisposeAsync().AsTask())));
+        return cost;
     }
 
     /// <summary>Sends requests to Site1 at a fixed rate, whether or not earlier ones are answered.</summary>
@@ -117,6 +119,20 @@ internal sealed class SteppedMesh
             throw Failure("the sites have not executed just the writes that were taken");
         var late = answers[(answers.Length / 2)..].ToLookup(static one => one.IsTaken, static one => one.Took);
         return new(late[true].Count(), late[false].Count(), late[true].Max(), late[false].DefaultIfEmpty().Max(), cost.Exceptions);
+    }
+
+    /// <summary>Lets clients of Site1 send the beginning of a request, and no more.</summary>
+    public void Stall(int clients, ReadOnlyMemory<byte> beginning)
+    {
+        Run(() => Task.WhenAll(Enumerable.Range(0, clients).Select(async _ => await _sites[0].Connect().Output.WriteAsync(beginning))));
+        Pass(2_000);
+    }
+
+    /// <summary>The heap that each site's replication holds after a rest.</summary>
+    public long[] HeldAtRest()
+    {
+        Pass(20_000);
+        return [.. _sites.Select(static site => site.HeldBytes)];
     }
 
     /// <summary>Founds the group at Site1, which then keeps the lead.</summary>

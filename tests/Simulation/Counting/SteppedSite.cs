@@ -65,6 +65,9 @@ internal sealed class SteppedSite(int number, Setting setting, TimeProvider time
         Syncs = _logs.Sum(static log => log.Syncs),
     };
 
+    /// <summary>The bytes of the heap that its replication holds, without its disks.</summary>
+    public long HeldBytes => Heap.HeldBy(_replication);
+
     public async Task StartAsync(IEnumerable<string> others, MemoryLinks links)
     {
         var profiles = ProfileLoader.Combine([_profile], out _);
@@ -94,7 +97,7 @@ internal sealed class SteppedSite(int number, Setting setting, TimeProvider time
             Mesh = mesh,
             Table = _table,
             Journal = new Journal.Recovery().Open(log, retention),
-            MergeStorage = new((_, _) => NewLog(), Exists: false),
+            MergeStorage = new((_, _) => NewLog(), Exists: false) { Shelf = new MemoryShelf() },
             Blobs = new BlobStore(Name, new MemoryContentStore(time), mesh, deadlines, time),
             Service = new PooledReplicaService(Name, services),
             Seal = seal,

@@ -1,4 +1,5 @@
 using System.Collections.Frozen;
+using System.Runtime.CompilerServices;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Headers;
 using Cheops.Agent.Calls.Sites;
@@ -37,12 +38,13 @@ internal sealed class PooledReplicaService(string site, FrozenDictionary<string,
 
         async Task<BufferedResponse> StreamAsync(UpstreamConnection connection)
         {
-            await connection.AskAsync(WithVia(send), Bounds.BodyStallTimeMaxMs, piece =>
+            await connection.AskAsync(WithVia(send), Bounds.BodyStallTimeMaxMs, async piece =>
             {
-                if (connection.Answer.Status != 200) return default;
+                if (connection.Answer.Status != 200) return;
                 send.Transfer?.BytesTotal = connection.Answer.Framing == BodyFraming.Length ? connection.Answer.ContentLength : 0;
                 send.Transfer?.BytesDone += piece.Length;
-                return take(piece);
+                await LeaveSocketThread();
+                await take(piece);
             });
             return new BufferedResponse(connection.Answer.Status, BufferedResponse.HeadersOf(connection.Answer), default);
         }
@@ -61,6 +63,7 @@ internal sealed class PooledReplicaService(string site, FrozenDictionary<string,
         }
         catch (IOException e)
         {
+            await LeaveSocketThread();
             return new(ReplyKind.Unreachable, null, $"{request.Service} at {site}: {e.Message}");
         }
 
@@ -80,10 +83,12 @@ internal sealed class PooledReplicaService(string site, FrozenDictionary<string,
         }
         finally
         {
-            // The response arrives on the thread that serves all clients. Its readers parse documents, take locks and read the disk.
-            await Scheduling.Yield();
+            await LeaveSocketThread();
         }
     }
+
+    // Responses and errors arrive on the thread that serves all clients. Their readers parse documents, take locks and read the disk.
+    private static ConfiguredTaskAwaitable LeaveSocketThread() => Scheduling.Yield();
 
     private OwnRequest WithVia(InstanceRequest request)
     {

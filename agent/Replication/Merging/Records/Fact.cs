@@ -154,7 +154,15 @@ internal sealed record SiteProgress : Fact
 
     public bool Deviates(Deviation any) => (Deviation & any) != 0;
 
-    public UnappliedChange? UnappliedOf(Dot change) => Unapplied.IsEmpty ? null : Unapplied.FirstOrDefault(one => one.Change == change);
+    public UnappliedChange? UnappliedOf(Dot change)
+    {
+        foreach (var one in Unapplied)
+        {
+            if (one.Change == change) return one;
+        }
+
+        return null;
+    }
 
     public bool Holds(Change change) => Passed.Covers(change.Dot) && UnappliedOf(change.Dot) is null;
 

@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Buffers.Binary;
 using System.Security.Cryptography;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Replication.Model;
@@ -163,28 +164,46 @@ internal sealed class MergeLog(MergeStorage storage, CredentialSeal seal, Random
     {
         keyring.RequireStored();
         _log ??= storage.Open(static (_, in _, _) => { }, null);
-        var batch = new EntryWriter(frames.Sum(static frame => sizeof(int) + frame.Length));
-        foreach (var frame in frames) batch.Bytes(frame.Span);
-
-        var (first, last, size) = (0L, 0L, batch.Written.Length);
-        for (var at = 0; at < size; at += PieceSize)
+        var size = frames.Sum(static frame => sizeof(int) + frame.Length);
+        var (batch, payload) = (ArrayPool<byte>.Shared.Rent(size), ArrayPool<byte>.Shared.Rent(NonceSize + TagSize + PieceSize));
+        try
         {
-            var kind = Piece | (at == 0 ? First : 0) | (at + PieceSize >= size ? Last : 0);
-            var payload = Seal(batch.Written.Span[at..Math.Min(size, at + PieceSize)]);
-            last = await _log.AppendAsync(new LogRecord { Group = default, Kind = (byte)kind, Payload = payload });
-            if (at == 0) first = last;
-        }
+            Join(frames, batch);
+            var (first, last) = (0L, 0L);
+            for (var at = 0; at < size; at += PieceSize)
+            {
+                var kind = Piece | (at == 0 ? First : 0) | (at + PieceSize >= size ? Last : 0);
+                var length = Seal(batch.AsSpan(at..Math.Min(size, at + PieceSize)), payload);
+                last = await _log.AppendAsync(new LogRecord { Group = default, Kind = (byte)kind, Payload = payload.AsMemory(0, length) });
+                if (at == 0) first = last;
+            }
 
-        await _log.WaitDurableAsync(last);
-        return first;
+            await _log.WaitDurableAsync(last);
+            return first;
+        }
+        finally
+        {
+            ArrayPool<byte>.Shared.Return(batch);
+            ArrayPool<byte>.Shared.Return(payload);
+        }
     }
 
-    private byte[] Seal(ReadOnlySpan<byte> clear)
+    // Each frame follows its length.
+    private static void Join(List<ReadOnlyMemory<byte>> frames, Span<byte> batch)
     {
-        var bytes = new byte[NonceSize + TagSize + clear.Length];
-        random(bytes.AsSpan(0, NonceSize));
-        Cipher.Encrypt(bytes.AsSpan(0, NonceSize), clear, bytes.AsSpan(NonceSize + TagSize), bytes.AsSpan(NonceSize, TagSize));
-        return bytes;
+        foreach (var frame in frames)
+        {
+            BinaryPrimitives.WriteInt32LittleEndian(batch, frame.Length);
+            frame.Span.CopyTo(batch[sizeof(int)..]);
+            batch = batch[(sizeof(int) + frame.Length)..];
+        }
+    }
+
+    private int Seal(ReadOnlySpan<byte> clear, Span<byte> bytes)
+    {
+        random(bytes[..NonceSize]);
+        Cipher.Encrypt(bytes[..NonceSize], clear, bytes.Slice(NonceSize + TagSize, clear.Length), bytes.Slice(NonceSize, TagSize));
+        return NonceSize + TagSize + clear.Length;
     }
 
     private byte[] Unseal(ReadOnlySpan<byte> bytes)

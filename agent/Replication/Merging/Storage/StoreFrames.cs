@@ -45,9 +45,11 @@ internal static class StoreFrames
     /// <summary>A frame about a record, as the log gets it.</summary>
     public static ReadOnlyMemory<byte> Lock(ReadOnlyMemory<byte> frame, UInt128 keyName, Keyring keyring)
     {
-        var locked = keyring.Lock(keyName, frame.Span);
-        return new EntryWriter(HeadSize + OperationId.Size + locked.Length)
-            .Byte(LockedKind).Append(frame.Span[1..HeadSize]).Id(new(keyName)).Append(locked).Written;
+        Span<byte> head = stackalloc byte[HeadSize + OperationId.Size];
+        frame.Span[..HeadSize].CopyTo(head);
+        head[0] = LockedKind;
+        new OperationId(keyName).Write(head[HeadSize..]);
+        return keyring.Lock(keyName, frame.Span, head);
     }
 
     /// <summary>The frame within a locked one, which is empty when its key is gone. Any other frame is itself, with the name 0.</summary>

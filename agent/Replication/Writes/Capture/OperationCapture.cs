@@ -198,15 +198,13 @@ internal sealed class OperationCapture(ReplicationContext context, SealedCredent
         var small = new ArrayBufferWriter<byte>();
         var smallMax = UserNames.BodySizeMax(Bounds.BodyMemorySizeMax, request.User?.Name ?? "", request.User?.Groups ?? []);
         ContentWriter? large = null;
-        var hasWaited = false;
         try
         {
             while (true)
             {
                 exchange.ArmBody();
                 var reading = source.ReadAsync();
-                hasWaited |= !reading.IsCompleted;
-                var piece = await reading;
+                var piece = reading.IsCompleted ? await reading : await AwaitClientAsync(write, reading);
                 if (piece.IsEmpty) break;
                 name?.Feed(piece.Span);
                 if (large is null && small.WrittenCount + piece.Length <= smallMax)
@@ -227,9 +225,6 @@ internal sealed class OperationCapture(ReplicationContext context, SealedCredent
             }
 
             exchange.Disarm();
-
-            // A body that comes after its head arrives on a socket thread.
-            if (hasWaited) await Scheduling.Yield();
             if (large is null) return (small.WrittenMemory, default, small.WrittenCount);
             var (hash, size) = await write.Lease.StoreAsync(large);
             return (default, hash, size);
@@ -238,6 +233,16 @@ internal sealed class OperationCapture(ReplicationContext context, SealedCredent
         {
             if (large is not null) await large.DisposeAsync();
         }
+    }
+
+    // A write that waits for its client is no load, and is judged again with its body. That body arrives on a socket thread.
+    private static async ValueTask<ReadOnlyMemory<byte>> AwaitClientAsync(WriteContext write, ValueTask<ReadOnlyMemory<byte>> reading)
+    {
+        write.PlaceInLoad?.Dispose();
+        write.PlaceInLoad = null;
+        var piece = await reading;
+        await Scheduling.Yield();
+        return piece;
     }
 
     private static RetrySafety RetrySafetyOf(RequestShape shape, ReplicantKey key, string method, ReadOnlyMemory<byte> body)

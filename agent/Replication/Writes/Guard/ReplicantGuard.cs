@@ -88,7 +88,11 @@ internal sealed class ReplicantGuard(WriteParts parts) : IWriteGuard
         try
         {
             var isGuess = request.Match.Kind == PathKind.Convention;
-            WarnOfBatch(request, isGuess ? await exchange.PeekBodyAsync(Bounds.BodyMemorySizeMax) : Absent.Bytes);
+            var body = isGuess ? await exchange.PeekBodyAsync(Bounds.BodyMemorySizeMax) : Absent.Bytes;
+
+            // A late body arrives on a socket thread, and the index may read the disk.
+            await Scheduling.Yield();
+            WarnOfBatch(request, body);
             return null;
         }
         catch (HttpRefusalException refused)
