@@ -94,6 +94,7 @@ internal sealed class SteppedMesh
             }
         })));
         Run(() => Task.WhenAll(channels.Select(static channel => channel.DisposeAsync().AsTask())));
+        Pass(100);
         return cost;
     }
 
