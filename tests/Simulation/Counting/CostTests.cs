@@ -47,6 +47,7 @@ public sealed class CostTests
 
     // The first thousand fill the caches that have a bound.
     [Fact]
+    [Trait("Tier", "full")]
     public void A_mergeable_replicant_at_rest_holds_less_than_a_kilobyte_of_the_heap()
     {
         const int Clients = 64, Each = 16;
