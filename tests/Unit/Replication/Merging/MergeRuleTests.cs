@@ -32,8 +32,6 @@ public sealed class MergeRuleTests : MergingSites
     [InlineData("{'stock':1}", Sell, Sell, "{'stock':0}", "='POST /v1/things/a/sell'", "='POST /v1/things/a/sell'")]
     [InlineData("{'stock':9}", "PATCH {'stock':50}", Sell, "{'stock':49}", "stock=50")]
     [InlineData("{'stock':9}", Sell, "PATCH {'stock':50}", "{'stock':50}", "stock=49")]
-    [InlineData("{'labels':{'a':1}}", "POST /reset", "PATCH {'labels':{'a':1,'b':2}}", "{'labels':{'a':0,'b':2}}", "labels.b=(removed)")]
-    [InlineData("{'labels':{'a':1}}", "PATCH {'labels':{'a':1,'b':2}}", "POST /reset", "{'labels':{'a':0}}", "labels.b=2")]
     [InlineData("{'labels':{'a':1}}", "POST /reset", "PATCH {'size':2}", "{'labels':{'a':0},'size':2}")]
     [InlineData("{'a':1,'b':1}", "DELETE", "PATCH {'a':2}", null, "={'a':2,'b':1}")]
     [InlineData("{'stock':9}", Sell, "DELETE", null, "={'stock':8}")]
@@ -46,6 +44,18 @@ public sealed class MergeRuleTests : MergingSites
     {
         await ApartAsync(before, first, second);
         await ExpectAsync(after, conflicts);
+    }
+
+    // The two sites meet first. If all three meet at once, both may reassert against the third, and both values are then conflicts.
+    [Theory]
+    [InlineData("{'labels':{'a':1}}", "POST /reset", "PATCH {'labels':{'a':1,'b':2}}", "{'labels':{'a':0,'b':2}}", "labels.b=(removed)")]
+    [InlineData("{'labels':{'a':1}}", "PATCH {'labels':{'a':1,'b':2}}", "POST /reset", "{'labels':{'a':0}}", "labels.b=2")]
+    public async Task An_action_and_a_field_that_it_did_not_know_are_compared(
+        string before, string first, string second, string after, string conflict)
+    {
+        await ApartAsync(before, first, second);
+        await LinkAsync(static (one, other) => one == other || (one != "Site3" && other != "Site3"));
+        await ExpectAsync(after, conflict);
     }
 
     [Theory]
