@@ -342,7 +342,7 @@ internal sealed partial class NatsServerProcess : IDisposable
     }
 
     /// <summary>Takes over other peers: by a reload where that is enough, else by a restart, which interrupts every link.</summary>
-    /// <param name="options">What to configure it for now.</param>
+    /// <param name="options">The new settings.</param>
     /// <exception cref="IOException">The server would refuse it; the configuration before holds.</exception>
     public async Task ReconfigureAsync(MeshOptions options)
     {
