@@ -18,9 +18,10 @@ public sealed class ServiceCredential
     private static readonly string[] Reserved =
         ["Host", "Content-Length", "Content-Type", "Transfer-Encoding", "Connection", "Upgrade", "Expect", "TE", "Trailer", "Scope"];
 
-    private ServiceCredential()
-    {
-    }
+    private ServiceCredential(string text) => Fingerprint = text.GetHashCode(StringComparison.Ordinal);
+
+    /// <summary>Tells a corrected file from the one that has failed. It is valid in this process only.</summary>
+    public int Fingerprint { get; }
 
     /// <summary>The header lines, each with its line end; empty for an account.</summary>
     public string Headers { get; private init; } = "";
@@ -38,7 +39,7 @@ public sealed class ServiceCredential
         {
             if (format.TryRead(text, out var account, out mistake))
             {
-                credential = new ServiceCredential { Account = account };
+                credential = new ServiceCredential(text) { Account = account };
                 return true;
             }
 
@@ -50,7 +51,7 @@ public sealed class ServiceCredential
         mistake = lines.Length is 0 or > HeadersMax || !lines.All(IsHeader)
             ? first ?? "expected a header line such as Authorization: … or X-API-Key: …"
             : lines.Select(MistakeIn).FirstOrDefault(one => one is not null) ?? "";
-        credential = mistake.Length == 0 ? new() { Headers = string.Concat(lines.Select(line => $"{line[0]}: {line[1]}\r\n")) } : null;
+        credential = mistake.Length == 0 ? new(text) { Headers = string.Concat(lines.Select(line => $"{line[0]}: {line[1]}\r\n")) } : null;
         return credential is not null;
     }
 

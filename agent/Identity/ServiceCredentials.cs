@@ -16,7 +16,7 @@ namespace Cheops.Agent.Identity;
 internal sealed class ServiceCredentials(ImmutableArray<ICredentialFormat> formats, Dial dial, Deadlines deadlines, TimeProvider time)
     : IServiceCredentials
 {
-    /// <summary>After no token could be obtained, none is asked for so long: identity services lock out who fails often.</summary>
+    /// <summary>How long a credential that has failed is not tried again: identity services lock out who fails often.</summary>
     internal const int CredentialPauseMs = 10_000;
 
     private readonly ConcurrentDictionary<string, Known> _known = new();
@@ -42,15 +42,20 @@ internal sealed class ServiceCredentials(ImmutableArray<ICredentialFormat> forma
             var now = time.GetUtcNow();
             if (now < known.Until && !known.Fields.Span.SequenceEqual(refused.Span)) return known.Fields;
 
-            // Passwords that are refused again and again lock users out.
-            if (known.FailedAt is { } at && time.GetElapsedTime(at) < TimeSpan.FromMilliseconds(CredentialPauseMs)) throw new IOException(known.Failure);
+            var credential = CredentialOf(service);
+            if (known.Failure is { } failure && failure.Fingerprint == credential.Fingerprint
+                && time.GetElapsedTime(failure.At) < TimeSpan.FromMilliseconds(CredentialPauseMs))
+            {
+                throw new IOException(failure.Message);
+            }
+
             try
             {
-                (known.Fields, known.Until) = await ObtainAsync(service, cancellation);
+                (known.Fields, known.Until) = await ObtainAsync(service, credential, cancellation);
             }
             catch (IOException e)
             {
-                (known.Failure, known.FailedAt) = (e.Message, time.GetTimestamp());
+                known.Failure = new(credential.Fingerprint, e.Message, time.GetTimestamp());
                 throw;
             }
 
@@ -99,9 +104,9 @@ internal sealed class ServiceCredentials(ImmutableArray<ICredentialFormat> forma
         }
     }
 
-    private async Task<(ReadOnlyMemory<byte> Fields, DateTimeOffset Until)> ObtainAsync(string service, CancellationToken cancellation)
+    private async Task<(ReadOnlyMemory<byte> Fields, DateTimeOffset Until)> ObtainAsync(
+        string service, ServiceCredential credential, CancellationToken cancellation)
     {
-        var credential = CredentialOf(service);
         if (credential.Account is not { } account)
             return (Encoding.ASCII.GetBytes(credential.Headers), DateTimeOffset.MaxValue);
         var issued = await account.ObtainAsync(IssuerOf(account), service, "", cancellation);
@@ -129,11 +134,11 @@ internal sealed class ServiceCredentials(ImmutableArray<ICredentialFormat> forma
 
         public DateTimeOffset Until { get; set; }
 
-        public string Failure { get; set; } = "";
-
-        /// <summary>The timestamp of the last failure; clocks may jump, timestamps do not.</summary>
-        public long? FailedAt { get; set; }
+        public Failure? Failure { get; set; }
     }
+
+    // The time is a timestamp, since clocks may jump.
+    private sealed record Failure(int Fingerprint, string Message, long At);
 }
 
 /// <summary>Reads the file of a service credential.</summary>

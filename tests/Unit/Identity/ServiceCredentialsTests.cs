@@ -126,6 +126,21 @@ public sealed class ServiceCredentialsTests : IDisposable
         Assert.Equal("X-Auth-Token: token-2\r\n", await GetAsync());
     }
 
+    [Fact]
+    public async Task A_file_that_was_corrected_is_tried_at_once()
+    {
+        Write(OpenRc, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.OtherRead);
+        await Assert.ThrowsAsync<IOException>(() => GetAsync());
+        Write(OpenRc);
+        _status = 401;
+        Assert.EndsWith("answered 401", (await Assert.ThrowsAsync<IOException>(() => GetAsync())).Message, StringComparison.Ordinal);
+
+        Write(OpenRc.Replace("glance agent", "glance", StringComparison.Ordinal));
+        _status = 201;
+
+        Assert.Equal("X-Auth-Token: token-2\r\n", await GetAsync());
+    }
+
     [Theory]
     [InlineData("X-API-Key: k1\r\n", "X-API-Key: k1\r\n")]
     [InlineData("\uFEFFapikey:k1", "apikey: k1\r\n")]
