@@ -32,6 +32,25 @@ internal static class ActionOrder
         bool IsAwaited(string one) => record.ProgressOf(one) is var other && !other.Deviates(Deviation.Yields) && MayCompare(record, other);
     }
 
+    /// <summary>A site's progress with what it has read of the fields that actions have changed.</summary>
+    /// <remarks>
+    /// Another site may find only later that an action overwrites a field. A change of that field has then not counted as a step here. If
+    /// its value shows, it has come after the action.
+    /// </remarks>
+    public static SiteProgress Observed(MergeRecord record, SiteProgress own, ImmutableArray<Field> observed)
+    {
+        own = own with { Observed = observed };
+        if (record.Changes.FirstOrDefault(change => change.Kind == ChangeKind.Action && change.Stamp == own.LastStep) is not { } action)
+            return own;
+
+        var later = record.Edits.Where(change => change.Kind == ChangeKind.Values && own.Holds(change)
+            && !change.Basis.Covers(action.Dot) && !action.Basis.Covers(change.Dot) && change.Values.Any(Shows));
+        return own with { LastStep = later.MaxBy(static change => change.Stamp)?.Stamp ?? own.LastStep };
+
+        bool Shows(Field value) => value.Content is not null && !action.Touched.Contains(value.Path)
+            && observed.Any(field => field.Path == value.Path && Field.AreSame(field.Content, value.Content));
+    }
+
     /// <summary>Records a site's values where others differ, and the others' values as conflicts.</summary>
     public static void Reassert(RecordEdit edit, ImmutableArray<string> sites, Change reassertion)
     {

@@ -91,10 +91,10 @@ internal sealed class ReplicaUpkeep(StepParts parts)
     public async Task ObserveAsync(RecordSlot slot)
     {
         var read = (await parts.Documents.ReadAnyhowAsync(_store.ReplicantOf(slot)!, UserOf(slot))).Final();
-        _store.Edit(slot.Key, edit => edit.Progress = edit.Progress with
-        {
-            Observed = read.Document is null ? [new(FieldPointer.Opaque(""), null)] : [.. edit.Record.Touched.Select(Observe)],
-        });
+        _store.Edit(slot.Key, edit => edit.Progress = ActionOrder.Observed(
+            edit.Record,
+            edit.Progress,
+            read.Document is null ? [new(FieldPointer.Opaque(""), null)] : [.. edit.Record.Touched.Select(Observe)]));
 
         Field Observe(string path) => new(
             path,

@@ -32,6 +32,8 @@ public sealed class MergeRuleTests : MergingSites
     [InlineData("{'stock':1}", Sell, Sell, "{'stock':0}", "='POST /v1/things/a/sell'", "='POST /v1/things/a/sell'")]
     [InlineData("{'stock':9}", "PATCH {'stock':50}", Sell, "{'stock':49}", "stock=50")]
     [InlineData("{'stock':9}", Sell, "PATCH {'stock':50}", "{'stock':50}", "stock=49")]
+    [InlineData("{'labels':{'a':1}}", "POST /reset", "PATCH {'labels':{'a':1,'b':2}}", "{'labels':{'a':0,'b':2}}", "labels.b=(removed)")]
+    [InlineData("{'labels':{'a':1}}", "PATCH {'labels':{'a':1,'b':2}}", "POST /reset", "{'labels':{'a':0}}", "labels.b=2")]
     [InlineData("{'labels':{'a':1}}", "POST /reset", "PATCH {'size':2}", "{'labels':{'a':0},'size':2}")]
     [InlineData("{'a':1,'b':1}", "DELETE", "PATCH {'a':2}", null, "={'a':2,'b':1}")]
     [InlineData("{'stock':9}", Sell, "DELETE", null, "={'stock':8}")]
@@ -46,16 +48,14 @@ public sealed class MergeRuleTests : MergingSites
         await ExpectAsync(after, conflicts);
     }
 
-    // The two sites meet first. If all three meet at once, both may reassert against the third, and both values are then conflicts.
-    [Theory]
-    [InlineData("{'labels':{'a':1}}", "POST /reset", "PATCH {'labels':{'a':1,'b':2}}", "{'labels':{'a':0,'b':2}}", "labels.b=(removed)")]
-    [InlineData("{'labels':{'a':1}}", "PATCH {'labels':{'a':1,'b':2}}", "POST /reset", "{'labels':{'a':0}}", "labels.b=2")]
-    public async Task An_action_and_a_field_that_it_did_not_know_are_compared(
-        string before, string first, string second, string after, string conflict)
+    // Site2's name comes after Site1's, and only Site1 finds that the action overwrites the field.
+    [Fact]
+    public async Task A_change_wins_over_an_earlier_action_that_turns_out_to_overwrite_its_field()
     {
-        await ApartAsync(before, first, second);
-        await LinkAsync(static (one, other) => one == other || (one != "Site3" && other != "Site3"));
-        await ExpectAsync(after, conflict);
+        await CutWithAsync("{'labels':{'a':1}}");
+        await SendAsync(2, "POST", path: $"{Item}/reset");
+        await SendAsync(1, "PATCH", "{'labels':{'a':1,'b':2}}");
+        await ExpectAsync("{'labels':{'a':0,'b':2}}", "labels.b=(removed)");
     }
 
     [Theory]
