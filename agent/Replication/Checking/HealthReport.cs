@@ -43,6 +43,17 @@ internal sealed record HealthReport
     public bool IsEmpty =>
         Counts.IsEmpty && Unchecked == 0 && Findings.IsEmpty && Alerts.IsEmpty && Unreachable.IsEmpty && LeftOut.IsEmpty;
 
+    /// <summary>The report without its finding on a replicant; null when it names none.</summary>
+    public HealthReport? Without(ReplicantKey key) => Findings.FirstOrDefault(one => one.Key == key) is not { } named ? null : this with
+    {
+        Findings = Findings.Remove(named),
+        Counts =
+        [
+            .. Counts.Select(one => one with { Count = one.Count - (named.Finding.Sites.Contains(one.Site) ? 1 : 0) })
+                .Where(static one => one.Count > 0),
+        ],
+    };
+
     public ReadOnlyMemory<byte> Encode()
     {
         var writer = new EntryWriter().Byte(Format).Number(Digest).Small(Unchecked).Texts(Unreachable).Small(Counts.Length);

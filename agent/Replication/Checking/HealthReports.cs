@@ -47,6 +47,7 @@ internal sealed class HealthReports : AgentService
         }
 
         Publish();
+        context.Events.Subscribe<ReplicaDeleted>(deleted => Forget(deleted.Replicant.Key));
     }
 
     /// <summary>The last report of each other site that had anything to tell.</summary>
@@ -145,6 +146,18 @@ internal sealed class HealthReports : AgentService
         Store(site, report);
         JudgeLeftOut();
         return WorkResult.Done;
+    }
+
+    // The report loses its digest, so the next tick fetches it again. A finding that its site still has then returns.
+    private void Forget(ReplicantKey deleted)
+    {
+        lock (_gate)
+        {
+            foreach (var (site, report) in _reports)
+            {
+                if (report.Without(deleted) is { } rest) Store(site, rest with { Digest = 0 });
+            }
+        }
     }
 
     // A link that is down says nothing after a restart, so the unreachable sites are not stored.

@@ -78,11 +78,10 @@ public sealed class ReplicationVitalsTests : RecordedSites
         Assert.Equal(1, Of("Site2").InDoubt.Count);
     }
 
-    // The other site's report has the finding too. That site announces the change at one tick, and this one fetches it at the next.
     [Theory]
     [InlineData("by hand", Bounds.SamplePauseMs + 5_000)]
     [InlineData("at the other site", 5_000)]
-    [InlineData("by deletion", 2 * Bounds.HeartbeatMs)]
+    [InlineData("by deletion", 0)]
     public async Task A_difference_that_is_ended_unseen_stops_counting(string how, int withinMs)
     {
         await CreateAsync(Maps, Map("web"));
