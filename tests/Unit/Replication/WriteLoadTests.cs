@@ -52,6 +52,26 @@ public sealed class WriteLoadTests
     }
 
     [Fact]
+    public void A_large_write_counts_as_several()
+    {
+        const int Size = 4 * WriteLoad.SmallBodySizeMax;
+        Assert.Equal(WriteLoad.WritesWaitingMax / 4, Offer(WriteLoad.WritesWaitingMax / 4, size: Size));
+        Pass(WriteLoad.BurstMaxMs);
+        Assert.Equal(0, Offer(1));
+
+        End(2);
+        Assert.Equal([1, 4], [Offer(1, size: Size), Offer(100)]);
+    }
+
+    [Fact]
+    public void A_burst_is_bounded_in_bytes()
+    {
+        const int Size = 128 * 1024;
+        Assert.Equal(WriteLoad.BurstSizeMax / Size, Offer(1_000, size: Size));
+        Assert.Equal(WriteLoad.GroupShare, Offer(1_000, group: 2, Size));
+    }
+
+    [Fact]
     public void A_write_leaves_once()
     {
         Offer(1_000);
@@ -63,10 +83,10 @@ public sealed class WriteLoadTests
 
     private void Pass(int ms) => _time.Advance(TimeSpan.FromMilliseconds(ms));
 
-    private int Offer(int writes, int group = 1)
+    private int Offer(int writes, int group = 1, int size = 256)
     {
         var taken = 0;
-        for (; taken < writes && _load.TryEnter(group) is { } place; taken++) _places.Enqueue(place);
+        for (; taken < writes && _load.TryEnter(group, size) is { } place; taken++) _places.Enqueue(place);
         return taken;
     }
 

@@ -22,7 +22,7 @@ internal sealed class RefuseOverload(ReplicationContext context) : IWriteStep
 
     public ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
-        write.PlaceInLoad = LoadOf(write.Request).TryEnter(GroupOf(write.Policy, write.Sites));
+        write.PlaceInLoad = LoadOf(write.Request).TryEnter(GroupOf(write.Policy, write.Sites), write.Operation.Body.Length);
         return new(write.PlaceInLoad is null ? ProblemOf(write.Request) : null);
     }
 
@@ -37,14 +37,14 @@ internal sealed class RefuseOverload(ReplicationContext context) : IWriteStep
         var isSmall = request.Exchange.Request is { Framing: BodyFraming.None }
             or { Framing: BodyFraming.Length, ContentLength: <= Bounds.BodyMemorySizeMax };
         if (!isSmall || request is not { NamesSites: true, Mode: not ScopeMode.Only }) return default;
-        var place = LoadOf(request).TryEnter(GroupOf(policy, sites));
+        var place = LoadOf(request).TryEnter(GroupOf(policy, sites), (int)Math.Max(request.Exchange.Request.ContentLength, 0));
         return (place is null && RequestShape.Of(request, plan.Replicant).Shape is { Kind: not null } ? ProblemOf(request) : null, place);
     }
 
     private WriteLoad LoadOf(in PlannedRequest request) => _loads.GetOrAdd(request.Service, static (_, time) => new(time), context.Time);
 
     private Problem ProblemOf(in PlannedRequest request) =>
-        ReplicationProblems.Overloaded(context.Site, request.Service, WriteLoad.WritesWaitingMax);
+        ReplicationProblems.Overloaded(context.Site, request.Service, LoadOf(request).Waiting);
 
     // A group's id would cost a SHA-256. Groups with the same hash code only have one share together.
     private static int GroupOf(OperatorPolicy policy, ImmutableArray<string> sites)

@@ -10,8 +10,14 @@ namespace Cheops.Agent.Replication.Writes.Context;
 /// </remarks>
 internal sealed class WriteLoad(TimeProvider time)
 {
-    /// <summary>The writes that may always wait.</summary>
+    /// <summary>The small writes that may always wait.</summary>
     public const int WritesWaitingMax = 2 * Bounds.OperationsInFlightMax;
+
+    /// <summary>The size of a body up to which a write counts as one. A larger one counts as so many more.</summary>
+    public const int SmallBodySizeMax = 32 * 1024;
+
+    /// <summary>The bytes of bodies that may wait even in a burst. Their copies and trees take many times as much memory.</summary>
+    public const int BurstSizeMax = 16 * 1024 * 1024;
 
     /// <summary>The writes that each group may always have, so that those which wait for a group that is cut off stop no other.</summary>
     public const int GroupShare = 16;
@@ -19,48 +25,64 @@ internal sealed class WriteLoad(TimeProvider time)
     /// <summary>How long more may wait before writes are refused, and how long after a refusal a queue still counts as standing.</summary>
     public const int BurstMaxMs = 1_000;
 
+    private const long WeightMax = (long)WritesWaitingMax * SmallBodySizeMax;
+
     private readonly Lock _gate = new();
     private readonly Dictionary<int, int> _waitingByGroup = [];
-    private int _waiting;
+    private long _weight;
+    private long _size;
     private long _fullSince;
     private long? _refusedAt;
 
+    /// <summary>The writes that wait.</summary>
+    public int Waiting { get; private set; }
+
     /// <summary>Counts a write until its place is disposed; null when it is refused.</summary>
     /// <param name="group">Tells the write's group from others.</param>
-    public IDisposable? TryEnter(int group)
+    /// <param name="size">The bytes of its body.</param>
+    public IDisposable? TryEnter(int group, int size)
     {
         lock (_gate)
         {
             ref var ofGroup = ref CollectionsMarshal.GetValueRefOrAddDefault(_waitingByGroup, group, out _);
-            if (ofGroup >= GroupShare && IsStanding())
+            if (ofGroup >= GroupShare && (IsStanding() || _size + size > BurstSizeMax))
             {
                 _refusedAt = time.GetTimestamp();
                 return null;
             }
 
+            var wasFull = _weight >= WeightMax;
             ofGroup++;
-            if (++_waiting == WritesWaitingMax) _fullSince = time.GetTimestamp();
-            return new Place(this, group);
+            Count(1, size);
+            if (!wasFull && _weight >= WeightMax) _fullSince = time.GetTimestamp();
+            return new Place(this, group, size);
         }
     }
 
-    private void Leave(int group)
+    private void Leave(int group, int size)
     {
         lock (_gate)
         {
-            _waiting--;
+            Count(-1, size);
             if (--_waitingByGroup[group] == 0) _waitingByGroup.Remove(group);
         }
     }
 
-    private bool IsStanding() => _waiting >= WritesWaitingMax && (!IsRecent(_fullSince) || (_refusedAt is { } at && IsRecent(at)));
+    private void Count(int step, int size)
+    {
+        Waiting += step;
+        _size += step * size;
+        _weight += step * Math.Max(size, SmallBodySizeMax);
+    }
+
+    private bool IsStanding() => _weight >= WeightMax && (!IsRecent(_fullSince) || (_refusedAt is { } at && IsRecent(at)));
 
     private bool IsRecent(long timestamp) => time.GetElapsedTime(timestamp).TotalMilliseconds < BurstMaxMs;
 
-    private sealed class Place(WriteLoad load, int group) : IDisposable
+    private sealed class Place(WriteLoad load, int group, int size) : IDisposable
     {
         private WriteLoad? _load = load;
 
-        public void Dispose() => Interlocked.Exchange(ref _load, null)?.Leave(group);
+        public void Dispose() => Interlocked.Exchange(ref _load, null)?.Leave(group, size);
     }
 }
