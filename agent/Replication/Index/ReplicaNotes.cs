@@ -77,6 +77,10 @@ internal sealed class ReplicaNotes(string site, ReplicantStore store, StoredReco
         }
     }
 
+    /// <summary>Marks a baseline as unsure if it is older than an operation that this site has applied, as after a crash.</summary>
+    public void DoubtIfOlder(ReplicantKey key, long atUnixMs) =>
+        Edit(key, note => note.HasBaseline && note.ChangedUnixMs < atUnixMs ? note.With(NoteMarks.Unsure) : note);
+
     /// <summary>Gives a new replica its first note. Its record comes with the operation's outcome.</summary>
     public void Begin(ReplicantKey key, ReplicaNote note)
     {

@@ -42,7 +42,7 @@ internal interface IOperationBacklog
     /// When the newest operation on a replicant entered that this site has applied, as far as that is remembered; else 0.
     /// </summary>
     long LastAppliedUnixMs(ReplicantKey key, string site) =>
-        History().Where(one => one.Key == key && one.StepAt(site) == SiteStep.Applied && !one.IsLapse && one.Makes == one.Id)
+        History().Where(one => one.Key == key && one.HasRenewedAt(site))
             .Select(static one => one.AtUnixMs).DefaultIfEmpty().Max();
 
     /// <summary>Why this site has not executed an operation yet; null when nothing is wrong.</summary>

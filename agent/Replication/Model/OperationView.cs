@@ -112,6 +112,9 @@ public sealed record OperationView
     /// <summary>The state at a site; a site outside the group has skipped it.</summary>
     public SiteStep StepAt(string site) => Sites.IndexOf(site) is >= 0 and var at ? Steps[at] : SiteStep.Skipped;
 
+    /// <summary>Whether a site has applied it as a user's request, and has so renewed its baseline.</summary>
+    public bool HasRenewedAt(string site) => StepAt(site) == SiteStep.Applied && !IsLapse && Makes == Id;
+
     /// <summary>Whether later operations on the replicant wait for this one at a site.</summary>
     public bool IsOpenAt(string site) => StepAt(site) is SiteStep.Pending or SiteStep.InDoubt or SiteStep.Replaced;
 

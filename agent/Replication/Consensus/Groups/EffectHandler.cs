@@ -51,6 +51,7 @@ internal sealed class EffectHandler(
                 break;
             case Finished { Operation: var finished }:
                 if (_hasReplicas) parts.Index.Store.Flush(founding.Id, finished.Key);
+                if (_hasReplicas && !dispatcher.IsNew(finished.Index)) DoubtBaseline(finished.View);
                 payloads.Release(finished, dispatcher.IsAwaited(finished.Id));
                 dispatcher.Forget(finished.Id);
                 if (_hasReplicas) replicas.DropIfLost(finished);
@@ -83,6 +84,13 @@ internal sealed class EffectHandler(
     {
         group.Wake();
         dispatcher.WakeBlocked();
+    }
+
+    // A crash may have lost the renewal of the baseline. The group soon forgets a finished operation, and then nothing else shows that.
+    private void DoubtBaseline(OperationView finished)
+    {
+        if (finished.Kind == OperationKind.Update && finished.HasRenewedAt(parts.Site))
+            parts.Index.Notes.DoubtIfOlder(finished.Key, finished.AtUnixMs);
     }
 
     // What only ends a tie between resources is always taken.

@@ -1,5 +1,6 @@
 using Cheops.Agent.Replication.Checking;
 using Cheops.Agent.Settings;
+using Cheops.Proto;
 using Cheops.Tests.Unit.Collaboration;
 
 namespace Cheops.Tests.Unit.Replication.Checking;
@@ -304,6 +305,28 @@ public sealed class SweepTests : CheckedShops
         await StartAsync("Site2");
         await Sites.PassAsync(2_000);
         Assert.Equal("Site2 wrong /items/tea price", FindingsAt("Site2"));
+    }
+
+    [Fact]
+    public async Task A_renewal_that_a_crash_has_lost_is_no_drift_when_the_group_has_forgotten_its_operation()
+    {
+        await CreateAsync();
+        await CreateAsync(path: "/items/coffee");
+        await Sites.PassAsync(2 * RoundMs);
+        await SendAsync("PATCH", Tea, "{'price':8}");
+        await CrashAsync("Site2");
+        Sites["Site2"].Drift = DriftMode.Off;
+        await StartAsync("Site2");
+        for (var price = 0; price <= Bounds.OperationsFinishedKept; price++)
+            await Sites.WithTimeAsync(Sites["Site1"].AskAsync("shop", "PATCH", "/items/coffee", Json, $$"""{"price":{{price}}}"""));
+        await Sites.PassAsync(2 * RoundMs);
+
+        Sites.Hears = static (one, other) => one == other;
+        await RestartWithAsync("Site2", Sites["Site1"].Drift);
+        await Sites.PassAsync(2 * RoundMs);
+
+        Assert.Equal("8 8 8", Prices());
+        Assert.Equal("", FindingsAt("Site2"));
     }
 
     [Fact]
