@@ -30,7 +30,9 @@ internal static class CallProblems
         Kind = "service-unreachable",
         Title = "The service instance was not reached",
         Status = 503,
-        Detail = $"{service} at {site}: {error.Message}",
+        Detail = $"{service} at {site}: " is var place && error.Message.StartsWith(place, StringComparison.Ordinal)
+            ? error.Message
+            : place + error.Message,
         Stage = Stage.Connect,
         RetrySafe = true,
     };

@@ -24,21 +24,16 @@ public static class Cipher
     public static byte[] Seal(ReadOnlySpan<byte> key, ReadOnlySpan<byte> clear, ReadOnlySpan<byte> context = default)
     {
         using var cipher = For(key);
-        return Seal(cipher, clear, context);
+        var bytes = new byte[HeadSize + clear.Length];
+        SealInto(bytes, cipher, clear, context);
+        return bytes;
     }
 
     /// <summary>Sets a key up. That costs more than encrypting a small request.</summary>
     public static AesGcm For(ReadOnlySpan<byte> key) => new(key, TagSize);
 
     /// <summary>Encrypts with a key that is set up, and that no other thread uses meanwhile.</summary>
-    public static byte[] Seal(AesGcm cipher, ReadOnlySpan<byte> clear, ReadOnlySpan<byte> context = default)
-    {
-        var bytes = new byte[HeadSize + clear.Length];
-        SealInto(bytes, cipher, clear, context);
-        return bytes;
-    }
-
-    /// <summary>The same into room that has <see cref="HeadSize"/> bytes more than the clear text.</summary>
+    /// <remarks>The room has <see cref="HeadSize"/> bytes more than the clear text.</remarks>
     public static void SealInto(Span<byte> bytes, AesGcm cipher, ReadOnlySpan<byte> clear, ReadOnlySpan<byte> context = default)
     {
         NextNonce().CopyTo(bytes);

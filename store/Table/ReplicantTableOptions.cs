@@ -8,8 +8,8 @@ public sealed record ReplicantTableOptions
     /// <summary>Size of a page of the table's log, as a power of two (512 KiB). A record never spans two pages.</summary>
     internal const int TablePageSizeBits = 19;
 
-    /// <summary>Memory that holds the newest pages of the table's log, as a power of two (4 MiB).</summary>
-    private const int TableMemorySizeBits = 22;
+    /// <summary>Memory that holds the newest pages of the table's log, as a power of two (2 MiB).</summary>
+    private const int TableMemorySizeBits = 21;
 
     /// <summary>
     /// Size of one file of the table's log, as a power of two (4 MiB): what is no longer needed is given back in such pieces.
