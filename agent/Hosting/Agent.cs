@@ -105,7 +105,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
         _named.Show(_mesh.Node);
         _mesh.Node.IsProven = site => !_named.IsUnproven(site);
         _mesh.Node.SetPolicy(policy);
-        _workflows = new WorkflowTable(context.Time, WorkflowIds.Next, _profiles);
+        _workflows = new WorkflowTable(context.Time, WorkflowIds.Next, _profiles) { Shrunk = context.MemoryFreed };
         var sweep = TimeSpan.FromMilliseconds(WorkflowSweepMs);
         _workflowSweep = context.Time.CreateTimer(static table => ((WorkflowTable)table!).Sweep(), _workflows, sweep, sweep);
         _loans = new LoanKeeper(context.Data, "loans", Warn);

@@ -54,6 +54,7 @@ public sealed partial class AgentProcess(Func<AgentContext, IAgent> compose, Tim
                 Data = data,
                 Credentials = environment.GetValueOrDefault("CREDENTIALS_DIRECTORY"),
                 Recovering = start.Step,
+                MemoryFreed = memory.NoteFreed,
             });
             await agent.StartAsync(CancellationToken.None);
             start.Dispose();

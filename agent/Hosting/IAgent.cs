@@ -50,4 +50,7 @@ public sealed record AgentContext
 
     /// <summary>Told again and again while it reads what it has kept, from any thread: its start gets on.</summary>
     public Action Recovering { get; init; } = static () => { };
+
+    /// <summary>Told when much memory has become free without any work.</summary>
+    public Action MemoryFreed { get; init; } = static () => { };
 }

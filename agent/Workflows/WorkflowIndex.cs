@@ -54,6 +54,14 @@ internal sealed class WorkflowIndex
             Remove(_byAlias, alias, workflow);
     }
 
+    /// <summary>Also gives back the room of those that were removed.</summary>
+    public void Clear()
+    {
+        _byId.Clear();
+        _byTrace.Clear();
+        _byAlias.Clear();
+    }
+
     private static void Add<TKey>(ConcurrentDictionary<TKey, Workflow[]> index, TKey key, Workflow workflow) where TKey : notnull =>
         index[key] = index.TryGetValue(key, out var others) ? [.. others, workflow] : workflow.Alone;
 

@@ -24,6 +24,9 @@ public sealed class WorkflowTable
     /// <summary>Most ids besides its own by which one workflow is known.</summary>
     internal const int WorkflowAliasCountMax = 8;
 
+    /// <summary>The room of the queue from which on it is worth giving back.</summary>
+    internal const int WorkflowRoomKept = 2_048;
+
     private readonly TimeProvider _time;
     private readonly Func<WorkflowId> _newId;
     private readonly int _capacity;
@@ -53,6 +56,9 @@ public sealed class WorkflowTable
         (_time, _newId, _capacity) = (time, newId, capacity);
         _matcher = new WorkflowMatcher(_index, profiles, IsGone);
     }
+
+    /// <summary>Told when most of many workflows have expired, and the table has given their room back.</summary>
+    public Action? Shrunk { get; init; }
 
     /// <summary>How many are remembered.</summary>
     public int Count => Volatile.Read(ref _count);
@@ -174,6 +180,7 @@ public sealed class WorkflowTable
         lock (_lock)
         {
             ForgetExpired();
+            Shrink();
             if (!_anyGone || _time.GetUtcNow() - _goneAt < TimeSpan.FromMilliseconds(WorkflowGoneKeepMs))
                 return;
             _goneIds.Clear();
@@ -203,6 +210,15 @@ public sealed class WorkflowTable
         Volatile.Write(ref _count, _count + 1);
         Volatile.Write(ref _begun, _begun + 1);
         Resume(workflow);
+    }
+
+    private void Shrink()
+    {
+        if (_finished.Capacity <= WorkflowRoomKept || _finished.Count > _finished.Capacity / 16) return;
+
+        _finished.TrimExcess();
+        if (_count == 0) _index.Clear();
+        Shrunk?.Invoke();
     }
 
     private void Resume(Workflow workflow)

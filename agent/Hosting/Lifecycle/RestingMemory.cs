@@ -24,9 +24,13 @@ internal sealed class RestingMemory : IAsyncDisposable
     private long _allocated;
     private long _heapAtRest;
     private bool _hasRested;
+    private volatile bool _hasFreed;
 
     public RestingMemory(TimeProvider time) =>
         _timer = time.CreateTimer(static memory => ((RestingMemory)memory!).Look(), this, LookPause, LookPause);
+
+    /// <summary>Asks for a collection at the next rest, although the heap has not grown.</summary>
+    public void NoteFreed() => _hasFreed = true;
 
     /// <inheritdoc/>
     public ValueTask DisposeAsync() => _timer.DisposeAsync();
@@ -47,7 +51,9 @@ internal sealed class RestingMemory : IAsyncDisposable
     {
         (var before, _allocated) = (_allocated, GC.GetTotalAllocatedBytes());
         (var hadRested, _hasRested) = (_hasRested, _allocated - before < RestingBytesMax);
-        if (!hadRested || !_hasRested || GC.GetGCMemoryInfo().TotalCommittedBytes < _heapAtRest + GrowthMin) return;
+        if (!hadRested || !_hasRested || !(_hasFreed || GC.GetGCMemoryInfo().TotalCommittedBytes >= _heapAtRest + GrowthMin)) return;
+
+        _hasFreed = false;
         EmptyPool(ArrayPool<byte>.Shared);
         GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
         Posix.TrimHeap();

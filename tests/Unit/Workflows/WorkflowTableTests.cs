@@ -34,6 +34,26 @@ public class WorkflowTableTests
         Assert.Equal(MatchKind.None, _table.Match(Fields.None).Kind);
     }
 
+    [Theory]
+    [InlineData(WorkflowTable.WorkflowRoomKept / 2, 0)]
+    [InlineData(WorkflowTable.WorkflowRoomKept * 2, 1)]
+    public void The_room_of_many_expired_workflows_is_given_back_once(int count, int times)
+    {
+        var shrunk = 0;
+        var table = new WorkflowTable(_time, () => new(++_lastId), TestProfiles.Set) { Shrunk = () => shrunk++ };
+        var open = table.Begin(Scope("glance: Site2"), TestProfiles.Nova, Fields.None).Workflow;
+        for (var left = count; left > 0; left--) table.Finish(table.Begin(open.Scope, TestProfiles.Nova, Fields.None).Workflow);
+        table.Sweep();
+        Assert.Equal(0, shrunk);
+
+        _time.Advance(TestProfiles.Nova.Correlation.Keep);
+        table.Sweep();
+        table.Sweep();
+
+        Assert.Equal(times, shrunk);
+        Assert.Same(open, table.Find(open.Id));
+    }
+
     [Fact]
     public void A_profile_gives_the_request_id_another_format()
     {
