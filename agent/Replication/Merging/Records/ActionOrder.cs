@@ -47,7 +47,7 @@ internal static class ActionOrder
             && !change.Basis.Covers(action.Dot) && !action.Basis.Covers(change.Dot) && change.Values.Any(Shows));
         return own with { LastStep = later.MaxBy(static change => change.Stamp)?.Stamp ?? own.LastStep };
 
-        bool Shows(Field value) => value.Content is not null && !action.Touched.Contains(value.Path)
+        bool Shows(Field value) => value.Content is not null && !record.Changes.Any(one => one.Touched.Contains(value.Path))
             && observed.Any(field => field.Path == value.Path && Field.AreSame(field.Content, value.Content));
     }
 
