@@ -33,7 +33,7 @@ public static class Cipher
     public static AesGcm For(ReadOnlySpan<byte> key) => new(key, TagSize);
 
     /// <summary>Encrypts with a key that is set up, and that no other thread uses meanwhile.</summary>
-    /// <remarks>The room has <see cref="HeadSize"/> bytes more than the clear text.</remarks>
+    /// <remarks>The destination must be <see cref="HeadSize"/> bytes longer than the clear text.</remarks>
     public static void SealInto(Span<byte> bytes, AesGcm cipher, ReadOnlySpan<byte> clear, ReadOnlySpan<byte> context = default)
     {
         NextNonce().CopyTo(bytes);

@@ -54,7 +54,7 @@ internal sealed class WorkflowIndex
             Remove(_byAlias, alias, workflow);
     }
 
-    /// <summary>Also gives back the room of those that were removed.</summary>
+    /// <summary>Empties the index, and releases its capacity.</summary>
     public void Clear()
     {
         _byId.Clear();

@@ -24,7 +24,7 @@ public sealed class WorkflowTable
     /// <summary>Most ids besides its own by which one workflow is known.</summary>
     internal const int WorkflowAliasCountMax = 8;
 
-    /// <summary>The room of the queue from which on it is worth giving back.</summary>
+    /// <summary>The capacity up to which the queue of finished workflows is never trimmed.</summary>
     internal const int WorkflowRoomKept = 2_048;
 
     private readonly TimeProvider _time;

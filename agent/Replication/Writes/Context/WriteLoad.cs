@@ -13,7 +13,7 @@ internal sealed class WriteLoad(TimeProvider time)
     /// <summary>The small writes that may always wait.</summary>
     public const int WritesWaitingMax = 2 * Bounds.OperationsInFlightMax;
 
-    /// <summary>The size of a body up to which a write counts as one. A larger one counts as so many more.</summary>
+    /// <summary>A write with a body up to this size counts as one. A larger body counts in proportion.</summary>
     public const int SmallBodySizeMax = 32 * 1024;
 
     /// <summary>The bytes of bodies that may wait even in a burst. Their copies and trees take many times as much memory.</summary>
