@@ -369,6 +369,9 @@ public sealed record GroupPeer(bool IsUp, string Incarnation, TimeSpan? RoundTri
     /// <summary>Whether it is known to be gone, and not merely not heard from yet.</summary>
     public bool IsAway { get; init; }
 
+    /// <summary>Whether its agent is ending. It still takes part in what is under way.</summary>
+    public bool IsDraining { get; init; }
+
     /// <summary>Whether this site allows it to write to no service. It is away then: no message passes either way.</summary>
     public bool IsBarred { get; init; }
 

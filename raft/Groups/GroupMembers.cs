@@ -163,11 +163,19 @@ internal sealed class GroupMembers
 
     /// <summary>Whether a majority is known to be away. Waiting for one is worth it only while it may come back in a moment.</summary>
     public bool IsMajorityAway => !IsAlone
-        && CountOthers(static (members, other) => !members._site.Post.IsAway(other) && !members.IsUnheard(other)) < (Others.Length + 1) / 2;
+        && CountOthers(static (members, other) => !members.IsAway(other)) < (Others.Length + 1) / 2;
 
-    /// <summary>Who is not reached.</summary>
-    public string Unreached =>
-        string.Join(", ", Others.Where(v => !IsReachable(v)).Select(v => IsShutOut(v) ? $"{v} (CHEOPS_ALLOW)" : v));
+    /// <summary>Whether a majority is known to be away, or will be once the members that drain have ended.</summary>
+    public bool IsMajorityLeaving => !IsAlone
+        && CountOthers(static (members, other) => !members.IsAway(other) && !members.IsDraining(other)) < (Others.Length + 1) / 2;
+
+    /// <summary>Who is not reached, or about to end.</summary>
+    public string Unreached => string.Join(", ", Others.Where(v => !IsReachable(v) || IsDraining(v))
+        .Select(v => IsShutOut(v) ? $"{v} (CHEOPS_ALLOW)" : IsDraining(v) ? $"{v} (draining)" : v));
+
+    private bool IsAway(string site) => _site.Post.IsAway(site) || IsUnheard(site);
+
+    private bool IsDraining(string site) => _site.Transport.Peer(site) is { IsDraining: true };
 
     /// <summary>Whether a member has other data than belong to the group.</summary>
     public bool IsStranger(string site) =>

@@ -75,7 +75,8 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
 
         var carrying = GroupPeer.TimeToCarry(entry.Length);
         return await WithinBoundAsync(
-            deadline => ProposeOnceAsync(entry, kind, deadline with { Bound = deadline.Bound + carrying }, cancellation), cancellation);
+            deadline => ProposeOnceAsync(entry, kind, deadline with { Bound = deadline.Bound + carrying }, cancellation),
+            kind, cancellation);
     }
 
     /// <inheritdoc cref="IReplicaGroup.BarrierAsync"/>
@@ -83,7 +84,11 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
         await WithinBoundAsync(deadline => PassBarrierAsync(deadline, cancellation), cancellation);
 
     /// <summary>Tries again while nothing has been appended anywhere, until it is done or the bound has passed.</summary>
-    public async Task<long> WithinBoundAsync(Func<Deadline, ValueTask<long>> attempt, CancellationToken cancellation)
+    public Task<long> WithinBoundAsync(Func<Deadline, ValueTask<long>> attempt, CancellationToken cancellation) =>
+        WithinBoundAsync(attempt, ProposalKind.Record, cancellation);
+
+    private async Task<long> WithinBoundAsync(
+        Func<Deadline, ValueTask<long>> attempt, ProposalKind kind, CancellationToken cancellation)
     {
         var deadline = new Deadline(_site.Time, _members.ProposeTime);
         Deadline? away = null;
@@ -102,7 +107,7 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
                 if (await attempt(deadline) is > 0 and var index) return index;
                 cancellation.ThrowIfCancellationRequested();
                 if (_site.IsClosing) throw new GroupException(GroupError.Closed, $"the host of group {_members.Id} is closing");
-                away = _members.IsMajorityAway ? away ?? new Deadline(_site.Time, _site.Options.AwayTimeMax) : null;
+                away = LacksMajority(kind) ? away ?? new Deadline(_site.Time, _site.Options.AwayTimeMax) : null;
                 if (away is { IsPast: true }) throw new GroupException(GroupError.NoMajority, WithoutMajority());
                 leaderless = _node.HasLeader ? null : leaderless ?? new Deadline(_site.Time, _node.ElectionTime);
                 if (leaderless is { IsPast: true }) TellLeaderless();
@@ -115,6 +120,9 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
             _node.Touch();
         }
     }
+
+    // A request needs a second commit for its outcome. A member that drains may end between the two, and leave the client waiting.
+    private bool LacksMajority(ProposalKind kind) => kind == ProposalKind.Request ? _members.IsMajorityLeaving : _members.IsMajorityAway;
 
     // The others may follow a leader that this site does not reach. They give no vote then, but one of them may take the lead.
     private void TellLeaderless()
@@ -231,7 +239,7 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
         ReadOnlyMemory<byte> entry, ProposalKind kind, Deadline deadline, CancellationToken cancellation)
     {
         var node = await _node.WakeAsync(campaigns: true, cancellation);
-        if (_members.IsMajorityAway) return await _node.PauseAsync(cancellation);
+        if (LacksMajority(kind)) return await _node.PauseAsync(cancellation);
         if (node.Leadership is { } leadership)
         {
             // What is appended while no majority is there may be committed long after whoever proposed it was told.

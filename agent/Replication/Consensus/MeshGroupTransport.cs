@@ -68,6 +68,7 @@ internal sealed class MeshGroupTransport : IGroupTransport
         return new(isUp, known.Incarnation, known.RoundTrip)
         {
             IsAway = isAway,
+            IsDraining = known.State == SiteState.Draining,
             Delay = known.Delay,
             ShortestRoundTrip = known.ShortestRoundTrip,
         };

@@ -25,6 +25,9 @@ public sealed class MemoryNetwork
     /// <summary>Whether hosts are told that who is not there is away, and not merely not heard yet.</summary>
     public bool KnowsWhoIsAway { get; set; }
 
+    /// <summary>The sites that the others know to be draining.</summary>
+    public ImmutableHashSet<string> Draining { get; set; } = [];
+
     /// <summary>What is measured of the way to a site and back; nothing for one that is not named.</summary>
     public ConcurrentDictionary<string, TimeSpan> RoundTrips { get; } = new(StringComparer.Ordinal);
 
@@ -143,6 +146,7 @@ public sealed class MemoryNetwork
             return new GroupPeer(isUp, network._transports.TryGetValue(peer, out var there) && isUp ? there.Incarnation : "", network.RoundTrips.TryGetValue(peer, out var roundTrip) ? roundTrip : network.RoundTrip)
             {
                 IsAway = network.KnowsWhoIsAway && !isUp,
+                IsDraining = network.Draining.Contains(peer),
                 IsBarred = network.Bars(site, peer),
                 Bars = network.Bars(peer, site),
             };

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Text;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Raft;
@@ -44,6 +45,24 @@ public sealed class RaftHostTests : IAsyncLifetime
         cluster.CutOff("A", false);
         await cluster.InsistAsync(() => group, "three");
         Assert.Equal(["one", "three"], cluster.Machine("A", group.Founding.Id).Entries);
+    }
+
+    [Fact]
+    public async Task No_request_begins_on_a_majority_that_drains_but_what_is_under_way_is_recorded()
+    {
+        await using var cluster = Patient();
+        var group = await cluster.FoundAsync("A", "B", "C");
+        Task<long> Request(string text) => cluster.RunAsync(group.ProposeAsync(Encoding.UTF8.GetBytes(text), drawsLead: true).AsTask());
+
+        cluster.Network.Draining = ["A", "B"];
+        await Request("one");
+        cluster.Network.Draining = ["B", "C"];
+        var e = await Assert.ThrowsAsync<GroupException>(() => Request("two"));
+        await cluster.ProposeAsync(group, "outcome");
+
+        Assert.Equal((GroupError.NoMajority, true), (e.Error, e.SurelyNotCommitted));
+        Assert.Contains("not reached: B (draining), C (draining)", e.Message, StringComparison.Ordinal);
+        Assert.Equal(["one", "outcome"], cluster.Machine("A", group.Founding.Id).Entries);
     }
 
     [Fact]
