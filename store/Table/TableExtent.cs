@@ -26,7 +26,8 @@ internal readonly record struct TableExtent(
     public const long FirstPosition = 64;
 
     /// <summary>An empty table.</summary>
-    public static TableExtent Empty(long number, ulong secret) => new(number, FirstPosition, FirstPosition, 0, 0, 0, 0, secret, BucketsFor(0));
+    public static TableExtent Empty(long number, ulong secret, long buckets) =>
+        new(number, FirstPosition, FirstPosition, 0, 0, 0, 0, secret, Math.Max(BucketsMin, buckets));
 
     /// <summary>Buckets of FASTER's index for so many keys.</summary>
     public static long BucketsFor(long keys) => Math.Max(BucketsMin, (long)BitOperations.RoundUpToPowerOf2((ulong)keys / KeysPerBucket));

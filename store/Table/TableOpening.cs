@@ -31,7 +31,7 @@ internal static class TableOpening
         if (damage is null && checkpoints.Latest.Number > 0 && Recover(files, checkpoints, options, step, out damage) is { } opened) return opened;
 
         // :: Step 4
-        BeginEmpty(files, checkpoints, secret);
+        BeginEmpty(files, checkpoints, secret, options);
         return Recover(files, checkpoints, options, step, out _)! with { Damage = damage };
     }
 
@@ -88,10 +88,14 @@ internal static class TableOpening
         GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
     }
 
-    private static void BeginEmpty(CheckedSegmentFiles files, TableCheckpoints checkpoints, ulong secret)
+    private static void BeginEmpty(CheckedSegmentFiles files, TableCheckpoints checkpoints, ulong secret, ReplicantTableOptions options)
     {
+        // The index begins with a quarter of the log's memory, and its pages count only once they have keys. Growing it costs more:
+        // FASTER then reserves 8 MiB for overflow buckets anew, and the collector clears them where it reuses memory.
+        var buckets = (1L << options.MemorySizeBits) / 4 / BucketSize;
+
         // First told, then done: a crash in between finds an empty table, and segments that hold nothing of it.
-        checkpoints.Write(TableExtent.Empty(checkpoints.Latest.Number + 1, secret), default);
+        checkpoints.Write(TableExtent.Empty(checkpoints.Latest.Number + 1, secret, buckets), default);
         files.RemoveOutside(0, -1);
     }
 
