@@ -14,13 +14,14 @@ import time
 from collections.abc import Iterator
 
 from shops import Shops, is_whole, request
-from sites import LISTEN, Sites
+from sites import API, LISTEN, Sites, get, wait
 
 NETWORK = 91
 REST_SECONDS, WATCH_SECONDS, LOAD_SECONDS = 12, 10, 8
 # An agent drops unused keys a minute after its start, for which it writes all new records again. It rests only after that.
 SWEPT_SECONDS = 90
 REPLICANTS, PADDING = 10_000, 2_000
+OVERLOAD_ROUNDS = 5
 Figures = dict[str, float]
 
 
@@ -69,11 +70,16 @@ def replicants(shops: Shops) -> Figures:
         time.sleep(REST_SECONDS)
         return max(private(agent.pid) for agent in shops.agents.values())
 
+    def has_workflows() -> bool:
+        time.sleep(1)
+        return b'\ncheops_workflows 0\n' not in get(f'http://{shops.host(1)}:{API}/metrics')
+
     swept = time.monotonic() + SWEPT_SECONDS
     shops.fill('&~', 1, PADDING)
     one = rested()
     shops.fill('&~', REPLICANTS, PADDING, first=1)
     time.sleep(max(0, swept - time.monotonic() - REST_SECONDS))
+    wait('the workflows of the creates have expired', lambda: not has_workflows(), 120)
     return {'private one': one, 'private many': rested()}
 
 
@@ -108,7 +114,7 @@ def offer(shops: Shops, rate: float, requests: Iterator[bytes]) -> Figures:
 
 
 def overload(shops: Shops) -> Figures:
-    """Creates with & at the best rate of 64 and 256 clients, and at twice that rate."""
+    """Creates with & at the best rate of 64 and 256 clients, and at twice that rate: the round with the median ratio."""
     scope = f'Scope: {shops.scope}\r\n'
     creates = (request('POST', '/items', {'name': f'r{number}', 'data': 'y' * 228}, scope) for number in itertools.count())
     shops.send(1, 1, itertools.islice(creates, 1))
@@ -117,8 +123,12 @@ def overload(shops: Shops) -> Figures:
         end = time.perf_counter() + LOAD_SECONDS / 2
         return shops.send(1, clients, itertools.takewhile(lambda _: time.perf_counter() < end, creates)).rate
 
-    best = max(rate_of(64), rate_of(256))
-    return {'best': best} | offer(shops, 2 * best, creates)
+    def one_round() -> Figures:
+        best = max(rate_of(64), rate_of(256))
+        return {'best': best} | offer(shops, 2 * best, creates)
+
+    # The machine's speed varies by more than the two rates do.
+    return sorted((one_round() for _ in range(OVERLOAD_ROUNDS)), key=lambda one: one['carried'] / one['best'])[OVERLOAD_ROUNDS // 2]
 
 
 def table(of: Figures) -> str:
