@@ -68,12 +68,7 @@ internal sealed class RaftGroup(
         runner.Read(state => ViewsOf(state.Open.Where(operation => filter(operation.View))));
 
     /// <inheritdoc/>
-    public List<ReplicantKey> OpenKeys() => runner.Read(static state =>
-    {
-        var keys = new List<ReplicantKey>(state.OpenCount);
-        foreach (var operation in state.Open) keys.Add(operation.Key);
-        return keys;
-    });
+    public List<ReplicantKey> OpenKeys() => runner.Read(static state => state.OpenKeys());
 
     /// <inheritdoc/>
     public ImmutableArray<OperationView> History() => runner.Read(static state => ViewsOf(state.RecentlyFinished.Concat(state.Open)));

@@ -129,10 +129,7 @@ internal sealed class RequestReferences(
     public bool Mentions(string name)
     {
         if (name.Length == 0) return false;
-        foreach (var segment in collection.AsSpan().Split('/'))
-        {
-            if (collection.AsSpan(segment).SequenceEqual(name)) return true;
-        }
+        if (collection.Contains(name, StringComparison.Ordinal) && collection.Split('/').Contains(name)) return true;
 
         Span<byte> room = stackalloc byte[128];
         ReadOnlySpan<byte> wanted = Encoding.UTF8.TryGetBytes(name, room, out var length) ? room[..length] : Encoding.UTF8.GetBytes(name);

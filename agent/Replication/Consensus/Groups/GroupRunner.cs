@@ -162,7 +162,7 @@ internal sealed class GroupRunner : IGroupMachine
             var isRepeated = index == _stateIndex;
             if (!isRepeated) ApplyToState(index, decoded);
             _state.IsAheadOfTable = true;
-            HandleEffects(index);
+            HandleEffects(index, decoded);
             (AppliedIndex, _state.IsAheadOfTable) = (index, false);
             if (isRepeated) _state.Wake();
         }
@@ -195,14 +195,14 @@ internal sealed class GroupRunner : IGroupMachine
         if (entry is AdoptedEntry adopted) _payloads.AddCopies(adopted.Copies, index);
     }
 
-    private void HandleEffects(long index)
+    private void HandleEffects(long index, GroupEntry? entry)
     {
         try
         {
             // The suspicions come first, since the effects begin operations that have to wait for them.
             if (_effectsDone == 0) _lapses.After(index, _effects);
             for (; _effectsDone < _effects.Count; _effectsDone++) Handle(_effects[_effectsDone], index);
-            _undecided.RemoveDecided();
+            _undecided.RemoveDecided(entry);
         }
         catch (IOException) when (_founding.Sites.Contains(_parts.Site))
         {

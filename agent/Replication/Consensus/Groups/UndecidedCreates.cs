@@ -43,12 +43,23 @@ internal sealed class UndecidedCreates(GroupId id, GroupRunnerParts parts, Guard
     }
 
     /// <summary>Must follow every change of the group's state that the table has taken.</summary>
-    public void RemoveDecided()
+    /// <param name="applied">The entry that has made the change; null for any other cause.</param>
+    public void RemoveDecided(GroupEntry? applied = null)
     {
-        foreach (var (create, known) in _expected)
+        // Each operation has these two entries, so a look at all creates for each would cost the square of a queue's length.
+        if (((applied as ProposedEntry)?.Operation.Id ?? (applied as OutcomeEntry)?.Id) is { } only)
         {
-            if (!group.Now.TryFind(create, out var state) || IsRecorded(state, parts.Site, known.IsFollowed)) Remove(create);
+            RemoveIfDecided(only);
+            return;
         }
+
+        foreach (var create in _expected.Keys) RemoveIfDecided(create);
+    }
+
+    private void RemoveIfDecided(OperationId create)
+    {
+        if (!_expected.TryGetValue(create, out var known)) return;
+        if (!group.Now.TryFind(create, out var state) || IsRecorded(state, parts.Site, known.IsFollowed)) Remove(create);
     }
 
     private void Remove(OperationId create)

@@ -57,6 +57,9 @@ public sealed class GroupState
     /// <summary>The operations that are unfinished or have diverged, oldest first.</summary>
     public IEnumerable<OperationState> Open => _queues.Open;
 
+    /// <inheritdoc cref="OperationQueues.OpenKeys"/>
+    public List<ReplicantKey> OpenKeys() => _queues.OpenKeys();
+
     /// <summary>The number of operations that are unfinished or have diverged.</summary>
     public int OpenCount => _queues.OpenCount;
 

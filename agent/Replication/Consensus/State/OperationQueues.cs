@@ -32,6 +32,9 @@ internal sealed class OperationQueues
     /// <summary>The first operation of each queue.</summary>
     public IEnumerable<OperationState> Heads => _queues.Values.Select(static queue => queue[0]);
 
+    /// <summary>The replicants with open operations. A create without a meta-id has one that no request can name.</summary>
+    public List<ReplicantKey> OpenKeys() => [.. _queues.Keys, .. _diverged.Keys];
+
     public bool Contains(OperationId id) => _byId.ContainsKey(id);
 
     public bool TryFind(OperationId id, [NotNullWhen(true)] out OperationState? operation) => _byId.TryGetValue(id, out operation);

@@ -110,7 +110,8 @@ internal sealed class RosterCalls(ReplicationContext context, Func<IEnumerable<R
             : isHeard ? $"{context.Site} still hears {site}"
             : "";
         var removals = await RemoveHereAsync(site, _ => refusal);
-        return AgentResponse.Binary(new EntryWriter().List(removals, static (to, one) => to.Texts(one.Sites).Text(one.Reason)).Written);
+        var writer = new EntryWriter().List([.. removals], static (to, one) => to.Texts(one.Sites).Text(one.Reason));
+        return AgentResponse.Binary(writer.Written);
     }
 
     private async Task<List<GroupRemoval>> RemoveHereAsync(string site, Func<ImmutableArray<string>, string> whyNot)

@@ -12,14 +12,16 @@ internal static class FactFormat
     private const int MergeDepthMax = 132;
 
     private const int SizeMax = Bounds.MergeMessageSizeMax;
+    private const int ReservedItemsMax = 64;
+
     private const byte LastTag = 5;
 
     public delegate T ItemReader<out T>(ref EntryReader reader);
 
-    public static EntryWriter List<T>(this EntryWriter writer, IReadOnlyCollection<T> items, Func<EntryWriter, T, EntryWriter> write)
+    public static EntryWriter List<T>(this EntryWriter writer, ImmutableArray<T> items, Func<EntryWriter, T, EntryWriter> write)
         where T : class
     {
-        writer.Small(items.Count);
+        writer.Small(items.Length);
         foreach (var item in items) write(writer, item);
         return writer;
     }
@@ -27,9 +29,12 @@ internal static class FactFormat
     public static ImmutableArray<T> ReadList<T>(ref EntryReader reader, ItemReader<T> read)
         where T : class
     {
-        var items = new List<T>();
-        for (var left = reader.Count(SizeMax); left > 0 && !reader.Failed; left--) items.Add(read(ref reader));
-        return [.. items];
+        // A count may promise more than follows.
+        var count = reader.Count(SizeMax);
+        if (count == 0) return [];
+        var items = ImmutableArray.CreateBuilder<T>(Math.Min(count, ReservedItemsMax));
+        while (items.Count < count && !reader.Failed) items.Add(read(ref reader));
+        return items.DrainToImmutable();
     }
 
     public static EntryWriter Put(this EntryWriter writer, Dot dot) => writer.Number(dot.Writer).Number(dot.Number);

@@ -27,7 +27,7 @@ internal static class StoreFrames
         Head(DeltaKind, group, delta.IsMereProgress ? 256 : 1024).Put(delta).Written;
 
     public static ReadOnlyMemory<byte> OfRecord(GroupId group, MergeRecord record, int likelySize = 0) =>
-        Head(RecordKind, group, likelySize + 1024).Put(new Delta(record.Key, [.. record.Facts], [])).Written;
+        Head(RecordKind, group, likelySize + 256).Put(new Delta(record.Key, [.. record.Facts], [])).Written;
 
     public static ReadOnlyMemory<byte> OfUnderWay(GroupId group, RecordSlot slot) =>
         Head(UnderWayKind, group, slot.Intent is null ? 128 : 1024)

@@ -39,7 +39,7 @@ internal sealed record Transfer(VersionVector Seen, VersionVector Since, Immutab
             else records.Add(new(slot.Key, [.. slot.Record.Facts], []));
         }
 
-        return writer.List(records, FactFormat.Put).Byte(1).Bytes(unchanged.Written.Span).Written;
+        return writer.List([.. records], FactFormat.Put).Byte(1).Bytes(unchanged.Written.Span).Written;
     }
 
     /// <summary>Encodes one that was decoded.</summary>
