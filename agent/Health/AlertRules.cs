@@ -265,7 +265,7 @@ internal static class AlertRules
 
     private static AlertText Differing(Reading count)
     {
-        var (finding, all) = (count.Finding, $"cheops replicants repair --site {count.Site}");
+        var (finding, all) = (count.Finding, $"cheops replicants repair --site {count.Site} --wait");
         var counted = $"{Count(count, "replica", "replicas")} at {count.Site} {(count.Value > 1 ? "are" : "is")} missing or different";
         var summary = finding is null ? counted
             : count.Value > 1 ? $"{counted}; {finding.Path} {finding.Text}"

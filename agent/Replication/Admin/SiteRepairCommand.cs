@@ -33,9 +33,13 @@ internal sealed class SiteRepairCommand(ReplicationContext context, GroupRegistr
 
     private sealed class Work(MendItem item)
     {
+        private static readonly MendResult None = new(MendState.Postponed, "");
+
         public MendItem Item => item;
 
-        public MendResult Result { get; set; } = new(MendState.Postponed, "the time limit has ended the repair: --wait has none");
+        public MendResult Result { get; set; } = None;
+
+        public bool IsChecked => !ReferenceEquals(Result, None);
 
         public bool WasMissing { get; set; }
 
@@ -62,6 +66,8 @@ internal sealed class SiteRepairCommand(ReplicationContext context, GroupRegistr
         }
 
         await checking.Reports.RefreshAsync();
+        if (all.RemoveAll(static work => !work.IsChecked) is > 0 and var unseen)
+            problems.Add($"the time limit has ended the repair before {unseen} replicants were checked: --wait has no limit");
         return ApiAnswer.Json(200, Describe(site, all, problems), request);
 
         bool IsOver() => deadline.Token.IsCancellationRequested || progress.IsAbandoned;

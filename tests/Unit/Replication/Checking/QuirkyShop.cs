@@ -27,9 +27,13 @@ internal sealed class QuirkyShop(string site)
 
     public int Reads { get; private set; }
 
-    public Task<string?> RespondAsync(Asked asked)
+    /// <summary>What each request waits for.</summary>
+    public Func<Task> Delay { get; set; } = static () => Task.CompletedTask;
+
+    public async Task<string?> RespondAsync(Asked asked)
     {
-        lock (Items) return Task.FromResult<string?>(Respond(asked));
+        await Delay();
+        lock (Items) return Respond(asked);
     }
 
     private string Respond(Asked asked)

@@ -1,4 +1,5 @@
 using Cheops.Agent.Replication.Checking;
+using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Agent.Settings;
 
 namespace Cheops.Tests.Unit.Replication.Checking;
@@ -24,6 +25,21 @@ public sealed class SiteRepairTests : CheckedShops
         Assert.Equal(12, (int)At("Site2").Items["tea"]["views"]!);
         await Sites.PassAsync(RoundMs);
         AssertFindings("");
+    }
+
+    [Fact]
+    public async Task Replicants_that_the_time_limit_has_left_out_count_neither_as_checked_nor_as_wrong()
+    {
+        const int Count = 250;
+        for (var number = 0; number < Count; number++) await CreateAsync("&", $"/items/item{number}");
+        At("Site2").Delay = () => Task.Delay(TimeSpan.FromSeconds(2), Sites.Time);
+
+        var told = Parse((await CommandAsync("mend", "site=Site2")).Told);
+
+        var seen = (int)told["checked"]!;
+        Assert.InRange(seen, 1, Count - 1);
+        Assert.InRange((int)told["left"]!, 0, ReplicaChecks.ConcurrentChecksMax);
+        Assert.Contains($"before {Count - seen} replicants were checked", told["problems"]!.ToJsonString(), StringComparison.Ordinal);
     }
 
     [Fact]
