@@ -35,6 +35,17 @@ public sealed class CostTests
     }
 
     [Fact]
+    public void Documents_that_are_too_large_for_an_entry_are_refused_under_overload_too()
+    {
+        var slow = new Setting("slow services", 3, 3, RoundTripMs: 2) { ServiceTime = TimeSpan.FromMilliseconds(400) };
+
+        var offered = Offer(
+            slow, perSecond: 50, static number => Costs.Write("POST /things", "Site1 & Site2 & Site3", $"n{number}", 0, padding: 500_000));
+
+        Assert.InRange(offered.Refused, 5, 50);
+    }
+
+    [Fact]
     public void Clients_that_are_slow_to_send_their_bodies_are_no_overload()
     {
         var mesh = new SteppedMesh(new("three near sites", 3, 3, RoundTripMs: 2));

@@ -17,12 +17,13 @@ internal sealed class RefuseOverload(ReplicationContext context) : IWriteStep
 {
     private readonly ConcurrentDictionary<string, WriteLoad> _loads = new(StringComparer.Ordinal);
 
-    // The upload of a large body would have been in vain.
-    public bool AppliesTo(WriteContext write) => write is { PlaceInLoad: null, EarlyResponse: null, Operation.BodyHash.IsEmpty: true };
+    // Large data pass from file to file, and their upload would have been in vain. A document is parsed, and costs by its size.
+    public bool AppliesTo(WriteContext write) => write is { PlaceInLoad: null, EarlyResponse: null, Operation: var operation }
+        && (operation.BodyHash.IsEmpty || (operation.BodySize <= Bounds.OperationResponseSizeMax && operation.IsJson()));
 
     public ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
-        write.PlaceInLoad = LoadOf(write.Request).TryEnter(GroupOf(write.Policy, write.Sites), write.Operation.Body.Length);
+        write.PlaceInLoad = LoadOf(write.Request).TryEnter(GroupOf(write.Policy, write.Sites), (int)write.Operation.BodySize);
         return new(write.PlaceInLoad is null ? ProblemOf(write.Request) : null);
     }
 
