@@ -332,8 +332,13 @@ public sealed partial class Agent : IAgent, IAgentStatus
     /// <inheritdoc/>
     public async Task DrainAsync()
     {
+        var begun = _context.Time.GetTimestamp();
         _mesh.Node.Drain();
         await _listeners.DrainAsync();
+
+        // Clients' changes need further attempts until then. Other sites' changes have no client here.
+        var left = TimeSpan.FromMilliseconds(AgentListeners.DrainTimeMaxMs) - _context.Time.GetElapsedTime(begun);
+        if (_replication.Opened is { } replication) await replication.DrainAsync(left);
         await _mesh.Node.SettleAsync();
     }
 

@@ -30,6 +30,37 @@ public sealed class ServiceLimiterTests
     }
 
     [Fact]
+    public async Task A_drain_begins_no_attempt_and_waits_for_those_under_way_and_then_for_their_records()
+    {
+        var limiters = new ServiceLimiters(_time, CancellationToken.None);
+        var (permit, unrecorded) = (await limiters.Of("one").AcquireFollowingAsync(), limiters.KeepUntilRecorded());
+
+        var drain = limiters.DrainAsync(TimeSpan.FromSeconds(20));
+        Task[] later = [limiters.Of("one").AcquireFollowingAsync(), limiters.Of("two").AcquireFollowingAsync()];
+        await PassAsync(2 * ServiceLimiters.RecordingTimeMaxMs);
+        permit.Dispose();
+        await PassAsync(ServiceLimiters.RecordingTimeMaxMs / 2);
+        Assert.False(drain.IsCompleted);
+        unrecorded.Dispose();
+        await PassAsync(200);
+
+        Assert.True(drain.IsCompleted);
+        Assert.DoesNotContain(later, static one => one.IsCompleted);
+    }
+
+    [Fact]
+    public async Task A_drain_ends_although_a_service_never_responds()
+    {
+        var limiters = new ServiceLimiters(_time, CancellationToken.None);
+        using var permit = await limiters.Of("one").AcquireFollowingAsync();
+        using var unrecorded = limiters.KeepUntilRecorded();
+
+        var drain = limiters.DrainAsync(TimeSpan.FromSeconds(1));
+        await PassAsync(1_000, () => !drain.IsCompleted);
+        await PassAsync(ServiceLimiters.RecordingTimeMaxMs, () => drain.IsCompleted);
+    }
+
+    [Fact]
     public async Task Who_has_no_turn_in_time_leaves_the_line()
     {
         var turns = new List<Permit?>();

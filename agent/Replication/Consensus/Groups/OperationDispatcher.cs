@@ -4,6 +4,7 @@ using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Consensus.State;
 using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Execution.Ordering;
+using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
 using Cheops.Proto;
@@ -232,6 +233,10 @@ internal sealed class OperationDispatcher
             _parts.Shared.Context.NoteInterrupted(state.Key, state.Id, e);
             await Task.Delay(TimeSpan.FromMilliseconds(Bounds.FollowPauseMaxMs), _parts.Time, CancellationToken.None);
         }
+        finally
+        {
+            run.EndAttempt();
+        }
 
         BeginNext(state);
     }
@@ -382,6 +387,7 @@ internal sealed class OperationDispatcher
     {
         private long _doneBeforeAttempt;
         private EarlierOperations.Wait _wait;
+        private Permit? _unrecorded;
 
         public OperationState State => state;
 
@@ -414,6 +420,7 @@ internal sealed class OperationDispatcher
 
         public async Task<ExecutionJob> NextAttemptAsync()
         {
+            _unrecorded ??= dispatcher._parts.Limiters.KeepUntilRecorded();
             var replicant = dispatcher._replicas.Of(state);
             var mayHaveReplica = state.Kind == OperationKind.Create || replicant?.LocalIds.ContainsKey(dispatcher._parts.Site) != false;
             var operation = dispatcher._parts.Shared.Context.Decode(await dispatcher._payloads.ReadAsync(state)) with
@@ -472,8 +479,16 @@ internal sealed class OperationDispatcher
         }
 
         // The attempt may have shown that a service is unreachable, and a deciding site does not wait for that service's operations.
+        /// <summary>The last attempt's outcome is recorded, or it has none.</summary>
+        public void EndAttempt()
+        {
+            _unrecorded?.Dispose();
+            _unrecorded = null;
+        }
+
         public void OnRetry()
         {
+            EndAttempt();
             lock (Group.Gate) dispatcher.WakeBlocked();
         }
 

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Replication.Instance.Sending;
@@ -38,6 +37,18 @@ internal sealed class ServiceLimiter(TimeProvider time, CancellationToken closin
             lock (_gate) return _whyUnreachable;
         }
     }
+
+    /// <summary>Whether an attempt is under way.</summary>
+    public bool HasGranted
+    {
+        get
+        {
+            lock (_gate) return _deciding.Granted + _following.Granted > 0;
+        }
+    }
+
+    /// <summary>Whether the agent is about to end, so that no further permit is granted.</summary>
+    public Func<bool> IsDraining { get; init; } = static () => false;
 
     /// <summary>Waits for a permit for an operation whose client waits.</summary>
     /// <returns>Null when there was none within <see cref="Bounds.PermitWaitMaxMs"/>.</returns>
@@ -117,6 +128,7 @@ internal sealed class ServiceLimiter(TimeProvider time, CancellationToken closin
 
     private void GrantPermits()
     {
+        if (IsDraining()) return;
         while (_deciding.CanGrant) Grant(_deciding);
         while (_following.CanGrant && !_isPausing)
         {
@@ -178,13 +190,4 @@ internal sealed class ServiceLimiter(TimeProvider time, CancellationToken closin
 
         public bool CanGrant => Waiters.Count > 0 && Granted < Bounds.OperationsInFlightMax;
     }
-}
-
-/// <summary>One limiter for each service of this site.</summary>
-internal sealed class ServiceLimiters(TimeProvider time, CancellationToken closing)
-{
-    private readonly ConcurrentDictionary<string, ServiceLimiter> _limiters = new(StringComparer.Ordinal);
-
-    public ServiceLimiter Of(string service) =>
-        _limiters.GetOrAdd(service, static (_, state) => new ServiceLimiter(state.time, state.closing), (time, closing));
 }

@@ -1,0 +1,42 @@
+using Cheops.Tests.System.Harness;
+
+namespace Cheops.Tests.System.Replication;
+
+/// <summary>SIGTERM while a site executes another site's change.</summary>
+public sealed class OrderlyStopTests
+{
+    [Theory]
+    [InlineData("&", false)]
+    [InlineData("&", true)]
+    [InlineData("&~", false)]
+    [InlineData("&~", true)]
+    public async Task AChangeUnderWayIsExecutedOnceAndNotLeftInDoubt(string replication, bool isAction)
+    {
+        await using var sites = await NumbersSites.StartAsync(3, 3);
+        var created = await Client.SendAsync(
+            HttpMethod.Post, sites.Mesh[1].Of(NumbersSites.Service), "/v1/things", $"Site1 {replication} Site2 {replication} Site3",
+            """{"key":"thing","value":"0"}""");
+        var id = NumbersSites.MetaIdOf(created);
+        await Wait.UntilAsync("all sites have it", async () => (await sites.OperationsAsync(1)).Count == 0);
+        var (hold, stopping) = (new Hold(sites.Of(3), isExecuted: true), sites.Mesh[3]);
+        Assert.Equal(200, (isAction ? await sites.AddAsync(1, id, 1) : await sites.PutAsync(1, id, "thing", "1")).Status);
+        await hold.Arrived;
+        var repetitions = 0;
+        sites.Of(3).Behaviour = (call, execute) =>
+        {
+            Interlocked.Increment(ref repetitions);
+            var (status, body) = execute();
+            return call.AnswerJsonAsync(status, body);
+        };
+
+        stopping.Agent.Signal(Daemon.SigTerm);
+        await Task.Delay(TimeSpan.FromSeconds(1));
+        Assert.False(stopping.Agent.HasExited);
+        await hold.AnswerAsync();
+        Assert.Equal(0, await stopping.Agent.WaitAsync());
+        await stopping.StartAsync();
+
+        await Wait.UntilAsync("no operation is open", async () => (await sites.OperationsAsync(1)).Count == 0);
+        Assert.Equal(("1", 0), (sites.ThingAt(3, "thing").Value, repetitions));
+    }
+}
