@@ -478,7 +478,6 @@ internal sealed class OperationDispatcher
             return operations;
         }
 
-        // The attempt may have shown that a service is unreachable, and a deciding site does not wait for that service's operations.
         /// <summary>The last attempt's outcome is recorded, or it has none.</summary>
         public void EndAttempt()
         {
@@ -486,6 +485,7 @@ internal sealed class OperationDispatcher
             _unrecorded = null;
         }
 
+        // The attempt may have shown that a service is unreachable, and a deciding site does not wait for that service's operations.
         public void OnRetry()
         {
             EndAttempt();
