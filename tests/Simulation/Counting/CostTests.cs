@@ -35,6 +35,7 @@ public sealed class CostTests
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public void Documents_that_are_too_large_for_an_entry_are_refused_under_overload_too()
     {
         var slow = new Setting("slow services", 3, 3, RoundTripMs: 2) { ServiceTime = TimeSpan.FromMilliseconds(400) };
