@@ -338,7 +338,12 @@ public sealed partial class Agent : IAgent, IAgentStatus
 
         // Clients' changes need further attempts until then. Other sites' changes have no client here.
         var left = TimeSpan.FromMilliseconds(AgentListeners.DrainTimeMaxMs) - _context.Time.GetElapsedTime(begun);
-        if (_replication.Opened is { } replication) await replication.DrainAsync(left);
+        if (_replication.Opened is { } replication && !await replication.DrainAsync(left))
+        {
+            Warn("the agent stops before the outcomes of some replicated changes are recorded. Its next start may repeat them, "
+                + "or leave them in doubt: run 'cheops operations' then");
+        }
+
         await _mesh.Node.SettleAsync();
     }
 

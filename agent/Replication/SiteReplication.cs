@@ -348,8 +348,9 @@ internal sealed class SiteReplication : IAsyncDisposable
     /// <summary>What responds with the errors that tell of replicants.</summary>
     public RefusalGate GateOver(SiteClient siteClient) => new(_context.Site, Index, _writes.Probe, siteClient);
 
-    /// <summary>Lets the requests that are under way at this site's services end, within a bound, and sends no further ones.</summary>
-    public Task DrainAsync(TimeSpan bound) => _writes.Instance.Limiters.DrainAsync(bound);
+    /// <summary>Lets the requests that are under way at this site's services end, and sends no further ones.</summary>
+    /// <returns>False when some have no recorded outcome within the bound.</returns>
+    public Task<bool> DrainAsync(TimeSpan bound) => _writes.Instance.Limiters.DrainAsync(bound);
 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()

@@ -58,6 +58,22 @@ public sealed class ServiceLimiterTests
         var drain = limiters.DrainAsync(TimeSpan.FromSeconds(1));
         await PassAsync(1_000, () => !drain.IsCompleted);
         await PassAsync(ServiceLimiters.RecordingTimeMaxMs, () => drain.IsCompleted);
+        Assert.False(await drain);
+    }
+
+    // A watch uses up the time for draining, and an attempt of &~ holds nothing but its permit.
+    [Fact]
+    public async Task A_drain_waits_for_an_attempt_although_clients_have_left_it_no_time()
+    {
+        var limiters = new ServiceLimiters(_time, CancellationToken.None);
+        var permit = await limiters.Of("one").AcquireFollowingAsync();
+
+        var drain = limiters.DrainAsync(TimeSpan.Zero);
+        await PassAsync(1_000, () => !drain.IsCompleted);
+        permit.Dispose();
+        await PassAsync(100, () => drain.IsCompleted);
+
+        Assert.True(await drain);
     }
 
     [Fact]

@@ -26,12 +26,18 @@ internal sealed class ServiceLimiters(TimeProvider time, CancellationToken closi
 
     /// <summary>Begins no further attempt, and waits until those under way have ended and their outcomes are recorded.</summary>
     /// <remarks>The next start would repeat a request without a recorded outcome, or leave it in doubt.</remarks>
-    /// <param name="attemptsTime">How long the attempts may still take.</param>
-    public async Task DrainAsync(TimeSpan attemptsTime)
+    /// <param name="attemptsTime">How long the attempts may take. They also get the time for recording, since this may be none.</param>
+    /// <returns>False when the time has run out before that.</returns>
+    public async Task<bool> DrainAsync(TimeSpan attemptsTime)
     {
         _isDraining = true;
-        await WaitAsync(() => !_limiters.Values.Any(static limiter => limiter.HasGranted), attemptsTime);
-        await WaitAsync(() => Volatile.Read(ref _unrecorded) == 0, TimeSpan.FromMilliseconds(RecordingTimeMaxMs));
+        await WaitAsync(HasNoAttempt, attemptsTime);
+        await WaitAsync(IsDrained, TimeSpan.FromMilliseconds(RecordingTimeMaxMs));
+        return IsDrained();
+
+        bool HasNoAttempt() => !_limiters.Values.Any(static limiter => limiter.HasGranted);
+
+        bool IsDrained() => HasNoAttempt() && Volatile.Read(ref _unrecorded) == 0;
     }
 
     private ServiceLimiter NewLimiter() => new(time, closing) { IsDraining = () => _isDraining };
