@@ -1,0 +1,45 @@
+namespace Cheops.Agent.Applications;
+
+/// <summary>What a release's record says of its revision. The numbers are stored.</summary>
+public enum ReleaseState : byte
+{
+    /// <summary>The resource is no such record.</summary>
+    None,
+
+    /// <summary>The revision is being installed.</summary>
+    Pending,
+
+    /// <summary>It is installed.</summary>
+    Deployed,
+
+    /// <summary>A later one is installed.</summary>
+    Superseded,
+
+    /// <summary>Its installation has failed.</summary>
+    Failed,
+
+    /// <summary>The release is being removed.</summary>
+    Uninstalling,
+
+    /// <summary>The release is removed.</summary>
+    Uninstalled,
+}
+
+/// <summary>What a resource is to a tool that installs releases, such as Helm. The default value is nothing special.</summary>
+public readonly record struct ReleaseRole
+{
+    /// <summary>For a release's own record: the release's name, with its container.</summary>
+    public string? Release { get; init; }
+
+    /// <summary>The revision of that record.</summary>
+    public int Revision { get; init; }
+
+    /// <summary>What that record says.</summary>
+    public ReleaseState State { get; init; }
+
+    /// <summary>Whether it is a hook of an install, an upgrade or a rollback.</summary>
+    public bool IsHook { get; init; }
+
+    /// <summary>Whether it is a hook of anything else, such as a test or an uninstall.</summary>
+    public bool IsOtherHook { get; init; }
+}

@@ -1,0 +1,206 @@
+using Cheops.Agent.Applications;
+using Cheops.Agent.Fleets.State;
+using Cheops.Agent.Support;
+using Cheops.Store;
+
+namespace Cheops.Agent.Fleets;
+
+/// <summary>This site as a fleet's author: it records writes, and signs editions and heads. All but its properties need the fleet's turn.</summary>
+internal sealed class Author
+{
+    public const string FileName = "author";
+
+    /// <summary>An edition is signed after so long without a write.</summary>
+    private const int QuietMs = 2_000;
+
+    /// <summary>And at the latest so long after its first write.</summary>
+    private const int GatherMaxMs = 30_000;
+
+    /// <summary>How long a release may be pending without a write before it counts as stuck.</summary>
+    private const int StuckMs = 600_000;
+
+    private const string IntentFile = "intent";
+
+    private readonly FleetParts _parts;
+    private readonly Fleet _fleet;
+    private readonly SmallFiles _files;
+    private readonly DraftLog _log;
+    private readonly long _start;
+    private AuthorState _state;
+    private long _firstWriteAt, _lastWriteAt;
+    private volatile ReleaseHold? _hold;
+    private volatile string _whyUnsettled = "";
+    private bool _asksAgain;
+
+    /// <param name="parts">The site.</param>
+    /// <param name="fleet">The fleet.</param>
+    /// <param name="files">Its files.</param>
+    /// <param name="state">What was stored, or the unsigned head of a new epoch.</param>
+    /// <param name="newest">The newest edition of that head.</param>
+    public Author(FleetParts parts, Fleet fleet, SmallFiles files, AuthorState state, Edition newest)
+    {
+        (_parts, _fleet, _files, _state, _start) = (parts, fleet, files, state, parts.Random());
+        (_log, Waves) = (new(files, newest), new(parts, fleet, files));
+        (IsUnsettled, _asksAgain) = (files.Read(IntentFile).Length > 0, state.Head is { Statement: not null, IsStable: false });
+        Chore = new(parts, $"the roll-out of the fleet {fleet.Name}", RunAsync);
+        _firstWriteAt = _lastWriteAt = parts.Time.GetTimestamp();
+        _hold = Draft.Holds.Count > 0 ? Draft.Holds[0] : null;
+        Chore.Request();
+        if (_log.HasGap) parts.RaiseIncident($"the fleet {fleet.Name} has lost writes on this site's disk: apply its resources again");
+    }
+
+    public Fleet Fleet => _fleet;
+
+    public Head Head => _state.Head;
+
+    public Draft Draft => _log.Draft;
+
+    public WaveKeeper Waves { get; }
+
+    public Chore Chore { get; }
+
+    /// <summary>Whether a write may have been executed that the draft lacks.</summary>
+    public bool IsUnsettled { get; private set; }
+
+    /// <summary>Whether writes wait for an edition.</summary>
+    public bool HasUnsigned => _log.Count > 0 || IsUnsettled;
+
+    /// <summary>Why no edition is signed until a person acts; null when none is held back, or not for long.</summary>
+    public string? WhyHeld => _hold switch
+    {
+        { State: ReleaseState.Failed, Record: var record } =>
+            $"revision {record.Revision} of the release {record.Release} has failed at {_parts.Site}: roll it back, or upgrade it again",
+        { Record: var record } when _parts.HasPassed(_lastWriteAt, StuckMs) =>
+            $"revision {record.Revision} of the release {record.Release} is stuck at {_parts.Site}: roll it back, or uninstall it",
+        _ => _whyUnsettled.Length > 0 ? $"the result of a write at {_parts.Site} is not known yet: {_whyUnsettled}" : null,
+    };
+
+    /// <summary>Removes the files of an author that has ended.</summary>
+    public static void Clear(SmallFiles files)
+    {
+        files.Remove(FileName);
+        files.Remove(IntentFile);
+        files.Remove(WaveKeeper.FileName);
+        DraftLog.Clear(files);
+    }
+
+    public bool IsEndedBy(Head heard) => _state.IsEndedBy(heard);
+
+    public Edition Snapshot() => Draft.ToEdition();
+
+    /// <summary>Makes ready for a write, and stores what lets a start settle it.</summary>
+    /// <exception cref="FleetException">The fleet is full, or an earlier write is not settled.</exception>
+    public async Task IntendAsync(ReadOnlyMemory<byte> intent, bool mayAdd)
+    {
+        if (!await SettleAsync()) throw new FleetException(503, $"{WhyHeld}. Try again when its service responds");
+        if (_log.Count >= DraftLog.ChangesMax && Draft.Holds.Count == 0) Seal();
+        if (mayAdd && (Draft.Count >= Edition.EntriesMax - Entry.ContainersMax || _log.Count >= DraftLog.ChangesMax))
+            throw new FleetException(422, $"the fleet {_fleet.Name} is full, with {Draft.Count} resources: put further ones into another fleet");
+
+        // Followers wait for a run just where its user has.
+        foreach (var run in Draft.Running.ToList())
+        {
+            if (_fleet.Holdings.Find(run.Id) is not { Exists: true } held) continue;
+            if ((await _parts.Resources.ObserveAsync(Head, held)).State != StepState.Waiting) Record(DraftChange.Of(DraftChangeKind.End, run.Address));
+        }
+
+        _files.Write(IntentFile, intent.Span);
+        IsUnsettled = true;
+        Chore.Request();
+    }
+
+    /// <summary>Says that the draft has the result of the intended write.</summary>
+    public void NoteSettled()
+    {
+        (IsUnsettled, _whyUnsettled, _lastWriteAt) = (false, "", _parts.Time.GetTimestamp());
+        _files.Remove(IntentFile);
+    }
+
+    /// <summary>Records a resource that a write has left, with its stored content.</summary>
+    /// <param name="change">The change.</param>
+    /// <param name="local">Its <see cref="Holding.Local"/>; empty for a container that is only brought along.</param>
+    public void Write(DraftChange change, ReadOnlyMemory<byte> local)
+    {
+        Record(change);
+        if (local.IsEmpty) return;
+        var entry = Draft.Find(change.Entry.Address)!;
+        if (_fleet.Holdings.At(entry.Address) is { } former && former.Id != entry.Id) _fleet.Holdings.Forget(former);
+
+        var (held, known) = (new Holding(entry, HoldingState.Written) { Local = local }, _fleet.Holdings.Find(entry.Id));
+        if (known is null || !known.Write().Span.SequenceEqual(held.Write().Span)) _fleet.Holdings.Put(held);
+        _parts.Resources.Claim(Head, held);
+        if (known is { Finding.Length: > 0 } || _fleet.Follower.Progress.State != FollowState.Ready) _fleet.Follower.Chore.Request();
+    }
+
+    /// <summary>Records that a user has deleted what is at an address, and all within it.</summary>
+    public void Delete(string address)
+    {
+        Record(DraftChange.Of(DraftChangeKind.Delete, address));
+        if (_fleet.Holdings.At(address) is { } beyond) _fleet.Holdings.Release(beyond);
+    }
+
+    /// <summary>Signs a head, and tells it.</summary>
+    public void Publish(Head head)
+    {
+        var next = head with { Number = Head.Number + 1, Start = _start, Round = _asksAgain ? Head.Number + 1 : head.Round };
+        var state = _state.With(next.Signed(_parts.Trust.Key, _parts.Trust.Sign));
+        _files.Write(FileName, state.Write().Span);
+        (_state, _asksAgain) = (state, false);
+        _fleet.Offer(state.Head, _parts.Site);
+    }
+
+    private void Record(DraftChange change)
+    {
+        if (!Draft.IsChangedBy(change)) return;
+        var mine = change.Kind == DraftChangeKind.End ? [] : _fleet.Holdings.All.Where(held => Draft.Has(held.Id)).ToList();
+        if (_log.Count == 0) _firstWriteAt = _parts.Time.GetTimestamp();
+        _log.Add(change, _start);
+        (_hold, _lastWriteAt) = (Draft.Holds.Count > 0 ? Draft.Holds[0] : null, _parts.Time.GetTimestamp());
+        Chore.Request();
+
+        // What only counts as deleted stays at the author, as the release has left it.
+        foreach (var held in mine.Where(one => !Draft.Has(one.Id))) _fleet.Holdings.Release(held);
+    }
+
+    private async Task<bool> SettleAsync()
+    {
+        if (IsUnsettled && await _parts.Resources.SettleAsync(this, _files.Read(IntentFile)) is var result)
+        {
+            if (result.State == StepState.Failed) _parts.RaiseIncident($"a write may be at {_parts.Site} and not in the fleet {_fleet.Name}: {result.Detail}");
+            if (result.State == StepState.Waiting) _whyUnsettled = result.Detail;
+            else NoteSettled();
+        }
+
+        return !IsUnsettled;
+    }
+
+    private async Task<WorkResult> RunAsync()
+    {
+        using (await _fleet.TakeTurnAsync())
+        {
+            if (_fleet.Author != this) return WorkResult.Done;
+            var isDue = _parts.HasPassed(_lastWriteAt, QuietMs) || _parts.HasPassed(_firstWriteAt, GatherMaxMs);
+            if (await SettleAsync() && isDue && _log.Count > 0 && Draft.Holds.Count == 0) Seal();
+
+            // Newcomers cannot check a signature of former keys. A head is of use only when somebody hears it.
+            var isOutdated = _asksAgain || Head.Statement!.Signer != _parts.Trust.Key;
+            if (isOutdated && _fleet.HasHeardNeighbours) Publish(Head);
+        }
+
+        await Waves.AdvanceAsync(this);
+        var isBusy = IsUnsettled || (_log.Count > 0 && _hold is null) || _asksAgain || Waves.IsWaiting;
+        return isBusy ? WorkResult.Poll : WorkResult.Done;
+    }
+
+    private void Seal()
+    {
+        var edition = Draft.ToEdition();
+        var stamp = Math.Max(Head.Newest.Epoch == Head.Epoch ? Head.Newest.Stamp + 1 : 0, _parts.NowUnixMs / 1000);
+        var name = new EditionName(_fleet.Editions.Put(edition), Head.Epoch, stamp, Head.Newest.Number + 1);
+        var deletesMost = edition.DeletesMostOf(_fleet.Editions.Outline(Head.Stable.Root) ?? Edition.Empty);
+        Publish(Rollout.Begin(Head, name, deletesMost, Waves.Sites(Head), _parts.NowUnixMs));
+        _log.Fold();
+        _fleet.Follower.NoteAuthored(name);
+        _parts.Tell($"edition {name.Number} of the fleet {_fleet.Name} is signed, with {edition.Entries.Length} resources");
+    }
+}

@@ -1,0 +1,69 @@
+using Cheops.Agent.Fleets.State;
+using Cheops.Agent.Settings;
+using Cheops.Agent.Support;
+
+namespace Cheops.Agent.Fleets;
+
+/// <summary>Compares the resources that the sweep suspects with their edition. <c>CHEOPS_DRIFT</c> decides whether they are mended.</summary>
+internal sealed class DriftWatch(FleetParts parts, Fleet fleet)
+{
+    /// <summary>Most repairs of one resource in a day. Something that undoes more needs a person.</summary>
+    private const int RepairsMax = 3;
+
+    private readonly HashSet<string> _suspects = new(StringComparer.Ordinal);
+    private readonly ExpiringMap<string, int> _repairs = new(Edition.EntriesMax, TimeSpan.FromDays(1), parts.Time);
+
+    /// <summary>What is wrong with each resource that has drifted.</summary>
+    public IEnumerable<string> Findings =>
+        fleet.Holdings.All.Where(static held => held is { Finding.Length: > 0, State: not HoldingState.Failed })
+            .Select(static held => $"{held.Entry.Address} {held.Finding}");
+
+    /// <summary>Takes the result of a look. A resource with a finding is compared also when it is as its baseline has it.</summary>
+    public void Notice(string address, bool isSuspect)
+    {
+        if (fleet.Holdings.At(address) is not { } held || held.Entry.Is(EntryMarks.Run) || (!isSuspect && held.Finding.Length == 0)) return;
+        lock (_suspects) _suspects.Add(address);
+        if (fleet.Follower.Chore.IsIdle) fleet.Follower.Chore.Request();
+    }
+
+    /// <summary>Compares the suspects, and marks those that the next steps are to mend. The caller has the fleet's turn.</summary>
+    public async Task LookAsync()
+    {
+        List<string> suspects;
+        lock (_suspects)
+        {
+            suspects = [.. _suspects.Order(StringComparer.Ordinal)];
+            _suspects.Clear();
+        }
+
+        foreach (var held in suspects.Select(fleet.Holdings.At).OfType<Holding>())
+        {
+            if (held.IsStale || fleet.Editions.Read(held.Entry.Content) is not { } content) continue;
+            var result = await parts.Resources.CompareAsync(fleet.Head, held, content);
+            if (result.State == StepState.Waiting) continue;
+
+            var finding = result.State == StepState.Missing ? "is missing" : Report.Shorten(result.Detail);
+            var mends = finding.Length > 0 && MayMend(held.Entry, finding);
+            if (mends || finding != held.Finding) fleet.Holdings.Put(held with { Finding = finding, IsStale = mends });
+            if (mends && result.State == StepState.Missing) BringContainers(held.Entry);
+        }
+    }
+
+    private bool MayMend(Entry entry, string finding)
+    {
+        var repairs = _repairs.Find(entry.Address);
+        if (parts.DriftOf(fleet.Head.Service) != DriftMode.Repair || repairs >= RepairsMax) return false;
+        _repairs.Set(entry.Address, repairs + 1);
+        parts.Warn($"{entry.Address} of the fleet {fleet.Name} {finding}, and is repaired, as CHEOPS_DRIFT says");
+        return true;
+    }
+
+    // The sweep does not look at a container that is only brought along.
+    private void BringContainers(Entry entry)
+    {
+        foreach (var held in fleet.Holdings.All.Where(static one => one is { State: HoldingState.Passed, IsStale: false }))
+        {
+            if (entry.Containers.Contains(Entry.NameOf(held.Entry.Address))) fleet.Holdings.Put(held with { IsStale = true });
+        }
+    }
+}

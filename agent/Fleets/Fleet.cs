@@ -1,0 +1,219 @@
+using System.Text;
+using Cheops.Agent.Fleets.State;
+using Cheops.Agent.Support;
+using Cheops.Proto.Operations;
+using Cheops.Store;
+
+namespace Cheops.Agent.Fleets;
+
+/// <summary>One fleet at this site: its head, and the parts that act on it. Every member has one for each head, if only to pass that on.</summary>
+internal sealed class Fleet
+{
+    /// <summary>How long a site keeps a new head to itself while it fetches the editions.</summary>
+    private const int AnnounceWaitMs = 5_000;
+
+    private readonly FleetParts _parts;
+    private readonly SmallFiles _files;
+    private readonly Turns<Fleet> _turns = new();
+    private readonly Lock _gate = new();
+    private readonly Chore _fetch;
+    private readonly Func<bool> _hasHeardNeighbours;
+    private volatile Head _head;
+    private volatile Author? _author;
+    private volatile Author? _ended;
+    private long _offeredAt;
+
+    /// <summary>Reads what this site has stored of a fleet.</summary>
+    public Fleet(FleetParts parts, Head head, Func<bool> hasHeardNeighbours)
+    {
+        (_parts, _head, _hasHeardNeighbours, _offeredAt) = (parts, head, hasHeardNeighbours, parts.Time.GetTimestamp());
+        _files = parts.Files(FileOf(head.Name) + ".d");
+        (Editions, Transfer, Holdings) = (new(_files) { Damaged = NoteDamage }, new(parts, this), new(parts, this, _files));
+        (Follower, Reporter, LostWrites) = (new(parts, this, _files), new(parts, this, _files), new(parts, this, _files));
+        _fetch = new(parts, $"fetching the fleet {head.Name}", FetchAsync);
+    }
+
+    public string Name => _head.Name;
+
+    public Head Head => _head;
+
+    /// <summary>Null unless this site is the author.</summary>
+    public Author? Author => _author;
+
+    public EditionStore Editions { get; }
+
+    public EditionTransfer Transfer { get; }
+
+    public Holdings Holdings { get; }
+
+    public Follower Follower { get; }
+
+    public Reporter Reporter { get; }
+
+    public LostWrites LostWrites { get; }
+
+    /// <summary>Whether this site knows what its neighbours know, and has some.</summary>
+    public bool HasHeardNeighbours => _hasHeardNeighbours();
+
+    /// <summary>Whether neighbours that hear of the head now would ask for editions in vain.</summary>
+    public bool IsFetching => !_fetch.IsIdle && _author is null && !_parts.HasPassed(_offeredAt, AnnounceWaitMs);
+
+    public string RepairCommand => $"'cheops replicants repair --site {_parts.Site}'";
+
+    public string WhyNoAuthor => _head.Author == _parts.Site
+        ? $"{_parts.Site} has stopped as the author of the fleet {Name}, since its disk lacks what it has signed: run 'cheops fleets take {Name}'"
+        : $"{_head.Author}, the author of the fleet {Name}, does not respond. If it is lost, run 'cheops fleets take {Name}' at an admin site";
+
+    /// <summary>Completes when no background work runs, once the agent closes.</summary>
+    public Task Ended => Task.WhenAll(_fetch.Ended, Follower.Chore.Ended, Reporter.Chore.Ended, _author?.Chore.Ended ?? Task.CompletedTask);
+
+    /// <summary>The name of a fleet's file among the heads. A file's name has no dot.</summary>
+    public static string FileOf(string name) => Convert.ToHexStringLower(Encoding.ASCII.GetBytes(name));
+
+    /// <summary>Goes on as the author, if this site has been that, and as a follower.</summary>
+    public void Start()
+    {
+        if (AuthorState.Read(_files.Read(Author.FileName)) is { } state && Editions.Outline(state.Head.Newest.Root) is { } newest)
+        {
+            _author = new(_parts, this, _files, state, newest);
+            Offer(_head, _parts.Site);
+            Offer(state.Head, _parts.Site);
+        }
+
+        Follower.Start();
+        Review();
+    }
+
+    public bool Matches(string site) => _parts.Labels.Of(site).Include(_head.Labels);
+
+    public bool MayHaveContents(string site) => Matches(site) || _parts.Trust.IsAdmin(site) || (site == _parts.Site && _author is not null);
+
+    /// <summary>Waits until nothing else changes the fleet's resources or files.</summary>
+    public Task<Turn> TakeTurnAsync() => _turns.TakeAsync(this, _parts.Closing);
+
+    /// <summary>Takes a head whose signer counts, if it is higher than the one here.</summary>
+    /// <exception cref="IOException">It cannot be stored.</exception>
+    public void Offer(Head head, string teller)
+    {
+        lock (_gate)
+        {
+            if (_author is { } author && author.IsEndedBy(head))
+            {
+                (_ended, _author) = (author, null);
+                _parts.Warn(head.Author == _parts.Site ? WhyNoAuthor : $"{head.Author} has taken the fleet {Name}, and is its author now");
+            }
+            else if (_head.Statement is not null && !head.Supersedes(_head))
+            {
+                return;
+            }
+
+            if (_head.Statement is null || head.Supersedes(_head))
+            {
+                _parts.Files("").Write(FileOf(Name), head.Statement!.Written);
+                (_head, _offeredAt, Transfer.Source) = (head, _parts.Time.GetTimestamp(), teller);
+            }
+        }
+
+        Review();
+    }
+
+    /// <summary>Looks anew at what is to be done, after a change of the head, the labels or the members.</summary>
+    public void Review()
+    {
+        _fetch.Request();
+        Follower.Chore.Request();
+        _author?.Chore.Request();
+    }
+
+    /// <summary>Tries again what has failed for want of a neighbour.</summary>
+    public void NoteNewNeighbour()
+    {
+        if (!_fetch.IsIdle) _fetch.Request();
+        if (!Reporter.Chore.IsIdle) Reporter.Chore.Request();
+    }
+
+    public void Tick()
+    {
+        _fetch.Tick();
+        _author?.Chore.Tick();
+        Follower.Chore.Tick();
+        Reporter.Tick();
+    }
+
+    /// <summary>Makes this site the author of a new epoch. The caller has the fleet's turn, and the head's newest edition is here.</summary>
+    public Author Lead(Head unsigned)
+    {
+        EndAuthor();
+        Author.Clear(_files);
+        var author = _author = new(_parts, this, _files, new(unsigned, []), Editions.Find(unsigned.Newest.Root)!);
+        try
+        {
+            author.Publish(unsigned);
+        }
+        catch (IOException)
+        {
+            _author = null;
+            throw;
+        }
+
+        Follower.NoteAuthored(unsigned.Newest);
+        return author;
+    }
+
+    // The draft may have acknowledged writes that no edition has.
+    private void EndAuthor()
+    {
+        if (_ended is not { } ended) return;
+        LostWrites.Remember(Editions.Put(ended.Snapshot()));
+        Follower.MarkAllStale();
+        Author.Clear(_files);
+        _ended = null;
+    }
+
+    private void NoteDamage()
+    {
+        _parts.Warn($"a file of the fleet {Name} has changed on the disk, and is fetched again");
+        _fetch.Request();
+    }
+
+    private async Task<WorkResult> FetchAsync()
+    {
+        if (_ended is not null)
+        {
+            using (await TakeTurnAsync()) EndAuthor();
+        }
+
+        var head = _head;
+        var isWhole = true;
+        foreach (var edition in MayHaveContents(_parts.Site) ? WantedOf(head) : [])
+        {
+            var isThere = Editions.Find(edition.Root) is not null;
+            isWhole &= await Transfer.FetchAsync(edition.Root);
+            if (isThere) continue;
+            Follower.Chore.Request();
+            Follower.Chore.Tick();
+        }
+
+        using (await TakeTurnAsync())
+        {
+            if (head != _head || _ended is not null) return WorkResult.Poll;
+            if (_parts.Trust.IsAdmin(_parts.Site) && Editions.Find(head.Newest.Root) is { } newest) LostWrites.Compare(head.Newest.Root, newest);
+            if (isWhole) DropUnneeded(head);
+        }
+
+        return isWhole ? WorkResult.Done : WorkResult.Retry;
+    }
+
+    // The one that this site may begin comes first.
+    private List<EditionName> WantedOf(Head head) =>
+        [.. new[] { head.EditionFor(Head.WaveOf(_parts.Labels.Of(_parts.Site))), head.Newest, head.Stable }.Distinct()];
+
+    private void DropUnneeded(Head head)
+    {
+        var mayKeep = MayHaveContents(_parts.Site);
+        ObjectHash[] editions = mayKeep ? [head.Newest.Root, head.Stable.Root, Follower.Progress.Edition.Root] : [];
+        var entries = LostWrites.All.Select(static lost => lost.Entry).Concat(_author?.Snapshot().Entries ?? [])
+            .Concat(mayKeep ? Holdings.All.Select(static held => held.Entry) : []);
+        Editions.KeepOnly([.. editions, .. LostWrites.Seen], entries.Select(static entry => entry.Content));
+    }
+}

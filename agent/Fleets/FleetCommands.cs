@@ -1,0 +1,132 @@
+using System.Text;
+using Cheops.Agent.Api.Contracts;
+using Cheops.Agent.Fleets.State;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Fleets;
+
+/// <summary>What a person does with fleets, at this site or through it.</summary>
+internal sealed class FleetCommands(FleetSite site)
+{
+    /// <summary>Most admin sites without a standing link that a take asks.</summary>
+    private const int AdminsAskedMax = 8;
+
+    private FleetParts Parts => site.Parts;
+
+    /// <exception cref="FleetException">There is none.</exception>
+    public Fleet Require(string name)
+    {
+        string[] known = [.. site.All.Select(static fleet => fleet.Name)];
+        return site.Find(name) ?? throw new FleetException(404, $"{Parts.Site} knows no fleet '{Printable.Of(name)}'{NearestName.Hint(name, known)}");
+    }
+
+    /// <summary>A fleet with its waves, if the author responds.</summary>
+    public async Task<FleetInfo> DescribeAsync(Fleet fleet)
+    {
+        var own = FleetInfos.Of(Parts, fleet);
+        if (fleet.Head.Author == Parts.Site || !Parts.Trust.IsAdmin(Parts.Site)) return own;
+        if (await AskAuthorAsync(fleet, proceeds: false) is { } told) return told;
+        (own.State, own.Reason) = (FleetInfo.Unknown, fleet.WhyNoAuthor);
+        return own;
+    }
+
+    /// <summary>Passes the open wave whatever its reports say, and ends any halt.</summary>
+    /// <exception cref="FleetException">This site is no admin, or the author does not respond.</exception>
+    public async Task<FleetInfo> ProceedAsync(Fleet fleet)
+    {
+        RequireAdmin(fleet);
+        if (fleet.Head.Author != Parts.Site) return await AskAuthorAsync(fleet, proceeds: true) ?? throw new FleetException(503, fleet.WhyNoAuthor);
+
+        using (await fleet.TakeTurnAsync())
+        {
+            var author = fleet.Author ?? throw new FleetException(409, fleet.WhyNoAuthor);
+            if (!author.Head.IsStable) author.Publish(Rollout.Pass(author.Head, author.Waves.Sites(author.Head), Parts.NowUnixMs));
+        }
+
+        Parts.Tell($"a person has let the fleet {fleet.Name} proceed");
+        return FleetInfos.Of(Parts, fleet);
+    }
+
+    /// <summary>Makes this site the author, from the newest edition that it can get.</summary>
+    /// <exception cref="FleetException">This site is no admin, or knows no such fleet.</exception>
+    public async Task<FleetTakenResponse> TakeAsync(string name)
+    {
+        await site.News.AskAllAsync(int.MaxValue);
+        var linked = Parts.Links.Neighbours.Select(static one => one.Name).Append(Parts.Site);
+        var admins = Parts.Trust.Members.Where(Parts.Trust.IsAdmin).Except(linked).Take(AdminsAskedMax);
+        await Task.WhenAll(admins.Select(site.News.AskAsync));
+
+        var fleet = Require(name);
+        RequireAdmin(fleet);
+        var (former, isAuthor) = (fleet.Head, fleet.Author is not null);
+        if (!isAuthor) await LeadAsync(fleet);
+        await fleet.Follower.Chore.RunNowAsync();
+        return new()
+        {
+            Fleet = FleetInfos.Of(Parts, fleet),
+            FormerAuthor = isAuthor ? "" : former.Author,
+            Unavailable = former.Newest == fleet.Head.Newest ? 0 : former.Newest.Number,
+            NotHonouredBy = [.. Parts.Trust.Dissenting.Where(fleet.Matches)],
+        };
+    }
+
+    /// <summary>Repairs a site's fleets, or those of one service there.</summary>
+    /// <returns>Each fleet that the site follows; null when it does not respond.</returns>
+    public async Task<FleetInfo[]?> RepairAsync(string at, string service)
+    {
+        if (at != Parts.Site) return Read<FleetsResponse>(await Parts.Links.CallAsync(at, FleetCall.Repair, new EntryWriter().Text(service).Written))?.Fleets;
+        List<Fleet> own = [.. FleetsAt(at, service)];
+        foreach (var fleet in own) await fleet.Follower.RepairAsync();
+        return [.. own.Select(fleet => FleetInfos.Here(Parts, fleet))];
+    }
+
+    /// <summary>The fleets whose resources a site has, by what is known here.</summary>
+    public IEnumerable<Fleet> FleetsAt(string at, string service) =>
+        site.All.Where(fleet => (fleet.Matches(at) || fleet.Head.Author == at) && (service.Length == 0 || fleet.Head.Service == service));
+
+    private static T? Read<T>(ReadOnlyMemory<byte>? response)
+        where T : ApiBody => response is { } json ? ApiJson.TryRead<T>(Encoding.UTF8.GetString(json.Span)) : null;
+
+    private void RequireAdmin(Fleet fleet)
+    {
+        if (!Parts.Trust.IsAdmin(Parts.Site))
+            throw new FleetException(403, $"{Parts.Site} is no admin site (CHEOPS_ADMINS). The author of the fleet {fleet.Name} is {fleet.Head.Author}");
+    }
+
+    private async Task<FleetInfo?> AskAuthorAsync(Fleet fleet, bool proceeds)
+    {
+        var request = new EntryWriter().Text(fleet.Name).Byte(proceeds ? (byte)1 : (byte)0).Written;
+        var told = Read<FleetInfo>(await Parts.Links.CallAsync(fleet.Head.Author, FleetCall.Status, request));
+        told?.Here = FleetInfos.Here(Parts, fleet).Here;
+        return told;
+    }
+
+    private async Task LeadAsync(Fleet fleet)
+    {
+        while (true)
+        {
+            var head = fleet.Head;
+            foreach (var edition in new[] { head.Newest, head.Stable }) await fleet.Transfer.FetchAsync(edition.Root, mayOpenLink: true);
+            using var turn = await fleet.TakeTurnAsync();
+            if (head != fleet.Head) continue;
+
+            var whole = new[] { head.Newest, fleet.Follower.Progress.Edition, head.Stable }.Where(one => fleet.Editions.Find(one.Root) is not null);
+            var newest = whole.Aggregate(default(EditionName), static (best, one) => best.IsNone || one.IsAfter(best) ? one : best);
+            var stable = head.Stable.IsAfter(newest) ? newest : fleet.Editions.Find(head.Stable.Root) is null ? default : head.Stable;
+            fleet.Lead(head with
+            {
+                Author = Parts.Site,
+                Epoch = new(head.Epoch.Count + 1, (Parts.NowUnixMs << 16) | (Parts.Random() & 0xFFFF)),
+                Number = 0,
+                Round = 0,
+                Newest = newest,
+                Stable = stable,
+                Wave = newest == head.Newest ? head.Wave : 0,
+                Halt = newest == stable ? Halt.None : Halt.Taken,
+            });
+            Parts.Warn($"this site has taken the fleet {head.Name} from {head.Author}");
+            return;
+        }
+    }
+}

@@ -1,0 +1,143 @@
+using System.Collections.Immutable;
+using Cheops.Agent.Fleets.State;
+using Cheops.Agent.Support;
+using Cheops.Proto.Scopes;
+
+namespace Cheops.Agent.Fleets;
+
+/// <summary>All fleets at one site.</summary>
+internal sealed class FleetSite
+{
+    public const int FleetsMax = 256;
+
+    /// <summary>Most neighbours that a first write asks whether the name is taken.</summary>
+    private const int AskedBeforeFoundingMax = 3;
+
+    private readonly FleetParts _parts;
+    private readonly Lock _gate = new();
+    private readonly Turns<string> _foundings = new();
+    private readonly Chore _labels;
+    private volatile ImmutableSortedDictionary<string, Fleet> _fleets = ImmutableSortedDictionary.Create<string, Fleet>(StringComparer.Ordinal);
+    private (long Labels, long Trust) _reviewed;
+    private HashSet<string> _neighbours = [];
+    private long _announced;
+
+    public FleetSite(FleetParts parts)
+    {
+        (_parts, News) = (parts, new(parts, this));
+        _labels = new(parts, "storing labels", () =>
+        {
+            parts.Labels.Tidy();
+            return Task.FromResult(WorkResult.Done);
+        });
+    }
+
+    public FleetParts Parts => _parts;
+
+    public NewsExchange News { get; }
+
+    /// <summary>The fleets, by their names.</summary>
+    public IEnumerable<Fleet> All => _fleets.Values;
+
+    /// <summary>The digest of all heads and labels; 0 for none.</summary>
+    public long Digest => _fleets.Values.Aggregate(_parts.Labels.Digest, static (sum, fleet) => unchecked(sum + fleet.Head.Statement!.Digest));
+
+    /// <summary>Completes when no background work runs, once the agent closes.</summary>
+    public Task Ended => Task.WhenAll([News.Chore.Ended, _labels.Ended, .. All.Select(static fleet => fleet.Ended)]);
+
+    public Fleet? Find(string name) => _fleets.GetValueOrDefault(name);
+
+    /// <summary>Reads the stored fleets. One whose head is damaged comes back with a neighbour's.</summary>
+    /// <exception cref="IOException">The files cannot be read.</exception>
+    public void Start()
+    {
+        var files = _parts.Files("");
+        foreach (var file in files.Names.Order(StringComparer.Ordinal))
+        {
+            if (Head.Read(Statement.Read(StatementKind.Head, files.Read(file))) is { } head) Add(NewFleet(head)).Start();
+        }
+    }
+
+    /// <summary>Starts the work that is due. It is called once a heartbeat.</summary>
+    public void Tick()
+    {
+        var neighbours = _parts.Links.Neighbours;
+        News.Tick(neighbours);
+        if (_parts.Labels.IsUntidy && _labels.IsIdle) _labels.Request();
+        _labels.Tick();
+        if (!_fleets.IsEmpty) TickFleets(neighbours);
+        if (Digest is var digest && digest != _announced && !All.Any(static fleet => fleet.IsFetching))
+            _parts.Links.Announce(_announced = digest);
+    }
+
+    /// <summary>Takes a head that another site has told. False when it does not count here now.</summary>
+    /// <exception cref="IOException">It cannot be stored.</exception>
+    public bool Offer(Head? head, string teller)
+    {
+        if (head is null) return true;
+
+        // A thief must not use up the epochs.
+        var counts = head.Epoch.Count <= _parts.NowUnixMs / 1000 && _parts.Trust.SignerOf(head.Statement!) == head.Author
+            && _parts.Trust.IsAdmin(head.Author) && _parts.Trust.MayWrite(head.Author, head.Service);
+        if (!counts) return Find(head.Name) is { } known && !head.Supersedes(known.Head);
+
+        Fleet? fleet;
+        lock (_gate)
+        {
+            if ((fleet = Find(head.Name)) is null)
+            {
+                if (_fleets.Count >= FleetsMax) return false;
+                _parts.Files("").Write(Fleet.FileOf(head.Name), head.Statement!.Written);
+                Add(fleet = NewFleet(head)).Start();
+                fleet.Transfer.Source = teller;
+            }
+        }
+
+        fleet.Offer(head, teller);
+        fleet.Tick();
+        return true;
+    }
+
+    /// <summary>The fleet of a name. If no neighbour knows one, this site becomes the author of a new one.</summary>
+    /// <exception cref="FleetException">There are too many fleets.</exception>
+    public async Task<Fleet> FoundAsync(string name, string service, Labels labels)
+    {
+        using var founding = await _foundings.TakeAsync(name, _parts.Closing);
+        await News.AskAllAsync(AskedBeforeFoundingMax);
+        lock (_gate)
+        {
+            if (Find(name) is { } known) return known;
+            if (_fleets.Count >= FleetsMax) throw new FleetException(422, $"a mesh has at most {FleetsMax} fleets: use one of those");
+
+            // Of two foundings the earlier wins.
+            var epoch = new Epoch(1, -((_parts.NowUnixMs << 16) | (_parts.Random() & 0xFFFF)));
+            var head = new Head { Name = name, Service = service, Labels = labels, Author = _parts.Site, Epoch = epoch };
+            var fleet = NewFleet(head);
+            fleet.Lead(head);
+            _parts.Tell($"this site is the author of the new fleet {name}, for the sites with {labels}");
+            return Add(fleet);
+        }
+    }
+
+    private Fleet NewFleet(Head head) => new(_parts, head, () => News.IsCurrent);
+
+    private Fleet Add(Fleet fleet)
+    {
+        _fleets = _fleets.Add(fleet.Name, fleet);
+        return fleet;
+    }
+
+    private void TickFleets(IReadOnlyList<Neighbour> neighbours)
+    {
+        var now = (_parts.Labels.Digest, _parts.Trust.Version);
+        var (isChanged, hasNewNeighbour) = (now != _reviewed, neighbours.Any(one => !_neighbours.Contains(one.Name)));
+        _reviewed = now;
+        if (hasNewNeighbour || neighbours.Count != _neighbours.Count) _neighbours = [.. neighbours.Select(static one => one.Name)];
+        foreach (var fleet in All)
+        {
+            if (isChanged) fleet.Review();
+            if (hasNewNeighbour) fleet.NoteNewNeighbour();
+            fleet.Tick();
+        }
+    }
+}

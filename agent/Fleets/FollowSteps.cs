@@ -1,0 +1,155 @@
+using Cheops.Agent.Fleets.State;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Fleets;
+
+/// <summary>Carries out a follower's steps at this site's service, and keeps the holdings in step. The caller has the fleet's turn.</summary>
+internal sealed class FollowSteps(FleetParts parts, Fleet fleet)
+{
+    private static readonly StepResult Unread = new(StepState.Waiting, "its content is being fetched");
+
+    // The create that this start has begun and not finished. Any other that is only begun is settled by a read.
+    private Holding? _creating;
+
+    private Holdings Holdings => fleet.Holdings;
+
+    private IFleetResources Resources => parts.Resources;
+
+    /// <summary>Whether a person lets creates take over the site's own resources.</summary>
+    public bool Overwrites { get; set; }
+
+    /// <summary>The holdings for a plan. The create that goes on is none yet.</summary>
+    public IEnumerable<Holding> Settled => Holdings.All.Where(static holding => holding.State != HoldingState.Begun);
+
+    /// <summary>Finds out what has become of the creates that an edition does not go on with.</summary>
+    public async Task<StepResult> SettleBegunAsync(Edition edition)
+    {
+        foreach (var begun in Holdings.All.Where(static holding => holding.State == HoldingState.Begun))
+        {
+            if (begun == _creating && edition.Entries.Any(entry => entry.Id == begun.Id && entry.Content == begun.Entry.Content)) continue;
+            var found = fleet.Editions.Read(begun.Entry.Content) is { } content
+                ? await Resources.FindAsync(fleet.Head, begun, content)
+                : new(StepState.Missing);
+            if (found.State == StepState.Waiting) return About(begun.Entry, found);
+            if (found.State == StepState.Done) Keep(begun with { State = HoldingState.Written, Local = found.Local, IsStale = true });
+            else Holdings.Forget(begun);
+        }
+
+        return StepResult.Done;
+    }
+
+    public async Task<StepResult> RunAsync(FollowStep step)
+    {
+        var held = Holdings.Find(step.Entry.Id);
+        switch (step.Kind)
+        {
+            case FollowStepKind.Write:
+                return About(step.Entry, await WriteAsync(step.Entry, held));
+            case FollowStepKind.AwaitRun:
+                return await ObserveAsync(held!);
+            case FollowStepKind.Inherit:
+                Holdings.Put(step.Former! with { Entry = step.Entry, IsStale = true });
+                Holdings.Forget(step.Former!);
+                return StepResult.Done;
+            case FollowStepKind.Release:
+                Holdings.Release(held!);
+                return StepResult.Done;
+            default:
+                return About(step.Entry, await DeleteAsync(step, held!));
+        }
+    }
+
+    /// <summary>Whether a resource is rolled out, or its run has succeeded. The end of a run is final.</summary>
+    public async Task<StepResult> ObserveAsync(Holding held)
+    {
+        if (held.State == HoldingState.Failed) return About(held.Entry, new(StepState.Failed, held.Finding));
+        if (held.State != HoldingState.Written || !held.Entry.Is(EntryMarks.Run | EntryMarks.RollsOut)) return StepResult.Done;
+
+        var result = await Resources.ObserveAsync(fleet.Head, held);
+        if (result.State == StepState.Done)
+        {
+            Holdings.Put(held with { State = HoldingState.Settled });
+        }
+        else if (result.State != StepState.Waiting && held.Entry.Is(EntryMarks.Run))
+        {
+            var why = result.State == StepState.Missing ? "it was removed before its end was seen" : result.Detail;
+            result = new(StepState.Failed, Report.Shorten($"{why}. It runs again after {fleet.RepairCommand}"));
+            Holdings.Put(held with { State = HoldingState.Failed, Finding = result.Detail });
+        }
+        else if (result.State == StepState.Missing)
+        {
+            Holdings.Put(held with { IsStale = true });
+            result = new(StepState.Failed, "it is gone, and is created again");
+        }
+
+        return About(held.Entry, result);
+    }
+
+    private static StepResult About(Entry entry, StepResult result) =>
+        result.State == StepState.Done ? result : result with { Detail = $"{entry.Address}: {result.Detail}" };
+
+    private async Task<StepResult> WriteAsync(Entry entry, Holding? held)
+    {
+        if (fleet.Editions.Read(entry.Content) is not { } content) return Unread;
+
+        // A container that the fleet has made for another resource's sake becomes the fleet's when a user writes it.
+        if (held is { State: HoldingState.Passed, Local.IsEmpty: false } && !entry.Is(EntryMarks.Brought) && Resources.Claim(fleet.Head, held))
+            held = held with { State = HoldingState.Written };
+        if (held is not { Exists: true }) return await CreateAsync(entry, held, content);
+
+        var isRun = entry.Is(EntryMarks.Run);
+        if (!held.IsStale) held = Holdings.Put(held with { IsStale = true });
+        var result = await Resources.ChangeAsync(fleet.Head, held, content);
+        if (result.State == StepState.Missing && !isRun)
+        {
+            Holdings.Release(held);
+            return await CreateAsync(entry, null, content);
+        }
+
+        // A run that is gone is not missed.
+        if (result.State is not (StepState.Done or StepState.Missing)) return result;
+        Holdings.Put(held with
+        {
+            Entry = entry,
+            IsStale = false,
+            State = isRun ? held.State : HoldingState.Written,
+            Local = result.Local.IsEmpty ? held.Local : result.Local,
+            Finding = held.State == HoldingState.Failed ? held.Finding : "",
+        });
+        return StepResult.Done;
+    }
+
+    private async Task<StepResult> CreateAsync(Entry entry, Holding? held, byte[] content)
+    {
+        var begun = _creating = held is { State: HoldingState.Begun }
+            ? held
+            : Holdings.Put(new(entry, HoldingState.Begun) { Local = new EntryWriter().Number(parts.Random()).Number(parts.Random()).Written });
+        var result = await Resources.CreateAsync(fleet.Head, begun, content, Overwrites);
+        if (result.State == StepState.Waiting) return result;
+
+        _creating = null;
+        if (result.State == StepState.Shared)
+            Holdings.Put(new(entry, HoldingState.Passed) { Local = result.Local.IsEmpty && held is { State: HoldingState.Passed } ? held.Local : result.Local });
+        else if (result.State == StepState.Done) Keep(new(entry, HoldingState.Written) { Local = result.Local });
+        else Holdings.Forget(begun);
+        return result.State is StepState.Done or StepState.Shared ? StepResult.Done : result with { State = StepState.Failed };
+    }
+
+    private void Keep(Holding made) => Resources.Claim(fleet.Head, Holdings.Put(made));
+
+    private async Task<StepResult> DeleteAsync(FollowStep step, Holding held)
+    {
+        var deletes = held.Exists && !held.Entry.Is(EntryMarks.Lasting);
+        if (deletes && await Resources.DeleteAsync(fleet.Head, held) is { State: not StepState.Done } undone) return undone;
+
+        if (step.Kind == FollowStepKind.Delete)
+        {
+            Holdings.Release(held);
+            return StepResult.Done;
+        }
+
+        if (held.Exists) Resources.Release(fleet.Head, held);
+        Holdings.Put(new(step.Entry, HoldingState.Passed));
+        return StepResult.Done;
+    }
+}

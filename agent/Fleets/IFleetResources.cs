@@ -1,0 +1,65 @@
+using Cheops.Agent.Fleets.State;
+
+namespace Cheops.Agent.Fleets;
+
+/// <summary>How a step at this site's service has ended.</summary>
+internal enum StepState
+{
+    Done,
+
+    /// <summary>The service does not respond, or is not finished. The step is repeated.</summary>
+    Waiting,
+
+    /// <summary>The service has refused or given up; or, of a comparison, the resource differs.</summary>
+    Failed,
+
+    /// <summary>The resource does not exist.</summary>
+    Missing,
+
+    /// <summary>A container exists, and is used as it is.</summary>
+    Shared,
+}
+
+/// <summary>The result of a step, with its reason for a person.</summary>
+internal readonly record struct StepResult(StepState State, string Detail = "")
+{
+    public static StepResult Done => default;
+
+    /// <summary>Of a create: <see cref="Holding.Local"/>. A shared container has it only if the step has made it.</summary>
+    public ReadOnlyMemory<byte> Local { get; init; }
+}
+
+/// <summary>This site's services, as fleets use them. No method waits for a roll-out, and none throws for a failure of the service.</summary>
+internal interface IFleetResources
+{
+    /// <summary>Creates a resource, or adopts an equal one. It is repeated with the same holding until it no longer waits.</summary>
+    /// <param name="head">The fleet.</param>
+    /// <param name="begun">Its <see cref="Holding.Local"/> is random, and names the attempt.</param>
+    /// <param name="content">The content.</param>
+    /// <param name="overwrites">Whether a person lets it take over a resource of the site's own that differs.</param>
+    Task<StepResult> CreateAsync(Head head, Holding begun, ReadOnlyMemory<byte> content, bool overwrites);
+
+    /// <summary>Finds what a create has made that may have been sent, and sends nothing.</summary>
+    Task<StepResult> FindAsync(Head head, Holding begun, ReadOnlyMemory<byte> content);
+
+    /// <summary>Brings a resource to a content.</summary>
+    Task<StepResult> ChangeAsync(Head head, Holding held, ReadOnlyMemory<byte> content);
+
+    /// <summary>Compares a resource with a content.</summary>
+    Task<StepResult> CompareAsync(Head head, Holding held, ReadOnlyMemory<byte> content);
+
+    /// <summary>Whether a resource is rolled out, or its run has succeeded.</summary>
+    Task<StepResult> ObserveAsync(Head head, Holding held);
+
+    /// <summary>Deletes a resource. It is done when the resource is gone.</summary>
+    Task<StepResult> DeleteAsync(Head head, Holding held);
+
+    /// <summary>Finds out what has become of a client's write at the author, and records that.</summary>
+    Task<StepResult> SettleAsync(Author author, ReadOnlyMemory<byte> intent);
+
+    /// <summary>Makes a resource's path the fleet's, so that no other request changes it. False when something else has the path.</summary>
+    bool Claim(Head head, Holding held);
+
+    /// <summary>Makes the path the site's own again.</summary>
+    void Release(Head head, Holding held);
+}

@@ -1,0 +1,152 @@
+using System.Collections.Immutable;
+using Cheops.Agent.Fleets.State;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+using Cheops.Proto.Scopes;
+using Cheops.Store;
+
+namespace Cheops.Agent.Fleets;
+
+/// <summary>The labels of all sites, as far as this site has accepted them.</summary>
+internal sealed class LabelBook
+{
+    /// <summary>The parts in which two sites compare their labels.</summary>
+    public const int Parts = 64;
+
+    /// <summary>Most names with labels. Those of removed sites stay, for the boxes that replace them.</summary>
+    public const int NamesMax = 4 * Bounds.MembersMax;
+
+    private const string FileName = "labels";
+    private const int SavePauseMs = 5_000;
+
+    /// <summary>How far ahead of this site's clock a statement's number may be. A thief must not use up the numbers.</summary>
+    private const int AheadMaxSeconds = 86_400;
+
+    private readonly IFleetTrust _trust;
+    private readonly SmallFiles _files;
+    private readonly TimeProvider _time;
+    private readonly Lock _gate = new();
+    private volatile ImmutableDictionary<string, SiteLabels> _all = ImmutableDictionary<string, SiteLabels>.Empty;
+    private long _digest, _savedDigest, _savedAt, _reviewed;
+
+    /// <exception cref="IOException">The file cannot be read. A damaged one counts as empty, and is filled from other sites.</exception>
+    public LabelBook(IFleetTrust trust, SmallFiles files, TimeProvider time)
+    {
+        (_trust, _files, _time) = (trust, files, time);
+        var reader = new EntryReader(files.Read(FileName));
+        foreach (var labels in Statement.ReadAll(ref reader, StatementKind.Labels).Select(SiteLabels.Read).OfType<SiteLabels>()) Put(labels);
+        _savedDigest = _digest;
+    }
+
+    /// <summary>The same at all sites that know the same; 0 for no labels.</summary>
+    public long Digest => Volatile.Read(ref _digest);
+
+    public static int PartOf(Statement statement) => (int)((ulong)statement.Digest % Parts);
+
+    public Labels Of(string site) => _all.GetValueOrDefault(site)?.Labels ?? Labels.None;
+
+    /// <summary>Gives sites new labels, all or none.</summary>
+    /// <exception cref="FleetException">This site is no admin, or too many names have labels.</exception>
+    /// <exception cref="IOException">They cannot be stored.</exception>
+    public void Sign(IReadOnlyDictionary<string, Labels> changes)
+    {
+        RequireAdmin();
+        lock (_gate)
+        {
+            if (_all.Count + changes.Keys.Count(site => !_all.ContainsKey(site)) > NamesMax)
+                throw new FleetException(422, $"at most {NamesMax} names can have labels: give a new box the name of a removed one");
+
+            var now = _time.GetUtcNow().ToUnixTimeSeconds();
+            Keep([.. changes.Select(one => Make(one.Key, one.Value, Math.Max(now, (_all.GetValueOrDefault(one.Key)?.Number ?? 0) + 1)))]);
+        }
+    }
+
+    /// <exception cref="FleetException">Other sites would not accept this site's labels.</exception>
+    public void RequireAdmin()
+    {
+        if (!_trust.IsAdmin(_trust.Site))
+            throw new FleetException(403, $"only admin sites label, and {_trust.Site} is none (CHEOPS_ADMINS): run this at one of them");
+    }
+
+    /// <summary>Takes in what a neighbour tells. False when some of it is refused, which a later look may accept.</summary>
+    public bool Learn(IEnumerable<Statement> statements)
+    {
+        var (isAllAccepted, latest) = (true, _time.GetUtcNow().ToUnixTimeSeconds() + AheadMaxSeconds);
+        foreach (var labels in statements.Select(SiteLabels.Read).OfType<SiteLabels>())
+        {
+            if (!labels.Supersedes(_all.GetValueOrDefault(labels.Site))) continue;
+            var isAccepted = labels.Number <= latest && _trust.SignerOf(labels.Statement) is { } signer && _trust.IsAdmin(signer);
+            isAllAccepted &= isAccepted;
+            lock (_gate)
+            {
+                var known = _all.GetValueOrDefault(labels.Site);
+                if (isAccepted && labels.Supersedes(known) && (known is not null || _all.Count < NamesMax)) Put(labels);
+            }
+        }
+
+        return isAllAccepted;
+    }
+
+    /// <summary>The sum of the digests in each part.</summary>
+    public long[] DigestsOfParts()
+    {
+        var parts = new long[Parts];
+        foreach (var labels in _all.Values) parts[PartOf(labels.Statement)] += labels.Statement.Digest;
+        return parts;
+    }
+
+    /// <summary>The statements of some parts, each of which is a bit.</summary>
+    public IEnumerable<Statement> In(long parts) =>
+        _all.Values.Where(labels => ((parts >> PartOf(labels.Statement)) & 1) != 0).OrderBy(static labels => labels.Site, StringComparer.Ordinal)
+            .Select(static labels => labels.Statement);
+
+    /// <summary>Stores what was learned, and signs again what a newcomer could not check any more.</summary>
+    /// <exception cref="IOException">The file cannot be written.</exception>
+    public void Tidy()
+    {
+        lock (_gate)
+        {
+            if (_reviewed != _trust.Version) Review();
+            if (_digest != _savedDigest && _time.GetElapsedTime(_savedAt).TotalMilliseconds >= SavePauseMs) Keep([]);
+        }
+    }
+
+    /// <summary>Whether <see cref="Tidy"/> has anything to do.</summary>
+    public bool IsUntidy => Digest != _savedDigest || (Digest != 0 && _reviewed != _trust.Version);
+
+    private void Review()
+    {
+        var version = _trust.Version;
+        if (_trust.Key.Length == 0)
+        {
+            (_all, _digest) = (_all.Clear(), 0);
+        }
+        else if (_trust.IsAdmin(_trust.Site))
+        {
+            // The number stays below that of any later command.
+            var orphans = _all.Values.GroupBy(static one => one.Statement.Signer)
+                .Where(signed => _trust.NameOf(signed.Key) is not { } signer || !_trust.IsAdmin(signer)).SelectMany(static signed => signed);
+            if (orphans.Select(one => Make(one.Site, one.Labels, one.Number + 1)).ToList() is [_, ..] signedAgain) Keep(signedAgain);
+        }
+
+        _reviewed = version;
+    }
+
+    private SiteLabels Make(string site, Labels labels, long number) => SiteLabels.Make(site, labels, number, _trust.Key, _trust.Sign);
+
+    private void Keep(List<SiteLabels> added)
+    {
+        _savedAt = _time.GetTimestamp();
+        var all = _all.SetItems(added.Select(static one => KeyValuePair.Create(one.Site, one)));
+        _files.Write(FileName, Statement.WriteAll(new EntryWriter(), [.. all.Values.Select(static one => one.Statement)]).Written.Span);
+        added.ForEach(Put);
+        _savedDigest = _digest;
+    }
+
+    private void Put(SiteLabels labels)
+    {
+        var digest = _digest + labels.Statement.Digest - (_all.GetValueOrDefault(labels.Site)?.Statement.Digest ?? 0);
+        _all = _all.SetItem(labels.Site, labels);
+        Volatile.Write(ref _digest, digest);
+    }
+}

@@ -1,0 +1,112 @@
+using System.Collections.Immutable;
+using Cheops.Agent.Fleets.State;
+using Cheops.Proto.Operations;
+using Cheops.Store;
+
+namespace Cheops.Agent.Fleets;
+
+/// <summary>Compares what an admin site has seen of a fleet with each new edition, and keeps the writes that are missing there.</summary>
+internal sealed class LostWrites
+{
+    private const string FileName = "seen";
+
+    private readonly FleetParts _parts;
+    private readonly Fleet _fleet;
+    private readonly SmallFiles _files;
+
+    public LostWrites(FleetParts parts, Fleet fleet, SmallFiles files)
+    {
+        (_parts, _fleet, _files) = (parts, fleet, files);
+        var reader = new EntryReader(files.Read(FileName));
+        var (seen, lost) = (new List<ObjectHash>(), new List<LostWrite>());
+        for (var left = reader.Count(int.MaxValue); left > 0 && !reader.Failed; left--) seen.Add(ObjectHash.Read(ref reader));
+        while (!reader.Failed && !reader.IsWhole) lost.Add(LostWrite.Read(ref reader));
+        if (!reader.Failed) (Seen, All) = ([.. seen], [.. lost]);
+    }
+
+    /// <summary>The roots of the editions that the next one is compared with.</summary>
+    public ImmutableArray<ObjectHash> Seen { get; private set; } = [];
+
+    public ImmutableArray<LostWrite> All { get; private set; } = [];
+
+    /// <summary>Has the next comparison include an edition. The caller has the fleet's turn.</summary>
+    public void Remember(ObjectHash root) => Keep(Seen.Add(root), All);
+
+    /// <summary>The caller has the fleet's turn.</summary>
+    public void Compare(ObjectHash root, Edition newest)
+    {
+        if (Seen is [var only] && only == root) return;
+        List<LostWrite> found =
+        [
+            .. Seen.SelectMany(seen => _fleet.Editions.Outline(seen)?.LostIn(newest) ?? [])
+                .Select(one => new LostWrite(one.Entry, one.At, one.IsDeletion, _parts.NowUnixMs))
+                .ExceptBy(All.Select(static one => one.Id), static one => one.Id),
+        ];
+        Keep([root], [.. All, .. found]);
+        if (found.Count > 0) _parts.Warn($"the fleet {_fleet.Name} goes on without {found.Count} writes of a former author: see 'cheops conflicts'");
+    }
+
+    public async Task DismissAsync(LostWrite lost)
+    {
+        using (await _fleet.TakeTurnAsync()) Keep(Seen, All.Remove(lost));
+    }
+
+    /// <summary>Has the author write it again, and ends the conflict.</summary>
+    /// <exception cref="FleetException">It is not written.</exception>
+    public async Task RestoreAsync(LostWrite lost)
+    {
+        var content = lost.IsDeletion ? [] : _fleet.Editions.Read(lost.Entry.Content) ?? throw new FleetException(409, "its content is lost here");
+        var author = _fleet.Head.Author;
+        var request = lost.Write(new EntryWriter().Text(_fleet.Name)).Bytes(content).Written;
+        var refusal = author == _parts.Site ? await WriteAgainAsync(lost, content)
+            : await _parts.Links.CallAsync(author, FleetCall.Restore, request) is { } response ? new EntryReader(response).Text(Statement.SizeMax)
+            : _fleet.WhyNoAuthor;
+        if (refusal.Length > 0) throw new FleetException(409, refusal);
+        await DismissAsync(lost);
+    }
+
+    /// <summary>Writes at the author as the write's own user. Returns why it is not written; empty when it is.</summary>
+    public async Task<string> WriteAgainAsync(LostWrite lost, ReadOnlyMemory<byte> content)
+    {
+        using var turn = await _fleet.TakeTurnAsync();
+        if (_fleet.Author is not { } author) return _fleet.WhyNoAuthor;
+        if (author.IsUnsettled) return $"{author.WhyHeld ?? "a write is under way"}. Try again";
+
+        var (resources, head, entry) = (_parts.Resources, author.Head, lost.Entry);
+        var held = _fleet.Holdings.At(entry.Address);
+        if (lost.IsDeletion)
+        {
+            // A resource that was created again since is another one.
+            if (author.Draft.Find(entry.Address)?.Id != entry.Id) return "";
+            if (entry.Is(EntryMarks.Lasting)) return $"it holds data or other resources: delete it with the scope fleet({head.Name})";
+            if (held is not null && await resources.DeleteAsync(head, held) is { State: not StepState.Done } kept) return kept.Detail;
+            author.Delete(entry.Address);
+            return "";
+        }
+
+        if (entry.Is(EntryMarks.Hook | EntryMarks.Record)) return "it belongs to a revision of a release: upgrade the release again, and dismiss this";
+        var (result, local) = await PutAsync(head, entry = entry with { Content = _fleet.Editions.Put(content.Span) }, held, content);
+        if (result.State is not (StepState.Done or StepState.Shared)) return result.Detail;
+        if (result.State == StepState.Shared) (entry, local) = (entry with { Marks = entry.Marks | EntryMarks.Brought }, default);
+        author.Write(new(DraftChangeKind.Update, entry with { Ended = 0, Removed = 0 }), local);
+        return "";
+    }
+
+    private async Task<(StepResult Result, ReadOnlyMemory<byte> Local)> PutAsync(Head head, Entry entry, Holding? held, ReadOnlyMemory<byte> content)
+    {
+        if (held is not null && await _parts.Resources.ChangeAsync(head, held, content) is { State: not StepState.Missing } changed)
+            return (changed, changed.Local.IsEmpty ? held.Local : changed.Local);
+
+        if (held is not null) _fleet.Holdings.Release(held);
+        var begun = new Holding(entry, HoldingState.Begun) { Local = new EntryWriter().Number(_parts.Random()).Number(_parts.Random()).Written };
+        var made = await _parts.Resources.CreateAsync(head, begun, content, overwrites: true);
+        return (made, made.Local);
+    }
+
+    private void Keep(ImmutableArray<ObjectHash> seen, ImmutableArray<LostWrite> all)
+    {
+        var writer = seen.Aggregate(new EntryWriter().Small(seen.Length), static (to, root) => root.Write(to));
+        _files.Write(FileName, all.Aggregate(writer, static (to, lost) => lost.Write(to)).Written.Span);
+        (Seen, All) = (seen, all);
+    }
+}

@@ -1,0 +1,151 @@
+using Cheops.Agent.Fleets.State;
+using Cheops.Agent.Support;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Fleets;
+
+/// <summary>Asks a neighbour whose digest is unknown here for the heads and labels that this site lacks, and responds to the same.</summary>
+internal sealed class NewsExchange
+{
+    /// <summary>How many of its own former digests a site remembers. A neighbour with one of them is behind.</summary>
+    private const int PastMax = 64;
+
+    /// <summary>How long a site leaves a neighbour alone that has not responded.</summary>
+    private const int SilentPauseMs = 5_000;
+
+    /// <summary>How often a site looks again at what it has refused. Its clock may have been wrong.</summary>
+    private const int RefusedPauseMs = 600_000;
+
+    private const int LabelsSizeMax = 256 * 1024;
+
+    private readonly FleetParts _parts;
+    private readonly FleetSite _site;
+    private readonly Lock _gate = new();
+    private readonly Queue<long> _past = new();
+    private readonly Dictionary<string, Asked> _asked = new(StringComparer.Ordinal);
+    private (long At, long Trust)? _refused;
+
+    public NewsExchange(FleetParts parts, FleetSite site)
+    {
+        (_parts, _site) = (parts, site);
+        Chore = new(parts, "asking for news of fleets", async () =>
+        {
+            await AskAllAsync(int.MaxValue);
+            return WorkResult.Done;
+        });
+    }
+
+    /// <summary>A neighbour's digest when it was asked. <paramref name="SilentAt"/> is null if it has responded.</summary>
+    private sealed record Asked(long Digest, long? SilentAt);
+
+    public Chore Chore { get; }
+
+    /// <summary>Whether there are neighbours, and none has news.</summary>
+    public bool IsCurrent => _parts.Links.Neighbours is [_, ..] neighbours && !neighbours.Any(HasNews);
+
+    public void Tick(IReadOnlyList<Neighbour> neighbours)
+    {
+        lock (_gate)
+        {
+            if (_site.Digest is var digest && !_past.Contains(digest)) _past.Enqueue(digest);
+            if (_past.Count > PastMax) _past.Dequeue();
+            if (_refused is var (at, trust) && (trust != _parts.Trust.Version || _parts.HasPassed(at, RefusedPauseMs)))
+            {
+                _asked.Clear();
+                _refused = null;
+            }
+        }
+
+        if (Chore.IsIdle && neighbours.Any(HasNews)) Chore.Request();
+        Chore.Tick();
+    }
+
+    /// <summary>Asks the neighbours that may have news, one after the other, since the first may have told it all.</summary>
+    public async Task AskAllAsync(int countMax)
+    {
+        foreach (var neighbour in _parts.Links.Neighbours.Where(HasNews).Take(countMax))
+        {
+            _parts.Closing.ThrowIfCancellationRequested();
+            var hasResponded = await AskAsync(neighbour.Name);
+            lock (_gate) _asked[neighbour.Name] = new(neighbour.Digest, hasResponded ? null : _parts.Time.GetTimestamp());
+        }
+    }
+
+    /// <summary>Learns all that a site knows. False when it does not respond.</summary>
+    public async Task<bool> AskAsync(string site)
+    {
+        var known = Numbers.Write(new EntryWriter().Number(_parts.Labels.Digest), [.. _site.All.Select(static one => one.Head.Statement!.Digest)]);
+        if (await _parts.Links.CallAsync(site, FleetCall.News, known.Written) is not { } response) return false;
+
+        var reader = new EntryReader(response);
+        var (heads, theirs) = (Statement.ReadAll(ref reader, StatementKind.Head), Numbers.Read(ref reader, LabelBook.Parts));
+        var (own, parts) = (theirs.IsEmpty ? [] : _parts.Labels.DigestsOfParts(), 0L);
+        for (var part = 0; part < theirs.Length; part++) parts |= theirs[part] != own[part] && theirs[part] != 0 ? 1L << part : 0;
+
+        // A head must not meet outdated labels: they say which wave a site is in.
+        if (parts != 0 && !await AskForLabelsAsync(site, parts)) return false;
+        foreach (var head in heads) Note(_site.Offer(Head.Read(head), site));
+        return true;
+    }
+
+    /// <summary>Responds to <see cref="FleetCall.News"/>. A lower head is told too, since it may stop a restored author.</summary>
+    public ReadOnlyMemory<byte> Serve(ref EntryReader request)
+    {
+        var (labels, known) = (request.Number(), Numbers.Read(ref request, FleetSite.FleetsMax));
+        var heads = _site.All.Select(static fleet => fleet.Head.Statement!).Where(head => !known.Contains(head.Digest));
+        return Numbers.Write(Statement.WriteAll(new EntryWriter(), [.. heads]), labels == _parts.Labels.Digest ? [] : _parts.Labels.DigestsOfParts())
+            .Written;
+    }
+
+    /// <summary>Responds to <see cref="FleetCall.Labels"/> with the parts that are told whole, and their statements.</summary>
+    public ReadOnlyMemory<byte> ServeLabels(ref EntryReader request)
+    {
+        var (parts, known) = (request.Number(), Numbers.Read(ref request, LabelBook.NamesMax).ToHashSet());
+        var (told, size, statements) = (0L, 0, new List<Statement>());
+        foreach (var part in _parts.Labels.In(parts).GroupBy(LabelBook.PartOf).OrderBy(static part => part.Key))
+        {
+            if (size >= LabelsSizeMax) return Statement.WriteAll(new EntryWriter().Number(told), statements).Written;
+            var lacking = part.Where(one => !known.Contains(one.Digest)).ToList();
+            statements.AddRange(lacking);
+            (told, size) = (told | (1L << part.Key), size + lacking.Sum(static one => one.Written.Length));
+        }
+
+        return Statement.WriteAll(new EntryWriter().Number(parts), statements).Written;
+    }
+
+    private async Task<bool> AskForLabelsAsync(string site, long parts)
+    {
+        while (parts != 0)
+        {
+            var request = Numbers.Write(new EntryWriter().Number(parts), [.. _parts.Labels.In(parts).Select(static one => one.Digest)]);
+            if (await _parts.Links.CallAsync(site, FleetCall.Labels, request.Written) is not { } response) return false;
+            var reader = new EntryReader(response);
+            var told = reader.Number() & parts;
+            Note(_parts.Labels.Learn(Statement.ReadAll(ref reader, StatementKind.Labels)));
+            if (told == 0) return false;
+            parts &= ~told;
+        }
+
+        return true;
+    }
+
+    private void Note(bool isAccepted)
+    {
+        lock (_gate) _refused ??= isAccepted ? null : (_parts.Time.GetTimestamp(), _parts.Trust.Version);
+    }
+
+    private bool HasNews(Neighbour neighbour)
+    {
+        if (neighbour.Digest == 0 || neighbour.Digest == _site.Digest) return false;
+        lock (_gate)
+        {
+            return !_past.Contains(neighbour.Digest) && _asked.GetValueOrDefault(neighbour.Name) switch
+            {
+                null => true,
+                { SilentAt: { } at } => _parts.HasPassed(at, SilentPauseMs),
+                var asked => asked.Digest != neighbour.Digest,
+            };
+        }
+    }
+}

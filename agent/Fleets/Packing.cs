@@ -1,0 +1,30 @@
+using System.Buffers.Binary;
+using System.IO.Compression;
+using System.Numerics;
+using Cheops.Proto;
+
+namespace Cheops.Agent.Fleets;
+
+/// <summary>Compresses with Brotli. Its window must span a content, whose create and repair repeat each other.</summary>
+internal static class Packing
+{
+    private const int Quality = 5;
+
+    public static byte[] Pack(ReadOnlySpan<byte> bytes)
+    {
+        var packed = new byte[sizeof(int) + BrotliEncoder.GetMaxCompressedLength(bytes.Length)];
+        BinaryPrimitives.WriteInt32LittleEndian(packed, bytes.Length);
+        var window = Math.Clamp(BitOperations.Log2((uint)bytes.Length + 16) + 1, 10, 24);
+        return BrotliEncoder.TryCompress(bytes, packed.AsSpan(sizeof(int)), out var size, Quality, window)
+            ? packed[..(sizeof(int) + size)]
+            : throw new IOException("the bytes cannot be compressed");
+    }
+
+    /// <summary>Null when the bytes are malformed, or stand for more than a bound.</summary>
+    public static ReadOnlyMemory<byte>? Unpack(ReadOnlySpan<byte> packed, int sizeMax)
+    {
+        if (!BinaryPrimitives.TryReadInt32LittleEndian(packed, out var size) || size < 0 || size > sizeMax) return Absent.Bytes;
+        var bytes = new byte[size];
+        return BrotliDecoder.TryDecompress(packed[sizeof(int)..], bytes, out var written) && written == size ? bytes : Absent.Bytes;
+    }
+}

@@ -1,0 +1,119 @@
+namespace Cheops.Agent.Fleets.State;
+
+/// <summary>What a <see cref="FollowStep"/> does.</summary>
+internal enum FollowStepKind
+{
+    /// <summary>Creates or changes the resource.</summary>
+    Write,
+
+    /// <summary>Takes what the site has at the entry's address, under an earlier id, for the entry's resource.</summary>
+    Inherit,
+
+    /// <summary>Waits for a run to finish.</summary>
+    AwaitRun,
+
+    /// <summary>Deletes a hook that its release has deleted, and remembers that it has run.</summary>
+    Remove,
+
+    /// <summary>Deletes the resource.</summary>
+    Delete,
+
+    /// <summary>Leaves the resource to the site.</summary>
+    Release,
+}
+
+/// <summary>One step towards an edition. <paramref name="Former"/> is the holding that is inherited.</summary>
+internal sealed record FollowStep(FollowStepKind Kind, Entry Entry, Holding? Former = null);
+
+/// <summary>The steps that bring a site from its holdings to an edition, and what the site has beyond it.</summary>
+internal sealed class FollowPlan
+{
+    private readonly Dictionary<long, Holding> _held;
+    private readonly HashSet<long> _deleted;
+    private readonly List<Holding> _others;
+    private readonly Dictionary<long, Entry> _missing = [];
+
+    /// <param name="edition">The edition.</param>
+    /// <param name="holdings">What the site has. None of them is only begun.</param>
+    /// <param name="isAuthor">Whether the site is the author, which runs no hooks and waits for nothing.</param>
+    public FollowPlan(Edition edition, IEnumerable<Holding> holdings, bool isAuthor)
+    {
+        _held = holdings.ToDictionary(static holding => holding.Id);
+        _deleted = [.. edition.Deletions.Select(static deletion => deletion.Id)];
+        var ids = edition.Entries.Select(static entry => entry.Id).ToHashSet();
+        _others = [.. _held.Values.Where(holding => !ids.Contains(holding.Id)).OrderByDescending(static one => one.Entry.Created)];
+
+        var entries = edition.Entries.RemoveAll(entry => isAuthor && !_held.ContainsKey(entry.Id) && IsPassing(entry));
+        foreach (var entry in entries.Where(one => !_held.ContainsKey(one.Id) && !IsPassing(one) && !one.Is(EntryMarks.Run)))
+            _missing[Entry.NameOf(entry.Address)] = entry;
+
+        foreach (var (_, step) in entries.SelectMany(entry => StepsOf(entry, isAuthor)).OrderBy(static one => one.Place))
+        {
+            if (step.Kind == FollowStepKind.Write) AddWrite(step.Entry);
+            else Steps.Add(step);
+        }
+
+        foreach (var other in _others)
+        {
+            if (_deleted.Contains(other.Id) || !other.Exists) Steps.Add(EndOf(other));
+            else Beyond.Add(other);
+        }
+    }
+
+    public List<FollowStep> Steps { get; } = [];
+
+    /// <summary>The resources that the edition merely lacks, newest first. Only a person's repair ends them.</summary>
+    public List<Holding> Beyond { get; } = [];
+
+    public static FollowStep EndOf(Holding holding) =>
+        new(holding.Exists && !holding.Entry.Is(EntryMarks.Lasting) ? FollowStepKind.Delete : FollowStepKind.Release, holding.Entry);
+
+    private static bool IsPassing(Entry entry) => entry.Removed != 0 || (entry.Is(EntryMarks.Hook) && entry.Is(EntryMarks.Run));
+
+    private IEnumerable<Placed> StepsOf(Entry entry, bool isAuthor)
+    {
+        var held = _held.GetValueOrDefault(entry.Id);
+        if (held is { State: HoldingState.Passed } && entry.Removed != 0) yield break;
+
+        if (held is null) yield return new(entry.Created, new(FollowStepKind.Write, entry));
+        else if (held.IsStale || held.Entry.Content != entry.Content || held.Entry.Marks != entry.Marks)
+            yield return new(entry.Changed, new(FollowStepKind.Write, entry));
+
+        // A hook that a release deletes has finished.
+        var awaitedAt = entry.Ended != 0 ? entry.Ended : entry.Removed;
+        if (!isAuthor && entry.Is(EntryMarks.Run) && awaitedAt != 0 && held?.State != HoldingState.Settled)
+            yield return new(awaitedAt, new(FollowStepKind.AwaitRun, entry));
+        if (entry.Removed != 0) yield return new(entry.Removed, new(FollowStepKind.Remove, entry));
+    }
+
+    // What an entry needs may have a later place. Each entry leaves the missing ones first, so a cycle ends.
+    private void AddWrite(Entry first)
+    {
+        var isMissing = !_held.ContainsKey(first.Id) && !IsPassing(first) && !first.Is(EntryMarks.Run);
+        if (isMissing && !_missing.Remove(Entry.NameOf(first.Address))) return;
+
+        var path = new Stack<Entry>([first]);
+        while (path.TryPeek(out var entry))
+        {
+            var needed = entry.Containers.Concat(entry.Needs).FirstOrDefault(_missing.ContainsKey);
+            if (_missing.Remove(needed, out var need))
+            {
+                path.Push(need);
+                continue;
+            }
+
+            if (!_held.ContainsKey(entry.Id)) MakeRoomFor(entry);
+            Steps.Add(new(FollowStepKind.Write, path.Pop()));
+        }
+    }
+
+    private void MakeRoomFor(Entry entry)
+    {
+        if (_others.Find(other => other.Exists && other.Entry.Address == entry.Address) is not { } former) return;
+        _others.Remove(former);
+        var isReplaced = _deleted.Contains(former.Id) && !former.Entry.Is(EntryMarks.Lasting);
+        Steps.Add(isReplaced ? EndOf(former) : new(FollowStepKind.Inherit, entry, former));
+    }
+
+    private sealed record Placed(long Place, FollowStep Step);
+}

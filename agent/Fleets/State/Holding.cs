@@ -1,0 +1,60 @@
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Fleets.State;
+
+/// <summary>How far a site is with one resource. The numbers are stored.</summary>
+internal enum HoldingState : byte
+{
+    /// <summary>Its create may have been sent.</summary>
+    Begun,
+    Written,
+
+    /// <summary>It is rolled out, or its run has succeeded.</summary>
+    Settled,
+
+    /// <summary>Its run has failed.</summary>
+    Failed,
+
+    /// <summary>The site does not have it from the fleet, and needs nothing more: a container of its own, or a removed hook.</summary>
+    Passed,
+}
+
+/// <summary>What a site has of one entry.</summary>
+/// <param name="Entry">The entry that it was last brought to.</param>
+/// <param name="State">How far that is.</param>
+internal sealed record Holding(Entry Entry, HoldingState State)
+{
+    private const byte Format = 1;
+
+    /// <summary>What the service's port needs to find the resource. It has no credential.</summary>
+    public ReadOnlyMemory<byte> Local { get; init; }
+
+    /// <summary>Whether the resource may differ from the entry's content, since a change was begun or a finding is to be mended.</summary>
+    public bool IsStale { get; init; }
+
+    /// <summary>How the resource has drifted, or why its run has failed; else empty.</summary>
+    public string Finding { get; init; } = "";
+
+    public long Id => Entry.Id;
+
+    /// <summary>Whether the resource has been made or adopted for the fleet.</summary>
+    public bool Exists => State is HoldingState.Written or HoldingState.Settled or HoldingState.Failed;
+
+    public ReadOnlyMemory<byte> Write() =>
+        Entry.Write(new EntryWriter().Byte(Format)).Byte((byte)State).Bytes(Local.Span).Byte(IsStale ? (byte)1 : (byte)0).Text(Finding).Written;
+
+    /// <summary>Null when it is malformed.</summary>
+    public static Holding? Read(ReadOnlyMemory<byte> written)
+    {
+        var reader = new EntryReader(written);
+        reader.Require(reader.Byte() == Format);
+        var holding = new Holding(Entry.Read(ref reader), (HoldingState)reader.Byte())
+        {
+            Local = reader.Bytes(Bounds.GroupEntrySizeMax),
+            IsStale = reader.Byte() != 0,
+            Finding = reader.Text(4 * Report.DetailLengthMax),
+        };
+        return reader.IsWhole ? holding : null;
+    }
+}
