@@ -60,6 +60,12 @@ internal sealed class Fleet
 
     public string RepairCommand => $"'cheops replicants repair --site {_parts.Site}'";
 
+    /// <summary>Whether its holdings count: a site that has stopped matching has them as its own.</summary>
+    public bool HoldsPaths => _author is not null || Follower.Progress.State != FollowState.NotHeard;
+
+    /// <summary>Whether somebody has the turn, so that the holdings may lag behind the index.</summary>
+    public bool IsBusy => _turns.IsTaken(this);
+
     public string WhyNoAuthor => _head.Author == _parts.Site
         ? $"{_parts.Site} has stopped as the author of the fleet {Name}, since its disk lacks what it has signed: run 'cheops fleets take {Name}'"
         : $"{_head.Author}, the author of the fleet {Name}, does not respond. If it is lost, run 'cheops fleets take {Name}' at an admin site";
@@ -156,6 +162,8 @@ internal sealed class Fleet
             throw;
         }
 
+        // A higher head may have come just before.
+        Offer(_head, _parts.Site);
         Follower.NoteAuthored(unsigned.Newest);
         return author;
     }

@@ -18,7 +18,7 @@ internal sealed class FleetCommands(FleetSite site)
     public Fleet Require(string name)
     {
         string[] known = [.. site.All.Select(static fleet => fleet.Name)];
-        return site.Find(name) ?? throw new FleetException(404, $"{Parts.Site} knows no fleet '{Printable.Of(name)}'{NearestName.Hint(name, known)}");
+        return site.Find(name) ?? throw new FleetException(404, $"{Parts.Site} knows no fleet '{Printable.Line(name)}'{NearestName.Hint(name, known)}");
     }
 
     /// <summary>A fleet with its waves, if the author responds.</summary>

@@ -15,7 +15,6 @@ internal sealed class FleetSite
 
     private readonly FleetParts _parts;
     private readonly Lock _gate = new();
-    private readonly Turns<string> _foundings = new();
     private readonly Chore _labels;
     private volatile ImmutableSortedDictionary<string, Fleet> _fleets = ImmutableSortedDictionary.Create<string, Fleet>(StringComparer.Ordinal);
     private (long Labels, long Trust) _reviewed;
@@ -38,6 +37,8 @@ internal sealed class FleetSite
 
     /// <summary>The fleets, by their names.</summary>
     public IEnumerable<Fleet> All => _fleets.Values;
+
+    public bool Any => !_fleets.IsEmpty;
 
     /// <summary>The digest of all heads and labels; 0 for none.</summary>
     public long Digest => _fleets.Values.Aggregate(_parts.Labels.Digest, static (sum, fleet) => unchecked(sum + fleet.Head.Statement!.Digest));
@@ -98,16 +99,21 @@ internal sealed class FleetSite
         return true;
     }
 
-    /// <summary>The fleet of a name. If no neighbour knows one, this site becomes the author of a new one.</summary>
-    /// <exception cref="FleetException">There are too many fleets.</exception>
-    public async Task<Fleet> FoundAsync(string name, string service, Labels labels)
+    /// <summary>The fleet of a name, if this site or a neighbour knows one. A site that has just come may lack the news.</summary>
+    public async Task<Fleet?> FindAnywhereAsync(string name)
     {
-        using var founding = await _foundings.TakeAsync(name, _parts.Closing);
-        await News.AskAllAsync(AskedBeforeFoundingMax);
+        if (Find(name) is null) await News.AskAllAsync(AskedBeforeFoundingMax);
+        return Find(name);
+    }
+
+    /// <summary>The fleet of a name. If there is none, this site becomes the author of a new one.</summary>
+    /// <exception cref="FleetException">There are too many fleets.</exception>
+    public Fleet Found(string name, string service, Labels labels)
+    {
         lock (_gate)
         {
             if (Find(name) is { } known) return known;
-            if (_fleets.Count >= FleetsMax) throw new FleetException(422, $"a mesh has at most {FleetsMax} fleets: use one of those");
+            RequireRoom();
 
             // Of two foundings the earlier wins.
             var epoch = new Epoch(1, -((_parts.NowUnixMs << 16) | (_parts.Random() & 0xFFFF)));
@@ -117,6 +123,12 @@ internal sealed class FleetSite
             _parts.Tell($"this site is the author of the new fleet {name}, for the sites with {labels}");
             return Add(fleet);
         }
+    }
+
+    /// <exception cref="FleetException">There are too many fleets for another.</exception>
+    public void RequireRoom()
+    {
+        if (_fleets.Count >= FleetsMax) throw new FleetException(422, $"a mesh has at most {FleetsMax} fleets: use one of those");
     }
 
     private Fleet NewFleet(Head head) => new(_parts, head, () => News.IsCurrent);

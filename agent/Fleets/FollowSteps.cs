@@ -21,6 +21,12 @@ internal sealed class FollowSteps(FleetParts parts, Fleet fleet)
     /// <summary>The holdings for a plan. The create that goes on is none yet.</summary>
     public IEnumerable<Holding> Settled => Holdings.All.Where(static holding => holding.State != HoldingState.Begun);
 
+    /// <summary>The holding of a create that is about to be sent: 16 random bytes, which name it, and the time.</summary>
+    public static Holding Begin(FleetParts parts, Entry entry) => new(entry, HoldingState.Begun)
+    {
+        Local = new EntryWriter().Number(parts.Random()).Number(parts.Random()).Number(parts.NowUnixMs).Written,
+    };
+
     /// <summary>Finds out what has become of the creates that an edition does not go on with.</summary>
     public async Task<StepResult> SettleBegunAsync(Edition edition)
     {
@@ -97,17 +103,19 @@ internal sealed class FollowSteps(FleetParts parts, Fleet fleet)
             held = held with { State = HoldingState.Written };
         if (held is not { Exists: true }) return await CreateAsync(entry, held, content);
 
-        var isRun = entry.Is(EntryMarks.Run);
         if (!held.IsStale) held = Holdings.Put(held with { IsStale = true });
-        var result = await Resources.ChangeAsync(fleet.Head, held, content);
-        if (result.State == StepState.Missing && !isRun)
-        {
-            Holdings.Release(held);
-            return await CreateAsync(entry, null, content);
-        }
+        if (await ChangeAsync(entry, held, content) is { State: not StepState.Missing } changed) return changed;
+        Holdings.Release(held);
+        return await CreateAsync(entry, null, content);
+    }
+
+    private async Task<StepResult> ChangeAsync(Entry entry, Holding held, byte[] content)
+    {
+        var isRun = entry.Is(EntryMarks.Run);
+        var result = isRun && held.Entry.Content == entry.Content ? StepResult.Done : await Resources.ChangeAsync(fleet.Head, held, content);
 
         // A run that is gone is not missed.
-        if (result.State is not (StepState.Done or StepState.Missing)) return result;
+        if (result.State != StepState.Done && !(isRun && result.State == StepState.Missing)) return result;
         Holdings.Put(held with
         {
             Entry = entry,
@@ -123,19 +131,37 @@ internal sealed class FollowSteps(FleetParts parts, Fleet fleet)
     {
         var begun = _creating = held is { State: HoldingState.Begun }
             ? held
-            : Holdings.Put(new(entry, HoldingState.Begun) { Local = new EntryWriter().Number(parts.Random()).Number(parts.Random()).Written });
+            : Holdings.Put(Begin(parts, entry));
         var result = await Resources.CreateAsync(fleet.Head, begun, content, Overwrites);
         if (result.State == StepState.Waiting) return result;
 
         _creating = null;
         if (result.State == StepState.Shared)
-            Holdings.Put(new(entry, HoldingState.Passed) { Local = result.Local.IsEmpty && held is { State: HoldingState.Passed } ? held.Local : result.Local });
-        else if (result.State == StepState.Done) Keep(new(entry, HoldingState.Written) { Local = result.Local });
-        else Holdings.Forget(begun);
-        return result.State is StepState.Done or StepState.Shared ? StepResult.Done : result with { State = StepState.Failed };
+        {
+            var made = result.Local.IsEmpty && held is { State: HoldingState.Passed } ? held.Local : result.Local;
+            Holdings.Put(new(entry, HoldingState.Passed) { Local = made });
+            return StepResult.Done;
+        }
+
+        if (result.State != StepState.Done)
+        {
+            Holdings.Forget(begun);
+            return result with { State = StepState.Failed };
+        }
+
+        // Only a read shows that a copy is whole. A run has begun, and is not changed any more.
+        var isRun = entry.Is(EntryMarks.Run);
+        held = Keep(new(entry, HoldingState.Written) { Local = result.Local, IsStale = !isRun });
+        if (isRun) return StepResult.Done;
+        result = await ChangeAsync(entry, held, content);
+        return result.State == StepState.Missing ? new(StepState.Failed, "it was created, and no read shows it") : result;
     }
 
-    private void Keep(Holding made) => Resources.Claim(fleet.Head, Holdings.Put(made));
+    private Holding Keep(Holding made)
+    {
+        Resources.Claim(fleet.Head, Holdings.Put(made));
+        return made;
+    }
 
     private async Task<StepResult> DeleteAsync(FollowStep step, Holding held)
     {

@@ -35,7 +35,7 @@ internal sealed class Follower
     /// <summary>Gives the index the paths that it may have lost in a crash.</summary>
     public void Start()
     {
-        if (Progress.State != FollowState.NotHeard || _fleet.Author is not null) Claim(areStale: false);
+        if (_fleet.HoldsPaths) Claim(areStale: false);
     }
 
     /// <summary>A person's repair: it writes every resource, takes over those in its way, and deletes what the edition lacks.</summary>

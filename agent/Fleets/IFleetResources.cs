@@ -34,7 +34,7 @@ internal interface IFleetResources
 {
     /// <summary>Creates a resource, or adopts an equal one. It is repeated with the same holding until it no longer waits.</summary>
     /// <param name="head">The fleet.</param>
-    /// <param name="begun">Its <see cref="Holding.Local"/> is random, and names the attempt.</param>
+    /// <param name="begun">What <see cref="FollowSteps.Begin"/> has made.</param>
     /// <param name="content">The content.</param>
     /// <param name="overwrites">Whether a person lets it take over a resource of the site's own that differs.</param>
     Task<StepResult> CreateAsync(Head head, Holding begun, ReadOnlyMemory<byte> content, bool overwrites);

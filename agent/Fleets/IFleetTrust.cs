@@ -28,6 +28,9 @@ internal interface IFleetTrust
     /// <summary>The member that has signed a statement; null for none.</summary>
     string? SignerOf(Statement statement);
 
+    /// <summary>Whether a site is a member, and its link proves that.</summary>
+    bool IsProven(string site);
+
     /// <summary>Whether a member counts as an admin here. This site counts if others honour it.</summary>
     bool IsAdmin(string site);
 

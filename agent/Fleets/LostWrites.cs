@@ -98,9 +98,15 @@ internal sealed class LostWrites
             return (changed, changed.Local.IsEmpty ? held.Local : changed.Local);
 
         if (held is not null) _fleet.Holdings.Release(held);
-        var begun = new Holding(entry, HoldingState.Begun) { Local = new EntryWriter().Number(_parts.Random()).Number(_parts.Random()).Written };
+        var begun = FollowSteps.Begin(_parts, entry);
         var made = await _parts.Resources.CreateAsync(head, begun, content, overwrites: true);
-        return (made, made.Local);
+        if (made.State != StepState.Done || entry.Is(EntryMarks.Run)) return (made, made.Local);
+
+        held = begun with { State = HoldingState.Written, Local = made.Local };
+        _parts.Resources.Claim(head, held);
+        var completed = await _parts.Resources.ChangeAsync(head, held, content);
+        if (completed.State != StepState.Done) _parts.Resources.Release(head, held);
+        return (completed, made.Local);
     }
 
     private void Keep(ImmutableArray<ObjectHash> seen, ImmutableArray<LostWrite> all)

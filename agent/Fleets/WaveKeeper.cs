@@ -147,7 +147,7 @@ internal sealed class WaveKeeper
                 : site;
         }
 
-        var detail = Printable.Of(report.Detail);
+        var detail = Printable.Line(report.Detail);
         return report.State == FollowState.Working && _parts.NowUnixMs - since >= Rollout.PatienceMs
             ? site with { State = FollowState.Failed, Detail = $"it is not ready after {Rollout.PatienceMs / 60_000} minutes: {detail}" }
             : site with { State = report.State, Detail = detail };

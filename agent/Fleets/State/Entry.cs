@@ -28,9 +28,6 @@ internal enum EntryMarks : byte
 
     /// <summary>It is a release's own record of a revision.</summary>
     Record = 32,
-
-    /// <summary>That record says that the release is uninstalled.</summary>
-    Uninstalled = 64,
 }
 
 /// <summary>One resource of an edition. Its numbers are places in the author's order of writes.</summary>

@@ -1,0 +1,199 @@
+using System.Collections.Concurrent;
+using Cheops.Agent.Fleets;
+using Cheops.Agent.Fleets.State;
+using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Execution.Jobs;
+using Cheops.Agent.Replication.Execution.Senders;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Copies;
+using Cheops.Agent.Replication.Instance.Credentials;
+using Cheops.Agent.Replication.Instance.Reading;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Resources;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Fleets;
+
+/// <summary>A client's write as the author's service has taken it.</summary>
+/// <param name="Outcome">The outcome at the service.</param>
+/// <param name="Recorded">What has become of it in the fleet. Its detail is for the client.</param>
+internal sealed record AuthorWrite(ExecutionOutcome Outcome, StepResult Recorded = default);
+
+/// <summary>Carries a client's write out at the author, and brings its result into the draft. The caller has the fleet's turn.</summary>
+internal sealed class AuthorWrites(
+    ReplicationContext context, LocalInstance instance, OperationExecutor executor, DirectSender sender, FleetRecords records, ContentCapture capture)
+{
+    // The last write of each fleet while it is not settled. Only this has its credential.
+    private readonly ConcurrentDictionary<string, Unsettled> _unsettled = new(StringComparer.Ordinal);
+
+    private sealed record Unsettled(DecodedOperation Write, ExecutionOutcome? Outcome);
+
+    /// <exception cref="FleetException">Nothing was sent.</exception>
+    /// <exception cref="IOException">The disk fails.</exception>
+    public async Task<AuthorWrite> MakeAsync(Author author, DecodedOperation write)
+    {
+        var (fleet, key) = (author.Head.Name, write.Replicant);
+        RequireOwnPath(fleet, write);
+        var isNew = write.Kind != OperationKind.Delete && (key.MetaId.Length == 0 || author.Draft.Find(records.AddressOf(key)) is null);
+        await author.IntendAsync(IntentOf(write), mayAdd: isNew);
+        _unsettled[fleet] = new(write, null);
+        return await RecordAsync(author, write, await SendAsync(fleet, write));
+    }
+
+    /// <summary>Sends a write, and records nothing.</summary>
+    public async Task<ExecutionOutcome> SendAsync(string fleet, DecodedOperation write)
+    {
+        var record = OwnRecord(fleet, write.Replicant);
+        if (record is not null && !(write is { Kind: OperationKind.Create, Method: "POST" }))
+        {
+            var change = write with { Kind = write.Kind == OperationKind.Delete ? write.Kind : OperationKind.Update, Replicant = record.Key };
+            var outcome = await executor.RunAsync(FleetExecution.Deciding(context.Site, record.Group, change, record));
+            if (outcome.Result.Status != ServiceResult.NoReplica) return outcome;
+
+            // The resource was lost past the agent, so the write makes it anew or finds nothing.
+            records.Release(record);
+        }
+
+        if (write.Kind != OperationKind.Delete)
+            return await executor.RunAsync(FleetExecution.Deciding(context.Site, HeldReplica.GroupOf(fleet), write with { Kind = OperationKind.Create }, null));
+
+        var reply = await sender.SendAsync(write, null, write.Options.Spools);
+        return reply.Response is { } response ? new(response.Status < 300 ? OutcomeKind.Done : OutcomeKind.Refused, new(response.Status, "", ""), "", response)
+            : reply.MayBeExecuted() ? ExecutionOutcome.InDoubt(reply.Detail)
+            : ExecutionOutcome.Without(OutcomeKind.NotExecuted, 503, reply.Detail);
+    }
+
+    /// <summary>Records what a write has done. If no read shows that now, the author goes on trying.</summary>
+    public async Task<AuthorWrite> RecordAsync(Author author, DecodedOperation write, ExecutionOutcome outcome)
+    {
+        _unsettled[author.Head.Name] = new(write, outcome);
+        StepResult recorded;
+        try
+        {
+            using var documents = context.Documents.OpenUnlessWithin();
+            recorded = await SettleAsync(author, write, Actor.Of(write), outcome);
+        }
+        catch (IOException e)
+        {
+            recorded = new(StepState.Waiting, e.Message);
+        }
+
+        if (recorded.State != StepState.Waiting) End(author, write).NoteSettled();
+        else if (!author.IsUnsettled) await author.IntendAsync(IntentOf(write), mayAdd: false);
+        return new(outcome, recorded);
+    }
+
+    /// <inheritdoc cref="IFleetResources.SettleAsync"/>
+    /// <remarks>No credential is stored. After a start, a write that had one is looked for with the site's own.</remarks>
+    public async Task<StepResult> SettleAsync(Author author, ReadOnlyMemory<byte> intent)
+    {
+        if (ReadIntent(intent) is not var (stored, actor)) return new(StepState.Failed, "its record is damaged. Apply the fleet's resources again");
+        var (write, outcome) = _unsettled.GetValueOrDefault(author.Head.Name) is { } live && live.Write.Id == stored.Id ? live : new(stored, null);
+        var result = await SettleAsync(author, write, actor, outcome);
+        if (result.State != StepState.Waiting) End(author, write);
+        return result.State == StepState.Failed ? result with { Detail = $"{result.Detail}. Write {write.Replicant} again" } : result;
+    }
+
+    /// <exception cref="FleetException">Another fleet or replicant has the write's path.</exception>
+    public void RequireOwnPath(string fleet, DecodedOperation write)
+    {
+        if (records.At(write.Replicant) is not { } owner || owner.Group == HeldReplica.GroupOf(fleet)) return;
+        if (write.ResourceProfile is { IsContainer: true } && write.Kind != OperationKind.Delete && owner.Operator == Operation.OfFleet) return;
+        throw new FleetException(409, $"{owner.Key.DisplayPath()} belongs to {records.Describe(owner)} at {context.Site}, and a path has one owner");
+    }
+
+    private Author End(Author author, DecodedOperation write)
+    {
+        _unsettled.TryRemove(author.Head.Name, out _);
+        records.Forget(write.Id);
+        return author;
+    }
+
+    private ReplicantRecord? OwnRecord(string fleet, ReplicantKey key) => records.At(key) is { } record && record.Group == HeldReplica.GroupOf(fleet) ? record : null;
+
+    private async Task<StepResult> SettleAsync(Author author, DecodedOperation write, Actor actor, ExecutionOutcome? outcome)
+    {
+        var (fleet, isKnown) = (author.Head.Name, outcome is { Kind: not OutcomeKind.InDoubt });
+        if (write.Kind == OperationKind.Delete) return await SettleDeletionAsync(author, write, isKnown ? outcome : null);
+        if (isKnown && outcome!.Kind != OutcomeKind.Done) return StepResult.Done;
+
+        var own = OwnRecord(fleet, write.Replicant);
+        if (!isKnown && own is null && write.Kind == OperationKind.Create)
+        {
+            outcome = await executor.FindOutcomeAsync(FleetExecution.Deciding(context.Site, HeldReplica.GroupOf(fleet), write, null, mayBeExecuted: true));
+            if (outcome is { Kind: OutcomeKind.InDoubt }) return new(StepState.Failed, outcome.Result.Excerpt);
+            if (outcome is null && write.Method == "POST") return StepResult.Done;
+        }
+
+        var isMade = outcome is { Kind: OutcomeKind.Done } && (outcome.Result.Status == 201 || write is { Method: "POST", Kind: OperationKind.Create });
+        var record = own is null || isMade ? NewRecord(fleet, write, outcome, isMade) : own;
+        if (!records.Claim(record))
+        {
+            await capture.BringAsync(author, write, actor, record.Key, write.ResourceProfile!);
+            return new(StepState.Shared, $"{record.Key.MetaId} belongs to another fleet, so this one only creates it where it is missing");
+        }
+
+        var result = await capture.RecordAsync(author, write, new(record, actor), isMade);
+        if (result.State != StepState.Done && own is null) records.Release(record);
+        return result.State != StepState.Missing ? result : isKnown ? result with { State = StepState.Failed } : StepResult.Done;
+    }
+
+    private ReplicantRecord NewRecord(string fleet, DecodedOperation write, ExecutionOutcome? outcome, bool isMade)
+    {
+        var key = outcome is { MetaId.Length: > 0 } ? write.Replicant with { MetaId = outcome.MetaId } : write.Replicant;
+        var localId = outcome is { Kind: OutcomeKind.Done, Result.LocalId: { Length: > 0 } given } ? given : key.MetaId;
+
+        // A number in a path means another resource at each site.
+        if (write.Method != "POST" && !isMade) key = key with { MetaId = instance.Ids.NewMetaId(key, write.Resource, localId) };
+        return records.NewRecord(fleet, write with { Replicant = key }, localId, outcome?.Result.Identity ?? "", isMade);
+    }
+
+    // An author that has taken the fleet lacks some of its resources. Their deletion gets 404, and is meant all the same.
+    private async Task<StepResult> SettleDeletionAsync(Author author, DecodedOperation write, ExecutionOutcome? outcome)
+    {
+        if (outcome is { Kind: not OutcomeKind.Done, Result.Status: not (404 or 410) }) return StepResult.Done;
+        var (address, record) = (records.AddressOf(write.Replicant), OwnRecord(author.Head.Name, write.Replicant));
+
+        // A service may hide a resource from a user by a 404.
+        if (outcome?.Kind != OutcomeKind.Done && record is not null)
+        {
+            var read = await instance.Contents.ReadAsync(
+                new(ReaderFor(write, record), record.LocalIds[context.Site], ReadOptions.WithFallback | ReadOptions.ForAgent), context.Closing);
+            if (read.Content is null && !read.IsGone) return outcome is null ? FollowerRequests.ResultOf(read.Reply) : StepResult.Done;
+            if (read.Content is not null && !context.IsTerminating(write, read.Reply.Response!)) return StepResult.Done;
+        }
+        else if (outcome is null)
+        {
+            return StepResult.Done;
+        }
+
+        var isInFleet = author.Draft.IsChangedBy(DraftChange.Of(DraftChangeKind.Delete, address));
+        var isLasting = write.ResourceProfile is { IsContainer: true } or { Copy.HoldsData: true };
+        author.Delete(address);
+        return outcome?.Kind != OutcomeKind.Done || (isInFleet && !isLasting) ? StepResult.Done
+            : new(StepState.Shared, $"{write.Replicant.MetaId} is deleted at {context.Site} alone: "
+                + (isInFleet ? "a fleet leaves what holds data or other resources to each site" : $"it is not in the fleet {author.Head.Name}"));
+    }
+
+    private DecodedOperation ReaderFor(DecodedOperation write, ReplicantRecord record) =>
+        Principal.HasOperators(write.Profile) || instance.Client.HasSiteCredential(record.Key.Service)
+            ? instance.Operations.Read(Principal.OperatorOf(record, write.Profile), record)
+            : write with { Replicant = record.Key };
+
+    private static ReadOnlyMemory<byte> IntentOf(DecodedOperation write)
+    {
+        var bare = write with { Headers = HeaderLines.Where(write.Headers.Span, name => !Actor.IsOfUser(name, write.Profile)) };
+        return FleetContent.Write(Actor.Of(write).Write(new EntryWriter().Id(write.Id).Number(write.AtUnixMs)), bare).Written;
+    }
+
+    private (DecodedOperation Write, Actor Actor)? ReadIntent(ReadOnlyMemory<byte> intent)
+    {
+        var reader = new EntryReader(intent);
+        var (id, at, actor, request) = (reader.Id(), reader.Number(), Actor.Read(ref reader), FleetContent.Read(ref reader));
+        if (!reader.IsWhole) return null;
+        var site = Principal.Operator(request.Replicant.Service, context.ProfileOf(request.Replicant));
+        var reading = actor is { User: "", Name: not "" } ? new Actor(context.Site, site.User, site.Groups, site.Headers) : actor;
+        return (context.Decode(reading.Make(request, id) with { AtUnixMs = at }), actor);
+    }
+}

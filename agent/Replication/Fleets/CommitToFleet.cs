@@ -1,0 +1,85 @@
+using Cheops.Agent.Calls;
+using Cheops.Agent.Fleets;
+using Cheops.Agent.Replication.Execution.Jobs;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Proto.Operations;
+using Cheops.Proto.Problems;
+using Cheops.Proto.Scopes;
+
+namespace Cheops.Agent.Replication.Fleets;
+
+/// <summary>Has the author make a write in the fleet's turn. The first write that the service accepts founds the fleet.</summary>
+internal sealed class CommitToFleet(ReplicationContext context, FleetRecords records, AuthorWrites writes) : IWriteStep
+{
+    /// <inheritdoc/>
+    public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
+    {
+        // A write without a scope comes here as a part of a fleet's resource.
+        if (FleetRouting.NamedBy(write) is not { } named)
+        {
+            var whole = write.Replicant ?? write.Owner;
+            return whole is not null && records.FleetOf(whole) is { } owner ? FleetProblems.NotItsScope(whole.Key.DisplayPath(), owner) : new WriteOutcome.RunLocally();
+        }
+
+        var operation = write.Operation with { Options = new() { Spools = write.Spools } };
+        try
+        {
+            var made = records.Site.Find(named.Name) is { } fleet ? await MakeAsync(fleet, operation) : await FoundAsync(named, operation);
+            return Conclude(write, named.Name, made);
+        }
+        catch (FleetException e)
+        {
+            return FleetProblems.Refused(e.Status, e.Message);
+        }
+    }
+
+    private async Task<AuthorWrite> MakeAsync(Fleet fleet, DecodedOperation operation)
+    {
+        using var turn = await fleet.TakeTurnAsync();
+        return await writes.MakeAsync(fleet.Author ?? throw new FleetException(503, fleet.WhyNoAuthor), operation);
+    }
+
+    // A fleet's labels never change, so a request that the service refuses must not choose them.
+    private async Task<AuthorWrite> FoundAsync(FleetLocation named, DecodedOperation operation)
+    {
+        records.Site.RequireRoom();
+        writes.RequireOwnPath(named.Name, operation);
+        var outcome = await writes.SendAsync(named.Name, operation);
+        if (outcome.Kind != OutcomeKind.Done || operation.Kind == OperationKind.Delete)
+        {
+            records.Forget(operation.Id);
+            return new(outcome, new(StepState.Shared, outcome.Kind == OutcomeKind.Done ? $"there is no fleet {named.Name}, so it is deleted at {context.Site} alone" : ""));
+        }
+
+        var fleet = records.Site.Found(named.Name, operation.Replicant.Service, named.Labels);
+        using var turn = await fleet.TakeTurnAsync();
+        var unfit = FleetRequests.WhyUnfit(operation.Replicant.Service, named.Labels, fleet);
+        return fleet.Author is { IsUnsettled: false } author && unfit is null
+            ? await writes.RecordAsync(author, operation, outcome)
+            : new(outcome, new(StepState.Failed, unfit ?? $"{fleet.Head.Author} has founded it at the same time. Repeat the request"));
+    }
+
+    private WriteOutcome Conclude(WriteContext write, string fleet, AuthorWrite made)
+    {
+        var (outcome, recorded) = made;
+        if (outcome.MetaId.Length > 0) write.Operation = write.Operation with { Replicant = write.Operation.Replicant with { MetaId = outcome.MetaId } };
+        if (outcome.Kind == OutcomeKind.NotExecuted) return new WriteOutcome.Reject(ReplicationProblems.NotExecuted(write.Operation.Id, outcome.Result));
+        if (outcome.Response is not { } response)
+        {
+            var detail = $"{context.Site} may have executed it, and the fleet {fleet} gets what a read shows: {outcome.Result.Excerpt}";
+            return new WriteOutcome.Reject(CallProblems.Lost() with { Detail = detail });
+        }
+
+        if (outcome.Kind != OutcomeKind.Done) return new WriteOutcome.Relay(response);
+        if (recorded.State is StepState.Failed or StepState.Waiting)
+        {
+            write.NoteMayBeExecuted();
+            return new WriteOutcome.Reject(FleetProblems.NotRecorded(context.Site, fleet, recorded));
+        }
+
+        write.Request.Exchange.Admit();
+        write.Warn(recorded.Detail is { Length: > 0 } warning ? warning : $"the other sites follow in waves: see 'cheops fleets {fleet} --wait'");
+        return new WriteOutcome.Relay(response);
+    }
+}

@@ -1,0 +1,171 @@
+using System.Text;
+using System.Text.Json.Nodes;
+using Cheops.Agent.Applications;
+using Cheops.Agent.Fleets;
+using Cheops.Agent.Fleets.State;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Baselines;
+using Cheops.Agent.Replication.Bodies;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Copies;
+using Cheops.Agent.Replication.Instance.Credentials;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Support;
+using Cheops.Agent.Translation.Changes;
+using Cheops.Agent.Translation.Json;
+using Cheops.Agent.Translation.Resources;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Fleets;
+
+/// <summary>Reads a resource at the author as for a copy, and records it in the draft with the containers that it needs.</summary>
+internal sealed class ContentCapture(ReplicationContext context, ResourceIndex index, LocalInstance instance, BlobStore blobs, FleetRecords records)
+{
+    // The kinds that have no definition, since the service has them built in. Each write would ask again.
+    private readonly ExpiringMap<ReplicantKey, bool> _builtIn = new(256, TimeSpan.FromMinutes(1), context.Time);
+
+    /// <summary>Records a resource that a write has left.</summary>
+    /// <param name="author">The author.</param>
+    /// <param name="write">The write, whose user reads.</param>
+    /// <param name="replica">The resource here, and the user for whom followers act.</param>
+    /// <param name="isMade">Whether the write has created it.</param>
+    /// <returns>A step that is done has a warning for the client as its detail.</returns>
+    /// <exception cref="IOException">The service cannot be asked now, or the disk fails.</exception>
+    public async Task<StepResult> RecordAsync(Author author, DecodedOperation write, HeldReplica replica, bool isMade)
+    {
+        var (record, kind) = (replica.Record, context.ResourceOf(replica.Record)!);
+        var original = await ReadAsync(write, record);
+        if (original.IsGone) return new(StepState.Missing, original.Refusal);
+        if (WhyNotCopied(original, kind) is { } refusal) return refusal;
+
+        var (address, body) = (records.AddressOf(record.Key), original.Read!.Reply.Response!.Body);
+        var role = kind.Rules.Resources.RoleInRelease(address, original.Content.Item);
+        if (role.IsOtherHook) return new(StepState.Shared, $"{record.Key.MetaId} is a hook that stays at {context.Site}: no other site of the fleet runs it");
+
+        var known = author.Draft.Find(address);
+        var before = known is null ? null : FleetContent.Decode(author.Fleet.Editions.Read(known.Content));
+        var content = await ContentOfAsync(original, write, replica.Actor, isMade ? null : before);
+        var needs = RequestReferences.Of(write.Profile, content.Create).Needs(context.Profiles).FindAll(need => need.Key.Service == record.Key.Service);
+        foreach (var container in needs.Where(static need => need.Reference is null)) await BringAsync(author, write, replica.Actor, container.Key, container.Kind);
+
+        var hash = before is not null && IsSame(kind, record, before, content) ? known!.Content : Store(author, content);
+        if (hash.IsNone) return new(StepState.Failed, $"{record.Key} has more than {Edition.ContentSizeMax / 2} bytes");
+        var entry = new Entry(address, hash, MarksOf(kind, original, role))
+        {
+            Release = role.Release ?? "",
+            Revision = role.Revision,
+            Containers = [.. needs.Where(static need => need.Reference is null).Take(Entry.ContainersMax).Select(NameOf)],
+            Needs = [.. needs.Where(static need => need.Reference is not null).Take(Entry.NeedsMax).Select(NameOf)],
+        };
+        var expires = RequestMarks.AnyIn(kind, kind.ExpiresIf, body);
+        author.Write(new(isMade ? DraftChangeKind.Create : DraftChangeKind.Update, entry) { Release = role.State }, (replica with { Expires = expires }).Encode());
+        return StepResult.Done;
+
+        long NameOf(Need need) => Entry.NameOf(records.AddressOf(need.Key));
+    }
+
+    /// <summary>Has the edition bring a container along, unless it has it. One that does not exist here is each site's own.</summary>
+    public async Task BringAsync(Author author, DecodedOperation write, Actor actor, ReplicantKey key, ResourceProfile kind)
+    {
+        var address = records.AddressOf(key);
+        if (author.Draft.Find(address) is not null || _builtIn.Find(key)) return;
+        var record = records.NewRecord(author.Head.Name, write with { Replicant = key, Resource = kind.RecordedName }, key.MetaId, "", isMade: false);
+        var original = await ReadAsync(write, record);
+        if (original.IsGone && kind.Defines.Length > 0) _builtIn.Set(key, true);
+        if (instance.Copier.WhyNotCopyable(original).Length > 0) return;
+
+        var hash = Store(author, await ContentOfAsync(original, null, actor, null));
+        if (!hash.IsNone) author.Write(new(DraftChangeKind.Update, new(address, hash, EntryMarks.Lasting | EntryMarks.Brought)), default);
+    }
+
+    private static EntryMarks MarksOf(ResourceProfile kind, Original original, ReleaseRole role)
+    {
+        var isRun = kind.Runs && (kind.RunsIf.IsEmpty || RequestMarks.AnyIn(kind, kind.RunsIf, original.Read!.Reply.Response!.Body));
+        var rollsOut = !isRun && (kind.Rest is not null || kind.Rules.Status.MayRollOut(original.Content.Item));
+        return (kind.IsContainer || kind.Copy.HoldsData ? EntryMarks.Lasting : 0) | (isRun ? EntryMarks.Run : 0) | (rollsOut ? EntryMarks.RollsOut : 0)
+            | (role.IsHook ? EntryMarks.Hook : 0) | (role.Release is null ? 0 : EntryMarks.Record);
+    }
+
+    private ObjectHash Store(Author author, FleetContent content)
+    {
+        var key = content.Create.Replicant;
+        var bytes = content.Encode(isSecret: context.ProfileOf(key).MayHoldCredentials(Encoding.UTF8.GetBytes(key.ItemPath())));
+        return bytes.Length > Edition.ContentSizeMax ? default : author.Fleet.Editions.Put(bytes);
+    }
+
+    private StepResult? WhyNotCopied(Original original, ResourceProfile kind)
+    {
+        if (kind.Rest is { } rest && original.Read?.Reply.Response is { Status: 200 } item && ResourceReadiness.Of(rest, item.Body) is { Kind: ReadinessKind.Busy } busy)
+            return new(StepState.Waiting, $"{original.Record.Key} is {busy.Said}");
+
+        var note = index.Notes.Of(original.Record.Key);
+        var reason = instance.Copier.WhyNotCopyable(original) is { Length: > 0 } refusal ? refusal
+            : note.Has(NoteMarks.WriteOnly) ? $"{original.Record.Key} has a password or secret that no read shows, so a copy would lack it"
+            : note.Has(NoteMarks.WithHeaders) ? $"{original.Record.Key} was written with headers that the service keeps, and a copy would lack them"
+            : null;
+        return reason is null ? null : new(StepState.Failed, reason);
+    }
+
+    // A role may allow a write without the read.
+    private async Task<Original> ReadAsync(DecodedOperation write, ReplicantRecord record)
+    {
+        var template = write with
+        {
+            Kind = OperationKind.Update,
+            Replicant = record.Key,
+            Resource = record.Resource,
+            Method = "GET",
+            Target = record.Key.ItemPath(),
+            Headers = HeaderLines.Where(write.Headers.Span, name => Actor.IsOfUser(name, write.Profile)),
+            Body = default,
+            BodyHash = default,
+            BodySize = 0,
+            HasBody = false,
+            Options = CallOptions.None,
+        };
+        var original = await instance.Copier.ReadAsync(template, record, withData: false, context.Closing);
+        return original.Read?.Reply.Response is { Status: 403 } && write.User.Length > 0 && Principal.HasOperators(write.Profile)
+            ? await instance.Copier.ReadAsync(instance.Operations.Read(Principal.OperatorOf(record, write.Profile), record), record, false, context.Closing)
+            : original;
+    }
+
+    private async Task<FleetContent> ContentOfAsync(Original original, DecodedOperation? write, Actor actor, FleetContent? before)
+    {
+        using var lease = new BlobLease(blobs);
+        var (create, repair) = await instance.Copier.InMemoryAsync(original, lease, context.Closing);
+        var (kind, note, pins) = (create.ResourceProfile!, index.Notes.Of(original.Record.Key), new JsonObject());
+
+        // What a service makes for itself differs at each site, and must not fail a follower.
+        if (kind is { Traits.RecordsWriters: false, Copy.Fields.IsEmpty: true } && original.Content.IsJson && note.Has(NoteMarks.Written))
+            repair = repair.Repairing(note.Fields.Select(static field => field.Name).Union(before?.Repair.RepairedFields() ?? []).Order());
+
+        var earlier = JsonTree.TryParse((before?.Pins ?? default).Span) as JsonObject;
+        if (write is not null && !kind.Choosable.IsEmpty && JsonTree.TryParse(create.Body.Span) is JsonObject copy)
+        {
+            var chosen = PinnedFields.WithChosen(kind, copy.DeepClone().AsObject(), original.Content.Item, write, earlier ?? []);
+            if ((pins = PinnedFields.Beyond(chosen, copy)).Count > 0) create = create.WithBody(JsonTree.BytesOf(chosen));
+        }
+
+        if (write is not null && !kind.Traits.NamesAllSiteFields && original.Content.IsJson && ResourceContent.Decode((before?.Repair.Body ?? default).Span) is { } former)
+        {
+            var views = new PinnedFields.Views(former.Item, original.Content.Item, Compared(former), Compared(original.Content));
+            PinnedFields.AddUncompared(pins, earlier, JsonTree.TryParse(write.Body.Span) as JsonObject, views);
+        }
+
+        return new(actor, Bare(create), Bare(repair), pins.Count == 0 ? default : JsonTree.BytesOf(pins));
+
+        JsonObject Compared(ResourceContent content) =>
+            ContentComparison.FieldsOf(kind, AdoptedRecord.IsNamedByClients(kind, original.Record.Key.MetaId), [], content);
+    }
+
+    private static Operation Bare(DecodedOperation request) =>
+        request.AsRecorded() with { Headers = HeaderLines.Where(request.Headers.Span, name => !Actor.IsOfUser(name, request.Profile)) };
+
+    // A repair has the whole read, whose status and version change by themselves.
+    private bool IsSame(ResourceProfile kind, ReplicantRecord record, FleetContent before, FleetContent now) =>
+        before.Actor.IsSameAs(now.Actor) && before.Create.Target == now.Create.Target && before.Create.Body.Span.SequenceEqual(now.Create.Body.Span)
+        && before.Pins.Span.SequenceEqual(now.Pins.Span)
+        && ResourceContent.Decode(before.Repair.Body.Span) is { } former && ResourceContent.Decode(now.Repair.Body.Span) is { } present
+        && instance.Contents.Compare(kind, record.Key, null, [], former, present).Differences().IsEmpty;
+}

@@ -1,0 +1,44 @@
+using System.Text;
+using Cheops.Agent.Calls;
+using Cheops.Agent.Fleets;
+using Cheops.Agent.Fleets.State;
+using Cheops.Agent.Planning;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Requests;
+using Cheops.Agent.Support;
+using Cheops.Proto.Problems;
+
+namespace Cheops.Agent.Replication.Fleets;
+
+/// <summary>Refuses the deletion of a container or a collection with a fleet's resources in it. Only that fleet's scope may delete the first.</summary>
+internal sealed class FleetGuard(FleetSite site, ResourceIndex index, IWriteGuard next) : IWriteGuard
+{
+    /// <inheritdoc/>
+    public bool MayApply(in PlannedRequest request, Plan plan) => Concerns(request, plan) || next.MayApply(request, plan);
+
+    /// <inheritdoc/>
+    public async ValueTask<(Plan Plan, Problem? Refusal)> CheckAsync(PlannedRequest request, Plan plan)
+    {
+        if (Concerns(request, plan))
+        {
+            await Scheduling.Yield();
+            var address = index.AddressOf(request.Service, request.Exchange.Path);
+            var others = site.All.Where(fleet => fleet.HoldsPaths && fleet.Head.Service == request.Service && fleet.Name != (plan as FleetPlan)?.Name);
+            foreach (var fleet in others)
+            {
+                if (fleet.Holdings.All.FirstOrDefault(held => held.Exists && IsIn(held.Entry, address)) is { } inner)
+                    return (plan, FleetProblems.NotItsScope($"this request would delete {inner.Entry.Address}, which", fleet));
+            }
+        }
+
+        return plan is not FleetPlan && next.MayApply(request, plan) ? await next.CheckAsync(request, plan) : (plan, null);
+    }
+
+    private static bool IsIn(Entry entry, string address) => entry.Containers.Contains(Entry.NameOf(address))
+        || (entry.Address.Length > address.Length && entry.Address[address.Length] == '/' && entry.Address.StartsWith(address, StringComparison.Ordinal));
+
+    private bool Concerns(in PlannedRequest request, Plan plan) =>
+        request.Exchange.Request.Method == Proto.Http.HttpMethod.Delete && site.Any && plan is not SitePlan { IsLocal: false }
+        && !request.Profile.IsOfSite(request.User?.Name) && !Writes.Context.RequestShape.IsDryRun(request, request.Match);
+}

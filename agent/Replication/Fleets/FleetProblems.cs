@@ -1,0 +1,35 @@
+using Cheops.Agent.Fleets;
+using Cheops.Proto.Problems;
+
+namespace Cheops.Agent.Replication.Fleets;
+
+/// <summary>The errors of requests about fleets.</summary>
+internal static class FleetProblems
+{
+    public static Problem Refused(int status, string detail) => new()
+    {
+        Kind = "fleet-refused",
+        Title = status == 503 ? "The fleet takes no write now" : "The request does not fit the fleet",
+        Status = status,
+        Detail = detail,
+        Stage = Stage.Plan,
+        RetrySafe = true,
+    };
+
+    public static Problem NotItsScope(string what, Fleet fleet) => Refused(
+        409,
+        $"{what} belongs to the fleet {fleet.Name}. Change it with the scope fleet({fleet.Name}) at {fleet.Head.Author}, "
+        + "or give one site other values with only(SITE)");
+
+    public static Problem NotRecorded(string site, string fleet, StepResult result) => new()
+    {
+        Kind = "executed-at-one-site",
+        Title = "The request was executed here, and may not reach the other sites",
+        Status = result.State == StepState.Waiting ? 502 : 422,
+        Detail = result.State == StepState.Waiting
+            ? $"{site} has executed it, and adds it to the fleet {fleet} when a read shows it: {result.Detail}"
+            : $"{site} has executed it, and the fleet {fleet} does not get it: {result.Detail}",
+        Stage = Stage.Plan,
+        RetrySafe = false,
+    };
+}

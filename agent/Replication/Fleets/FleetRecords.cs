@@ -1,0 +1,69 @@
+using System.Text;
+using Cheops.Agent.Fleets;
+using Cheops.Agent.Fleets.State;
+using Cheops.Agent.Replication.Execution.Jobs;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Model;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Fleets;
+
+/// <summary>Keeps the index in step with the holdings, and finds the fleet of a record.</summary>
+internal sealed class FleetRecords(ReplicationContext context, ResourceIndex index, Journal journal)
+{
+    /// <summary>Set later, since the fleets need this.</summary>
+    public FleetSite Site { get; set; } = null!;
+
+    /// <summary>A resource's path with meta-ids, in the version of its API that stands for all.</summary>
+    public string AddressOf(ReplicantKey key) => index.AddressOf(key.Service, Encoding.UTF8.GetBytes(key.ItemPath()));
+
+    /// <summary>The replicant that has a resource's path at this site, in any version of its API; null for none.</summary>
+    public ReplicantRecord? At(ReplicantKey key) =>
+        key.MetaId.Length == 0 || index.Find(key.Service, Encoding.UTF8.GetBytes(key.ItemPath()))?.Record is not { } record || IsAbandoned(record)
+            ? null
+            : record;
+
+    /// <summary>The fleet whose resource a record is; null for none.</summary>
+    public Fleet? FleetOf(ReplicantRecord record) =>
+        record.Operator == Operation.OfFleet ? Site.All.FirstOrDefault(fleet => HeldReplica.GroupOf(fleet.Name) == record.Group) : null;
+
+    /// <summary>Whether the table has a record from before a crash that no fleet holds any more. It is then removed.</summary>
+    public bool IsAbandoned(ReplicantRecord record)
+    {
+        if (record.Operator != Operation.OfFleet) return false;
+        if (FleetOf(record) is { } fleet && (fleet.IsBusy || (fleet.HoldsPaths && fleet.Holdings.At(AddressOf(record.Key)) is not null)))
+            return false;
+        Release(record);
+        return true;
+    }
+
+    /// <summary>The record of a resource that a request has made, or has found.</summary>
+    public ReplicantRecord NewRecord(string fleet, Operation request, string localId, string identity, bool isMade)
+    {
+        var record = AdoptedRecord.Of(request, HeldReplica.GroupOf(fleet), context.ResourceOf(request), context.Site, localId);
+        return record with
+        {
+            Operator = Operation.OfFleet,
+            Method = isMade && request.Method is "POST" or "PUT" ? request.Method : record.Method,
+            Identities = identity.Length > 0 ? record.Identities.Add(context.Site, Containers.Unmarked(identity)) : record.Identities,
+        };
+    }
+
+    /// <summary>False when another replicant has the path.</summary>
+    public bool Claim(ReplicantRecord record)
+    {
+        var known = At(record.Key);
+        if (known is not null && known.Group != record.Group) return false;
+        if (known is not null && known.Key != record.Key) Release(known);
+        if (known is null || !known.Encode().Span.SequenceEqual(record.Encode().Span)) index.Mirror(record.Group, record.Key, record);
+        return true;
+    }
+
+    public void Release(ReplicantRecord record) => index.Mirror(record.Group, record.Key, null);
+
+    /// <summary>Lets the journal forget a create, whose result is stored or is nothing.</summary>
+    public void Forget(OperationId create) => journal.Forget(create);
+
+    /// <summary>Who has a path, for a person.</summary>
+    public string Describe(ReplicantRecord record) => FleetOf(record) is { } fleet ? $"the fleet {fleet.Name}" : "another replicant";
+}

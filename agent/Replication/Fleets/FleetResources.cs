@@ -1,0 +1,263 @@
+using System.Text;
+using System.Text.Json.Nodes;
+using Cheops.Agent.Fleets;
+using Cheops.Agent.Fleets.State;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Execution.Senders;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Copies;
+using Cheops.Agent.Replication.Instance.Reading;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Json;
+using Cheops.Agent.Translation.Resources;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Fleets;
+
+/// <summary>This site's services for its fleets. Creates, repairs and deletions are the executor's, as for any other replica.</summary>
+internal sealed class FleetResources(
+    ReplicationContext context, LocalInstance instance, OperationExecutor executor, ReplicaRepairer repairer, DirectSender sender,
+    FleetRecords records, AuthorWrites writes) : IFleetResources
+{
+    private const ReadOptions Reading = ReadOptions.WithFallback | ReadOptions.ForAgent;
+
+    private readonly FollowerRequests _requests = new(context, instance, executor);
+
+    /// <inheritdoc/>
+    public Task<StepResult> CreateAsync(Head head, Holding begun, ReadOnlyMemory<byte> content, bool overwrites) =>
+        WithAsync(head, content, async copy =>
+        {
+            var create = CreateOf(copy, begun);
+            var (key, kind) = (create.Replicant, create.ResourceProfile!);
+            var owner = records.At(key);
+            if (owner is not null && (owner.Group != HeldReplica.GroupOf(head.Name) || kind.IsContainer))
+            {
+                return kind.IsContainer ? new(StepState.Shared) : new(StepState.Failed, $"its path belongs to {records.Describe(owner)} at {context.Site}");
+            }
+
+            if (AdoptedRecord.IsNamedByClients(kind, key.MetaId) && await AdoptAsync(head, begun, copy, overwrites) is { } adopted) return adopted;
+
+            var policy = overwrites ? NameConflictPolicy.Replace : NameConflictPolicy.AdoptIfEqual;
+            var (result, outcome) = await _requests.AttemptAsync(head.Name, create.With(policy), null);
+            if (result.State == StepState.Failed) records.Forget(create.Id);
+            return result.State == StepState.Done ? Made(head, begun, copy, outcome!.Result.LocalId, outcome.Result.Identity) : result;
+        });
+
+    /// <inheritdoc/>
+    public Task<StepResult> FindAsync(Head head, Holding begun, ReadOnlyMemory<byte> content) => WithAsync(head, content, async copy =>
+    {
+        var create = CreateOf(copy, begun);
+        if (AdoptedRecord.IsNamedByClients(create.ResourceProfile, create.Replicant.MetaId))
+            return records.At(create.Replicant) is null ? await AdoptAsync(head, begun, copy, overwrites: false) ?? new(StepState.Missing) : new(StepState.Missing);
+
+        var execution = FleetExecution.Following(context.Site, HeldReplica.GroupOf(head.Name), create, null, mayBeExecuted: true);
+        var outcome = await executor.FindOutcomeAsync(execution);
+        if (outcome is { Kind: Execution.Jobs.OutcomeKind.Done, Result: var made }) return Made(head, begun, copy, made.LocalId, made.Identity);
+        if (outcome is { Kind: Execution.Jobs.OutcomeKind.InDoubt })
+            context.Events.Publish(new DataDamaged($"{create.Replicant} of the fleet {head.Name} may be at {context.Site} twice: {outcome.Result.Excerpt}"));
+        records.Forget(create.Id);
+        return new(StepState.Missing);
+    });
+
+    /// <inheritdoc/>
+    public Task<StepResult> ChangeAsync(Head head, Holding held, ReadOnlyMemory<byte> content) => WithAsync(head, content, async copy =>
+    {
+        var (replica, repair) = (HeldReplica.Of(held) with { Actor = copy.Actor }, RepairOf(copy));
+        var read = await ReadAsync(repair, replica.Record);
+        if (WhyUnread(repair, replica.Record, read) is { } unread) return unread;
+        if (!repairer.DifferencesOf(repair, replica.Record, read.Content!).IsEmpty)
+        {
+            if ((await _requests.AttemptAsync(head.Name, repair, replica.Record)).Result is { State: not StepState.Done } undone) return undone;
+        }
+        else if (HasPins(copy, read) && !AreWritersDue(copy, repair, read))
+        {
+            return StepResult.Done with { Local = replica.Encode() };
+        }
+
+        return await CompleteAsync(copy, repair, replica.Record) with { Local = replica.Encode() };
+    });
+
+    /// <inheritdoc/>
+    public Task<StepResult> CompareAsync(Head head, Holding held, ReadOnlyMemory<byte> content) => WithAsync(head, content, async copy =>
+    {
+        var (record, repair) = (HeldReplica.Of(held).Record, RepairOf(copy));
+        var read = await ReadAsync(repair, record);
+        if (WhyUnread(repair, record, read) is { } unread) return unread.State == StepState.Missing ? unread : new(StepState.Waiting);
+        var fields = repairer.DifferencesOf(repair, record, read.Content!);
+        return fields.IsEmpty && HasPins(copy, read) ? StepResult.Done
+            : new(StepState.Failed, $"differs in {(fields.IsEmpty ? NamesOfPins(copy) : string.Join(", ", fields))}");
+    }, unfit: StepState.Waiting);
+
+    /// <inheritdoc/>
+    public Task<StepResult> ObserveAsync(Head head, Holding held) => GuardedAsync(async () =>
+    {
+        var replica = HeldReplica.Of(held);
+        var reader = RequestFor(replica, "GET");
+        var read = await ReadAsync(reader, replica.Record);
+        if (WhyUnread(reader, replica.Record, read) is { } unread)
+            return unread.State == StepState.Missing && replica.Expires ? StepResult.Done : unread;
+
+        var (kind, body) = (reader.ResourceProfile!, read.Reply.Response!.Body);
+        var state = kind.Rest is { } rest ? ResourceReadiness.Of(rest, body) : kind.Rules.Status.RolloutOf(read.Content!.Item);
+        if (held.Entry.Is(EntryMarks.Run))
+        {
+            return RequestMarks.AnyIn(kind, kind.FailedIf, body) ? new(StepState.Failed, $"its run has failed{(state.Said.Length > 0 ? $" ({state.Said})" : "")}")
+                : RequestMarks.AnyIn(kind, kind.SucceededIf, body) ? StepResult.Done
+                : new(StepState.Waiting, "it has not finished");
+        }
+
+        return state.Kind == ReadinessKind.Ready ? StepResult.Done : new(state.Kind == ReadinessKind.Busy ? StepState.Waiting : StepState.Failed, state.Said);
+    });
+
+    /// <inheritdoc/>
+    /// <remarks>This site's own profile has the last word on what holds data or other resources.</remarks>
+    public Task<StepResult> DeleteAsync(Head head, Holding held) => GuardedAsync(async () =>
+    {
+        var replica = HeldReplica.Of(held);
+        var deletion = RequestFor(replica, "DELETE") with { Kind = OperationKind.Delete };
+        if (deletion.ResourceProfile is null or { IsContainer: true } or { Copy.HoldsData: true }) return StepResult.Done;
+        if (_requests.WhyNotActing(deletion) is { } refusal) return new(StepState.Failed, refusal);
+
+        var read = await ReadAsync(deletion, replica.Record);
+        if (WhyUnread(deletion, replica.Record, read) is { } unread) return unread.State == StepState.Missing ? StepResult.Done : unread;
+        if (deletion.Rules.Writes.DeletionWithDependents() is { } options)
+            deletion = deletion.WithHeader("Content-Type", "application/json").WithBody(options) with { HasBody = true };
+
+        var (result, outcome) = await _requests.AttemptAsync(head.Name, deletion, replica.Record);
+        return outcome is null ? result : outcome.IsTerminating ? new(StepState.Waiting, "it is being deleted") : StepResult.Done;
+    });
+
+    /// <inheritdoc/>
+    public Task<StepResult> SettleAsync(Author author, ReadOnlyMemory<byte> intent) => GuardedAsync(() => writes.SettleAsync(author, intent));
+
+    /// <inheritdoc/>
+    public bool Claim(Head head, Holding held)
+    {
+        var record = HeldReplica.Of(held).Record;
+        records.Forget(record.CreatedBy);
+        return records.Claim(record);
+    }
+
+    /// <inheritdoc/>
+    public void Release(Head head, Holding held) => records.Release(HeldReplica.Of(held).Record);
+
+    private async Task<StepResult> GuardedAsync(Func<Task<StepResult>> step)
+    {
+        try
+        {
+            using var documents = context.Documents.OpenUnlessWithin();
+            return await step();
+        }
+        catch (IOException e)
+        {
+            return new(StepState.Waiting, e.Message);
+        }
+    }
+
+    private Task<StepResult> WithAsync(Head head, ReadOnlyMemory<byte> content, Func<FleetContent, Task<StepResult>> step, StepState unfit = StepState.Failed) =>
+        GuardedAsync(async () =>
+        {
+            await Support.DocumentShare.CoverAsync(content);
+            var copy = FleetContent.Decode(content);
+            return WhyUnfit(head, copy) is { } reason ? new(unfit, reason) : await step(copy!);
+        });
+
+    // The author is allowed to write this one service.
+    private string? WhyUnfit(Head head, FleetContent? copy) =>
+        copy is null || copy.Create.Replicant.Service != head.Service || copy.Repair.Replicant.Service != head.Service
+            ? $"its content is of a newer Cheops: upgrade {context.Site}"
+        : context.Mesh.Sites.Named(context.Site) is { } self && !self.Services.ContainsKey(head.Service) ? $"{context.Site} has no service {head.Service}"
+        : context.ResourceOf(copy.Create) is null ? $"the profile at {context.Site} does not name its kind, {copy.Create.Resource}"
+        : _requests.WhyNotActing(context.Decode(copy.Actor.Make(copy.Repair, instance.Operations.NewId())));
+
+    private DecodedOperation CreateOf(FleetContent copy, Holding begun)
+    {
+        var attempt = new EntryReader(begun.Local);
+        return context.Decode(copy.Actor.Make(copy.Create, attempt.Id()) with { AtUnixMs = attempt.Number() });
+    }
+
+    private DecodedOperation RepairOf(FleetContent copy) =>
+        context.Decode(copy.Actor.Make(copy.Repair, instance.Operations.NewId()) with { AtUnixMs = instance.Operations.NowUnixMs });
+
+    private DecodedOperation RequestFor(HeldReplica replica, string method)
+    {
+        var read = instance.Operations.Read(new("", [], default, static _ => []), replica.Record);
+        return context.Decode(replica.Actor.Make(read.AsRecorded(), read.Id) with { Method = method });
+    }
+
+    private Task<ContentRead> ReadAsync(DecodedOperation reader, ReplicantRecord record) =>
+        instance.Contents.ReadAsync(new(reader, record.LocalIds[context.Site], Reading), context.Closing);
+
+    private StepResult? WhyUnread(DecodedOperation reader, ReplicantRecord record, ContentRead read) =>
+        read.IsGone || (read.Content is not null && read.IsOtherThan(record, context.Site)) ? new(StepState.Missing)
+        : read.Content is null ? FollowerRequests.ResultOf(read.Reply)
+        : context.IsTerminating(reader, read.Reply.Response!) ? new(StepState.Waiting, "it is being deleted")
+        : null;
+
+    private StepResult Made(Head head, Holding begun, FleetContent copy, string localId, string identity)
+    {
+        var create = CreateOf(copy, begun);
+        var expires = RequestMarks.AnyIn(create.ResourceProfile!, create.ResourceProfile!.ExpiresIf, create.Body);
+        var replica = new HeldReplica(records.NewRecord(head.Name, create, localId, identity, isMade: true), copy.Actor, expires);
+        return new(begun.Entry.Is(EntryMarks.Brought) ? StepState.Shared : StepState.Done) { Local = replica.Encode() };
+    }
+
+    // Null when nothing has the name.
+    private async Task<StepResult?> AdoptAsync(Head head, Holding begun, FleetContent copy, bool overwrites)
+    {
+        var (repair, key) = (RepairOf(copy), copy.Create.Replicant);
+        var record = records.NewRecord(head.Name, repair, key.MetaId, "", isMade: false);
+        var read = await ReadAsync(repair, record);
+
+        // The kind may come with a definition that is not served yet. The create waits for that.
+        if (read.IsGone || read.Reply.Kind == Instance.Sending.ReplyKind.Unreachable) return null;
+        if (WhyUnread(repair, record, read) is { } unread) return unread;
+
+        var fields = repairer.DifferencesOf(repair, record, read.Content!);
+        if (repair.ResourceProfile!.IsContainer && (begun.Entry.Is(EntryMarks.Brought) || !fields.IsEmpty)) return new(StepState.Shared);
+        return fields.IsEmpty || overwrites
+            ? Made(head, begun, copy, key.MetaId, read.Identity)
+            : new(
+                StepState.Failed,
+                $"{context.Site} has one of its own, which differs in {string.Join(", ", fields)}. "
+                + $"To overwrite it, run 'cheops replicants repair --site {context.Site}'");
+    }
+
+    private static bool HasPins(FleetContent copy, ContentRead read) =>
+        copy.Pins.IsEmpty || PinnedFields.AreIn(JsonTree.TryParse(copy.Pins.Span), read.Content!.Item);
+
+    private static string NamesOfPins(FleetContent copy) => string.Join(", ", JsonTree.TryParse(copy.Pins.Span)!.AsObject().Select(static one => one.Key));
+
+    // Where a service records who has written each field, the next author's apply needs the managers of the last one's.
+    private static bool AreWritersDue(FleetContent copy, DecodedOperation repair, ContentRead read) =>
+        repair.ResourceProfile!.Traits.RecordsWriters && !repair.Rules.Resources.HasWritersOf(JsonTree.TryParse(copy.Create.Body.Span), read.Reply.Response!.Body);
+
+    // What a repair leaves out. A controller may change the resource in between, and the next attempt reads again.
+    private async Task<StepResult> CompleteAsync(FleetContent copy, DecodedOperation repair, ReplicantRecord record)
+    {
+        var read = await ReadAsync(repair, record);
+        if (WhyUnread(repair, record, read) is { } unread) return unread;
+        var path = instance.Ids.LocalPathOf(read.Key, read.Key.ItemPath(record.LocalIds[context.Site]));
+        if (!HasPins(copy, read))
+        {
+            var reply = await sender.PatchAsync(repair, path, copy.Pins.ToArray(), context.Closing);
+            if (reply.Response is { Status: 404 or 405 or 415 or 501 })
+            {
+                var whole = JsonTree.BytesOf(PinnedFields.Into(JsonTree.TryParse(copy.Pins.Span)!.AsObject(), read.Content!.Item));
+                reply = await sender.SendUnattendedAsync(repair.WithBody(whole) with { Method = "PUT", RetrySafety = RetrySafety.Idempotent }, record);
+            }
+
+            if (WhyUnread(repair, record, read = await ReadAsync(repair, record)) is { } lost) return lost;
+            if (!HasPins(copy, read)) return FollowerRequests.ResultOf(reply) with { Detail = $"it differs in {NamesOfPins(copy)}: {reply.Describe()}" };
+        }
+
+        var managers = AreWritersDue(copy, repair, read)
+            ? repair.Rules.Resources.PatchOfWriters(JsonTree.TryParse(copy.Create.Body.Span), read.Reply.Response!.Body)
+            : null;
+        return managers is not null && await sender.PatchAsync(repair, path, managers, context.Closing) is { Response: null or { Status: 409 } } busy
+            ? new(StepState.Waiting, busy.Describe())
+            : StepResult.Done;
+    }
+}

@@ -1,0 +1,56 @@
+using System.Collections.Concurrent;
+using Cheops.Agent.Fleets;
+using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Execution.Jobs;
+using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Sending;
+using Cheops.Agent.Replication.Model;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Fleets;
+
+/// <summary>Has the executor make one attempt of a follower's request, and keeps what the next attempt of the same must know.</summary>
+internal sealed class FollowerRequests(ReplicationContext context, LocalInstance instance, OperationExecutor executor)
+{
+    private readonly ConcurrentDictionary<string, Attempts> _attempts = new(StringComparer.Ordinal);
+
+    private sealed record Attempts(string What, RetryState Retry);
+
+    /// <summary>The step's result for a reply that is no success.</summary>
+    public static StepResult ResultOf(ServiceReply reply) => reply.Response is { Status: var status } && !ServiceStatus.IsBusy(status)
+        ? new(StepState.Failed, reply.IsOfAgent ? reply.Detail : $"it cannot be read: {reply.Describe()}")
+        : new(StepState.Waiting, reply.Describe());
+
+    /// <summary>Why this site does not act for a request's user, with the setting that decides it; null when it does.</summary>
+    public string? WhyNotActing(DecodedOperation request) => instance.Client.WhyNotAllowed(request) ?? instance.StandIns.For(request)?.Withheld;
+
+    /// <returns>The outcome is null unless the step is done or its resource is missing.</returns>
+    public async Task<(StepResult Result, ExecutionOutcome? Outcome)> AttemptAsync(string fleet, DecodedOperation request, ReplicantRecord? record)
+    {
+        var what = $"{request.Method} {request.Target} {request.Replicant.MetaId} {Proto.Links.Digests.Of(request.Body.Span)}";
+        if (_attempts.GetValueOrDefault(fleet) is not { } attempts || attempts.What != what)
+            attempts = _attempts[fleet] = new(what, new(context.Time.GetTimestamp(), mayBeExecuted: false));
+
+        var limiter = instance.Limiters.Of(request.Replicant.Service);
+        var execution = FleetExecution.Following(context.Site, HeldReplica.GroupOf(fleet), request, record, attempts.Retry.MayBeExecuted);
+        ExecutionOutcome? outcome;
+        using (await limiter.AcquireFollowingAsync()) outcome = await executor.AttemptAsync(execution, attempts.Retry);
+
+        // The executor waits for a user's credential without end. A wave must hear of that.
+        var isRefused = execution.Waiting is not null && limiter.WhyUnreachable is null && !attempts.Retry.MayBeExecuted
+            && attempts.Retry.Accepted is null && context.Time.GetElapsedTime(attempts.Retry.StartedAt).TotalMilliseconds > 2 * Bounds.FollowRefusedMs;
+        if (outcome is null && !isRefused) return (new(StepState.Waiting, execution.Waiting ?? limiter.WhyUnreachable ?? "its service is busy"), null);
+
+        _attempts.TryRemove(fleet, out _);
+        return outcome switch
+        {
+            null => (new(StepState.Failed, execution.Waiting!), null),
+            { Kind: OutcomeKind.Done } => (StepResult.Done, outcome),
+            { Kind: OutcomeKind.Absent } => (new(StepState.Missing, outcome.Result.Excerpt), outcome),
+            { Response.Status: var status } =>
+                (new(StepState.Failed, $"the service answers {status}: {ResponseText.MessageIn(outcome.Result.Excerpt)}"), null),
+            _ => (new(StepState.Failed, outcome.Result.Excerpt), null),
+        };
+    }
+}

@@ -1,0 +1,25 @@
+using Cheops.Agent.Fleets.State;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Fleets;
+
+/// <summary>What a holding has of this site's replica (<see cref="Holding.Local"/>).</summary>
+/// <param name="Record">Its record, which the index mirrors.</param>
+/// <param name="Actor">The user that reads and deletes it.</param>
+/// <param name="Expires">Whether its service removes it when it has run.</param>
+internal sealed record HeldReplica(ReplicantRecord Record, Actor Actor, bool Expires = false)
+{
+    /// <summary>The group of a fleet's records. No protocol knows it, so none takes them for its own.</summary>
+    public static GroupId GroupOf(string fleet) => GroupId.Of(["fleet(", fleet]);
+
+    public ReadOnlyMemory<byte> Encode() => Actor.Write(new EntryWriter().Bytes(Record.Encode().Span)).Byte(Expires ? (byte)1 : (byte)0).Written;
+
+    /// <exception cref="IOException">It is malformed.</exception>
+    public static HeldReplica Of(Holding held)
+    {
+        var reader = new EntryReader(held.Local);
+        var (record, actor) = (ReplicantRecord.Decode(reader.Bytes(Bounds.GroupEntrySizeMax)), Actor.Read(ref reader));
+        return new(record ?? throw new IOException($"the record of {held.Entry.Address} cannot be read"), actor, reader.Byte() != 0);
+    }
+}

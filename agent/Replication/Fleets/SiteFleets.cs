@@ -1,0 +1,68 @@
+using System.Buffers.Binary;
+using Cheops.Agent.Calls.Agents;
+using Cheops.Agent.Fleets;
+using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Execution.Senders;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Agent.Settings;
+using Cheops.Proto.Operations;
+using Cheops.Store;
+
+namespace Cheops.Agent.Replication.Fleets;
+
+/// <summary>What fleets need of the agent beside replication.</summary>
+/// <param name="Trust">The membership.</param>
+/// <param name="Labels">The labels of all sites.</param>
+/// <param name="Files">The files of a folder, which are encrypted.</param>
+/// <param name="IsMetered">Whether this site's line is metered.</param>
+/// <param name="Tell">Writes a line to the log.</param>
+internal sealed record FleetSurroundings(IFleetTrust Trust, LabelBook Labels, Func<string, SmallFiles> Files, bool IsMetered, Action<string> Tell);
+
+/// <summary>Composes the fleets of one site with replication's means. It has no other logic.</summary>
+internal sealed class SiteFleets
+{
+    private readonly ProtocolParts _shared;
+    private readonly FleetRecords _records;
+    private readonly AuthorWrites _writes;
+
+    public SiteFleets(
+        ProtocolParts shared, FleetSurroundings around, ReplicaRepairer repairer, DirectSender sender, Func<string, DriftMode> driftOf, Action<string> warn)
+    {
+        var (context, instance) = (shared.Context, shared.Instance);
+        (_shared, _records) = (shared, new(context, shared.Index, shared.Journal));
+        _writes = new(context, instance, shared.Executor, sender, _records, new(context, shared.Index, instance, shared.Blobs, _records));
+        Site = _records.Site = new(new()
+        {
+            Trust = around.Trust,
+            Links = new MeshFleetLinks(context.Mesh, context.Deadlines, around.IsMetered),
+            Resources = new FleetResources(context, instance, shared.Executor, repairer, sender, _records, _writes),
+            Labels = around.Labels,
+            Files = around.Files,
+            Time = context.Time,
+            Random = () => BinaryPrimitives.ReadInt64LittleEndian(instance.Operations.Random()),
+            DriftOf = driftOf,
+            Tell = around.Tell,
+            Warn = warn,
+            RaiseIncident = summary => context.Events.Publish(new DataDamaged(summary)),
+            Closing = context.Closing,
+        });
+        Commands = new(Site);
+        Service = new FleetService(Site.Parts, new(Site, Commands));
+    }
+
+    public FleetSite Site { get; }
+
+    public FleetCommands Commands { get; }
+
+    public IAgentService Service { get; }
+
+    public OperatorPolicy PolicyBeside(IReplicationProtocol protocol) =>
+        new FleetPolicy(protocol, new(_shared.Context.Site, _records), new(_shared.Instance.Naming), new(_shared.Context, _records, _writes));
+
+    /// <summary>Takes the sweep's look at a fleet's resource.</summary>
+    public void Notice(ReplicantRecord record, bool isSuspect)
+    {
+        if (!_records.IsAbandoned(record)) _records.FleetOf(record)?.Follower.Drift.Notice(_records.AddressOf(record.Key), isSuspect);
+    }
+}
