@@ -34,6 +34,7 @@ internal static class Confidential
                 break;
             case SiteRepairResponse mended:
                 mended.Replicants = mended.Replicants.Select(Redacted);
+                Array.ForEach(mended.Fleets ?? [], Redact);
                 break;
             case OperationsResponse list:
                 list.Operations = list.Operations.Select(Redacted);
@@ -46,6 +47,12 @@ internal static class Confidential
                 break;
             case ConflictInfo conflict:
                 Redacted(conflict);
+                break;
+            case FleetsResponse list:
+                Array.ForEach(list.Fleets, Redact);
+                break;
+            case FleetInfo fleet:
+                HideDetails(fleet);
                 break;
             case CommandsResponse list:
                 list.Commands = list.Commands.Select(Redacted);
@@ -100,6 +107,15 @@ internal static class Confidential
         conflict.Lost.Value = Hide(conflict.Lost.Value);
         conflict.Kept?.Value = Hide(conflict.Kept.Value);
         return conflict;
+    }
+
+    // They quote what a service has said.
+    private static void HideDetails(FleetInfo fleet)
+    {
+        foreach (var site in (fleet.Sites ?? []).Append(fleet.Here))
+        {
+            if (site is { Detail.Length: > 0 }) site.Detail = Hidden;
+        }
     }
 
     private static ProgressResponse Redacted(ProgressResponse progress)

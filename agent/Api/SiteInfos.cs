@@ -17,6 +17,7 @@ internal static class SiteInfos
             Proven = site.IsProven,
             InvitedBy = Omitted.IfEmpty(site.InvitedBy),
             HonoursThisSite = site.Dissents ? false : null,
+            Labels = Omitted.IfEmpty(site.Labels.ToString()),
             Through = Omitted.IfEmpty(site.Through),
             Reason = Omitted.IfEmpty(site.Reason),
             Services = Sorted(site.Services),

@@ -46,4 +46,10 @@ public interface IResourceRules
     /// What a person does about a conflict in a resource that is a tool's own record, whose content tells people nothing. Null for others.
     /// </summary>
     string? AdviseOnConflict(string itemPath) => null;
+
+    /// <summary>Whether a replica has the writers of <see cref="WithWriters"/>, whenever they have written.</summary>
+    bool HasWritersOf(JsonNode? copy, ReadOnlyMemory<byte> replica) => true;
+
+    /// <summary>What a resource is to a tool that installs releases.</summary>
+    ReleaseRole RoleInRelease(string itemPath, JsonObject resource) => default;
 }

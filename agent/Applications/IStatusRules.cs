@@ -24,6 +24,12 @@ public interface IStatusRules
     /// <summary>Whether a site has given up on the latest change that it has.</summary>
     bool HasFailed(JsonNode resource);
 
+    /// <summary>Whether a resource's service may still have work with it after it has accepted it.</summary>
+    bool MayRollOut(JsonObject resource) => false;
+
+    /// <summary>What a resource's service has left to do at this site, or why it has given up; null when it is rolled out.</summary>
+    (string Why, bool HasFailed)? LagOf(JsonObject resource) => null;
+
     /// <summary>
     /// Merges the status of another site's share into <paramref name="whole"/>, before their numbers are summed. The whole is then
     /// finished only if both are. <paramref name="share"/> is null when that site does not respond.

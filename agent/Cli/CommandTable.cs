@@ -27,6 +27,7 @@ internal static class CommandTable
             ReplicantsCommand.Command,
             OperationsCommand.Command,
             ConflictCommands.List,
+            FleetCommands.List,
             IncidentCommands.List,
             GroupCommands.Groups,
             CheckReplicantsCommand.Command,
@@ -55,6 +56,8 @@ internal static class CommandTable
             ResolveCommands.Done,
             ConflictCommands.Restore,
             ConflictCommands.Dismiss,
+            FleetCommands.Proceed,
+            FleetCommands.Take,
             IncidentCommands.Dismiss),
         new(
             "Link sites",
@@ -64,6 +67,7 @@ internal static class CommandTable
             JoinCommand.Command,
             MembershipCommands.Leave,
             RemoveSiteCommand.Command,
+            FleetCommands.Label,
             MeshCommands.Renew,
             MeshCommands.Config),
         new(

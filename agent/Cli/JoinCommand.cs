@@ -47,7 +47,7 @@ internal static class JoinCommand
                 return exit;
             isOffline = true;
             command.Show(new(Phase.Waiting) { Sites = ["the agent to start"] });
-            command.Afterwards = $"{line.Site} has joined, and links when its agent starts; 'cheops sites' then shows the links";
+            command.Afterwards = $"{WhoOf(line)} has joined, and links when its agent starts; 'cheops sites' then shows the links";
             while (await WhyNoAgentAsync(command) is not null) await command.PauseAsync(Bounds.ProgressIntervalMs);
         }
 
@@ -60,7 +60,7 @@ internal static class JoinCommand
         if (reply.Status != 200) return MembershipCommands.Failed(invocation, reply);
         var joined = reply.Read<JoinResponse>();
 
-        command.Afterwards = $"{line.Site} has joined, and its agent goes on linking; 'cheops sites' shows the links";
+        command.Afterwards = $"{WhoOf(line)} has joined, and its agent goes on linking; 'cheops sites' shows the links";
         var links = await AwaitLinksAsync(command, joined.Sites, joined.Barred ?? []);
         command.Clear();
         SitesCommand.Print(invocation, links.Reply);
@@ -69,8 +69,8 @@ internal static class JoinCommand
             : Screen.IsUsedBy(invocation) ? $"Requests can name other sites now, such as by the header 'Scope: {line.Inviter}'."
             : $"Requests may name the sites now, such as with the field Scope: SERVICE: {line.Inviter}";
         await invocation.Out.WriteLineAsync(isOffline || joined.New
-            ? $"{line.Site} has joined. {next}"
-            : $"{line.Site} had joined already; nothing was changed{(links.Unlinked.Count > 0 ? $". {unlinked}" : "")}");
+            ? $"{WhoOf(line)} has joined. {next}"
+            : $"{WhoOf(line)} had joined already; nothing was changed{(links.Unlinked.Count > 0 ? $". {unlinked}" : "")}");
         if (links.Unlinked.Count == 0) return ExitCode.Ok;
         command.SuggestWaiting("The agent goes on linking. Repeat the command with --wait to follow it");
         return command.Waits ? ExitCode.Failed : ExitCode.Ok;
@@ -152,7 +152,7 @@ internal static class JoinCommand
         command.Clear();
         var others = string.Join(", ", (await joining).Others.Select(one => one.Site).Order(StringComparer.Ordinal));
         await invocation.Out.WriteLineAsync(
-            $"{line.Site} has joined {others}, and links when its agent starts: systemctl enable --now cheops, or cheops agent; "
+            $"{WhoOf(line)} has joined {others}, and links when its agent starts: systemctl enable --now cheops, or cheops agent; "
             + "then cheops sites tells who is there");
         return ExitCode.Ok;
     }
@@ -164,4 +164,6 @@ internal static class JoinCommand
 
         public List<string> Unlinked => unlinked;
     }
+
+    private static string WhoOf(JoinLine line) => SiteNames.IsPattern(line.Site) ? "this site" : line.Site;
 }

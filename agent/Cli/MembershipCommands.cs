@@ -13,6 +13,10 @@ internal static class MembershipCommands
     internal static readonly Option Address =
         new("--address", "HOST:PORT", "where others reach this site, if not at an address of this machine; several by commas");
     private static readonly Option Again = new("--again", "", "for a site that is known, and was away until its certificates ended: the machine that it is comes back in");
+    private static readonly Option Count = new("--count", "N", "let up to N sites join whose names fit the pattern SITE, such as 'shop-*'");
+
+    private static readonly Option Label = new("--label", "KEY=VALUE,…", "the new site's labels (default: those that its name has)");
+
     private static readonly Option Force = new("--force", "", "leave although no other site can be told, or a group of replicas still needs this one");
 
     public static readonly Command Invite = new()
@@ -26,10 +30,13 @@ internal static class MembershipCommands
             up to three others take the new one in, of which one must be up then. They are named, and 'cheops invites' there lists it.
             A site of CHEOPS_PEERS may be invited, too: it keeps all that it has, and proves its name from then on.
             Sites whose CHEOPS_ADMINS leaves this one out will not link the new one; they are named.
+            With --count, one disk image can carry the line in CHEOPS_JOIN. Each box then takes its host name, and
+            gets the labels of --label. This site must be reachable, and must have CHEOPS_ADMINS and CHEOPS_ALLOW.
             """,
         Positionals = [new("SITE", "the new site's name (its CHEOPS_SITE)")],
-        Options = [For, Address, Again, CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
-        Examples = ["cheops invite Site2", "cheops invite Site2 --for 1h --address site1.example:7422", "cheops invite Site2 | ssh site2 cheops join"],
+        Options = [For, Count, Label, Address, Again, CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
+        Examples = ["cheops invite Site2", "cheops invite Site2 --for 1h --address site1.example:7422", "cheops invite Site2 | ssh site2 cheops join",
+            "cheops invite 'shop-*' --count 500 --for 30d --label kind=shop"],
         Run = InviteAsync,
     };
 
@@ -46,7 +53,7 @@ internal static class MembershipCommands
     {
         Name = "invites withdraw",
         Summary = "let nobody in any more with an invitation that is open",
-        Positionals = [new("SITE", "the site that was invited")],
+        Positionals = [new("SITE", "the site that was invited, or the pattern of an invitation for many")],
         Options = [CommonOptions.Api, CommonOptions.EnvFile],
         Examples = ["cheops invites withdraw Site2"],
         Run = WithdrawAsync,
@@ -70,8 +77,9 @@ internal static class MembershipCommands
         if (SecondsOf(invocation.Value(For) ?? "24h") is not { } seconds) return invocation.Fail(ExitCode.Mistake, "--for: expected a number and s, m, h or d, such as 1h, at most 31d");
         if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
         var site = invocation.Positionals[0];
+        var more = Parameter(invocation, Count, "count") + Parameter(invocation, Label, "labels") + AddressOf(invocation);
         var reply = await client.PostAsync(
-            string.Create(CultureInfo.InvariantCulture, $"{MembersApi.InvitationsPath}?site={Uri.EscapeDataString(site)}&seconds={seconds}{(invocation.Has(Again) ? "&again=1" : "")}{AddressOf(invocation)}"), Bounds.JoinTimeMaxMs);
+            string.Create(CultureInfo.InvariantCulture, $"{MembersApi.InvitationsPath}?site={Uri.EscapeDataString(site)}&seconds={seconds}{(invocation.Has(Again) ? "&again=1" : "")}{more}"), Bounds.JoinTimeMaxMs);
         if (reply.Status != 200) return Failed(invocation, reply);
         var invited = reply.Read<InviteResponse>();
         if (invocation.WantsJson)
@@ -96,12 +104,19 @@ internal static class MembershipCommands
         }
 
         await invocation.Error.WriteLineAsync(
-            $"good once, for {site}, until {invited.Until:yyyy-MM-dd HH:mm} UTC; at that machine: cheops join 'THE LINE ABOVE'");
+            invocation.Value(Count) is { } count
+                ? $"good for {count} sites like {site}, until {invited.Until:yyyy-MM-dd HH:mm} UTC; in their image: CHEOPS_JOIN=THE LINE ABOVE"
+                : $"good once, for {site}, until {invited.Until:yyyy-MM-dd HH:mm} UTC; at that machine: cheops join 'THE LINE ABOVE'");
         return ExitCode.Ok;
     }
 
-    internal static string AddressOf(Invocation invocation) =>
-        invocation.Value(Address) is { } address ? $"&address={Uri.EscapeDataString(address)}" : "";
+    internal static string AddressOf(Invocation invocation) => Parameter(invocation, Address, "address");
+
+    private static string Parameter(Invocation invocation, Option option, string name) =>
+        invocation.Value(option) is { } value ? $"&{name}={Uri.EscapeDataString(value)}" : "";
+
+    private static string StateOf(InvitationInfo one) => one.Count is null ? one.State
+        : $"{one.State}, {one.Joined} of {one.Count} joined{(one.Labels is null ? "" : $", {one.Labels}")}";
 
     internal static int? SecondsOf(string text)
     {
@@ -124,7 +139,7 @@ internal static class MembershipCommands
 
     private static string InvitationsTable(InvitationsResponse list) => TextTable.Format(
         ["SITE", "STATE", "GOOD UNTIL"],
-        [.. list.Invitations.Select(static one => new[] { one.Site, one.State, $"{one.Until:yyyy-MM-dd HH:mm} UTC" })]);
+        [.. list.Invitations.Select(static one => new[] { one.Site, StateOf(one), $"{one.Until:yyyy-MM-dd HH:mm} UTC" })]);
 
     private static void DrawInvitations(Screen screen, InvitationsResponse list)
     {
@@ -133,7 +148,7 @@ internal static class MembershipCommands
         {
             var (state, since) = (one.State, screen.Since(one.Until));
             var expires = state is "used" or "withdrawn" ? "-" : since < TimeSpan.Zero ? $"in {Age.Of(-since)}" : $"{Age.Of(since)} ago";
-            table.Add(one.Site, new(state, state == "expired" ? Style.Warning : Style.Plain), expires);
+            table.Add(one.Site, new(StateOf(one), state == "expired" ? Style.Warning : Style.Plain), expires);
         }
 
         screen.Add(table, "No invitations.");

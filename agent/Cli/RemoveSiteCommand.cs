@@ -1,6 +1,7 @@
 using Cheops.Agent.Api;
 using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Cli.Core;
+using Cheops.Agent.Membership;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Cli;
@@ -43,6 +44,9 @@ internal static class RemoveSiteCommand
         var names = removal.ForGood ? Dissenting(await client.GetAsync(AgentApi.SitesPath)) : "";
         var (text, isDone) = Tell(removal, isDisputed: names.Length > 0);
         await invocation.Out.WriteAsync(invocation.WantsJson ? reply.Body : text);
+        var invitations = await client.GetAsync($"{MembersApi.InvitationsPath}?site={Uri.EscapeDataString(removal.Site)}");
+        if (invitations.Status == 200 && invitations.Read<InvitationsResponse>().Warning is { } open)
+            await invocation.Error.WriteLineAsync($"{removal.Site}: {open}");
         if (names.Length == 0) return isDone ? ExitCode.Ok : ExitCode.Failed;
 
         await invocation.Error.WriteLineAsync(

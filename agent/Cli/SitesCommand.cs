@@ -63,6 +63,7 @@ internal static class SitesCommand
                 isSelf ? "-" : site.HeardSecondsAgo?.Seconds is { } seconds ? $"{Core.Age.OfSeconds(seconds)} ago" : "never",
                 ServicesOf(site, withVersions: screen.IsWide),
                 ApiText.Text(site.AgentVersion)));
+            if (site.Labels is { } labels) row.Note($"labels {labels}");
             if (site.Reason is { } reason) row.Note(reason, isReachable ? Style.Warning : Style.Error);
             foreach (var trouble in TroublesOf(site)) row.Note(trouble, Style.Error);
             foreach (var rights in RightsOf(site)) row.Note(rights, Style.Quiet);
@@ -109,6 +110,7 @@ internal static class SitesCommand
     private static string ReasonOf(SiteInfo site)
     {
         var all = new List<string>();
+        if (site.Labels is { } labels) all.Add($"labels {labels}");
         if (site.Through is { } relay) all.Add($"through {relay}");
         if (site.Reason is { } reason) all.Add(reason);
         all.AddRange(TroublesOf(site));

@@ -54,6 +54,6 @@ internal sealed class FleetCalls(FleetSite site, FleetCommands commands)
 
     private async ValueTask<ReadOnlyMemory<byte>?> RepairAsync(string caller, string service) =>
         commands.FleetsAt(Parts.Site, service).All(fleet => MayChange(caller, fleet))
-            ? ApiJson.Write(new FleetsResponse { Site = Parts.Site, Fleets = await commands.RepairAsync(Parts.Site, service) ?? [] })
+            ? ApiJson.Write(new FleetsResponse { Site = Parts.Site, Fleets = await commands.RepairHereAsync(service) })
             : Absent.Bytes;
 }

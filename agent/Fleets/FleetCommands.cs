@@ -12,6 +12,8 @@ internal sealed class FleetCommands(FleetSite site)
     /// <summary>Most admin sites without a standing link that a take asks.</summary>
     private const int AdminsAskedMax = 8;
 
+    public FleetSite Site => site;
+
     private FleetParts Parts => site.Parts;
 
     /// <exception cref="FleetException">There is none.</exception>
@@ -71,12 +73,26 @@ internal sealed class FleetCommands(FleetSite site)
         };
     }
 
-    /// <summary>Repairs a site's fleets, or those of one service there.</summary>
-    /// <returns>Each fleet that the site follows; null when it does not respond.</returns>
-    public async Task<FleetInfo[]?> RepairAsync(string at, string service)
+    /// <summary>Repairs a site's fleets, or those of one service there, and notes what stays wrong.</summary>
+    /// <returns>Each fleet that the site follows.</returns>
+    public async Task<FleetInfo[]> RepairAsync(string at, string service, List<string> problems)
     {
-        if (at != Parts.Site) return Read<FleetsResponse>(await Parts.Links.CallAsync(at, FleetCall.Repair, new EntryWriter().Text(service).Written))?.Fleets;
-        List<Fleet> own = [.. FleetsAt(at, service)];
+        if (!FleetsAt(at, service).Any()) return [];
+        var request = new EntryWriter().Text(service).Written;
+        var repaired = at == Parts.Site ? await RepairHereAsync(service)
+            : Read<FleetsResponse>(await Parts.Links.CallAsync(at, FleetCall.Repair, request))?.Fleets;
+        if (repaired is null) problems.Add($"{at} has not reported on its fleets: it is slow or too old, or does not honour {Parts.Site} (CHEOPS_ADMINS)");
+        problems.AddRange(
+            from fleet in repaired ?? []
+            where fleet.Here?.State is "failed" or "differs"
+            select $"the fleet {fleet.Name} is still not right at {at}: see 'cheops fleets {fleet.Name}'");
+        return repaired ?? [];
+    }
+
+    /// <summary>Repairs this site's fleets, or those of one service.</summary>
+    public async Task<FleetInfo[]> RepairHereAsync(string service)
+    {
+        List<Fleet> own = [.. FleetsAt(Parts.Site, service)];
         foreach (var fleet in own) await fleet.Follower.RepairAsync();
         return [.. own.Select(fleet => FleetInfos.Here(Parts, fleet))];
     }

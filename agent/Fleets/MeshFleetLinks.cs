@@ -39,7 +39,7 @@ internal sealed class MeshFleetLinks(IMesh mesh, Deadlines deadlines, bool isMet
     public IEnumerable<string> Between(string site) => RelayChoice.Next(site, mesh.Sites, 0).Intersect(Neighbours.Select(static one => one.Name));
 
     /// <inheritdoc/>
-    public void Announce(long digest) => mesh.AnnounceFleets(digest);
+    public void Announce(long digest) => mesh.Announce(digests => digests with { Fleets = digest });
 
     /// <inheritdoc/>
     public async Task<ReadOnlyMemory<byte>?> CallAsync(string site, FleetCall call, ReadOnlyMemory<byte> request)

@@ -186,7 +186,27 @@ internal static class AlertRules
         new("CheopsConflicts", "conflicts", Gauges.Conflicts, Breach.Above, 0)
         {
             Describe = static one => new(
-                $"{Count(one, "change has", "changes have")} lost in a merge", "Restore or dismiss each conflict.", "cheops conflicts"),
+                $"{Count(one, "change has", "changes have")} lost in a merge or a take", "Restore or dismiss each conflict.", "cheops conflicts"),
+        },
+        new("CheopsFleetStopped", "fleets", Gauges.FleetStopped, Breach.Above, 0)
+        {
+            Describe = static one => new(
+                $"the roll-out of the fleet {one[Gauges.Fleet]} has stopped{(one.Detail.Length > 0 ? $": {one.Detail}" : "")}",
+                "Write a better edition, roll back, or let it proceed.", $"cheops fleets {one[Gauges.Fleet]}"),
+        },
+        new("CheopsFleetSitesFailed", "fleets", Gauges.FleetSites, Breach.Above, 0)
+        {
+            State = "failed",
+            Describe = static one => new(
+                $"{Count(one, "site has", "sites have")} failed to follow the fleet {one[Gauges.Fleet]}{Named(one)}",
+                "The fleet's screen has each site's reason.", $"cheops fleets {one[Gauges.Fleet]}"),
+        },
+        new("CheopsFleetSitesDiffer", "fleets", Gauges.FleetSites, Breach.Above, 0)
+        {
+            State = "differs",
+            Describe = static one => new(
+                $"{Count(one, "site differs", "sites differ")} from the fleet {one[Gauges.Fleet]}{Named(one)}",
+                "Look at the differences, and repair each site.", $"cheops fleets {one[Gauges.Fleet]}"),
         },
         new("CheopsWritersCompete", "conflicts", Gauges.Contested, Breach.Above, 0)
         {
@@ -305,4 +325,6 @@ internal static class AlertRules
                 "Put a new certificate into that file, and reload the agent.",
                 "systemctl reload cheops");
     }
+
+    private static string Named(Reading reading) => reading.Detail.Length > 0 ? $" ({reading.Detail})" : "";
 }

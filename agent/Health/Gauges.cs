@@ -1,4 +1,5 @@
 using Cheops.Agent.Api;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Mesh;
 
 namespace Cheops.Agent.Health;
@@ -35,6 +36,7 @@ internal static class Gauges
     public const string Member = "cheops_member";
 
     public const string Service = "cheops_service";
+    public const string Fleet = "fleet";
     public const string State = "state";
     public const string Setting = "setting";
     public const string Subject = "subject";
@@ -179,8 +181,20 @@ internal static class Gauges
 
     public static readonly Gauge Conflicts = new(
         "cheops_conflicts",
-        "Acknowledged changes that have lost in a merge, and wait for a person.",
+        "Acknowledged changes that have lost in a merge or a take, and wait for a person.",
         static now => [new(now.Replication.Conflicts)]);
+
+    public static readonly Gauge FleetStopped = new(
+        "cheops_fleet_stopped",
+        "At a fleet's author: 1 while its roll-out is halted, or its next edition is held back.",
+        static now => from fleet in now.Fleets
+                      where fleet.Author == fleet.Here?.Site
+                      select new Reading(fleet.State is FleetInfo.Halted or FleetInfo.Held ? 1 : 0, new MetricLabel(Fleet, fleet.Name)) { Detail = fleet.Reason });
+
+    public static readonly Gauge FleetSites = new(
+        "cheops_fleet_sites",
+        "A fleet's sites by their state: at its author all matching sites and itself, and at a follower only itself.",
+        static now => now.Fleets.Where(static fleet => fleet.Here is not null).SelectMany(FleetReadings.OfSites));
 
     public static readonly Gauge Contested = new(
         "cheops_replicants_contested",
@@ -216,7 +230,8 @@ internal static class Gauges
     private static readonly Gauge[] All =
     [
         Ready, LinkUp, ServiceUp, ServiceErrors, Duplicated, ClockOffset, Operations, OldestOperation, LagSeconds, LagEntries, Leaders,
-        Groups, UnavailableGroups, Differing, Conflicts, Contested, AtRisk, Incidents, DiskFree, DiskSize, CertificateExpiry, Unauthorized,
+        Groups, UnavailableGroups, Differing, Conflicts, FleetStopped, FleetSites,
+        Contested, AtRisk, Incidents, DiskFree, DiskSize, CertificateExpiry, Unauthorized,
         Findings, Unchecked, MemberAlerts, ReportedDown, JoinFailed, AddressAbsent, RestartNeeded, RedirectionUp,
     ];
 

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Api;
+using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Mesh;
 using Cheops.Proto.Operations;
 
@@ -41,6 +42,9 @@ internal sealed record Vitals(string Site, DateTimeOffset At, TimeSpan SilentAft
 
     /// <summary>The open incidents, oldest first.</summary>
     public ImmutableArray<Incident> Incidents { get; init; } = [];
+
+    /// <summary>The fleets. Only their authors know the waves.</summary>
+    public ImmutableArray<FleetInfo> Fleets { get; init; } = [];
 
     public ReplicationVitals Replication { get; init; } = new();
 

@@ -5,6 +5,7 @@ using Cheops.Agent.Api;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Dashboard;
+using Cheops.Agent.Fleets;
 using Cheops.Agent.Health;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Interception;
@@ -113,6 +114,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
         _bodies = new FileBodyStore(context.Data.PathOf("bodies"));
         _planner = new Planner(_settings.Site, _services.Keys.Concat(_profiles.ServiceNames), EmptyReplicantIndex.Instance)
         {
+            LabelsOf = site => _mesh!.Node.LabelsOf(site),
             Fastest = _calls.Fastest,
         };
         var client = new LocalServiceClient(_settings.Site, _services);
@@ -139,6 +141,8 @@ public sealed partial class Agent : IAgent, IAgentStatus
             context, _profiles, _mesh.Node, _services, _credentials, _deadlines, Warn, detail => Recovered(_log, detail))
         {
             Members = _members,
+            Trust = _membership.Trust,
+            Labels = _membership.Labels,
             Secrets = _secrets,
             LongCommands = new LongCommands(_settings.Site, context.Time),
             Workflows = _workflows,
@@ -180,13 +184,17 @@ public sealed partial class Agent : IAgent, IAgentStatus
             SettingWarnings = () => [.. (_lastRead ?? _settings).Warnings, .. RedirectGaps.Warnings(_settings)],
         };
         var commands = _replication.LongCommands;
-        var members = new MembersApi(_settings.Site, _members, commands, _settings.Mesh.NatsUrl is not null, _context.Time);
+        var members = new MembersApi(_settings.Site, _members, commands, _settings.Mesh.NatsUrl is not null, _context.Time)
+        {
+            RequireAdmin = _membership.Labels.RequireAdmin,
+        };
+        var fleets = new FleetsApi(_membership.Trust, _membership.Labels, () => _replication.Opened?.Fleets.Commands);
         var ping = new PingApi(this, new LinkMeter(_mesh.Node, _deadlines, _context.Time), _membership.DialingOf);
         var incidents = new IncidentsApi(_settings.Site, _replication.Incidents);
         var tries = new TriesApi(_settings.Site, Tries, _context.Time);
         var values = new OnlyValuesApi(_settings.Site, _context.Data, _secrets, () => _replication.Opened?.Index.Differences);
         var api = new AgentApi(
-            this, _context.Time, AgentHealth.SilentAfter, status, incidents, tries, _replication, members, ping, commands, values);
+            this, _context.Time, AgentHealth.SilentAfter, status, incidents, tries, _replication, members, fleets, ping, commands, values);
         return new DashboardHandler(_settings.Site, new ApiHandler(api, new ChangeGuard(_settings.Site, _settings.ApiGroup)));
     }
 
@@ -388,7 +396,10 @@ public sealed partial class Agent : IAgent, IAgentStatus
 
     /// <inheritdoc/>
     public ImmutableArray<SiteStatus> Sites =>
-        [.. _members.Explained(_mesh.Node.SitesNow).Select(site => site with { Granted = _mesh.Node.GrantTo(site.Name) })];
+        [
+            .. _members.Explained(_mesh.Node.SitesNow)
+                .Select(site => site with { Granted = _mesh.Node.GrantTo(site.Name), Labels = _mesh.Node.LabelsOf(site.Name) }),
+        ];
 
     /// <inheritdoc/>
     public ScopeExplanation Explain(string scope, string service) =>

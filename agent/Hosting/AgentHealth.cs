@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Net;
 using Cheops.Agent.Api;
 using Cheops.Agent.Calls.Sites;
+using Cheops.Agent.Fleets;
 using Cheops.Agent.Health;
 using Cheops.Agent.Logging;
 using Cheops.Agent.Redirection;
@@ -49,6 +50,7 @@ internal sealed partial class AgentHealth(
         RedirectionFailure = RedirectionFailure(),
         Incidents = replication.Incidents.All,
         Replication = replication.Opened?.Vitals.Read() ?? new(),
+        Fleets = replication.Opened?.Fleets.Site is { } fleets ? [.. fleets.All.Select(fleet => FleetInfos.Of(fleets.Parts, fleet))] : [],
     };
 
     /// <summary>Reads the certificates that the settings name. A file that is renewed later counts after the next reload.</summary>

@@ -1,3 +1,4 @@
+using Cheops.Agent.Fleets;
 using Cheops.Agent.Membership;
 using Cheops.Agent.Membership.State;
 using Cheops.Agent.Mesh;
@@ -6,6 +7,8 @@ using Cheops.Agent.Pinging;
 using Cheops.Agent.Settings;
 using Cheops.Agent.Support;
 using Cheops.Agent.Transport;
+using Cheops.Proto.Scopes;
+using Cheops.Store;
 using Microsoft.Extensions.Logging;
 
 namespace Cheops.Agent.Hosting;
@@ -56,7 +59,13 @@ internal sealed partial class AgentMembership : IDisposable
             Warn = warn,
             RaiseIncident = summary => RaiseIncident!(summary),
             Tell = line => MembersChanged(log, line),
+            Label = (site, labels) => Labels!.Sign(new Dictionary<string, Labels> { [site] = labels }),
+            LabelsOf = mesh.Node.LabelsOf,
         });
+        Trust = new MemberTrust(settings().Site, Members, mesh.Node, named.IsUnproven);
+        Labels = new LabelBook(Trust, new SmallFiles(context.Data.Path), context.Time);
+        mesh.Node.Labelled = Labels.Of;
+        if (settings().TakesHostName && context.Data.Read(HostName.FileName).Length == 0) context.Data.Keep(HostName.FileName, settings().Site + "\n");
         mesh.NewcomerHandler = Members.AnswerNewcomerAsync;
         mesh.Node.BarOf = Members.BarOf;
         mesh.Node.SiteChanged += Members.Notice;
@@ -65,6 +74,10 @@ internal sealed partial class AgentMembership : IDisposable
     }
 
     public Members Members { get; }
+
+    public IFleetTrust Trust { get; }
+
+    public LabelBook Labels { get; }
 
     /// <inheritdoc cref="MembersParts.RaiseIncident"/>
     public required Action<string> RaiseIncident { get; init; }
@@ -137,7 +150,9 @@ internal sealed partial class AgentMembership : IDisposable
 
     private async Task ApplyAsync(MeshOptions? members)
     {
-        if (members is { Peers.IsEmpty: false }) await _openReplication();
+        // A fleet may be written before its first site has joined.
+        var awaitsMany = Members.State?.Invitations.Any(static one => one.IsForMany) == true;
+        if (members is not null && (awaitsMany || !members.Peers.IsEmpty)) await _openReplication();
         await _mesh.SetMembersAsync(members is null ? null : members with { NatsServer = _settings().Mesh.NatsServer });
     }
 

@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using System.Security.Cryptography;
 using Cheops.Agent.Api;
 using Cheops.Agent.Calls.Sites;
+using Cheops.Agent.Fleets;
 using Cheops.Agent.Health;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Logging;
@@ -20,6 +21,7 @@ using Cheops.Agent.Support;
 using Cheops.Agent.Tracing;
 using Cheops.Agent.Transport;
 using Cheops.Agent.Workflows;
+using Cheops.Proto;
 using Cheops.Store;
 using Cheops.Store.Log;
 using Cheops.Store.Shelves;
@@ -57,6 +59,10 @@ internal sealed class AgentReplication(
 
     /// <summary>The invited sites: who is gone for good is removed from among them, and from the groups here.</summary>
     public required Members Members { get; init; }
+
+    public required IFleetTrust Trust { get; init; }
+
+    public required LabelBook Labels { get; init; }
 
     public required SiteSecrets Secrets { get; init; }
 
@@ -132,6 +138,9 @@ internal sealed class AgentReplication(
             TakeOverAfter = context.Settings.TakeOverAfter,
             DriftOf = name => context.Settings.Services.FirstOrDefault(service => service.Name == name)?.Drift ?? DriftMode.Report,
             GoneSites = () => Members.Gone,
+            Fleets = new(
+                Trust, Labels, FleetFiles(seal.DeriveKey("fleets")), context.Settings.Mesh.Heartbeat.TotalMilliseconds > Bounds.HeartbeatMs,
+                line => _log.Event(LogLevel.Information, "Fleet", line)),
             RemoveFromMesh = Members.RemoveAsync,
             Workflows = Workflows,
             LongCommands = LongCommands,
@@ -143,10 +152,19 @@ internal sealed class AgentReplication(
         });
         Opened = opened;
         StoreKeyring(keyring);
-        mesh.HoldsReplicants = () => opened.Index.Any;
+        
+        // Other sites ask those that say so after each 404. A fleet's resources are none of their business.
+        mesh.HoldsReplicants = () => opened.Index.Any && (!opened.Fleets.Site.Any || opened.Protocol.Groups.Any() || opened.Merging.Groups.Any());
         mesh.Partners = () => opened.Administration.Members;
         _api = opened.Api;
     }
+
+    // A file that does not open counts as empty.
+    private Func<string, SmallFiles> FleetFiles(byte[] key) => folder => new(Path.Combine(context.Data.PathOf("fleets"), folder))
+    {
+        ToStored = content => Cipher.Seal(key, content),
+        FromStored = stored => Cipher.Open(key, stored) ?? [],
+    };
 
     private void KeepRestored(ReadOnlyMemory<byte> content)
     {

@@ -83,6 +83,7 @@ internal static class RequestComposition
             new Planner(parts.Site, parts.Services.Keys.Concat(parts.Profiles.ServiceNames), replicants.Index)
             {
                 Fastest = siteClient.Fastest,
+                LabelsOf = parts.Mesh.LabelsOf,
             },
             parts.Mesh, mayReplicate: parts.Replication is not null, parts.Plans, fastest);
         var defaults = new DefaultScopes(parts.Site, parts.DefaultScopes, siteClient, parts.Tokens, parts.Owner, planner);
@@ -107,6 +108,7 @@ internal static class RequestComposition
             First = new FirstThatWorks(parts.Site, siteClient, parts.Bodies, planner, () => collaborations),
             Among = new ResourceOfReplicas(parts.Site, siteClient, parts.Mesh, replicants, users, parts.Bodies, oneSite, replicated),
             All = replicated,
+            Fleets = parts.Replication?.FleetRequests(oneSite, replicated!),
             Spread = spread,
             Deletions = deletions,
             Guard = parts.Replication?.GuardOver(siteClient),

@@ -1,10 +1,12 @@
 using System.Collections.Immutable;
+using System.Globalization;
 using System.Security.Cryptography;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Membership.State;
 using Cheops.Agent.Mesh;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
+using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Membership;
 
@@ -47,21 +49,48 @@ internal sealed class Inviter(MembersParts parts, KeptMembership kept, MemberLin
         await links.StepAsync();
         if (addresses.IsEmpty && await reach.IsHiddenAsync() && kept.State is { } hidden)
             return by is null ? await InviteElsewhereAsync(hidden, name, life, again) : throw Unreached(hidden);
-        var now = parts.Time.GetUtcNow();
-        var invitation = new Invitation
-        {
-            Id = RandomNumberGenerator.GetHexString(16, lowercase: true),
-            Site = name,
-            Until = now.Add(life).ToUnixTimeMilliseconds(),
-            UsedBy = known?.Key ?? "",
-            AskedBy = by ?? "",
-        };
+        return await IssueAsync(NewInvitation(name, life) with { UsedBy = known?.Key ?? "", AskedBy = by ?? "" }, life, addresses);
+    }
 
-        // A line that was lost is replaced by another one for the same site.
+    /// <summary>Invites up to some number of sites whose names fit a pattern. This site alone admits and counts them.</summary>
+    /// <exception cref="JoinException">They cannot be invited.</exception>
+    /// <exception cref="IOException">The port for them cannot be opened.</exception>
+    public async Task<JoinLine> InviteManyAsync(string pattern, int count, Labels labels, TimeSpan life, ImmutableArray<string> addresses)
+    {
+        if (WhyNotMany(pattern) is { } mistake) throw new JoinException(mistake, isFinal: true);
+        if (parts.Missing() is { } missing) throw new IOException(missing);
+        links.LookAnew();
+        await links.StepAsync();
+        if (addresses.IsEmpty && await reach.IsHiddenAsync() && kept.State is { } hidden) throw Unreached(hidden);
+        return await IssueAsync(NewInvitation(pattern, life) with { Count = count, Labels = labels }, life, addresses);
+    }
+
+    // Whoever has the line can join, and by default every member may do everything.
+    private string? WhyNotMany(string pattern)
+    {
+        var (policy, site) = (parts.Mesh.Policy, parts.Site);
+        var admins = policy.Admins?.Append(site).Distinct().Order(StringComparer.Ordinal).ToList() ?? [site];
+        return SiteNames.WhyUnlinkable(site) is { } reason ? $"CHEOPS_SITE: {reason}"
+            : !SiteNames.IsPattern(pattern) ? "with --count, the name is a pattern that ends in '*', such as 'shop-*'"
+            : policy is not { Admins: not null, Narrows: true }
+                ? "whoever has an invitation for many sites can join, so the sites must first limit what members may do. "
+                    + "Set these two lines here, reload the agent, and put them into the image too:\n"
+                    + $"CHEOPS_ADMINS={string.Join(',', admins)}\nCHEOPS_ALLOW={string.Join(',', admins.Select(static one => $"{one}=write"))}"
+            : null;
+    }
+
+    private Invitation NewInvitation(string name, TimeSpan life) =>
+        new() { Id = RandomNumberGenerator.GetHexString(16, lowercase: true), Site = name, Until = kept.NowMs + (long)life.TotalMilliseconds };
+
+    private async Task<JoinLine> IssueAsync(Invitation invitation, TimeSpan life, ImmutableArray<string> addresses)
+    {
+        var (name, by, now) = (invitation.Site, invitation.AskedBy.Length > 0 ? invitation.AskedBy : null, parts.Time.GetUtcNow());
+
+        // A line that was lost is replaced by another one for the same site. Images with an earlier line for many stay good.
         kept.Change(state => state with
         {
             GivenAddresses = [.. addresses.Concat(state.GivenAddresses).Distinct().Take(Bounds.SiteAddressesMax / 2)],
-            Invitations = [.. WithdrawnFor(name, Remembered(state.Invitations, kept.NowMs)), invitation],
+            Invitations = [.. WithdrawnFor(invitation.IsForMany ? "" : name, Remembered(state.Invitations, kept.NowMs)), invitation],
         }, founds: true);
         try
         {
@@ -71,7 +100,7 @@ internal sealed class Inviter(MembersParts parts, KeptMembership kept, MemberLin
         }
         catch (IOException)
         {
-            if (!kept.Change(state => state with { Invitations = state.Invitations.Remove(invitation) }).IsUsed) await links.CloseAsync();
+            if (!kept.Change(state => state with { Invitations = state.Invitations.RemoveAll(one => one.Id == invitation.Id) }).IsUsed) await links.CloseAsync();
             throw;
         }
 
@@ -199,4 +228,16 @@ internal sealed class Inviter(MembersParts parts, KeptMembership kept, MemberLin
 
     private IEnumerable<Invitation> WithdrawnFor(string name, IEnumerable<Invitation> all) =>
         all.Select(one => one.Site == name && one.IsOpen(kept.NowMs) ? one with { EndedAt = kept.NowMs, UsedBy = "" } : one);
+
+    /// <summary>That a site has joined with an invitation for many which may still be good, for a person; null otherwise.</summary>
+    public string? WarningAbout(string site)
+    {
+        if (kept.State is not { } state) return null;
+        var deed = state.Heard.Deeds.Where(one => one.Kind == DeedKind.Invited && one.Site == site).MaxBy(static one => one.At);
+        if (deed?.Details is not [var id, var end] || !long.TryParse(end, CultureInfo.InvariantCulture, out var until) || until <= kept.NowMs) return null;
+        if (state.Invitations.FirstOrDefault(one => one.Id == id) is { } own)
+            return own.IsOpen(kept.NowMs) ? $"its invitation is still open, so its disk can join again: cheops invites withdraw '{own.Site}'" : null;
+        var inviter = state.Heard.Of(deed.Signer)?.Site ?? "another site";
+        return $"it has joined with an invitation for many sites, which may still be open: see 'cheops invites' at {inviter}";
+    }
 }

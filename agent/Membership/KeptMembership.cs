@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Immutable;
+using System.Globalization;
 using System.Net;
 using Cheops.Agent.Membership.State;
 using Cheops.Agent.Mesh;
@@ -74,6 +75,14 @@ internal sealed class KeptMembership(MembersParts parts) : IDisposable
         using var authority = SiteAuthority.Open(state);
         var details = kind == DeedKind.Invited ? [] : invitation is null ? state.InEffectOf(key) : [invitation];
         return Deed.Make(kind, key, site, NowMs, details, authority.Key, authority.Sign);
+    }
+
+    /// <summary>Signs that a key has joined with an invitation for many. Other sites learn from it how long that is good.</summary>
+    public Deed SignInvited(MemberState state, SiteEntry entry, Invitation forMany)
+    {
+        using var authority = SiteAuthority.Open(state);
+        string[] details = [forMany.Id, forMany.Until.ToString(CultureInfo.InvariantCulture)];
+        return Deed.Make(DeedKind.Invited, entry.Key, entry.Site, NowMs, details, authority.Key, authority.Sign);
     }
 
     /// <summary>Whether a member's invitations and removals count here.</summary>

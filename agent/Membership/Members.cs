@@ -8,6 +8,7 @@ using Cheops.Agent.Mesh;
 using Cheops.Agent.Progress;
 using Cheops.Agent.Support;
 using Cheops.Proto;
+using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Membership;
 
@@ -159,6 +160,24 @@ internal sealed class Members : IAsyncDisposable
     /// <inheritdoc cref="Inviter.InviteAsync"/>
     public Task<JoinLine> InviteAsync(string name, TimeSpan life, ImmutableArray<string> addresses, bool again = false) =>
         _inviter.InviteAsync(name, life, addresses, again, by: null);
+
+    /// <inheritdoc cref="Inviter.InviteManyAsync"/>
+    public Task<JoinLine> InviteManyAsync(string pattern, int count, Labels labels, TimeSpan life, ImmutableArray<string> addresses) =>
+        _inviter.InviteManyAsync(pattern, count, labels, life, addresses);
+
+    /// <inheritdoc cref="Inviter.WarningAbout"/>
+    public string? WarningAbout(string site) => _inviter.WarningAbout(site);
+
+    /// <inheritdoc cref="MembersParts.Label"/>
+    public void Label(string site, Labels labels) => _parts.Label(site, labels);
+
+    /// <summary>Signs with this site's authority.</summary>
+    /// <exception cref="IOException">This site is in no mesh.</exception>
+    public byte[] Sign(byte[] content)
+    {
+        using var authority = SiteAuthority.Open(_kept.State ?? throw new IOException($"{_parts.Site} is in no mesh now"));
+        return authority.Sign(content);
+    }
 
     /// <inheritdoc cref="Inviter.Withdraw"/>
     public bool Withdraw(string name) => _inviter.Withdraw(name);

@@ -8,6 +8,8 @@ using Cheops.Agent.Progress;
 using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Text;
 using Cheops.Agent.Transport;
+using Cheops.Proto;
+using Cheops.Proto.Scopes;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Agent.Membership;
@@ -23,7 +25,7 @@ internal sealed class MembersApi(string site, Members members, LongCommands comm
     /// <summary>How long an invitation is good when nothing else is said.</summary>
     private const int InvitationTimeMs = 24 * 3_600_000;
 
-    /// <summary>The invitations: GET lists them, POST with <c>?site=…&amp;seconds=…&amp;address=…</c> gives one.</summary>
+    /// <summary>The invitations: GET lists them, POST with <c>?site=…&amp;seconds=…&amp;address=…&amp;labels=…&amp;count=…</c> gives one.</summary>
     public const string InvitationsPath = "/_cheops/v1/invitations";
 
     /// <summary>POST with <c>?site=…</c> withdraws one.</summary>
@@ -41,10 +43,13 @@ internal sealed class MembersApi(string site, Members members, LongCommands comm
     /// <inheritdoc/>
     public ImmutableArray<string> Paths { get; } = [InvitationsPath, WithdrawnPath, JoinedPath, LeftPath, RenewedPath];
 
+    /// <summary>Throws unless other sites accept this one's labels.</summary>
+    public Action RequireAdmin { get; init; } = static () => { };
+
     /// <inheritdoc/>
     public async ValueTask<ApiAnswer> AnswerAsync(ApiRequest request)
     {
-        if (request.Path == InvitationsPath && request.Method is HttpMethod.Get or HttpMethod.Head) return List();
+        if (request.Path == InvitationsPath && request.Method is HttpMethod.Get or HttpMethod.Head) return List(request.Query.GetValueOrDefault("site", ""));
         if (request.Method != HttpMethod.Post) return Failure(405, "method-not-allowed", "It is changed by POST", $"{request.Path} takes POST");
         if (!request.MayChange) return Failure(403, "not-local", "Only from this machine", "who is a member is changed at this machine only: log in there");
         return await (request.Path == JoinedPath
@@ -84,7 +89,7 @@ internal sealed class MembersApi(string site, Members members, LongCommands comm
         if (!int.TryParse(query.GetValueOrDefault("seconds", $"{InvitationTimeMs / 1000}"), NumberStyles.None, CultureInfo.InvariantCulture, out var seconds) || seconds is 0 or > 31 * 86_400)
             return Failure(422, "bad-query", "The time is none", "seconds is a number from 1 to 2678400 (31 days)");
         if (Addresses(query, out var addresses) is { } wrong) return wrong;
-        var line = await members.InviteAsync(name, TimeSpan.FromSeconds(seconds), addresses, query.GetValueOrDefault("again", "") is "1" or "true");
+        var line = await InviteAsync(name, TimeSpan.FromSeconds(seconds), addresses, query);
         var isInviter = line.Inviter == site;
         return ApiAnswer.Json(200, new InviteResponse
         {
@@ -101,6 +106,24 @@ internal sealed class MembersApi(string site, Members members, LongCommands comm
         });
     }
 
+    private async Task<JoinLine> InviteAsync(string name, TimeSpan life, ImmutableArray<string> addresses, ImmutableDictionary<string, string> query)
+    {
+        var (again, said) = (query.GetValueOrDefault("again", "") is "1" or "true", query.GetValueOrDefault("labels"));
+        if (Labels.None.TryChange(said ?? "", out var labels) is { } mistake) throw new JoinException(mistake, isFinal: true);
+        if (members.HasOthers && (said is not null || query.ContainsKey("count"))) RequireAdmin();
+        if (!query.TryGetValue("count", out var number))
+        {
+            if (SiteNames.IsPattern(name)) throw new JoinException($"{name} is a pattern: say how many sites may join, with --count N", isFinal: true);
+            var line = await members.InviteAsync(name, life, addresses, again);
+            if (said is not null) members.Label(name, labels);
+            return line;
+        }
+
+        return !again && int.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var count) && count is > 0 and < Bounds.MembersMax
+            ? await members.InviteManyAsync(name, count, labels, life, addresses)
+            : throw new JoinException($"--count takes a number from 1 to {Bounds.MembersMax - 1}, and does not go with --again", isFinal: true);
+    }
+
     private ApiAnswer? Addresses(ImmutableDictionary<string, string> query, out ImmutableArray<string> addresses)
     {
         addresses = [.. query.GetValueOrDefault("address", "").Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)];
@@ -109,7 +132,7 @@ internal sealed class MembersApi(string site, Members members, LongCommands comm
             : null;
     }
 
-    private ApiAnswer List()
+    private ApiAnswer List(string about)
     {
         var now = time.GetUtcNow().ToUnixTimeMilliseconds();
         var invitations = (members.State?.Invitations ?? []).Select(one => new InvitationInfo
@@ -117,13 +140,16 @@ internal sealed class MembersApi(string site, Members members, LongCommands comm
             Site = one.Site,
             State = StateOf(one, now),
             Until = DateTimeOffset.FromUnixTimeMilliseconds(one.Until),
+            Count = one.IsForMany ? one.Count : null,
+            Joined = one.IsForMany ? one.Users.Length : null,
+            Labels = Omitted.IfEmpty(one.Labels.ToString()),
         });
-        return ApiAnswer.Json(200, new InvitationsResponse { Invitations = invitations });
+        return ApiAnswer.Json(200, new InvitationsResponse { Invitations = invitations, Warning = members.WarningAbout(about) });
     }
 
     private static string StateOf(Invitation invitation, long nowUnixMs) =>
         invitation.IsForKnown ? "for the known site"
-        : invitation.UsedBy.Length > 0 ? "used"
+        : invitation.UsedBy.Length > 0 || (invitation.IsForMany && invitation.Users.Length == invitation.Count) ? "used"
         : invitation.IsWithdrawn ? "withdrawn"
         : invitation.IsOpen(nowUnixMs) ? "open"
         : "expired";

@@ -3,6 +3,7 @@ using Cheops.Agent.Mesh;
 using Cheops.Agent.Mesh.Relaying;
 using Cheops.Agent.Support;
 using Cheops.Agent.Transport;
+using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Membership;
 
@@ -65,4 +66,9 @@ internal sealed class MembersParts
 
     /// <summary>Told what happens.</summary>
     public required Action<string> Tell { get; init; }
+
+    /// <summary>Gives a name these labels and no others.</summary>
+    public Action<string, Labels> Label { get; init; } = static (_, _) => { };
+
+    public Func<string, Labels> LabelsOf { get; init; } = static _ => Labels.None;
 }

@@ -27,7 +27,7 @@ internal sealed class Newcomers(MembersParts parts, KeptMembership kept, MemberL
             return JoinTalk.Answer(new Greeting(kept.NowMs, place) { Entry = state.Own.Written });
         }
 
-        if (entry.Site != invitation.Site) return JoinTalk.Refuse($"the invitation is for {invitation.Site}, not for {entry.Site}");
+        if (!SiteNames.Fits(entry.Site, invitation.Site)) return JoinTalk.Refuse($"the invitation is for {invitation.Site}, not for {entry.Site}");
         try
         {
             // Once, whoever comes at the same time: only what was kept counts.
@@ -35,7 +35,7 @@ internal sealed class Newcomers(MembersParts parts, KeptMembership kept, MemberL
             state = kept.Change(now =>
             {
                 why = Obstacle(now, id, entry) ?? "";
-                return why.Length > 0 ? now : Admit(now, invitation, entry) with
+                return why.Length > 0 ? now : invitation.IsForMany ? AdmitOneOfMany(now, id, entry) : Admit(now, invitation, entry) with
                 {
                     Invitations =
                     [
@@ -84,6 +84,30 @@ internal sealed class Newcomers(MembersParts parts, KeptMembership kept, MemberL
         return state.Learn(Catalog.Unjudged.With(entry).With(invitation.EndedAt == 0 ? [deed] : []), parts.Mesh.Policy);
     }
 
+    // A member that comes again keeps its labels, and is not counted.
+    private MemberState AdmitOneOfMany(MemberState state, string id, SiteEntry entry)
+    {
+        if (state.Catalog.Of(KnownKeyOf(state, entry)) is not null) return state.Learn(Catalog.Unjudged.With(entry), parts.Mesh.Policy);
+
+        // The labels go first: the name may have those of a removed site.
+        var invitation = state.Invitations.First(one => one.Id == id);
+        if (!invitation.Labels.IsEmpty || !parts.LabelsOf(entry.Site).IsEmpty) parts.Label(entry.Site, invitation.Labels);
+        var counted = state.Invitations.Replace(invitation, invitation with { Users = invitation.Users.Add(Invitation.MarkOf(entry.Key)) });
+        var invited = Catalog.Unjudged.With(entry).With([kept.SignInvited(state, entry, invitation)]);
+        return (state with { Invitations = counted }).Learn(invited, parts.Mesh.Policy);
+    }
+
+    // A box chooses its name, and must not get what the settings give to another. It goes on trying, since a name may become free.
+    private string? WhyNameIsTaken(MemberState state, string name)
+    {
+        var isGiven = parts.Mesh.Policy.Named.Concat(parts.Named()).Contains(name, StringComparer.OrdinalIgnoreCase)
+            || state.Others.Any(other => other.Facts.Admins is { IsEmpty: false } admins && Admission.Takes(admins.Span, name));
+        return state.Catalog.Called(name).Any() ? $"a site is called {name} already. If this machine replaces it, run: cheops sites remove {name}"
+            : isGiven ? $"the settings of an admin site name {name}, so it needs an invitation of its own: cheops invite {name}"
+            : parts.Listed() is { } listed && !listed.Contains(name) ? Joining.Unlisted(name)
+            : null;
+    }
+
     // Of thousands it gets the rest by gossip when it is linked.
     private static Welcome WelcomeOf(MemberState state, SiteEntry entry, GivenCertificates[] certificates)
     {
@@ -114,8 +138,9 @@ internal sealed class Newcomers(MembersParts parts, KeptMembership kept, MemberL
         if (state.Catalog.RemovalOf(entry.Key) is { } removal)
             return $"this machine was removed from the mesh as {removal.Site} by {removal.By}; say cheops leave at it, "
                 + "so that it begins anew, then join with a new invitation";
-        return state.Catalog.Of(KnownKeyOf(state, entry)) is not null
-            ? null
+        if (state.Catalog.Of(KnownKeyOf(state, entry)) is not null) return null;
+        return invitation.IsForMany && WhyNameIsTaken(state, entry.Site) is { } taken
+            ? JoinTalk.Postponement(parts.Site, taken)
             : SiteNames.Mistake(entry.Site, [parts.Site, .. state.Others.Select(one => one.Site)], parts.Named());
     }
 }

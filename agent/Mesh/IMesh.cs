@@ -3,6 +3,7 @@ using Cheops.Agent.Support;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
 using Cheops.Proto.Links;
+using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Mesh;
 
@@ -39,6 +40,12 @@ public interface IMesh
 
     /// <summary>Whether a site's invitations and removals count here now (<c>CHEOPS_ADMINS</c>). This site's own always do.</summary>
     bool Honours(string site) => true;
+
+    /// <summary>The labels that admin sites have given a site.</summary>
+    Labels LabelsOf(string site) => Labels.None;
+
+    /// <summary>The known sites that have some labels.</summary>
+    IEnumerable<string> SitesWith(Labels labels) => Sites.Select(static site => site.Name).Where(site => LabelsOf(site).Include(labels));
 
     /// <summary>Takes the streams that other sites open. Set once, before the mesh starts.</summary>
     Func<InboundStream, Task> StreamHandler { set; }
@@ -233,6 +240,9 @@ public sealed record SiteStatus
 
     /// <summary>The site that invited it; empty for none. Known only in what is shown to people.</summary>
     public string InvitedBy { get; init; } = "";
+
+    /// <summary>Its labels. Known only in what is shown to people.</summary>
+    public Labels Labels { get; init; } = Labels.None;
 
     /// <summary>Whether it does not honour this site's invitations and removals. Known only in what is shown to people.</summary>
     public bool Dissents { get; init; }

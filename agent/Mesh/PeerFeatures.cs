@@ -73,6 +73,9 @@ public enum PeerFeature
 
     /// <summary>Tells the end of its own fields when it is asked, and has none. An earlier agent would misread that call.</summary>
     NamesAgain,
+
+    /// <summary>Knows labels and fleets, and reads scopes with <c>sites</c> and <c>fleet</c>.</summary>
+    Fleets,
 }
 
 /// <summary>Agents announce one number, the newest version of log entries that they read. This table says what it implies.</summary>
@@ -97,7 +100,7 @@ public static class PeerFeatures
         PeerFeature.OwnFields => 8,
         PeerFeature.Loans => 8,
         PeerFeature.Checks or PeerFeature.Positions => Proto.Operations.GroupEntry.Effects,
-        PeerFeature.Sealing or PeerFeature.NamesAgain => Proto.Operations.GroupEntry.Sealing,
+        PeerFeature.Sealing or PeerFeature.NamesAgain or PeerFeature.Fleets => Proto.Operations.GroupEntry.Sealing,
         _ => throw new ArgumentOutOfRangeException(nameof(feature)),
     };
 

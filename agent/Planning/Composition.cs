@@ -68,7 +68,7 @@ internal static class Composition
     };
 
     /// <summary>All sites of a plan, joined by <c>&amp;</c>.</summary>
-    public static Plan AtEach(Plan plan) => PlanShape.All(ReplicationOperator.Eventual, Leaves(plan));
+    public static Plan AtEach(Plan plan, ReplicationOperator by = ReplicationOperator.Eventual) => PlanShape.All(by, Leaves(plan));
 
     private static IEnumerable<Plan> Leaves(Plan plan) => plan is SitePlan ? [plan] : TreeText.PartsOf(plan).SelectMany(Leaves);
 

@@ -85,3 +85,13 @@ public sealed record SpreadPlan(ImmutableArray<Plan> Parts) : Plan
     /// <inheritdoc/>
     public override int GetHashCode() => HashOf(9, Parts);
 }
+
+/// <summary>A fleet's author carries it out, and the sites with the fleet's labels follow.</summary>
+/// <param name="Name">The fleet.</param>
+/// <param name="Labels">The labels that the scope names; none where it leaves them out.</param>
+/// <param name="Replicant">The replicant that the path names at this site; null for none.</param>
+public sealed record FleetPlan(string Name, Labels Labels, Replicant? Replicant = null) : Plan
+{
+    /// <inheritdoc/>
+    public override string ToString() => new FleetLocation(Name, Labels).ToString();
+}

@@ -25,6 +25,8 @@ internal sealed class PlanEvaluation(string service, SiteTable table, FastestOrd
     /// <summary>The plan; null when <see cref="Refusal"/> is set.</summary>
     public Plan? Evaluate(Location location) => location switch
     {
+        SiteLocation { Labels.IsEmpty: false } labelled => EvaluateLabelled(labelled),
+        FleetLocation fleet => new FleetPlan(fleet.Name, fleet.Labels),
         SiteLocation { Name: SiteLocation.EverywhereName } => EvaluateEverywhere(),
         SiteLocation site => EvaluateSite(NameOf(site)),
         AroundLocation around => EvaluateAround(around),
@@ -38,11 +40,24 @@ internal sealed class PlanEvaluation(string service, SiteTable table, FastestOrd
 
     private Plan? EvaluateEachOf(EachLocation each)
     {
-        if (!HasOtherOperator(each.Of)) return Evaluate(each.Of) is { } any ? Composition.AtEach(any) : null;
-        return Refuse(new PlanRefusal(PlanRefusalKind.MixedOperators, "'each' joins sites by '&': write '&&' or '&~' without it"));
+        var operators = OperatorsIn(each.Of).Distinct().ToList();
+        if (operators is not ([] or [ReplicationOperator.Eventual or ReplicationOperator.Mergeable]))
+        {
+            const string Mixed = "'each' joins sites by '&', or by '&~' if that is its only operator: write '&&' without it";
+            return Refuse(new PlanRefusal(PlanRefusalKind.MixedOperators, Mixed));
+        }
 
-        static bool HasOtherOperator(Location location) =>
-            location is AllLocation { Operator: not ReplicationOperator.Eventual } || location.Operands.Any(HasOtherOperator);
+        return Evaluate(each.Of) is { } any ? Composition.AtEach(any, operators.FirstOrDefault()) : null;
+
+        static IEnumerable<ReplicationOperator> OperatorsIn(Location location) =>
+            location.Operands.SelectMany(OperatorsIn).Concat(location is AllLocation all ? [all.Operator] : []);
+    }
+
+    private Plan? EvaluateLabelled(SiteLocation labelled)
+    {
+        var sites = table.NearestFirst().RemoveAll(site => !table.LabelsOf(site).Include(labelled.Labels));
+        if (!sites.IsEmpty) return EvaluateFitting(sites, EvaluateSite) is { } plans ? PlanShape.Spread(plans) : null;
+        return Refuse(new PlanRefusal(PlanRefusalKind.NotOffered, $"no site has the labels {labelled.Labels}; 'cheops sites' shows each site's"));
     }
 
     private string NameOf(SiteLocation site) => site.MentionsHere ? table.Here : site.Name;

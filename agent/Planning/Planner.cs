@@ -39,6 +39,9 @@ public sealed class Planner
     /// <summary>Orders the sites of <c>fastest</c>; null leaves them as they are written.</summary>
     internal FastestOrders? Fastest { get; init; }
 
+    /// <summary>Returns the labels of a site.</summary>
+    public Func<string, Labels> LabelsOf { get; init; } = static _ => Labels.None;
+
     /// <inheritdoc cref="IReplicantIndex.SitesInstead"/>
     public IEnumerable<string> SitesInstead(string service, ReadOnlySpan<byte> path) => _replicants.SitesInstead(service, path);
 
@@ -66,7 +69,18 @@ public sealed class Planner
             return replicant is null ? _here : PlanReplicant(replicant, request.IsRead, table);
 
         // 5.
-        var evaluation = new PlanEvaluation(request.Service, table, Fastest, request.Continued);
+        return location is FleetLocation fleet ? PlanFleet(fleet, request, replicant, table) : PlanLocation(location, request, replicant, table);
+    }
+
+    // What a service does for such a request is each site's own business.
+    private PlanResult PlanFleet(FleetLocation fleet, in PlanRequest request, Replicant? replicant, SiteTable table) =>
+        request.Origin == RequestOrigin.Client || request.IsHandedOn ? new(new FleetPlan(fleet.Name, fleet.Labels, replicant), null, [])
+        : replicant is null ? _here
+        : PlanReplicant(replicant, request.IsRead, table);
+
+    private PlanResult PlanLocation(Location location, in PlanRequest request, Replicant? replicant, SiteTable table)
+    {
+        var (scope, evaluation) = (request.Scope!, new PlanEvaluation(request.Service, table, Fastest, request.Continued));
         var plan = evaluation.Evaluate(location);
         if (evaluation.Refusal is { } refusal) return new PlanResult(null, refusal, evaluation.Notes);
 
@@ -83,6 +97,10 @@ public sealed class Planner
         {
             return new PlanResult(new AllPlan(ReplicationOperator.Eventual, [plan], replicant), null, []) { Replicant = replicant };
         }
+
+        // Its policy refuses a change by any other scope than the fleet's.
+        if (replicant is { Operator: ReplicationOperator.Fleet })
+            return request.IsRead ? new PlanResult(plan, null, evaluation.Notes) { Asked = plan } : PlanReplicant(replicant, isRead: false, table);
 
         // Alternatives of a change that have operators of their own are planned one by one, as they are tried.
         if (!request.IsRead && plan is FirstPlan && Composition.IsComposed(plan)) replicant = null;
@@ -165,7 +183,7 @@ public sealed class Planner
     {
         var table = Volatile.Read(ref _table);
         if (table.Sites != sites)
-            Volatile.Write(ref _table, table = new SiteTable(sites, Site));
+            Volatile.Write(ref _table, table = new SiteTable(sites, Site) { LabelsOf = LabelsOf });
         return table;
     }
 }

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Mesh;
+using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Planning;
 
@@ -21,6 +22,8 @@ internal sealed class SiteTable
 
     /// <summary>The site of the agent that plans; known even when the snapshot leaves it out.</summary>
     public string Here { get; }
+
+    public Func<string, Labels> LabelsOf { get; init; } = static _ => Labels.None;
 
     public bool Knows(string name) => name == Here || _byName.ContainsKey(name);
 

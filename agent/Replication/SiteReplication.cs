@@ -9,6 +9,7 @@ using Cheops.Agent.Replication.Differences;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Execution.Senders;
+using Cheops.Agent.Replication.Fleets;
 using Cheops.Agent.Replication.Handovers;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
@@ -147,11 +148,14 @@ internal sealed class SiteReplication : IAsyncDisposable
         var divider = new ShareDivider(context, groups, instance.Operations);
         var reporter = new LocalShareReporter(context, groups, Index, instance, divider);
         _current = new CurrentReplicas(context, Protocol, Index, Ids);
+        Fleets = new SiteFleets(shared, parts.Fleets, new(context, instance, requests, variants), sender, parts.DriftOf, line => parts.Warn("Fleet", line));
+        Checking.Sweep.LookedAtFleet = Fleets.Notice;
         var policies = new OperatorPolicies(
             new OperatorPolicy(ReplicationOperator.Eventual, Protocol),
             new StrongPolicy(context, Protocol, _current, instance.Reader),
             new MergePolicy(context, Merging, parts.Tokens),
-            new DividedPolicy(context, Protocol, Index, dryRuns, reporter));
+            new DividedPolicy(context, Protocol, Index, dryRuns, reporter),
+            Fleets.PolicyBeside(Protocol));
         (_lent, AtRisk) = (parts.Lent, new AtRisk(context, Index, parts.Loans));
         var loans = new LoanExchange(context, parts.Loans, parts.Lent);
         _locator = new RemoteReplicantLocator(context, groups, Index);
@@ -165,6 +169,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         [
             parts.Blobs, _locator, preflight, probe, waits, loans, driver.Calls, differenceCalls, .. Protocol.Services, .. Merging.Services,
             new SiteReporter(context, groups, versions), context.RefusedUsers, .. Checking.Services, restoreCalls,
+            Fleets.Service,
         ];
 
         // Status and commands.
@@ -176,7 +181,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         Status = new ReplicationStatus(parts.Site, parts.Mesh, groups, administration, Index, checks, conflicts, _locator);
         Vitals = new VitalsReader(
             context, groups, administration, Index, new(context, groups, Index, Checking), conflicts,
-            () => Merging.ConflictCount, () => AtRisk.Count);
+            () => Merging.ConflictCount + Fleets.Site.All.Sum(static fleet => fleet.LostWrites.All.Length), () => AtRisk.Count);
         var gone = new GoneReplicants(groups, Index, checks);
         var siteCommands = new SiteCommands(context, groups, administration, finder, Index, checks, reconciler, outcomes);
         var needs = new NeedFinder(context, groups, Index, instance, probe, preflight, checks);
@@ -188,7 +193,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             parts.LongCommands ?? new LongCommands(parts.Site, parts.Time),
             context.Transfers,
             new(context, groups, finder, Status, checks, reconciler, outcomes, confirmation, divider, Index.Differences, Checking),
-            new SiteRepairCommand(context, groups, finder, Checking),
+            new SiteRepairCommand(context, groups, finder, Checking, Fleets.Commands),
             new DescribeCommand(parts.Site, finder, Status, checks, new(context, Index, search, needs, parts.Loans, parts.Lent), Checking),
             new CheckCommand(context, finder, Index, checks, gone, Checking, _reports?.Hold),
             siteCommands,
@@ -197,7 +202,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             AtRisk,
             new ModeCommand(context, groups, finder, Index, instance, probe, handovers),
             new OperationCommands(context, groups, administration, Status, waits, instance.Client.HasSiteCredential),
-            new ConflictCommands(context, groups, Index, Merging),
+            new ConflictCommands(context, groups, Index, Merging, new(Fleets.Site)),
             new GroupCommands(context, groups, administration, Status, Vitals, parts.RemoveFromMesh));
         (Api, Checking.Mends.Repair) = (api, (key, recreates) => api.RepairForOtherAsync(key, recreates, new(parts.Time)));
 
@@ -253,13 +258,16 @@ internal sealed class SiteReplication : IAsyncDisposable
             new ReplicaVerifier(context, groups, Index, instance, probe, divider.RestoreAsync).Tick,
             Checking.Tick,
             new ShareRebalancer(context, groups, Index, silent, divider, parts.TakeOverAfter).Tick,
-            reporter.Tick);
+            reporter.Tick,
+            Fleets.Site.Tick);
     }
 
     public IOrderedProtocol Protocol { get; }
 
     /// <summary>The protocol of <c>&amp;~</c>. <see cref="Protocol"/> serves all other operators.</summary>
     public MergeProtocol Merging { get; }
+
+    public SiteFleets Fleets { get; }
 
     public SiteAdministration Administration { get; }
 
@@ -306,6 +314,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         var isImported = parts.Restored.Import(replication.Index.Differences, parts.Site);
         await replication.Merging.StartAsync();
         await replication.Protocol.StartAsync();
+        replication.Fleets.Site.Start();
         if (replication.Index.Differences.DescribeLost() is { } lost) replication._context.Events.Publish(new DataDamaged(lost));
         if (isImported)
         {
@@ -333,6 +342,10 @@ internal sealed class SiteReplication : IAsyncDisposable
         ICollaboration oneSite, SiteClient siteClient, DefaultScopes defaults, UserFinder users, IBodyStore bodies, ICollaboration next) =>
         new CollectionRequests(_writes, PipelineOver(oneSite, siteClient, bodies), defaults, users, bodies, next);
 
+    /// <summary>The collaboration for <c>fleet(…)</c>.</summary>
+    public ICollaboration FleetRequests(ICollaboration oneSite, ICollaboration replicated) =>
+        new FleetRequests(_context, Fleets.Site, oneSite, replicated);
+
     /// <summary>The collaboration for requests that may name a replicant of other sites.</summary>
     public ICollaboration RemoteReplicantRequests(ICollaboration oneSite, SiteClient siteClient, UserFinder users, IBodyStore bodies) =>
         new RemoteReplicantRequests(siteClient, oneSite, _locator, bodies, users);
@@ -343,7 +356,7 @@ internal sealed class SiteReplication : IAsyncDisposable
 
     /// <summary>What examines writes before any collaboration gets them.</summary>
     public IWriteGuard GuardOver(SiteClient siteClient) =>
-        new RelianceGuard(_context, Index, _lent, siteClient, new ReplicantGuard(_writes));
+        new FleetGuard(Fleets.Site, Index, new RelianceGuard(_context, Index, _lent, siteClient, new ReplicantGuard(_writes)));
 
     /// <summary>What responds with the errors that tell of replicants.</summary>
     public RefusalGate GateOver(SiteClient siteClient) => new(_context.Site, Index, _writes.Probe, siteClient);
@@ -367,6 +380,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         _closing.Cancel();
         await _running;
         await _collecting;
+        await Fleets.Site.Ended;
         await Keys.Idle;
         await Merging.DisposeAsync();
         await Protocol.DisposeAsync();

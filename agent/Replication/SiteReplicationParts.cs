@@ -1,4 +1,5 @@
 using Cheops.Agent.Api;
+using Cheops.Agent.Fleets;
 using Cheops.Agent.Health;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Mesh;
@@ -32,6 +33,9 @@ internal sealed class SiteReplicationParts
 
     /// <inheritdoc cref="ProtocolParts.GoneSites"/>
     public Func<IEnumerable<string>> GoneSites { get; init; } = static () => [];
+
+    /// <summary>The default is that of a site in no mesh of invited sites.</summary>
+    public FleetSurroundings Fleets { get => field ??= FleetSurroundings.None(Site, Time); init; }
 
     public required Journal Journal { get; init; }
 

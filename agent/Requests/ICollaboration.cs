@@ -38,6 +38,9 @@ internal sealed class Collaborations
     /// <summary>All, <c>&amp;</c>: <c>Replication/ReplicatedRequests</c>. Null at an agent that does not replicate.</summary>
     public ICollaboration? All { get; init; }
 
+    /// <summary><c>fleet(…)</c>: <c>Replication/Fleets/FleetRequests</c>. Null at an agent that does not replicate.</summary>
+    public ICollaboration? Fleets { get; init; }
+
     /// <summary>Several as one place, <c>%</c>, and whatever else names several where something is read: <c>Spread/SpreadRequests</c>.</summary>
     public required ICollaboration Spread { get; init; }
 
@@ -77,6 +80,7 @@ internal sealed class Collaborations
         SitePlan when request.Profile.NamesSeveral(request.Exchange.Target) => Spread,
         SitePlan => OneSite,
         FirstPlan first when RequestPlanner.IsRead(request.Exchange.Request) && (Composition.IsComposed(first) || request.Profile.LooksUp(request.Exchange.Target)) => Spread,
+        FleetPlan when Fleets is not null => Fleets,
         FirstPlan => First,
         _ when Composition.Spreads(plan) => Spread,
         AllPlan when All is not null => All,

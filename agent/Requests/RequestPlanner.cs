@@ -88,6 +88,12 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
                 EnsuresContainer = found.Scope is not null && EnsuresContainer(exchange, profile),
             },
             found.IsInPath);
+        if (planned.Plan is FleetPlan)
+        {
+            counters.Planned(PlanCounters.FateOf(planned.Plan));
+            return planned;
+        }
+
         if (found is { Scope.HasEach: true, Workflow: null } && planned.Plan is not null)
             planned = planned with { Scope = planner.Settle(found.Scope, service, mesh.Sites) };
         if (!isRead && (planned.Scope ?? found.Scope) is { } scope && planned.Plan is { } whereTo)

@@ -85,7 +85,7 @@ internal sealed class SiteRequests(
             };
 
             // 3, 4.
-            if (opening.Replicate)
+            if (opening.Replicate || await ChangesFleetAsync(exchange, opening.Service, profile))
             {
                 await ReplicateAsync(request);
                 return;
@@ -129,6 +129,14 @@ internal sealed class SiteRequests(
         if (request.Mode != ScopeMode.Plain) scope = new Scope([scope.Bindings[0] with { Mode = request.Mode }]);
         var planned = planner.PlanForSite(request.Exchange, request.Service, request.Profile, scope);
         return planned with { Chosen = planned.Asked };
+    }
+
+    // Only the plan of a fleet's resource says who may change it.
+    private async ValueTask<bool> ChangesFleetAsync(Exchange exchange, string service, ServiceProfile profile)
+    {
+        if (RequestPlanner.IsRead(exchange, profile) || !replicants.Index.MayName(service, exchange.ResourcePath)) return false;
+        await Scheduling.Yield();
+        return replicants.Index.Find(service, exchange.ResourcePath) is { Operator: ReplicationOperator.Fleet };
     }
 
     // Whoever reads at several sites is to know that theirs are one resource, and whoever changes one replica that the others stay as they are.
@@ -183,9 +191,9 @@ internal sealed class SiteRequests(
         {
             await collaborations.RunAsync(request, all);
         }
-        else if (plan is SpreadPlan || (RequestPlanner.IsRead(exchange.Request) && Composition.Spreads(plan)))
+        else if (plan is SpreadPlan or FleetPlan || (RequestPlanner.IsRead(exchange.Request) && Composition.Spreads(plan)))
         {
-            // Something divided, which is read where this site has a share of it.
+            // Something divided, which is read where this site has a share of it; or a fleet, whose author this site is.
             await collaborations.RunAsync(request, plan);
         }
         else if (request.Workflow?.Scope.LocationOf(request.Service, addressed: false) is null && (replicant is null || plan is not SitePlan { IsLocal: true }))

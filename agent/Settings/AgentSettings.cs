@@ -14,6 +14,9 @@ public sealed record AgentSettings
     /// <summary>This site's name (<c>CHEOPS_SITE</c>).</summary>
     public required string Site { get; init; }
 
+    /// <summary>Whether that is the machine's host name, as it was at the first start.</summary>
+    public bool TakesHostName { get; init; }
+
     /// <summary>The services of this site, at least one (<c>CHEOPS_SERVICES</c>), in the order in which they are named.</summary>
     public required ImmutableArray<ServiceSettings> Services { get; init; }
 

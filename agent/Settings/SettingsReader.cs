@@ -49,8 +49,9 @@ public sealed class SettingsReader
     /// <param name="mistakes">Every mistake; empty when there is none.</param>
     public static AgentSettings ReadWhatIsRight(IReadOnlyDictionary<string, string> variables, out ImmutableArray<SettingMistake> mistakes)
     {
-        var reader = new SettingsReader(variables);
-        var read = reader.Read();
+        var host = HostName.For(variables);
+        var reader = new SettingsReader(host is null ? variables : new Dictionary<string, string>(variables) { [Variables.Site] = host });
+        var read = reader.Read() with { TakesHostName = host is not null };
         mistakes = [.. reader._mistakes];
         return read;
     }

@@ -17,6 +17,9 @@ public sealed record HeartbeatStatus
     /// <summary>Bytes of a heartbeat that leaves the status out. One with a status has more.</summary>
     public const int BriefSize = 10;
 
+    /// <summary>Bytes of a brief heartbeat with <see cref="Digests.Fleets"/>. One with a status has more.</summary>
+    public const int BriefWithFleetsSize = BriefSize + sizeof(long);
+
     // The end of the year 9999.
     private const long ClockMaxMs = 253_402_300_799_999;
 
@@ -118,9 +121,7 @@ public sealed record HeartbeatStatus
         if (HeartbeatMs > 0) json.WriteNumber("heartbeat", HeartbeatMs);
         if (HeartbeatMaxMs > 0) json.WriteNumber("heartbeatMax", HeartbeatMaxMs);
         if (ClockMs != 0) json.WriteNumber("clock", ClockMs);
-        if (Digests.Groups != 0) json.WriteNumber("groups", Digests.Groups);
-        if (Digests.Catalog != 0) json.WriteNumber("catalog", Digests.Catalog);
-        if (Digests.Samples != 0) json.WriteNumber("samples", Digests.Samples);
+        WriteDigests(json);
         if (!Away.IsEmpty) json.WriteString("away", string.Join(',', Away.AsSpan()));
         if (Asks) json.WriteBoolean("asks", true);
         if (EntriesRead > 1) json.WriteNumber("entries", EntriesRead);
@@ -138,21 +139,31 @@ public sealed record HeartbeatStatus
     }
 
     /// <summary>Encodes only what is new in each heartbeat, for a receiver that holds the rest.</summary>
-    public ReadOnlyMemory<byte> EncodeBrief()
+    public ReadOnlyMemory<byte> EncodeBrief(bool withFleets = false)
     {
-        var brief = new byte[BriefSize];
+        var brief = new byte[withFleets ? BriefWithFleetsSize : BriefSize];
+        if (withFleets) BinaryPrimitives.WriteInt64LittleEndian(brief.AsSpan(BriefSize), Digests.Fleets);
         BinaryPrimitives.WriteUInt64LittleEndian(brief, (Echo << 8) | (Asks ? 1UL : 0));
         BinaryPrimitives.WriteUInt32LittleEndian(brief.AsSpan(6), (uint)Math.Min(HeldMicroseconds, uint.MaxValue));
         return brief;
     }
 
-    /// <summary>This status, with what a later heartbeat of <see cref="BriefSize"/> bytes says.</summary>
+    /// <summary>This status, with what a later brief heartbeat says.</summary>
     public HeartbeatStatus WithBrief(ReadOnlySpan<byte> brief) => this with
     {
         Asks = (brief[0] & 1) != 0,
         Echo = (BinaryPrimitives.ReadUInt64LittleEndian(brief) >> 8) & 0xFF_FFFF_FFFF,
         HeldMicroseconds = BinaryPrimitives.ReadUInt32LittleEndian(brief[6..]),
+        Digests = brief.Length == BriefSize ? Digests : Digests with { Fleets = BinaryPrimitives.ReadInt64LittleEndian(brief[BriefSize..]) },
     };
+
+    private void WriteDigests(Utf8JsonWriter json)
+    {
+        if (Digests.Groups != 0) json.WriteNumber("groups", Digests.Groups);
+        if (Digests.Catalog != 0) json.WriteNumber("catalog", Digests.Catalog);
+        if (Digests.Samples != 0) json.WriteNumber("samples", Digests.Samples);
+        if (Digests.Fleets != 0) json.WriteNumber("fleets", Digests.Fleets);
+    }
 
     private void WriteUserServices(Utf8JsonWriter json)
     {
@@ -197,7 +208,10 @@ public sealed record HeartbeatStatus
                 HeartbeatMs = (int)Math.Clamp(Number(root, "heartbeat"), 0, Bounds.HeartbeatSettingMaxMs),
                 HeartbeatMaxMs = (int)Math.Clamp(Number(root, "heartbeatMax"), 0, Bounds.HeartbeatSettingMaxMs),
                 ClockMs = Math.Clamp(Number(root, "clock"), -ClockMaxMs, ClockMaxMs),
-                Digests = new Digests(Number(root, "groups"), Number(root, "catalog"), Number(root, "samples")),
+                Digests = new Digests(Number(root, "groups"), Number(root, "catalog"), Number(root, "samples"))
+                {
+                    Fleets = Number(root, "fleets"),
+                },
                 Away = root.TryGetProperty("away", out var away) ? [.. (away.GetString() ?? "").Split(',', Bounds.SiteCountMax)] : [],
                 Asks = root.TryGetProperty("asks", out var asks) && asks.GetBoolean(),
                 EntriesRead = root.TryGetProperty("entries", out var entries) && entries.TryGetByte(out var version) && version > 0 ? version : (byte)1,

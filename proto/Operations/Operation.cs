@@ -45,6 +45,9 @@ public record Operation
     /// <summary>The operator whose changes each site accepts alone (<c>&amp;~</c>).</summary>
     public const byte Mergeable = 2;
 
+    /// <summary>The operator of a fleet's resources. No entry has it: only this site's own records and requests.</summary>
+    public const byte OfFleet = 4;
+
     private const int MethodSizeMax = 32, ResourceSizeMax = Bounds.ServiceNameLengthMax * 4;
 
     /// <summary>Its id.</summary>

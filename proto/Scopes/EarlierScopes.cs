@@ -25,6 +25,19 @@ public static class EarlierScopes
         .. scope.Bindings.Select(static binding => new Binding(binding.Service, WithoutEach(binding.Location))),
     ]);
 
+    /// <summary>The scope with the sites of each <c>sites(…)</c> named. One that comes to none stays, and is refused.</summary>
+    public static Scope WithoutLabels(this Scope scope, Func<Labels, IEnumerable<string>> sitesWith)
+    {
+        return Map(scope, part => part is FastestLocation fastest ? new FastestLocation([.. fastest.Sites.SelectMany(Named)])
+            : Named(part) is [_, _, ..] several ? new SpreadLocation([.. several])
+            : Named(part)[0]);
+
+        Location[] Named(Location part) =>
+            part is SiteLocation { Labels: { IsEmpty: false } labels } && sitesWith(labels).ToList() is [_, ..] names
+                ? [.. names.Select(static name => new SiteLocation(name))]
+                : [part];
+    }
+
     /// <summary>Whether two scopes are equal, or one is the other after it has passed such an agent.</summary>
     public static bool IsSameAs(this Scope scope, Scope other) =>
         scope.Equals(other)

@@ -13,6 +13,9 @@ public enum ReplicationOperator
     Mergeable,
     /// <summary><c>%</c>, of a resource that was made so: each site has its share. No scope is parsed to it.</summary>
     Divided,
+
+    /// <summary>Of a resource that a fleet keeps at this site. No scope is parsed to it.</summary>
+    Fleet,
 }
 
 /// <summary>
@@ -53,6 +56,9 @@ public abstract record Location
 
     /// <summary>Whether <c>each</c> stands anywhere in it.</summary>
     public bool HasEach => this is EachLocation || Operands.Any(static operand => operand.HasEach);
+
+    /// <summary>Whether <c>sites(…)</c> stands anywhere in it.</summary>
+    public bool HasLabels => this is SiteLocation { Labels.IsEmpty: false } || Operands.Any(static operand => operand.HasLabels);
 
     /// <summary>Whether it takes several sites for one place, by <c>%</c> or by <c>everywhere</c>.</summary>
     public bool Spreads => this is SpreadLocation or SiteLocation { Name: SiteLocation.EverywhereName }
@@ -118,6 +124,9 @@ public sealed record SiteLocation(string Name) : Location
     /// <summary>The location <c>here</c>.</summary>
     public static SiteLocation Here { get; } = new(HereName);
 
+    /// <summary>The labels of <c>sites(…)</c>, which is <c>everywhere</c> narrowed to the sites that have them; else none.</summary>
+    public Labels Labels { get; init; } = Labels.None;
+
     /// <inheritdoc/>
     public override bool MentionsHere => Name == HereName;
 
@@ -154,8 +163,8 @@ public sealed record FastestLocation(ImmutableArray<Location> Sites) : Location
     public override int GetHashCode() => HashOf(10, Sites);
 }
 
-/// <summary><c>each(a)</c>: all sites that a location comes to, joined by <c>&amp;</c>.</summary>
-/// <param name="Of">Any location. Its own operators do not count.</param>
+/// <summary><c>each(a)</c>: all sites that a location comes to, joined by <c>&amp;</c>, or by <c>&amp;~</c> if it has that.</summary>
+/// <param name="Of">Any location. Its other operators do not count.</param>
 public sealed record EachLocation(Location Of) : Location
 {
     /// <inheritdoc/>
@@ -228,4 +237,16 @@ public sealed record SpreadLocation(ImmutableArray<Location> Parts) : Location
 
     /// <inheritdoc/>
     public override int GetHashCode() => HashOf(9, Parts);
+}
+
+/// <summary><c>fleet(name, labels)</c>: a set of resources that is kept at all sites with some labels. It is a whole location.</summary>
+/// <param name="Name">The fleet's name.</param>
+/// <param name="Labels">The labels; none where the fleet exists already.</param>
+public sealed record FleetLocation(string Name, Labels Labels) : Location
+{
+    /// <inheritdoc/>
+    public override bool MentionsHere => false;
+
+    /// <inheritdoc/>
+    public override Location WithHere(string site) => this;
 }

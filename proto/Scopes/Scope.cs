@@ -44,6 +44,9 @@ public sealed record Scope(ImmutableArray<Binding> Bindings)
     /// <summary>Whether <c>each</c> stands anywhere in it.</summary>
     public bool HasEach { get; } = Bindings.Any(static binding => binding.Location.HasEach);
 
+    /// <summary>Whether <c>sites(…)</c> stands anywhere in it.</summary>
+    public bool HasLabels { get; } = Bindings.Any(static binding => binding.Location.HasLabels);
+
     /// <summary>Whether <c>deep</c> or <c>only</c> stands anywhere in it.</summary>
     public bool HasMode { get; } = Bindings.Any(static binding => binding.Mode != ScopeMode.Plain);
 

@@ -8,12 +8,13 @@ namespace Cheops.Proto.Scopes;
 /// <code>
 /// scope    = binding *( "," binding ) / place            ; with or without braces around the whole
 /// binding  = service ( ":" / "/" ) place                 ; "*" as a service: every other one
-/// place    = location / "deep" "(" location ")" / "only" "(" site ")"
+/// place    = location / "deep" "(" location ")" / "only" "(" site ")" / "fleet" "(" name [ "," labels ] ")"
 /// location = replic *( ";" replic )
 /// replic   = cross *( ( "&amp;" / "&amp;&amp;" / "&amp;~" ) cross )      ; different operators group from the left
 /// cross    = primary *( ( "%" / "+" ) primary )          ; both mean the same: a URL has to write "%" as "%25"
 /// primary  = site / "around" "(" site "," duration ")" / "fastest" "(" site *( "," site ) ")" / [ "each" ] "(" location ")"
 /// duration = number ( "ms" / "s" )
+/// labels   = key "=" value *( "," key "=" value )        ; "sites" "(" labels ")" stands wherever a site may be "everywhere"
 /// </code>
 /// White space (space, tab, CR, LF) may stand between any two tokens. Names are <c>[A-Za-z][A-Za-z0-9_.-]{0,62}</c>,
 /// and case matters. Length and nesting are bounded before they can cost anything; a change of operator within a
@@ -123,7 +124,14 @@ public static class ScopeParser
         private Binding? ParsePlace(string service)
         {
             var ahead = _scanner;
-            var mode = ahead.TakeName() switch { "deep" => ScopeMode.Deep, "only" => ScopeMode.Only, _ => ScopeMode.Plain };
+            var word = ahead.TakeName();
+            if (word is "fleet" && ahead.Peek == '(')
+            {
+                _scanner = ahead;
+                return ParseFleet() is { } fleet ? new Binding(service, fleet) : null;
+            }
+
+            var mode = word switch { "deep" => ScopeMode.Deep, "only" => ScopeMode.Only, _ => ScopeMode.Plain };
             if (mode == ScopeMode.Plain || ahead.Peek != '(')
                 return ParseLocation() is { } plain ? new Binding(service, plain) : null;
             _scanner = ahead;
@@ -134,8 +142,45 @@ public static class ScopeParser
                 : new Binding(service, location, mode);
         }
 
-        private static string EnclosesAll(string word) =>
-            $"'{word}' encloses the whole location, as in {(word == "deep" ? "deep(Site1 & Site2)" : "only(Site2)")}";
+        private static string EnclosesAll(string word) => $"'{word}' encloses the whole location, as in "
+            + word switch { "deep" => "deep(Site1 & Site2)", "fleet" => "fleet(till, kind=shop)", _ => "only(Site2)" };
+
+        private FleetLocation? ParseFleet()
+        {
+            _scanner.Take('(');
+            if (ParseName("the fleet's name, as in fleet(till, kind=shop)") is not { } name) return null;
+            var labels = _scanner.Take(',') ? ParseLabels()
+                : _scanner.Take(')') ? Labels.None
+                : Fail<Labels>(ScopeErrorKind.Unexpected, "',' or ')' after the fleet's name, as in fleet(till, kind=shop)");
+            return labels is null ? null
+                : _scanner.Peek is ';' or '&' or '%' or '+' ? Fail<FleetLocation>(ScopeErrorKind.Unexpected, $"no operator: {EnclosesAll("fleet")}")
+                : new FleetLocation(name, labels);
+        }
+
+        private SiteLocation? ParseSites()
+        {
+            _scanner.Take('(');
+            return ParseLabels() is { } labels ? new SiteLocation(SiteLocation.EverywhereName) { Labels = labels } : null;
+        }
+
+        // It takes the closing parenthesis too.
+        private Labels? ParseLabels()
+        {
+            var labels = Labels.None;
+            do
+            {
+                if (ParseName("a label, such as kind=shop") is not { } key) return null;
+                var column = _scanner.Column;
+                if (!_scanner.Take('=')) return Fail<Labels>(ScopeErrorKind.Unexpected, $"'=' and a value after '{key}'");
+                if (_scanner.TakeValue() is not { IsEmpty: false } value) return Fail<Labels>(ScopeErrorKind.Unexpected, $"a value of '{key}'");
+                if ((labels[key] is null ? labels.TryChange($"{key}={value}", out labels) : $"{key} once") is not { } mistake) continue;
+                _scanner.Fail(ScopeErrorKind.Unexpected, column, $"the label {key}", $"other labels: {mistake}");
+                return null;
+            }
+            while (_scanner.Take(','));
+
+            return _scanner.Take(')') ? labels : Fail<Labels>(ScopeErrorKind.Unexpected, "',' or ')' after a label");
+        }
 
         private SiteLocation? ParseOnly()
         {
@@ -238,10 +283,11 @@ public static class ScopeParser
                 "around" => ParseAround(),
                 "fastest" => ParseFastest(),
                 "each" => ParseParenthesized() is { } of ? new EachLocation(of) : null,
-                "deep" or "only" => Fail<Location>(ScopeErrorKind.Unexpected, $"an operator: {EnclosesAll(name)}"),
+                "sites" => ParseSites(),
+                "deep" or "only" or "fleet" => Fail<Location>(ScopeErrorKind.Unexpected, $"an operator: {EnclosesAll(name)}"),
                 _ => Fail<Location>(
                     ScopeErrorKind.Unexpected,
-                    $"an operator after '{name}': the words before '(' are 'around', 'fastest', 'each', 'deep' and 'only'"),
+                    $"an operator after '{name}': the words before '(' are 'around', 'fastest', 'each', 'sites', 'deep', 'only' and 'fleet'"),
             };
         }
 
@@ -283,7 +329,8 @@ public static class ScopeParser
             {
                 if (ParseName("a site, 'here' or 'everywhere', as in fastest(Site1, Site2)") is not { } name)
                     return null;
-                sites.Add(SiteOf(name));
+                if ((name == "sites" && _scanner.Peek == '(' ? ParseSites() : SiteOf(name)) is not { } site) return null;
+                sites.Add(site);
             }
             while (_scanner.Take(','));
             return _scanner.Take(')')

@@ -38,8 +38,7 @@ public static class ScopePrinter
     /// <summary>The canonical text of a location.</summary>
     public static string Print(Location location)
     {
-        if (location is SiteLocation site)
-            return site.Name;
+        if (location is SiteLocation { Labels.IsEmpty: true } site) return site.Name;
         var text = new StringBuilder();
         Append(text, location);
         return text.ToString();
@@ -60,6 +59,7 @@ public static class ScopePrinter
         ReplicationOperator.Eventual => "&",
         ReplicationOperator.Strong => "&&",
         ReplicationOperator.Divided => "%",
+        ReplicationOperator.Fleet => "fleet",
         _ => "&~",
     };
 
@@ -70,6 +70,12 @@ public static class ScopePrinter
     {
         switch (location)
         {
+            case SiteLocation { Labels: { IsEmpty: false } labels }:
+                text.Append("sites(").AppendJoin(", ", labels.Pairs).Append(')');
+                break;
+            case FleetLocation fleet:
+                text.Append("fleet(").AppendJoin(", ", fleet.Labels.Pairs.Prepend(fleet.Name)).Append(')');
+                break;
             case SiteLocation site:
                 text.Append(site.Name);
                 break;

@@ -58,10 +58,12 @@ internal ref struct ScopeScanner(ReadOnlySpan<char> text)
     }
 
     /// <summary>A name of any length, or empty when none starts here.</summary>
-    public ReadOnlySpan<char> TakeName()
+    public ReadOnlySpan<char> TakeName() => char.IsAsciiLetter(Peek) ? TakeValue() : default;
+
+    /// <summary>The value of a label, which may begin with any character of a name.</summary>
+    public ReadOnlySpan<char> TakeValue()
     {
-        if (!char.IsAsciiLetter(Peek))
-            return default;
+        SkipSpace();
         var start = Column;
         while (Column < _text.Length && IsNameCharacter(_text[Column]))
             Column++;

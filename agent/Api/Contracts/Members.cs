@@ -29,6 +29,9 @@ internal sealed class InvitationsResponse : ApiBody
 {
     [JsonRequired]
     public IEnumerable<InvitationInfo> Invitations { get; set; } = [];
+
+    /// <summary>With <c>?site=…</c>: that this site's invitation may let further ones in; else null.</summary>
+    public string? Warning { get; set; }
 }
 
 /// <summary>An invitation that this site gave.</summary>
@@ -42,6 +45,13 @@ internal sealed class InvitationInfo
 
     [JsonRequired]
     public DateTimeOffset Until { get; set; }
+
+    /// <summary>Of an invitation for many: how many sites may join.</summary>
+    public int? Count { get; set; }
+
+    public int? Joined { get; set; }
+
+    public string? Labels { get; set; }
 }
 
 /// <summary><c>POST /withdrawn-invitations</c>.</summary>

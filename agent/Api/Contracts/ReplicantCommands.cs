@@ -93,6 +93,9 @@ internal sealed class SiteRepairResponse : ApiBody
 
     /// <summary>Why there may be further replicants, of which nothing is known.</summary>
     public string[] Problems { get; set; } = [];
+
+    /// <summary>The fleets that the site follows, after their repair; null for none.</summary>
+    public FleetInfo[]? Fleets { get; set; }
 }
 
 /// <summary>What has become of one replica in the repair of a site.</summary>

@@ -29,6 +29,9 @@ internal sealed class SiteInfo
 
     public string? InvitedBy { get; set; }
 
+    /// <summary><c>KEY=VALUE,…</c>; null for none.</summary>
+    public string? Labels { get; set; }
+
     /// <summary>False where the site does not honour this one's invitations and removals; never true.</summary>
     public bool? HonoursThisSite { get; set; }
 

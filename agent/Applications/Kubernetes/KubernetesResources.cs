@@ -31,6 +31,12 @@ internal sealed class KubernetesResources(IResourceRules others) : IResourceRule
     public string? AdviseOnConflict(string itemPath) => HelmReleases.AdviseOnConflict(itemPath);
 
     /// <inheritdoc/>
+    public ReleaseRole RoleInRelease(string itemPath, JsonObject resource) => HelmReleases.RoleOf(itemPath, resource);
+
+    /// <inheritdoc/>
+    public bool HasWritersOf(JsonNode? copy, ReadOnlyMemory<byte> replica) => ManagedFields.HasWritersOf(copy, replica);
+
+    /// <inheritdoc/>
     public bool IsOfControllers(ReadOnlyMemory<byte> resource) =>
         ManagedFields.AreOfControllers(resource) || others.IsOfControllers(resource);
 

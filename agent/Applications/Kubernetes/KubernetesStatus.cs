@@ -37,6 +37,12 @@ internal sealed class KubernetesStatus : IStatusRules
     public IEnumerable<(string Site, string Why)> FindHolding(IReadOnlyList<StatusAtSite> sites) => KubernetesRollouts.FindHolding(sites);
 
     /// <inheritdoc/>
+    public bool MayRollOut(JsonObject resource) => resource["spec"] is not null || StatusOf(resource) is not null;
+
+    /// <inheritdoc/>
+    public (string Why, bool HasFailed)? LagOf(JsonObject resource) => KubernetesReadiness.LagOf(resource);
+
+    /// <inheritdoc/>
     public bool ShowsWarnings(ReadOnlySpan<byte> userAgent) => userAgent.StartsWith("kubectl"u8) || userAgent.StartsWith("Helm/"u8);
 
     /// <inheritdoc/>

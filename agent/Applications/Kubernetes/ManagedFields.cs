@@ -133,6 +133,18 @@ internal static class ManagedFields
         return Encoding.UTF8.GetBytes(new JsonObject { ["metadata"] = patch }.ToJsonString());
     }
 
+    /// <summary>Whether a replica has the managers of a copy, with their fields, and no others but its site's.</summary>
+    public static bool HasWritersOf(JsonNode? copy, ReadOnlyMemory<byte> replica)
+    {
+        return Told(copy).SetEquals(Told(JsonTree.TryParse(replica.Span)));
+
+        static HashSet<string> Told(JsonNode? resource) =>
+        [
+            .. EntriesOf(resource, ofSite: false).OfType<JsonObject>().Where(static entry => entry.Count > 0)
+                .Select(static entry => $"{entry["manager"]} {entry["operation"]} {entry["fieldsV1"]?.ToJsonString()}"),
+        ];
+    }
+
     /// <summary>
     /// An object with the entries that a JSON Patch sets, as kubectl and Flux do when they take over from other managers.
     /// </summary>

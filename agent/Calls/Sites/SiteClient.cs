@@ -369,6 +369,7 @@ internal sealed class SiteClient(
     private Scope ScopeFor(SiteStatus? there, in PlannedRequest request)
     {
         var (scope, via) = (request.Workflow!.Scope, request.Workflow.Via);
+        if (scope.HasLabels && there?.Has(PeerFeature.Fleets) != true) scope = scope.WithoutLabels(mesh.SitesWith);
         if (there?.Has(PeerFeature.ScopeWords) != true) scope = scope.WithoutWords();
         if (!scope.HasFastest || there?.Has(PeerFeature.Fastest) == true) return scope;
 

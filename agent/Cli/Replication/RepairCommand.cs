@@ -63,6 +63,8 @@ internal static class RepairCommand
         var result = reply.Read<SiteRepairResponse>();
         foreach (var one in result.Replicants.OrderBy(static one => one.Result != "repaired"))
             await invocation.Out.WriteAsync($"{Text(one.Service)} {Text(one.Path)}: {Text(one.Result)}: {Text(one.Detail)}\n");
+        foreach (var fleet in result.Fleets ?? [])
+            await invocation.Out.WriteAsync($"fleet {Text(fleet.Name)}: {Text($"{fleet.Here?.State} {fleet.Here?.Detail}".Trim())}\n");
         foreach (var problem in result.Problems) await invocation.Out.WriteAsync($"{Text(problem)}\n");
         var left = result.Left > 0 ? $", {Number(result.Left)} not as they should be" : "";
         await invocation.Out.WriteAsync(

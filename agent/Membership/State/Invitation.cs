@@ -1,4 +1,6 @@
+using System.Collections.Immutable;
 using Cheops.Proto;
+using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Membership.State;
 
@@ -8,7 +10,7 @@ internal sealed record Invitation
     /// <summary>Its id: 16 lower-case hexadecimal digits.</summary>
     public required string Id { get; init; }
 
-    /// <summary>The site that is invited.</summary>
+    /// <summary>The site that is invited; for many, the pattern of their names.</summary>
     public required string Site { get; init; }
 
     /// <summary>Until when it is good, in milliseconds since 1970.</summary>
@@ -23,6 +25,20 @@ internal sealed record Invitation
     /// <summary>The site behind NAT that asked for it; empty when it is this site's own.</summary>
     public string AskedBy { get; init; } = "";
 
+    /// <summary>How many sites may join with it; 0 for the one that it names.</summary>
+    public int Count { get; init; }
+
+    /// <summary>Of one for many: the beginning of the key of each site that has joined.</summary>
+    public ImmutableArray<string> Users { get; init; } = [];
+
+    /// <summary>Of one for many: the labels that each site gets.</summary>
+    public Labels Labels { get; init; } = Labels.None;
+
+    public bool IsForMany => Count > 0;
+
+    /// <summary>What stands for a key among <see cref="Users"/>.</summary>
+    public static string MarkOf(string key) => key[..32];
+
     /// <summary>Whether it was withdrawn.</summary>
     public bool IsWithdrawn => EndedAt != 0 && UsedBy.Length == 0;
 
@@ -30,7 +46,7 @@ internal sealed record Invitation
     public bool IsForKnown => EndedAt == 0 && UsedBy.Length > 0;
 
     /// <summary>Whether somebody may still enter with it.</summary>
-    public bool IsOpen(long now) => EndedAt == 0 && now < Until;
+    public bool IsOpen(long now) => EndedAt == 0 && now < Until && (!IsForMany || Users.Length < Count);
 
     /// <summary>Whether whoever comes with its line still hears why it is over.</summary>
     public bool IsTold(long now) => now < Until + Bounds.InvitationToldMs;
@@ -41,12 +57,20 @@ internal sealed record Invitation
     /// <param name="inviter">Who invites, for the text.</param>
     public string? Refusal(string key, long now, string inviter)
     {
+        if (IsForMany) return RefusalOfMany(key, now, inviter);
         var remedy = $"at {inviter}, or any other site of the mesh, ask for a new one: cheops invite {Site}";
         if (IsForKnown && key.Length > 0 && key != UsedBy)
             return $"the invitation is for the machine that is {Site} already, and this is another one; to let it take that place: cheops sites remove {Site}, then cheops invite {Site}";
         if (UsedBy.Length > 0 && !IsForKnown) return key == UsedBy || key.Length == 0 ? null : $"the invitation was used at {Time(EndedAt)}, and is good once; {remedy}";
         if (IsWithdrawn) return $"the invitation was withdrawn at {Time(EndedAt)}; {remedy}";
         return now < Until ? null : $"the invitation has expired at {Time(Until)}; {remedy}";
+    }
+
+    private string? RefusalOfMany(string key, long now, string inviter)
+    {
+        if (IsOpen(now) || (key.Length == 0 ? !Users.IsEmpty : Users.Contains(MarkOf(key)))) return null;
+        var end = IsWithdrawn ? $"was withdrawn at {Time(EndedAt)}" : now < Until ? $"is used up by {Count} sites" : $"has expired at {Time(Until)}";
+        return $"the invitation for {Site} {end}; ask for a new one at {inviter}: cheops invite '{Site}' --count N";
     }
 
     internal static string Time(long at) => $"{DateTimeOffset.FromUnixTimeMilliseconds(at):yyyy-MM-dd HH:mm} UTC";

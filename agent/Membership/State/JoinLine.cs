@@ -22,7 +22,7 @@ internal sealed record JoinLine
     /// <summary>The invitation's id.</summary>
     public required string Id { get; init; }
 
-    /// <summary>The site that is invited.</summary>
+    /// <summary>The site that is invited, or the pattern of the names of many.</summary>
     public required string Site { get; init; }
 
     /// <summary>Who invites.</summary>
@@ -50,8 +50,8 @@ internal sealed record JoinLine
     public IEnumerable<JoinLine> All => Else is null ? [this] : Else.All.Prepend(this);
 
     /// <summary>Why a site of this name cannot join with the line; null when it can.</summary>
-    public string? MistakeFor(string site) => site == Site
-        ? null
+    public string? MistakeFor(string site) => SiteNames.Fits(site, Site) ? null
+        : SiteNames.IsPattern(Site) ? $"the invitation is for names like {Site}, and this site is called {site}: change its host name, or set CHEOPS_SITE"
         : $"the invitation is for {Site}, and this site is called {site} (CHEOPS_SITE): "
             + $"ask {Inviter} for another one (cheops invite {site}), or call this site {Site}";
 
@@ -107,7 +107,8 @@ internal sealed record JoinLine
             AskedBy = reader.IsWhole ? "" : reader.Text(Bounds.SiteNameLengthMax),
             Else = next,
         };
-        if (!reader.IsWhole || !ScopeParser.IsName(read.Site) || read.Addresses.IsEmpty || read.Addresses.Any(address => HostPort.TryParse(address, out _) is not null))
+        if (!reader.IsWhole || !(ScopeParser.IsName(read.Site) || SiteNames.IsPattern(read.Site))
+            || read.Addresses.IsEmpty || read.Addresses.Any(address => HostPort.TryParse(address, out _) is not null))
             return "the line is of a Cheops that this one does not understand; install the same version at both sites";
         if ((SiteNames.WhyUnlinkable(read.Site) ?? SiteNames.WhyUnlinkable(read.Inviter)) is { } reason)
             return ScopeParser.IsName(read.Inviter) ? $"{reason}, and invite again" : Damaged;

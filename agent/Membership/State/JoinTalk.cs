@@ -44,7 +44,10 @@ internal static class JoinTalk
     private const string NotNow = " cannot take it in now: ";
 
     /// <summary>A refusal that is not about the invitation or the newcomer, as on a full disk.</summary>
-    public static ReadOnlyMemory<byte> Postpone(string site, string why) => Refuse(site + NotNow + why);
+    public static ReadOnlyMemory<byte> Postpone(string site, string why) => Refuse(Postponement(site, why));
+
+    /// <summary>The text of <see cref="Postpone"/>.</summary>
+    public static string Postponement(string site, string why) => site + NotNow + why;
 
     /// <summary>Whether a refusal is one of <see cref="Postpone"/>.</summary>
     public static bool IsPostponed(string site, string refusal) => refusal.StartsWith(site + NotNow, StringComparison.Ordinal);

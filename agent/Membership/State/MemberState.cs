@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Cheops.Agent.Mesh;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
+using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Membership.State;
 
@@ -208,11 +209,14 @@ internal sealed record MemberState
     private ReadOnlyMemory<byte> WriteJudged()
     {
         var beyond = Heard.Since(Catalog.Unjudged.Merge(Catalog));
-        if (beyond.IsEmpty && Exempt.IsEmpty && Renewals.IsEmpty && Asked.IsEmpty && Invitations.All(one => one.AskedBy.Length == 0))
+        if (beyond.IsEmpty && Exempt.IsEmpty && Renewals.IsEmpty && Asked.IsEmpty && Invitations.All(one => one is { AskedBy: "", IsForMany: false }))
             return default;
         var writer = beyond.WriteDeeds(beyond.Write(new EntryWriter())).Texts([.. Exempt.Keys.Order(StringComparer.Ordinal)]);
         writer.Texts([.. Renewals.Keys.Order(StringComparer.Ordinal).Select(former => former + Renewals[former])]);
-        return Write(writer.Texts([.. Invitations.Select(one => one.AskedBy)]), Asked).Written;
+        Write(writer.Texts([.. Invitations.Select(one => one.AskedBy)]), Asked);
+        foreach (var one in Invitations.Where(static one => one.IsForMany))
+            writer.Text(one.Id).Small(one.Count).Text(one.Labels.ToString()).Texts(one.Users);
+        return writer.Written;
     }
 
     private MemberState? ReadJudged(ReadOnlyMemory<byte> written)
@@ -226,14 +230,28 @@ internal sealed record MemberState
             renewals = renewals.SetItem(both[..(both.Length / 2)], both[(both.Length / 2)..]);
         var askers = reader.Texts(Bounds.InvitationsMax, Bounds.SiteNameLengthMax);
         var asked = ReadInvitations(ref reader);
+        var invitations = ReadForMany(ref reader);
         return reader.Failed || askers.Length != Invitations.Length ? null : this with
         {
             Heard = heard,
             Exempt = exempt,
             Renewals = renewals,
             Asked = asked,
-            Invitations = [.. Invitations.Select((one, at) => one with { AskedBy = askers[at] })],
+            Invitations = [.. invitations.Select((one, at) => one with { AskedBy = askers[at] })],
         };
+    }
+
+    private ImmutableArray<Invitation> ReadForMany(ref EntryReader reader)
+    {
+        var invitations = Invitations;
+        while (!reader.IsWhole && !reader.Failed)
+        {
+            var (id, count, labels) = (reader.Text(32), reader.Small(), Labels.Parse(reader.Text(Labels.LengthMax)) ?? Labels.None);
+            ImmutableArray<string> users = [.. reader.Texts(Bounds.MembersMax, 32)];
+            invitations = [.. invitations.Select(one => one.Id == id ? one with { Count = count, Labels = labels, Users = users } : one)];
+        }
+
+        return invitations;
     }
 
     /// <summary>Reads it; null when the text is damaged, or of another version.</summary>

@@ -33,6 +33,13 @@ internal static class SiteNames
             + $"call it {string.Join('.', name.Split('.', StringSplitOptions.RemoveEmptyEntries))}, or something else"
         : null;
 
+    /// <summary>Whether a text is the beginning of a name with a <c>*</c> behind it, or that alone.</summary>
+    public static bool IsPattern(string text) => text is [.. var start, '*'] && (start.Length == 0 || ScopeParser.IsName(start));
+
+    /// <summary>Whether a name is the one of an invitation, or fits its pattern.</summary>
+    public static bool Fits(string name, string invited) =>
+        invited is [.. var start, '*'] ? name.StartsWith(start, StringComparison.Ordinal) : name == invited;
+
     /// <summary>Whether two names are the same for people.</summary>
     public static bool AreSame(string one, string other) => one.Equals(other, StringComparison.OrdinalIgnoreCase);
 

@@ -8,6 +8,7 @@ using Cheops.Agent.Transport.Compression;
 using Cheops.Proto;
 using Cheops.Proto.Links;
 using Cheops.Proto.Operations;
+using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Mesh.Node;
 
@@ -129,6 +130,12 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
     /// <inheritdoc cref="IMesh.Honours"/>
     public bool Honours(string site) => site == _options.Site || _policy.Honours(site, IsProven(site));
 
+    /// <summary>Returns the labels of a site. Set before the start.</summary>
+    public Func<string, Labels> Labelled { get; set; } = static _ => Labels.None;
+
+    /// <inheritdoc/>
+    public Labels LabelsOf(string site) => Labelled(site);
+
     string ILinkOwner.RulesFor(string site) =>
         _policy is { Narrows: true } policy && GrantTo(site).Most == Access.Write
             ? policy.WriteRules(_links.Keys.Where(peer => !IsProven(peer)))
@@ -155,7 +162,12 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
     /// <inheritdoc/>
     public void Announce(Func<Digests, Digests> change)
     {
+        var before = _digests;
         lock (_gate) _digests = change(_digests);
+
+        // A roll-out must not wait for links that rest.
+        foreach (var link in _digests.Fleets == before.Fleets ? [] : Sessions.Where(static one => one.IsUp && one.Status.Has(PeerFeature.Fleets)))
+            link.Beats.Beat();
     }
 
     /// <summary>What each link carries now, for metrics.</summary>

@@ -24,6 +24,10 @@ internal sealed class StatusExchange
     private uint _heldSession;
     private bool _hasStranger;
 
+    // The digest of fleets that is told, and the first heartbeat that has it. All have it until one of them is echoed.
+    private long _fleets;
+    private ulong _fleetsFrom;
+
     /// <summary>The peer's status.</summary>
     public HeartbeatStatus Peer { get; private set; } = new();
 
@@ -37,6 +41,10 @@ internal sealed class StatusExchange
     /// <param name="isMetered">Whether round trips are told more rarely.</param>
     public ReadOnlyMemory<byte> Write(ref Frame frame, HeartbeatStatus status, bool isUp, bool isMetered)
     {
+        var knowsFleets = PeerFeatures.Includes(Peer.EntriesRead, PeerFeature.Fleets);
+        if (isUp && !knowsFleets && status.Digests.Fleets != 0) status = status with { Digests = status.Digests with { Fleets = 0 } };
+        if (status.Digests.Fleets != _fleets) (_fleets, _fleetsFrom) = (status.Digests.Fleets, frame.Sequence);
+
         var digest = DigestOf(status with { RoundTrips = _roundTrips });
         if (!IsMutual || digest != _digest || AreNews(status.RoundTrips, isMetered))
         {
@@ -47,7 +55,7 @@ internal sealed class StatusExchange
         frame = frame with { Stream = ((ulong)_held << 32) | _own };
         var isBrief = isUp && _ownThere == _own && !_hasStranger;
         _hasStranger = false;
-        return isBrief ? status.EncodeBrief() : (status with { RoundTrips = _roundTrips }).Encode();
+        return isBrief ? status.EncodeBrief(knowsFleets && Peer.Echo < _fleetsFrom) : (status with { RoundTrips = _roundTrips }).Encode();
     }
 
     /// <summary>
@@ -59,7 +67,7 @@ internal sealed class StatusExchange
     /// <summary>All that a heartbeat says; null when it is malformed, or leaves out a status that is not held here.</summary>
     public HeartbeatStatus? Read(in Frame frame, ReadOnlySpan<byte> payload)
     {
-        if (payload.Length != HeartbeatStatus.BriefSize) return HeartbeatStatus.Decode(payload);
+        if (payload.Length is not (HeartbeatStatus.BriefSize or HeartbeatStatus.BriefWithFleetsSize)) return HeartbeatStatus.Decode(payload);
         return IsMutual && frame.FromSession == _heldSession && (uint)frame.Stream == _held ? Peer.WithBrief(payload) : null;
     }
 
@@ -71,7 +79,7 @@ internal sealed class StatusExchange
     }
 
     private static long DigestOf(HeartbeatStatus status) =>
-        Digests.Of((status with { Echo = 0, HeldMicroseconds = 0, Asks = false }).Encode().Span);
+        Digests.Of((status with { Echo = 0, HeldMicroseconds = 0, Asks = false, Digests = status.Digests with { Fleets = 0 } }).Encode().Span);
 
     // Round trips differ a little each time that they are measured.
     private bool AreNews(ImmutableDictionary<string, long> measured, bool isMetered)

@@ -1,5 +1,6 @@
 using Cheops.Agent.Api;
 using Cheops.Agent.Api.Contracts;
+using Cheops.Agent.Replication.Fleets;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Merging;
 using Cheops.Agent.Replication.Merging.Records;
@@ -11,7 +12,8 @@ using Cheops.Proto;
 namespace Cheops.Agent.Replication.Admin;
 
 /// <summary><c>cheops conflicts</c>, and its <c>restore</c> and <c>dismiss</c>.</summary>
-internal sealed class ConflictCommands(ReplicationContext context, GroupRegistry groups, ResourceIndex index, MergeProtocol merging)
+internal sealed class ConflictCommands(
+    ReplicationContext context, GroupRegistry groups, ResourceIndex index, MergeProtocol merging, FleetConflicts fleets)
 {
     private readonly string _site = context.Site;
 
@@ -22,15 +24,17 @@ internal sealed class ConflictCommands(ReplicationContext context, GroupRegistry
 
     public ApiAnswer List(ApiRequest request)
     {
-        var all = All();
-        var listed = all.Take(request.Limit()).Select(static one => ConflictInfos.Of(one.Conflict));
-        return ApiAnswer.Json(200, new ConflictsResponse { Site = _site, Conflicts = listed, More = all.Count > request.Limit() }, request);
+        var (all, ofFleets) = (All(), fleets.Find(null));
+        var listed = all.Select(static one => ConflictInfos.Of(one.Conflict)).Concat(ofFleets.Select(static one => one.Describe()));
+        var more = all.Count + ofFleets.Count > request.Limit();
+        return ApiAnswer.Json(200, new ConflictsResponse { Site = _site, Conflicts = listed.Take(request.Limit()), More = more }, request);
     }
 
     public ApiAnswer Show(string id, ApiRequest request)
     {
         var found = All().FindAll(one => IdAbbreviation.Matches(id, one.Conflict.Id));
-        return WhyNotOne(id, found) ?? ApiAnswer.Json(200, ConflictInfos.Of(found[0].Conflict), request);
+        return WhyNotOne(id, found)
+            ?? ApiAnswer.Json(200, found.Count > 0 ? ConflictInfos.Of(found[0].Conflict) : fleets.Find(id)[0].Describe(), request);
     }
 
     /// <summary>Ends one conflict, or with null all.</summary>
@@ -77,7 +81,18 @@ internal sealed class ConflictCommands(ReplicationContext context, GroupRegistry
         }
 
         await merging.CheckpointAsync();
-        if (id is not null && failed.TryGetValue(chosen[0].Conflict.Id, out var why))
+        return await EndOfFleetsAsync(id, restores, ended, failed);
+    }
+
+    private async Task<ApiAnswer> EndOfFleetsAsync(string? id, bool restores, List<string> ended, Dictionary<string, string> failed)
+    {
+        foreach (var conflict in fleets.Find(id))
+        {
+            if (await conflict.EndAsync(restores) is { } reason) failed[conflict.Id] = reason;
+            else ended.Add(conflict.Id);
+        }
+
+        if (id is not null && failed.Values.FirstOrDefault() is { } why)
             return ApiAnswer.Failure(_site, 409, "not-restored", "The conflict is not restored", why).QuotingService();
 
         var failures = new List<ConflictFailureInfo>();
@@ -116,7 +131,7 @@ internal sealed class ConflictCommands(ReplicationContext context, GroupRegistry
     }
 
     // During a move, two groups may have the same conflict.
-    private ApiAnswer? WhyNotOne(string id, List<Listed> found) => found.Select(static one => one.Conflict.Id).Distinct().ToList() switch
+    private ApiAnswer? WhyNotOne(string id, List<Listed> found) => found.Select(static one => one.Conflict.Id).Union(fleets.Find(id).Select(static one => one.Id)).ToList() switch
     {
         [] => Unknown(id),
         [_] => null,

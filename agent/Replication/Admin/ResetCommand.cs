@@ -4,6 +4,7 @@ using Cheops.Agent.Replication.Differences;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Reconciliation;
+using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Admin;
 
@@ -15,14 +16,16 @@ internal sealed class ResetCommand(
     public async Task<ApiAnswer> RunAsync(string name, ApiRequest request)
     {
         var record = finder.Find(name, request.Parameter("service"));
-        var (site, sites) = (request.Parameter("site") is { Length: > 0 } named ? named : context.Site, groups.Require(record).Sites);
+        var site = request.Parameter("site") is { Length: > 0 } named ? named : context.Site;
+        var isOfFleet = record.Operator == Operation.OfFleet && site == context.Site;
+        var sites = isOfFleet ? [site] : groups.Require(record).Sites;
         if (!sites.Contains(site)) return ApiRequests.NoMember(context.Site, site, sites);
         using var deadline = context.GroupDeadlineIn(ReplicantCommands.ServiceWaitMs);
         await differences.ResetAsync(record, site, deadline.Token);
 
         // The site knows the common values only from the changes that have reached it.
         checks.Forget(record.Key, but: [.. sites.Remove(site)]);
-        foreach (var check in await checks.CheckAsync([record]))
+        foreach (var check in isOfFleet ? [] : await checks.CheckAsync([record]))
         {
             if (check.State != ReplicaState.Differs || (check.Site != site && site != context.Site)) continue;
             throw new CommandException(

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Cheops.Agent.Api;
 using Cheops.Agent.Api.Contracts;
+using Cheops.Agent.Fleets;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Progress;
 using Cheops.Agent.Replication.Checking;
@@ -20,7 +21,8 @@ namespace Cheops.Agent.Replication.Admin;
 /// All replicants of the site are looked at first, several at a time. The wrong ones are then mended one after the other, as they were
 /// made: a resource needs older ones, and a service that counts its ids gives them in that order again.
 /// </remarks>
-internal sealed class SiteRepairCommand(ReplicationContext context, GroupRegistry groups, ReplicantFinder finder, SiteChecking checking)
+internal sealed class SiteRepairCommand(
+    ReplicationContext context, GroupRegistry groups, ReplicantFinder finder, SiteChecking checking, FleetCommands fleets)
 {
     /// <summary>Most replicants that a response lists; it counts the others.</summary>
     private const int ListedMax = 10_000;
@@ -68,7 +70,10 @@ internal sealed class SiteRepairCommand(ReplicationContext context, GroupRegistr
         await checking.Reports.RefreshAsync();
         if (all.RemoveAll(static work => !work.IsChecked) is > 0 and var unseen)
             problems.Add($"the time limit has ended the repair before {unseen} replicants were checked: --wait has no limit");
-        return ApiAnswer.Json(200, Describe(site, all, problems), request);
+        var ofFleets = name is null ? await fleets.RepairAsync(site, service, problems) : [];
+        var response = Describe(site, all, problems);
+        response.Fleets = Omitted.IfEmpty(ofFleets);
+        return ApiAnswer.Json(200, response, request);
 
         bool IsOver() => deadline.Token.IsCancellationRequested || progress.IsAbandoned;
 

@@ -73,6 +73,16 @@ internal sealed class ReplicaLooks(
         return isCrossed ? look : Ending(Judge(look, reader, sight));
     }
 
+    /// <summary>Whether a fleet's resource may differ from its edition. No other site has a say in that.</summary>
+    public async Task<bool> IsSuspectInFleetAsync(ReplicantRecord record)
+    {
+        using var documents = context.Documents.OpenUnlessWithin();
+        var note = index.Notes.Of(record);
+        var sight = await viewer.ReadAsync(record, viewer.AsOperator(record), note.Has(NoteMarks.Bulky), context.Closing);
+        return sight.State is not (LookState.Busy or LookState.Unknown)
+            && (sight.Fields is not { } fields || !note.HasBaseline || viewer.BaselineOf(record.Key, note).MovedIn(fields).Count > 0);
+    }
+
     /// <summary>This site's part of a verdict.</summary>
     public SiteLook Describe(Look look, ReadOnlySpan<byte> verdictKey)
     {

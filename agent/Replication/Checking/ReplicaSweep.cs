@@ -83,6 +83,9 @@ internal sealed class ReplicaSweep
     /// <summary>The round of each service that is swept.</summary>
     public IEnumerable<SweepRound> Rounds => _services.Values.Select(static service => service.Round);
 
+    /// <summary>Takes each look at a fleet's resource, with whether it is suspect.</summary>
+    public Action<ReplicantRecord, bool> LookedAtFleet { get; set; } = static (_, _) => { };
+
     public void Tick()
     {
         if (_index.Expected.IsRecovering || _context.Mesh.Sites.Named(_context.Site) is not { } self) return;
@@ -182,6 +185,12 @@ internal sealed class ReplicaSweep
     // False when the replica counts neither as checked nor as unchecked. One with an operation under way is checked by that.
     private async Task<bool> LookAtAsync(ReplicantKey key, bool isSample, bool isHourly)
     {
+        if (_index.Find(key) is { Operator: Operation.OfFleet } ofFleet)
+        {
+            LookedAtFleet(ofFleet, await _looks.IsSuspectInFleetAsync(ofFleet));
+            return true;
+        }
+
         var look = await _looks.LookAsync(key, isForVerdict: false);
         if (look is { State: not (LookState.Busy or LookState.Unknown) }) Suspect(look, isSample, isHourly);
 

@@ -115,26 +115,34 @@ internal sealed class ReplicaRepairer(ReplicationContext context, LocalInstance 
         return Failed(attempt, $"it differs in {string.Join(", ", left)}, {Explain(repair.Refusal)}");
     }
 
-    private ContentComparison Compare(Repair repair)
+    /// <summary>The fields in which a replica differs from what a repair wants, whose body is in memory. It sends nothing.</summary>
+    /// <exception cref="IOException">The repair cannot be read.</exception>
+    public ImmutableArray<string> DifferencesOf(DecodedOperation repair, ReplicantRecord record, ResourceContent own) =>
+        Compare(repair, record, own, ResourceContent.Decode(repair.Body.Span) ?? throw new IOException("its content is malformed")).Differences();
+
+    private ContentComparison Compare(Repair repair) =>
+        Compare(repair.Attempt.Operation, repair.Attempt.Job.Replicant!, repair.Own.Content!, repair.Wanted);
+
+    private ContentComparison Compare(DecodedOperation repair, ReplicantRecord record, ResourceContent own, ResourceContent wanted)
     {
-        var record = repair.Attempt.Job.Replicant!;
-        ImmutableArray<FieldPath> ignored = [.. variants.VaryingFields(record), .. repair.Resource.Fixed];
-        return instance.Contents.Compare(repair.Resource, record.Key, record, ignored, repair.Own.Content!, WantedOf(repair));
+        var kind = context.ResourceOf(repair)!;
+        ImmutableArray<FieldPath> ignored = [.. variants.VaryingFields(record), .. kind.Fixed];
+        return instance.Contents.Compare(kind, record.Key, record, ignored, own, WantedOf(repair, kind, own, wanted));
     }
 
     // A repair that names its fields wants the others as this site has them.
-    private static ResourceContent WantedOf(Repair repair)
+    private static ResourceContent WantedOf(DecodedOperation repair, ResourceProfile kind, ResourceContent own, ResourceContent wanted)
     {
-        var (own, wanted) = (repair.Own.Content!, repair.Wanted);
-        if (repair.Attempt.Operation.RepairedFields() is not { } named || !own.IsJson || !wanted.IsJson) return wanted;
-        var values = new FieldSet(wanted.Item, repair.Resource.Keys).Since(new(own.Item, repair.Resource.Keys)).Where(field =>
+        if (repair.RepairedFields() is not { } named || !own.IsJson || !wanted.IsJson) return wanted;
+
+        var values = new FieldSet(wanted.Item, kind.Keys).Since(new(own.Item, kind.Keys)).Where(field =>
             FieldNames.Covering(field.Path + (field.Kind == FieldKind.Element ? FieldPointer.Empty : ""), named.Contains) is not null
             || SaysWhoseValuesAre(field));
         return wanted.With(DocumentEditor.With(own.Item, values));
 
         // A site's own fields are never written. But by this site's record of writers, a wanted value could pass for a controller's.
-        bool SaysWhoseValuesAre(Field field) => repair.Resource.Traits.RecordsWriters && !FieldPointer.IsInElement(field.Path)
-            && FieldPointer.IsAmong(field.Path, repair.Resource.SiteSpecific);
+        bool SaysWhoseValuesAre(Field field) => kind.Traits.RecordsWriters && !FieldPointer.IsInElement(field.Path)
+            && FieldPointer.IsAmong(field.Path, kind.SiteSpecific);
     }
 
     private async Task<AttemptResult?> RepairItemAsync(Repair repair)

@@ -100,7 +100,9 @@ internal sealed class FleetResources(
             return unread.State == StepState.Missing && replica.Expires ? StepResult.Done : unread;
 
         var (kind, body) = (reader.ResourceProfile!, read.Reply.Response!.Body);
-        var state = kind.Rest is { } rest ? ResourceReadiness.Of(rest, body) : kind.Rules.Status.RolloutOf(read.Content!.Item);
+        var state = kind.Rest is { } rest ? ResourceReadiness.Of(rest, body)
+            : kind.Rules.Status.LagOf(read.Content!.Item) is var (why, hasFailed) ? new(hasFailed ? ReadinessKind.Failed : ReadinessKind.Busy, why)
+            : new(ReadinessKind.Ready, "");
         if (held.Entry.Is(EntryMarks.Run))
         {
             return RequestMarks.AnyIn(kind, kind.FailedIf, body) ? new(StepState.Failed, $"its run has failed{(state.Said.Length > 0 ? $" ({state.Said})" : "")}")

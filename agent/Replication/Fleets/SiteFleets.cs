@@ -7,17 +7,8 @@ using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Settings;
 using Cheops.Proto.Operations;
-using Cheops.Store;
 
 namespace Cheops.Agent.Replication.Fleets;
-
-/// <summary>What fleets need of the agent beside replication.</summary>
-/// <param name="Trust">The membership.</param>
-/// <param name="Labels">The labels of all sites.</param>
-/// <param name="Files">The files of a folder, which are encrypted.</param>
-/// <param name="IsMetered">Whether this site's line is metered.</param>
-/// <param name="Tell">Writes a line to the log.</param>
-internal sealed record FleetSurroundings(IFleetTrust Trust, LabelBook Labels, Func<string, SmallFiles> Files, bool IsMetered, Action<string> Tell);
 
 /// <summary>Composes the fleets of one site with replication's means. It has no other logic.</summary>
 internal sealed class SiteFleets

@@ -47,11 +47,13 @@ internal sealed class PathHints(string site, ProfileSet profiles, bool isComplet
         lock (_scan)
         {
             if (_isComplete) return;
-            store.Visit(record =>
-            {
-                Add(record, mayPredateProfile: true);
-                return true;
-            });
+            store.Visit(
+                record =>
+                {
+                    Add(record, mayPredateProfile: true);
+                    return true;
+                },
+                withFleets: true);
             _isComplete = true;
         }
     }

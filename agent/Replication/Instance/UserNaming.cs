@@ -44,6 +44,16 @@ internal sealed class UserNaming(
         return isNeeded ? problem : null;
     }
 
+    /// <summary>Names a write's user for a fleet, whose editions hold no credential.</summary>
+    /// <returns>Why the write has a credential and no name; null when it has a name, or needs none.</returns>
+    public async ValueTask<Problem?> RequireNameAsync(PlannedRequest request)
+    {
+        var own = new ClientCredentials(request.Exchange.Request, request.Exchange.Target, mayPage: false);
+        if (request.User is not null || ReceivedWith(request) is not null || !own.AreAny) return null;
+        var problem = own.WhyNotWithheld() is { } unclear ? UserProblems.NotTaken(unclear) : (await whoami.AskAsync(request)).Problem;
+        return problem is { Status: 403 } ? problem with { Status = 422, Detail = $"a fleet holds no credential, and {problem.Detail}" } : problem;
+    }
+
     /// <inheritdoc/>
     public Problem? Admit(Exchange exchange, InboundStream link, ServiceProfile profile)
     {

@@ -94,7 +94,7 @@ internal sealed class RemoteReplicantLocator(ReplicationContext context, GroupRe
         if (context.Mesh.GrantTo(request.Site).Of(service) < needed) return new(403);
         if (!index.MayName(service, path)) return new(404);
         if (!index.Expected.IsRecovered && await groups.WaitForRecoveryAsync(service, path, isRead: false) is not null) return new(503);
-        return index.FindByMetaId(service, path) is { } record
+        return index.FindByMetaId(service, path) is { Operator: not Operation.OfFleet } record
             ? AgentResponse.Text(200, $"{record.CreatedBy} {record.Moves} {record.Group}")
             : new(404);
     }

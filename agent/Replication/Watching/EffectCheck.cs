@@ -80,7 +80,8 @@ internal sealed class EffectCheck(
     public async Task<AttemptResult> RunAsync(Attempt attempt, Func<Attempt, Task<AttemptResult>> run)
     {
         var (job, operation) = (attempt.Job, attempt.Operation);
-        if (operation.ResourceProfile is not { HasNoItems: false, Upload: null } || job.View.Sites.Length < 2) return await run(attempt);
+        var isAlone = job.View.Sites.Length < 2 && operation.Operator != Operation.OfFleet;
+        if (operation.ResourceProfile is not { HasNoItems: false, Upload: null } || isAlone) return await run(attempt);
         using var change = activity.Change(job.View.Key);
         using var create = operation.Kind == OperationKind.Create ? creates.Begin(operation) : null;
         var before = await ReadBeforeAsync(attempt);

@@ -112,15 +112,16 @@ internal sealed class JoinedWatches(string site, SiteClient siteClient, IMesh me
 
         // The client comes back when the agent is about to stop, or 'everywhere' stands for other sites than before: what that means for it
         // is seen then.
-        var isOfAll = request.Workflow?.Scope.ToString().Contains(SiteLocation.EverywhereName, StringComparison.Ordinal) == true;
-        var before = SitesWith(request.Service);
+        var isOfAll = request.Workflow?.Scope is { } scope
+            && (scope.HasLabels || scope.ToString().Contains(SiteLocation.EverywhereName, StringComparison.Ordinal));
+        var before = SitesWith(request);
         await stream.RespondAsync(
             exchange, query.Options.TimeMaxMs,
             () =>
             [
                 .. asked.Each.Select(one => new SiteWatch(one.Site, from[one.Site], questions, stream).RunAsync(one.Take())),
                 aggregate.FinishAsync(stream, goesOn: query.From is not null),
-                stream.EndWhenAsync(() => exchange.IsDraining() || (isOfAll && !SitesWith(request.Service).SetEquals(before))),
+                stream.EndWhenAsync(() => exchange.IsDraining() || (isOfAll && !SitesWith(request).SetEquals(before))),
                 TellAsync(stream, warnings, exchange.Deadlines),
             ]);
 
@@ -148,6 +149,9 @@ internal sealed class JoinedWatches(string site, SiteClient siteClient, IMesh me
         warnings is null ? Task.CompletedTask : stream.EndWhenAsync(() => warnings.TryHandOver(deadlines.NowMs), Bounds.WatchPauseMinMs);
 
     // A site that is not heard from may offer any service, as for a plan.
-    private HashSet<string> SitesWith(string service) =>
-        [.. mesh.Sites.Where(one => one.MayOffer(service)).Select(one => one.Name)];
+    private HashSet<string> SitesWith(PlannedRequest request) =>
+    [
+        .. mesh.Sites.Where(one => one.MayOffer(request.Service))
+            .Select(one => request.Workflow?.Scope.HasLabels == true ? $"{one.Name} {mesh.LabelsOf(one.Name)}" : one.Name),
+    ];
 }

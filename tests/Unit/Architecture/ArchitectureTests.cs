@@ -29,7 +29,7 @@ public sealed class ArchitectureTests
         // One request at one site.
         "Interception", "Logging", "Calls/Bodies", "Calls", "Calls/Headers", "Calls/Rewrites", "Calls/Agents", "Calls/Sites",
         "Identity", "Requests/Links", "Requests", "Api",
-        "Health", "Dashboard", "Membership", "Pinging", "Trying",
+        "Health", "Dashboard", "Membership", "Fleets/State", "Fleets", "Pinging", "Trying",
         "Tracing/Export",
 
         // One request at several sites.
@@ -54,7 +54,7 @@ public sealed class ArchitectureTests
         "Replication/Reads", "Replication/Shares", "Replication/Strong", "Replication/Differences",
         "Replication/Merging/Records", "Replication/Merging/Storage", "Replication/Merging/Sync",
         "Replication/Merging/Steps", "Replication/Merging/Moves", "Replication/Merging",
-        "Replication/Status", "Replication/Admin", "Replication",
+        "Replication/Fleets", "Replication/Status", "Replication/Admin", "Replication",
 
         // The applications' own code, the composition, the command line, and Program.cs.
         "Applications/Rest", "Applications/Kubernetes", "Applications/OpenStack",

@@ -141,9 +141,7 @@ internal sealed class ReplicaCopier(
         if (WhyNotCopyable(original) is { Length: > 0 } refusal) return new([], refusal);
         var (template, served, resource) = (original.Template, original.Read!.Key, context.ResourceOf(original.Record));
         var localPath = served.ItemPath(original.Record.LocalIds[context.Site]);
-        var create = await WithReferencesAsync(original, CreateOf(original), lease, cancellation);
-        if (create.Rules.Resources.WithWriters(create.Body, original.Read.Reply.Response!.Body) is { } withWriters)
-            create = (create.IsCopy() ? create : create.AsCopy(project: "")).WithBody(withWriters);
+        var create = await WholeCreateAsync(original, lease, cancellation);
 
         // No operation has shown this site a resource that becomes a replicant by its copies.
         Reliances?.Note(template, original.Record.Key, original.Read.Reply.Response);
@@ -212,6 +210,26 @@ internal sealed class ReplicaCopier(
     /// <summary>The operation that brings replicas to an original's content (<see cref="OperationHeaders.IsRepair"/>).</summary>
     public async Task<DecodedOperation> RepairOfAsync(Original original, int number, BlobLease lease, CancellationToken cancellation)
     {
+        var repair = await WholeRepairAsync(original, number, lease, cancellation);
+        return await WithBodyAsync(repair, repair.Body, lease);
+    }
+
+    /// <summary>The create and the repair of an original without data, with their bodies in memory.</summary>
+    /// <exception cref="IOException">The service cannot be asked now.</exception>
+    public async Task<(DecodedOperation Create, DecodedOperation Repair)> InMemoryAsync(
+        Original original, BlobLease lease, CancellationToken cancellation) =>
+        (await WholeCreateAsync(original, lease, cancellation), await WholeRepairAsync(original, 0, lease, cancellation));
+
+    private async Task<DecodedOperation> WholeCreateAsync(Original original, BlobLease lease, CancellationToken cancellation)
+    {
+        var create = await WithReferencesAsync(original, CreateOf(original), lease, cancellation);
+        return create.Rules.Resources.WithWriters(create.Body, original.Read!.Reply.Response!.Body) is { } withWriters
+            ? (create.IsCopy() ? create : create.AsCopy(project: "")).WithBody(withWriters)
+            : create;
+    }
+
+    private async Task<DecodedOperation> WholeRepairAsync(Original original, int number, BlobLease lease, CancellationToken cancellation)
+    {
         var repair = Derive(original.Template, number, "application/json") with
         {
             Kind = OperationKind.Update,
@@ -224,8 +242,7 @@ internal sealed class ReplicaCopier(
         var content = number == 0 && FileOf(original) is { } file
             ? original.Content.Encode(MediaTypeOf(file), file.Body.Span)
             : original.Content.Encode();
-        repair = await WithReferencesAsync(original, repair.WithBody(content), lease, cancellation);
-        return await WithBodyAsync(repair, repair.Body, lease);
+        return await WithReferencesAsync(original, repair.WithBody(content), lease, cancellation);
     }
 
     /// <summary>An operation whose body is in memory, with what its numbers name here (<see cref="NumberedReferences"/>).</summary>

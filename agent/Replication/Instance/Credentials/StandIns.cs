@@ -67,7 +67,10 @@ internal sealed class StandIns(ReplicationContext context, NameSignatures signat
     {
         var hasSetting = context.Mesh.Policy.StandIns.ContainsKey(operation.Replicant.Service);
         if (user is null) return hasSetting && !operation.Credentials.IsEmpty && !IsSealedForThisSite(operation);
-        return user.Hops.Length > 0 || (user.Site != _site && (hasSetting || !IsSealedForThisSite(operation)));
+
+        // A site that follows a fleet may have been the user's own.
+        var isOfEdition = operation is { Operator: Operation.OfFleet, Credentials.IsEmpty: true };
+        return isOfEdition || user.Hops.Length > 0 || (user.Site != _site && (hasSetting || !IsSealedForThisSite(operation)));
     }
 
     private bool IsSealedForThisSite(Operation operation) => operation.Credentials.Any(one => one.Site == _site);

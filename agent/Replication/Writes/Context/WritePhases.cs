@@ -57,6 +57,10 @@ internal sealed class WritePhases
     public WritePhases Without<TStep>()
         where TStep : IWriteStep => new(_all.RemoveAt(IndexOf<TStep>()));
 
+    /// <summary>Leaves all steps of a phase out, but for those of some types.</summary>
+    public WritePhases Only(Phase phase, params Type[] kept) =>
+        new(_all.RemoveAll(listed => listed.Phase == phase && Array.IndexOf(kept, listed.Step.GetType()) < 0));
+
     /// <summary>Puts a step in the place of the listed one of its type.</summary>
     public WritePhases Replacing<TStep>(TStep step)
         where TStep : IWriteStep => Edit(IndexOf<TStep>(), listed => listed with { Step = step });

@@ -1,0 +1,49 @@
+using System.Text.Json.Nodes;
+using Cheops.Agent.Translation.Json;
+using static Cheops.Agent.Applications.Kubernetes.KubernetesStatus;
+
+namespace Cheops.Agent.Applications.Kubernetes;
+
+/// <summary>Judges one site's object as <c>helm --wait</c> does.</summary>
+internal static class KubernetesReadiness
+{
+    /// <inheritdoc cref="IStatusRules.LagOf"/>
+    public static (string Why, bool HasFailed)? LagOf(JsonObject resource)
+    {
+        var (kind, status) = (JsonTree.TextOf(resource["kind"]), StatusOf(resource) ?? []);
+        var isWorkload = kind is "Deployment" or "StatefulSet" or "DaemonSet" or "ReplicationController";
+        if (IsOutdated(resource) || (isWorkload && status["observedGeneration"] is null))
+            return ("its controller has yet to observe the latest change", false);
+
+        var fault = KubernetesConditions.FaultIn(status);
+        var hasFailed = KubernetesConditions.Holds(status, "Stalled") || Text(status, "phase") == "Failed"
+            || (kind is "Deployment" or "Job" && KubernetesConditions.HasFailure(status));
+        if (hasFailed) return (fault ?? "its controller has given up", true);
+        return (isWorkload ? LackOfPods(resource, status) : LagOfOther(kind, status)) is { } lag ? (fault is null ? lag : $"{lag}; {fault}", false) : null;
+    }
+
+    private static string? LackOfPods(JsonObject resource, JsonObject status)
+    {
+        var strategy = SpecOf(resource)?["updateStrategy"] as JsonObject;
+        if (Text(strategy, "type") == "OnDelete") return null;
+        var wanted = WantedOf(resource) ?? 0;
+        var held = Number(strategy?["rollingUpdate"] as JsonObject, "partition") ?? 0;
+        var lacking = PodCountsOf(resource, null).FirstOrDefault(count => (Number(status, count) ?? 0) < wanted - (count == "updatedReplicas" ? held : 0));
+        return lacking is not null ? $"it has {lacking} {Number(status, lacking) ?? 0} of {wanted}"
+            : Number(status, "replicas") > wanted ? "its new pods are not ready, or its old ones have not ended"
+            : null;
+    }
+
+    private static string? LagOfOther(string kind, JsonObject status) => kind switch
+    {
+        "PersistentVolumeClaim" => Text(status, "phase") == "Bound" ? null : "it is not bound",
+        "CustomResourceDefinition" => KubernetesConditions.Holds(status, "Established") ? null : "it is not established",
+        "Pod" => KubernetesConditions.Holds(status, "Ready") || Text(status, "phase") == "Succeeded" ? null : "it is not ready",
+        _ when KubernetesConditions.Holds(status, "Reconciling") => "it is being reconciled",
+        _ => (status["conditions"] as JsonArray ?? []).OfType<JsonObject>().Any(static one => Text(one, "type") == "Ready" && Text(one, "status") != "True")
+            ? "it is not ready"
+            : null,
+    };
+
+    private static string Text(JsonObject? holder, string name) => JsonTree.TextOf(holder?[name]);
+}

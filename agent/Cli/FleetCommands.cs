@@ -1,0 +1,136 @@
+using Cheops.Agent.Api.Contracts;
+using Cheops.Agent.Cli.Core;
+using Cheops.Agent.Fleets;
+using Cheops.Proto;
+
+namespace Cheops.Agent.Cli;
+
+/// <summary><c>cheops fleets</c>, its commands, and <c>cheops sites label</c>.</summary>
+internal static class FleetCommands
+{
+    private const int PollMs = 1_000;
+
+    /// <summary>How often in a row a roll-out must be seen to stand still. A report or a write may be on its way.</summary>
+    private const int StillLooksMax = 3;
+
+    /// <summary>How long a take may fetch and write an edition.</summary>
+    private const int TakeTimeMaxMs = 600_000;
+
+    private static readonly Positional Name = new("NAME", "the fleet");
+
+    private static readonly Option Wait = new("--wait", "", "wait until the newest edition is stable, or its roll-out stands still");
+
+    private static readonly Option Timeout = new("--timeout", "TIME", "with --wait: give up after this long, such as 30m");
+
+    public static readonly Command List = new()
+    {
+        Name = "fleets",
+        Summary = "list the fleets, or show how far one has rolled out",
+        Details = """
+            With a name, the fleet's author is asked, and each wave's sites are counted by their reports on the newest edition.
+            With --wait, the exit code is 0 when that edition is stable, and 1 when its roll-out stands still.
+            """,
+        Positionals = [Name with { IsOptional = true }],
+        Options = [Wait, Timeout, CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
+        Examples = ["cheops fleets", "cheops fleets till --wait"],
+        Run = ShowAsync,
+    };
+
+    public static readonly Command Proceed = new()
+    {
+        Name = "fleets proceed",
+        Summary = "pass a fleet's open wave whatever its reports say, and end any halt",
+        Positionals = [Name],
+        Options = [CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
+        Examples = ["cheops fleets proceed till"],
+        Run = static invocation => PostAsync<FleetInfo>(invocation, "proceed", static fleet => (FleetScreen.Of(fleet), true)),
+    };
+
+    public static readonly Command Take = new()
+    {
+        Name = "fleets take",
+        Summary = "make this admin site the author of a fleet whose author is lost",
+        Details = """
+            This site goes on from the newest edition that it can get, and writes it into its own service, without the Jobs of hooks.
+            No site goes back. Writes that the edition lacks become conflicts at the admin sites that have them.
+            The exit code is 1 when this site's service has not taken the edition.
+            """,
+        Positionals = [Name],
+        Options = [CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
+        Examples = ["cheops fleets take till"],
+        Run = static invocation =>
+            PostAsync<FleetTakenResponse>(invocation, "take", static taken => (FleetScreen.Of(taken), taken.Fleet.Here?.State != "failed")),
+    };
+
+    public static readonly Command Label = new()
+    {
+        Name = "sites label",
+        Summary = "give sites labels, by which fleets and sites(…) choose them",
+        Details = """
+            KEY= removes a label, and a site's other labels stay. Only admin sites label (CHEOPS_ADMINS), also sites that are off.
+            The labels wave=1 to wave=9 order a fleet's sites. A site that stops matching a fleet keeps its resources.
+            """,
+        Positionals = [new("SITE… KEY=VALUE,…", "the sites, and then the labels") { IsRepeated = true }],
+        Options = [CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
+        Examples = ["cheops sites label shop-0001 shop-0002 wave=1", "cheops sites label shop-0002 region=north,wave="],
+        Run = LabelAsync,
+    };
+
+    private static string PathOf(Invocation invocation) => $"{FleetsApi.FleetsPath}/{Uri.EscapeDataString(invocation.Positionals[0])}";
+
+    private static async Task<int> ShowAsync(Invocation invocation)
+    {
+        var (isNamed, waits) = (invocation.Positionals is [{ Length: > 0 }], invocation.Has(Wait) || invocation.Has(Timeout));
+        var seconds = invocation.Value(Timeout) is { } time ? MembershipCommands.SecondsOf(time) : int.MaxValue;
+        if (seconds is null) return invocation.Fail(ExitCode.Mistake, "--timeout: expected a number and s, m, h or d, such as 30m");
+        if (waits && !isNamed) return invocation.Fail(ExitCode.Mistake, "--wait needs the name of a fleet");
+        if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
+
+        var reply = waits ? await AwaitAsync(invocation, client, seconds.Value) : await client.GetAsync(isNamed ? PathOf(invocation) : FleetsApi.FleetsPath);
+        if (reply.Status != 200) return invocation.Fail(ExitCode.Failed, reply.Reason());
+        await invocation.Out.WriteAsync(
+            invocation.WantsJson ? reply.Body : isNamed ? FleetScreen.Of(reply.Read<FleetInfo>()) : FleetScreen.Of(reply.Read<FleetsResponse>()));
+        return waits && reply.Read<FleetInfo>().State != FleetInfo.IsStable ? ExitCode.Failed : ExitCode.Ok;
+    }
+
+    private static async Task<ApiReply> AwaitAsync(Invocation invocation, ApiClient client, int seconds)
+    {
+        var (time, told) = (invocation.Context.Time, "");
+        for (var (begun, still) = (time.GetTimestamp(), 0); ; await Task.Delay(TimeSpan.FromMilliseconds(PollMs), time))
+        {
+            var reply = await client.GetAsync(PathOf(invocation));
+            if (reply.Status != 200 || time.GetElapsedTime(begun).TotalSeconds >= seconds) return reply;
+            var fleet = reply.Read<FleetInfo>();
+            still = fleet.State is FleetInfo.Writing or FleetInfo.Rolling ? 0 : still + 1;
+            if (fleet.State == FleetInfo.IsStable || still >= StillLooksMax) return reply;
+            if (FleetScreen.ProgressOf(fleet) is var line && line != told) await invocation.Error.WriteLineAsync(told = line);
+        }
+    }
+
+    private static async Task<int> PostAsync<T>(Invocation invocation, string verb, Func<T, (string Text, bool IsDone)> describe)
+        where T : ApiBody
+    {
+        if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
+        var reply = await client.PostAsync($"{PathOf(invocation)}/{verb}", TakeTimeMaxMs);
+        if (reply.Status != 200) return invocation.Fail(ExitCode.Failed, reply.Reason());
+        var (text, isDone) = describe(reply.Read<T>());
+        await invocation.Out.WriteAsync(invocation.WantsJson ? reply.Body : text);
+        return isDone ? ExitCode.Ok : ExitCode.Failed;
+    }
+
+    private static async Task<int> LabelAsync(Invocation invocation)
+    {
+        var words = invocation.Positionals.ToLookup(static word => word.Contains('=', StringComparison.Ordinal));
+        if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
+        var target = $"{FleetsApi.LabelsPath}?labels={Uri.EscapeDataString(string.Join(',', words[true]))}";
+        var reply = await client.PostAsync(target, Bounds.OperationWaitMaxMs, string.Join(' ', words[false]));
+        if (reply.Status != 200) return MembershipCommands.Failed(invocation, reply);
+
+        var labelled = reply.Read<LabelsResponse>();
+        var lines = labelled.Sites.Select(static site => $"{site.Key}: {(site.Value.Length > 0 ? site.Value : "no labels")}\n");
+        await invocation.Out.WriteAsync(invocation.WantsJson ? reply.Body : string.Concat(lines));
+        if (labelled.NotHonouredBy.Length > 0)
+            await invocation.Error.WriteLineAsync($"this site's labels do not count at {FleetScreen.Some(labelled.NotHonouredBy)} (CHEOPS_ADMINS there)");
+        return ExitCode.Ok;
+    }
+}

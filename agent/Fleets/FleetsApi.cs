@@ -1,0 +1,85 @@
+using System.Collections.Immutable;
+using System.Text;
+using Cheops.Agent.Api;
+using Cheops.Agent.Api.Contracts;
+using Cheops.Agent.Support;
+using Cheops.Proto;
+using Cheops.Proto.Scopes;
+using HttpMethod = Cheops.Proto.Http.HttpMethod;
+
+namespace Cheops.Agent.Fleets;
+
+/// <summary>Labels and fleets in the agent's API. <paramref name="open"/> gives null while the agent has no other site.</summary>
+internal sealed class FleetsApi(IFleetTrust trust, LabelBook labels, Func<FleetCommands?> open) : IApiSection
+{
+    /// <summary>GET lists the fleets. Below a name, GET asks the author, and <c>/proceed</c> and <c>/take</c> take POST.</summary>
+    public const string FleetsPath = "/_cheops/v1/fleets";
+
+    /// <summary>POST with <c>?labels=KEY=VALUE,…</c> labels the sites of the body, which has white space between them.</summary>
+    public const string LabelsPath = "/_cheops/v1/labels";
+
+    /// <inheritdoc/>
+    public ImmutableArray<string> Paths { get; } = [FleetsPath, LabelsPath];
+
+    /// <inheritdoc/>
+    public async ValueTask<ApiAnswer> AnswerAsync(ApiRequest request)
+    {
+        var below = request.Path == LabelsPath ? null : request.Path[FleetsPath.Length..].Split('/', StringSplitOptions.RemoveEmptyEntries);
+        if (below is not (null or [] or [_] or [_, "proceed" or "take"]) || (below is not null && !request.Path.StartsWith(FleetsPath, StringComparison.Ordinal)))
+            return ApiAnswer.Failure(trust.Site, 404, "not-found", "There is nothing here", $"{FleetsPath}/NAME has /proceed and /take");
+
+        var isRead = below is [] or [_];
+        if (isRead ? request.Method is not (HttpMethod.Get or HttpMethod.Head) : request.Method != HttpMethod.Post)
+            return ApiAnswer.Failure(trust.Site, 405, "method-not-allowed", "The method is not allowed", $"{request.Path} takes {(isRead ? "GET" : "POST")}");
+        if (!isRead && !request.MayChange)
+            return ApiAnswer.Failure(trust.Site, 403, "not-local", "Only from this machine", "labels and fleets are changed at this machine only: log in there");
+
+        try
+        {
+            await Scheduling.Yield();
+            return ApiAnswer.Json(200, below is null ? Label(request) : await RunAsync(below), request);
+        }
+        catch (IOException e)
+        {
+            return ApiAnswer.Failure(trust.Site, (e as FleetException)?.Status ?? 500, "not-done", "It is not done", e.Message);
+        }
+    }
+
+    private async Task<ApiBody> RunAsync(string[] below)
+    {
+        var commands = open();
+        if (below is [])
+        {
+            var all = commands?.Site.All.Select(fleet => FleetInfos.Of(commands.Site.Parts, fleet));
+            return new FleetsResponse { Site = trust.Site, Fleets = [.. all ?? []] };
+        }
+
+        if (commands is null) throw new FleetException(404, $"{trust.Site} knows no fleet, since it has no other site");
+        var name = Uri.UnescapeDataString(below[0]);
+        return below switch
+        {
+            [_, "take"] => await commands.TakeAsync(name),
+            [_, _] => await commands.ProceedAsync(commands.Require(name)),
+            _ => await commands.DescribeAsync(commands.Require(name)),
+        };
+    }
+
+    private LabelsResponse Label(ApiRequest request)
+    {
+        var (sites, change) = (Encoding.UTF8.GetString(request.Body.Span).Split((char[])[' ', '\n', '\r', '\t'], StringSplitOptions.RemoveEmptyEntries), request.Query.GetValueOrDefault("labels", ""));
+        if (trust.Key.Length == 0) throw new FleetException(422, "only sites that have joined by invitation have labels: see 'cheops invite'");
+        labels.RequireAdmin();
+        if (sites.Length == 0 || change.Length == 0) throw new FleetException(422, "name sites and labels, as in: cheops sites label Site2 kind=shop");
+
+        var (members, changed) = (trust.Members.ToHashSet(), new Dictionary<string, Labels>(StringComparer.Ordinal));
+        foreach (var site in sites)
+        {
+            if (!members.Contains(site))
+                throw new FleetException(422, $"no invited site is called '{Printable.Line(site)}'{NearestName.Hint(site, [.. members])}. Nothing was labelled");
+            changed[site] = labels.Of(site).TryChange(change, out var now) is { } mistake ? throw new FleetException(422, mistake) : now;
+        }
+
+        labels.Sign(changed);
+        return new() { Sites = changed.ToDictionary(static one => one.Key, static one => one.Value.ToString()), NotHonouredBy = [.. trust.Dissenting] };
+    }
+}
