@@ -46,7 +46,7 @@ internal sealed class Chore
     public bool IsIdle => _queue.IsEmpty;
 
     /// <summary>Completes when the last attempt has ended.</summary>
-    public Task Ended => _last.IgnoringErrors();
+    public Task Ended => Task.WhenAny(_last);
 
     /// <summary>Has it run at the next tick, also if it pauses or runs now.</summary>
     public void Request()

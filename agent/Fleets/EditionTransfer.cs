@@ -104,7 +104,8 @@ internal sealed class EditionTransfer(FleetParts parts, Fleet fleet)
     // False when nothing of it was asked for.
     private bool Store(ReadOnlyMemory<byte> batch, HashSet<ObjectHash> asked)
     {
-        var (reader, before) = (new EntryReader(batch), asked.Count);
+        var reader = new EntryReader(batch);
+        var before = asked.Count;
         while (!reader.Failed && !reader.IsWhole)
         {
             parts.Closing.ThrowIfCancellationRequested();

@@ -72,7 +72,7 @@ internal sealed class SiteRepairCommand(
             problems.Add($"the time limit has ended the repair before {unseen} replicants were checked: --wait has no limit");
         var ofFleets = name is null ? await fleets.RepairAsync(site, service, problems) : [];
         var response = Describe(site, all, problems);
-        response.Fleets = Omitted.IfEmpty(ofFleets);
+        response.Fleets = ofFleets is [] ? null : ofFleets;
         return ApiAnswer.Json(200, response, request);
 
         bool IsOver() => deadline.Token.IsCancellationRequested || progress.IsAbandoned;

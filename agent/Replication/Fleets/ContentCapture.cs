@@ -3,6 +3,8 @@ using System.Text.Json.Nodes;
 using Cheops.Agent.Applications;
 using Cheops.Agent.Fleets;
 using Cheops.Agent.Fleets.State;
+using Cheops.Agent.Interception;
+using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Baselines;
 using Cheops.Agent.Replication.Bodies;
@@ -82,8 +84,8 @@ internal sealed class ContentCapture(ReplicationContext context, ResourceIndex i
     private static EntryMarks MarksOf(ResourceProfile kind, Original original, ReleaseRole role)
     {
         var isRun = kind.Runs && (kind.RunsIf.IsEmpty || RequestMarks.AnyIn(kind, kind.RunsIf, original.Read!.Reply.Response!.Body));
-        var rollsOut = !isRun && (kind.Rest is not null || kind.Rules.Status.MayRollOut(original.Content.Item));
-        return (kind.IsContainer || kind.Copy.HoldsData ? EntryMarks.Lasting : 0) | (isRun ? EntryMarks.Run : 0) | (rollsOut ? EntryMarks.RollsOut : 0)
+        var rollsOut = !isRun && (kind.Rest is not null || kind.Rules.Status?.MayRollOut(original.Content.Item) == true);
+        return (kind.IsContainer || kind.Copy.HoldsData == true ? EntryMarks.Lasting : 0) | (isRun ? EntryMarks.Run : 0) | (rollsOut ? EntryMarks.RollsOut : 0)
             | (role.IsHook ? EntryMarks.Hook : 0) | (role.Release is null ? 0 : EntryMarks.Record);
     }
 

@@ -16,9 +16,8 @@ internal sealed class FleetAdmission(UserNaming naming) : IWriteStep
 
     private static string? WhyNotHeld(WriteContext write)
     {
-        var (shape, match) = (write.Shape, write.Request.Match);
-        var kind = shape.Resource;
-        var isAction = match.Kind == PathKind.Action || kind.HasNoItems || shape is { Kind: OperationKind.Update, Resource.About: not null }
+        var (shape, kind) = (write.Shape, write.Shape.Resource);
+        var isAction = write.Request.Match.Kind == PathKind.Action || kind.HasNoItems || shape is { Kind: OperationKind.Update, Resource.About: not null }
             || (shape.Kind == OperationKind.Update && write.Request.Exchange.Request.Method is not (Proto.Http.HttpMethod.Put or Proto.Http.HttpMethod.Patch)
                 && !RequestShape.IsPutByPost(write.Request));
         return isAction ? "a fleet keeps the state of resources, and this request is an action. Write the resource itself"

@@ -1,6 +1,7 @@
 using System.Text;
 using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Fleets;
+using Cheops.Agent.Translation.Text;
 
 namespace Cheops.Agent.Replication.Fleets;
 

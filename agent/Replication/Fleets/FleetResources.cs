@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Fleets;
 using Cheops.Agent.Fleets.State;
+using Cheops.Agent.Mesh;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Execution.Senders;
@@ -9,7 +10,9 @@ using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Instance.Copies;
 using Cheops.Agent.Replication.Instance.Reading;
+using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Resources;
 using Cheops.Proto.Operations;
@@ -101,7 +104,7 @@ internal sealed class FleetResources(
 
         var (kind, body) = (reader.ResourceProfile!, read.Reply.Response!.Body);
         var state = kind.Rest is { } rest ? ResourceReadiness.Of(rest, body)
-            : kind.Rules.Status.LagOf(read.Content!.Item) is var (why, hasFailed) ? new(hasFailed ? ReadinessKind.Failed : ReadinessKind.Busy, why)
+            : kind.Rules.Status?.LagOf(read.Content!.Item) is var (why, hasFailed) ? new(hasFailed ? ReadinessKind.Failed : ReadinessKind.Busy, why)
             : new(ReadinessKind.Ready, "");
         if (held.Entry.Is(EntryMarks.Run))
         {
@@ -214,7 +217,7 @@ internal sealed class FleetResources(
         var read = await ReadAsync(repair, record);
 
         // The kind may come with a definition that is not served yet. The create waits for that.
-        if (read.IsGone || read.Reply.Kind == Instance.Sending.ReplyKind.Unreachable) return null;
+        if (read.IsGone || read.Reply.Kind == ReplyKind.Unreachable) return null;
         if (WhyUnread(repair, record, read) is { } unread) return unread;
 
         var fields = repairer.DifferencesOf(repair, record, read.Content!);

@@ -5,6 +5,7 @@ using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Json;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 

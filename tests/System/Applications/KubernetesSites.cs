@@ -50,15 +50,21 @@ public abstract class KubernetesSites(string prefix, string version) : IAsyncLif
         {
             await _application.RunAsync(TimeSpan.FromMinutes(8), "up", $"{Count}");
             Site[] sites = [.. Enumerable.Range(1, Count).Select(SiteOf), .. Further];
-            var certificates = await MeshCertificates.IssueAsync(_state, [.. sites.Select(site => (site.Name, site.Address))]);
-            foreach (var site in sites) certificates.SetUp(site.Name, site.Settings);
-            Mesh = await Mesh.StartAsync(sites);
+            Mesh = await LinkAsync(sites);
         }
         catch
         {
             await DisposeAsync();
             throw;
         }
+    }
+
+    /// <summary>Starts the agents, and links them.</summary>
+    private protected virtual async Task<Mesh> LinkAsync(Site[] sites)
+    {
+        var certificates = await MeshCertificates.IssueAsync(_state, [.. sites.Select(site => (site.Name, site.Address))]);
+        foreach (var site in sites) certificates.SetUp(site.Name, site.Settings);
+        return await Mesh.StartAsync(sites);
     }
 
     internal string AddressOf(int site) => $"{prefix}.{site}.1";

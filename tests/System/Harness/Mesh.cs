@@ -10,6 +10,9 @@ internal sealed class Mesh : IAsyncDisposable
     /// <summary>Sites are counted from 1, as their names are.</summary>
     public Site this[int number] => Sites[number - 1];
 
+    /// <summary>Sites that a test starts and links itself.</summary>
+    public static Mesh Of(IReadOnlyList<Site> sites) => new(sites);
+
     /// <summary>Starts agents at addresses of their own and waits until each sees all others up.</summary>
     /// <param name="count">How many sites.</param>
     /// <param name="setUp">What is set at each before it starts.</param>

@@ -1,0 +1,2 @@
+image: till:1
+nodePort: 30100

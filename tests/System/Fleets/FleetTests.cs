@@ -1,0 +1,159 @@
+using System.Text.Json.Nodes;
+using Cheops.Tests.System.Harness;
+
+namespace Cheops.Tests.System.Fleets;
+
+/// <summary>Fleets of a plain REST service.</summary>
+[Trait("Tier", "full")]
+public sealed class FleetTests : Chain
+{
+    private const string Founding = "fleet(till, kind=shop)", Till = "fleet(till)", Tea = "/v1/items/tea";
+
+    [Fact]
+    public async Task SleepersAndNewcomersGetTheStateFromANeighbour()
+    {
+        var line = await InviteShopsAsync();
+        var made = await ExpectAsync(201, Office, "POST", "/v1/items", Founding, """{"name":"tea","price":1,"until":"2030-01-01T00:00:00Z"}""");
+        Assert.Contains("cheops fleets till --wait", made, StringComparison.Ordinal);
+        await ExpectAsync(201, Office, "POST", "/v1/items", Till, """{"name":"milk","note":"secret-recipe"}""");
+        var order = JsonNode.Parse((await ExpectAsync(201, Office, "POST", "/v1/orders", Till, """{"count":1}""")).Split('\n')[0])!["id"];
+        var (awake, sleeper) = (await JoinAsync("shop-1", line), await JoinAsync("shop-2", line));
+        await UntilAsync("both shops have all", () => At(awake).Things.Count == 3 && At(sleeper).Things.Count == 3);
+
+        await sleeper.KillAsync();
+        await ExpectAsync(200, Office, "PATCH", Tea, Till, """{"price":2}""");
+        await ExpectAsync(200, Office, "PATCH", Tea, Till, """{"until":"2031-01-01T00:00:00Z"}""");
+        await ExpectAsync(200, Office, "PATCH", $"/v1/orders/{order}", Till, """{"count":5}""");
+        await ExpectAsync(200, Office, "DELETE", "/v1/items/milk", Till);
+        Assert.Matches(@"last +passed +2 +1 +0 +0 +0 +1", await RunAsync(Office, "fleets", "till", "--wait"));
+
+        await Office.KillAsync();
+        await sleeper.StartAsync();
+        await UntilAsync("the sleeper has caught up", () => At(sleeper).Things.Count == 2);
+        Assert.Equal(("2", "2031-01-01T00:00:00Z"), (At(sleeper)[Tea, "price"], At(sleeper)[Tea, "until"]));
+        Assert.Equal("5", At(sleeper)["/v1/orders/201", "count"]);
+        Assert.False(UsersFile.IsInClearAt(sleeper, "secret-recipe"));
+
+        await Office.StartAsync();
+        await UntilFleetAsync(Office, "the author hears of the sleeper", fleet => (int?)fleet["waves"]?[0]?["ready"] == 2);
+        await ExpectAsync(200, Office, "PATCH", $"/v1/orders/{order}", Till, """{"count":6}""");
+        await UntilAsync("the author goes on after its start", () => At(awake)["/v1/orders/101", "count"] == "6");
+    }
+
+    [Fact]
+    public async Task EachOtherWayToAFleetsResourceIsRefusedOrIsTheSitesOwn()
+    {
+        var shop = await JoinAsync("shop-1", await InviteShopsAsync());
+        var spare = await JoinAsync("spare", await RunAsync(Office, "invite", "spare"));
+        await ExpectAsync(422, Office, "POST", "/v1/items", Till, """{"name":"tea"}""");
+        await ExpectAsync(404, Office, "PATCH", Tea, "fleet(till, kind=wrong)", """{"price":1}""");
+        await ExpectAsync(201, Office, "POST", "/v1/items", Founding, """{"name":"tea","price":1,"stock":1}""");
+        await UntilAsync("the shop has it", () => At(shop)[Tea, "price"] == "1");
+
+        await ExpectAsync(409, Office, "PATCH", Tea, "fleet(till, kind=other)", """{"price":9}""");
+        await ExpectAsync(409, Office, "PATCH", Tea, "fleet(other, kind=shop)", """{"price":9}""");
+        Assert.Contains("at office, the author", await ExpectAsync(403, shop, "PATCH", Tea, Till, """{"price":9}"""), StringComparison.Ordinal);
+        foreach (var (site, scope) in new[] { (Office, null), (shop, null), (shop, "here"), (spare, "shop-1"), (Office, "office & spare") })
+            Assert.Contains("belongs to the fleet till", await ExpectAsync(409, site, "PATCH", Tea, scope, """{"price":9}"""), StringComparison.Ordinal);
+        await ExpectAsync(409, shop, "DELETE", Tea, null);
+        await ExpectAsync(409, shop, "DELETE", "/v1/items", null);
+        await ExpectAsync(404, spare, "GET", Tea, null);
+
+        // Another admin's requests go to the author. A shop's own field outlives an edition.
+        await ExpectAsync(200, Office, "PATCH", Tea, "only(shop-1)", """{"stock":7}""");
+        await ExpectAsync(200, spare, "PATCH", Tea, Till, """{"price":2,"stock":2}""");
+        Assert.Contains("\"price\":2", await ExpectAsync(200, spare, "GET", Tea, Till), StringComparison.Ordinal);
+        Assert.Contains("edition 2: stable", await RunAsync(spare, "fleets", "till", "--wait"), StringComparison.Ordinal);
+        Assert.Equal(("2", "7"), (At(shop)[Tea, "price"], At(shop)[Tea, "stock"]));
+        Assert.Empty(At(spare).Things);
+
+        // Labels never delete, and a site that returns is overwritten.
+        await RunAsync(Office, "sites", "label", "shop-1", "kind=");
+        await Wait.UntilAsync("the shop may change it", async () => (await SendAsync(shop, "PATCH", Tea, null, """{"price":5}""")).Status == 200);
+        await RunAsync(Office, "sites", "label", "shop-1", "kind=shop");
+        await UntilAsync("the shop follows again", () => At(shop)[Tea, "price"] == "2");
+
+        await Office.KillAsync();
+        await spare.SeesAsync("office", "down");
+        Assert.Contains("cheops fleets take till", await ExpectAsync(503, spare, "PATCH", Tea, Till, """{"price":3}"""), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task AFailingCanaryHaltsAndWhatAShopHasOrLosesWaitsForARepair()
+    {
+        var line = await InviteShopsAsync();
+        var (canary, shop) = (await JoinAsync("shop-1", line), await JoinAsync("shop-2", line));
+        await RunAsync(Office, "sites", "label", "shop-1", "wave=1");
+        await ExpectAsync(201, canary, "POST", "/v1/items", null, """{"name":"tea","price":99}""");
+        await ExpectAsync(201, shop, "POST", "/v1/items", null, """{"name":"tea","price":1}""");
+        await ExpectAsync(201, Office, "POST", "/v1/items", Founding, """{"name":"tea","price":1}""");
+
+        var halted = await Office.CheopsAsync("fleets", "till", "--wait");
+        Assert.True(halted.ExitCode == 1 && halted.Output.Contains("has one of its own, which differs in price", StringComparison.Ordinal), halted.All);
+        Assert.Contains("roll-out of the fleet till has stopped", (await Office.CheopsAsync("status")).Output, StringComparison.Ordinal);
+        Assert.Contains("fleet till: ready", await RunAsync(Office, "replicants", "repair", "--site", "shop-1"), StringComparison.Ordinal);
+        await UntilFleetAsync(Office, "the roll-out goes on", fleet => (string?)fleet["state"] == "stable");
+        Assert.Equal("1", At(canary)[Tea, "price"]);
+        Assert.Single(At(shop).Writes);
+
+        At(canary).PriceMax = 10;
+        await ExpectAsync(200, Office, "PATCH", Tea, Till, """{"price":50}""");
+        Assert.Contains("too expensive", (await Office.CheopsAsync("fleets", "till", "--wait")).Output, StringComparison.Ordinal);
+        Assert.Equal("1", At(shop)[Tea, "price"]);
+        await RunAsync(Office, "fleets", "proceed", "till");
+        await UntilAsync("the last wave has it", () => At(shop)[Tea, "price"] == "50");
+
+        // A start has the sweep look at once.
+        await shop.EndAsync();
+        At(shop).Things[Tea]["price"] = 3;
+        await shop.StartAsync();
+        await UntilFleetAsync(Office, "the author hears of the drift", fleet => $"{fleet["sites"]}".Contains("differs in price", StringComparison.Ordinal));
+        await shop.EndAsync();
+        At(shop).Things.Clear();
+        shop.Settings["CHEOPS_DRIFT"] = "repair";
+        await shop.StartAsync();
+        await UntilAsync("the shop repairs itself", () => At(shop)[Tea, "price"] == "50");
+    }
+
+    [Fact]
+    public async Task AFollowerActsByItsOwnLineForTheUserAndATakeKeepsLostWrites()
+    {
+        var profile = Path.Combine(Office.Directory, "shop.json");
+        await File.WriteAllTextAsync(profile, """{"profile":"shop","services":{"shop":{"whoami":{"path":"/whoami","field":"name"}}}}""");
+        var (shop, spare) = (NewSite("shop-1", await InviteShopsAsync()), NewSite("spare", await RunAsync(Office, "invite", "spare")));
+        foreach (var site in new[] { Office, shop, spare })
+        {
+            (site.Settings["CHEOPS_PROFILES"], At(site).Tokens) = (profile, new() { [$"token-of-{site.Name}"] = "ci" });
+            site.Settings["CHEOPS_USERS"] = UsersFile.Write(site, site == shop ? "office:other Authorization: Bearer none" : LineOf(site));
+        }
+
+        await Office.EndAsync();
+        await Office.StartAsync();
+        await Task.WhenAll(JoinAsync(shop), JoinAsync(spare));
+        await ExpectAsync(401, Office, "POST", "/v1/items", "fleet(till, kind=wrong)", """{"name":"tea"}""", "stolen");
+        await ExpectAsync(201, Office, "POST", "/v1/items", Founding, """{"name":"tea","price":1}""", "token-of-office");
+        Assert.Contains("CHEOPS_USERS at shop-1 has no line for office:ci", (await Office.CheopsAsync("fleets", "till", "--wait")).Output, StringComparison.Ordinal);
+
+        shop.Reload("CHEOPS_USERS", UsersFile.Write(shop, LineOf(shop)));
+        await UntilFleetAsync(spare, "the edition is stable", fleet => (string?)fleet["state"] == "stable");
+        Assert.Equal("POST /v1/items ci", At(shop).Writes.Single());
+        Assert.False(UsersFile.IsInClearAt(shop, "token-of-office"));
+
+        // The author acknowledges a write, and is lost before it signs an edition.
+        await ExpectAsync(201, Office, "POST", "/v1/items", Till, """{"name":"milk"}""", "token-of-office");
+        await Office.KillAsync();
+        await spare.SeesAsync("office", "down");
+        Assert.Contains("goes on from edition 1", await RunAsync(spare, "fleets", "take", "till"), StringComparison.Ordinal);
+        await ExpectAsync(200, spare, "PATCH", Tea, Till, """{"price":2}""", "token-of-spare");
+        await UntilAsync("the shop follows the new author", () => At(shop)[Tea, "price"] == "2");
+
+        await Office.StartAsync();
+        await Wait.UntilAsync("the lost write is a conflict", async () => await Office.MetricAsync("cheops_conflicts") == 1, more: Logs);
+        Assert.Contains("/v1/items/milk", await RunAsync(Office, "conflicts"), StringComparison.Ordinal);
+        await RunAsync(Office, "conflicts", "restore", "--all");
+        await UntilAsync("the shop gets the restored write", () => At(shop).Things.ContainsKey("/v1/items/milk"));
+        Assert.Equal("no conflicts", await RunAsync(Office, "conflicts"));
+
+        static string LineOf(Site site) => $"*:ci Authorization: Bearer token-of-{site.Name}";
+    }
+}

@@ -1,0 +1,157 @@
+using Cheops.Tests.System.Applications;
+using Cheops.Tests.System.Harness;
+
+namespace Cheops.Tests.System.Fleets;
+
+/// <summary>Two offices and two shops. None of them has joined yet.</summary>
+public sealed class KubernetesChain() : KubernetesSites("127.19", Current)
+{
+    private protected override int Count => 4;
+
+    private protected override async Task<Mesh> LinkAsync(Site[] sites)
+    {
+        foreach (var site in sites)
+        {
+            site.Settings["CHEOPS_MESH_LISTEN"] = site.MeshAddress;
+            site.Settings["CHEOPS_ADMINS"] = "Site1,Site2";
+            site.Settings["CHEOPS_ALLOW"] = "Site1=write,Site2=write";
+        }
+
+        await sites[0].StartAsync();
+        return Mesh.Of(sites);
+    }
+}
+
+/// <summary>The life of one Helm release in a fleet, with real Helm and real API servers.</summary>
+[Trait("Needs", "kubernetes")]
+public sealed class HelmFleetTests(KubernetesChain sites) : IClassFixture<KubernetesChain>
+{
+    private const int Office = 1, Spare = 2, Canary = 3, Late = 4;
+    private const string Scope = "/@fleet(till,kind=shop)", Space = "/api/v1/namespaces/till";
+    private const string Deployment = "/apis/apps/v1/namespaces/till/deployments/till", Price = "/apis/till.example/v1/namespaces/till/prices/tea";
+
+    private readonly Controllers[] _at = new Controllers[5];
+
+    private static string Chart => Application.Script("kubernetes", "till");
+
+    [Fact]
+    public async Task OneReleaseIsInstalledHaltedRolledBackTakenAndUninstalled()
+    {
+        for (var site = Office; site <= Late; site++) _at[site] = new(sites.ClientOfApiServer(site));
+        try
+        {
+            await InstallAsync();
+            await FailAndRollBackAsync();
+            await OpenALateShopAsync();
+            await TakeAndUninstallAsync();
+        }
+        finally
+        {
+            foreach (var controllers in _at[1..]) await controllers.DisposeAsync();
+        }
+    }
+
+    private async Task InstallAsync()
+    {
+        await JoinAsync(Spare, await CheopsAsync(Office, "invite", "Site2"));
+        await JoinAsync(Canary, await CheopsAsync(Office, "invite", "Site*", "--count", "2", "--label", "kind=shop"));
+        await CheopsAsync(Office, "sites", "label", "Site3", "wave=1");
+        await HelmAsync(Office, "upgrade", "--install", "till", Chart, "--create-namespace", "--wait");
+        await CheopsAsync(Office, "fleets", "till", "--wait");
+
+        Assert.Equal(["migrate till:1", "till till:1"], _at[Canary].Done);
+        Assert.Null(await _at[Canary].ReadAsync("/apis/batch/v1/namespaces/till/jobs/migrate"));
+        await AssertHasAsync(Canary, "till:1", nodePort: 30100);
+        Assert.Null(await _at[Spare].ReadAsync(Space));
+        var refused = await sites.RunAsync(Canary, "admin", "", "delete", "namespace", "till", "--wait=false");
+        Assert.Contains("belongs to the fleet till", refused.Error, StringComparison.Ordinal);
+    }
+
+    private async Task FailAndRollBackAsync()
+    {
+        // An upgrade that fails at the author never leaves it.
+        _at[Office].Failing = "till:broken";
+        Assert.NotEqual(0, (await sites.HelmAsync(Office, Scope, "-n", "till", "upgrade", "till", Chart, "--set", "image=till:broken", "--wait")).ExitCode);
+        Assert.Contains("revision 2 of the release till/till has failed", await StandstillAsync(Office), StringComparison.Ordinal);
+
+        _at[Canary].Failing = "till:2";
+        await HelmAsync(Office, "upgrade", "till", Chart, "--set", "image=till:2", "--wait");
+        Assert.Matches("(?s)halted.*Site3 +failed +.*/jobs/migrate: its run has failed", await StandstillAsync(Spare));
+        Assert.Equal(["migrate till:1", "till till:1", "migrate till:2"], _at[Canary].Done);
+
+        await HelmAsync(Office, "rollback", "till", "1", "--wait");
+        await CheopsAsync(Office, "fleets", "till", "--wait");
+        Assert.Equal(["migrate till:1", "till till:1", "migrate till:2", "migrate till:1"], _at[Canary].Done);
+    }
+
+    private async Task OpenALateShopAsync()
+    {
+        (await sites.RunAsync(Late, "admin", "direct", "create", "namespace", "till")).Succeeded();
+        (await sites.RunAsync(Late, "admin", "direct", "label", "namespace", "till", "own=yes")).Succeeded();
+        await JoinAsync(Late, sites.Mesh[Canary].Settings["CHEOPS_JOIN"]);
+        await Wait.UntilAsync(
+            "the late shop is ready", async () => await sites.Mesh[Office].MetricAsync("cheops_fleet_sites", "\"ready\"") == 3, more: sites.Mesh.Logs);
+
+        await AssertHasAsync(Late, "till:1", nodePort: 30100);
+        Assert.Equal(["migrate till:1", "till till:1"], _at[Late].Done.Order(StringComparer.Ordinal));
+        Assert.Equal("yes", (string?)(await _at[Late].ReadAsync(Space))!["metadata"]!["labels"]!["own"]);
+    }
+
+    private async Task TakeAndUninstallAsync()
+    {
+        await sites.Mesh[Office].KillAsync();
+        await sites.Mesh[Spare].SeesAsync("Site1", "down");
+        await CheopsAsync(Spare, "fleets", "take", "till");
+        await AssertHasAsync(Spare, "till:1", nodePort: 30100);
+        Assert.DoesNotContain("migrate till:1", _at[Spare].Done);
+
+        await HelmAsync(Spare, "upgrade", "till", Chart, "--set", "image=till:3,nodePort=30200", "--wait");
+        await CheopsAsync(Spare, "fleets", "till", "--wait");
+        await AssertHasAsync(Late, "till:3", nodePort: 30200);
+        Assert.Equal(["migrate till:3", "till till:3"], _at[Late].Done.Skip(2));
+
+        // The test's own controllers would never finish the claim.
+        await HelmAsync(Spare, "uninstall", "till");
+        Assert.Contains("deletes most of the fleet's resources", await StandstillAsync(Spare), StringComparison.Ordinal);
+        Assert.NotNull(await _at[Canary].ReadAsync(Deployment));
+        await CheopsAsync(Spare, "fleets", "proceed", "till");
+        await CheopsAsync(Spare, "fleets", "till", "--wait");
+        foreach (var shop in (int[])[Canary, Late])
+        {
+            foreach (var path in (string[])[Deployment, Price, $"{Space}/services/till"]) Assert.Null(await _at[shop].ReadAsync(path));
+            Assert.Empty((await _at[shop].ReadAsync($"{Space}/secrets"))!["items"]!.AsArray());
+            foreach (var path in (string[])[Space, $"{Space}/persistentvolumeclaims/till", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/prices.till.example"])
+                Assert.Null((await _at[shop].ReadAsync(path))!["metadata"]!["deletionTimestamp"]);
+        }
+    }
+
+    private async Task AssertHasAsync(int site, string image, int nodePort)
+    {
+        Assert.Equal(image, (string?)(await _at[site].ReadAsync(Deployment))?["spec"]!["template"]!["spec"]!["containers"]![0]!["image"]);
+        Assert.Equal(nodePort, (int?)(await _at[site].ReadAsync($"{Space}/services/till"))?["spec"]!["ports"]![0]!["nodePort"]);
+        Assert.Equal(250, (int?)(await _at[site].ReadAsync(Price))?["spec"]!["cents"]);
+        Assert.Equal(await PasswordAtAsync(Office), await PasswordAtAsync(site));
+
+        async Task<string> PasswordAtAsync(int at) => (string)(await _at[at].ReadAsync($"{Space}/secrets/till"))!["data"]!["password"]!;
+    }
+
+    private async Task JoinAsync(int site, string line)
+    {
+        sites.Mesh[site].Settings["CHEOPS_JOIN"] = line;
+        await sites.Mesh[site].StartAsync();
+        await sites.Mesh[Office].SeesAsync($"Site{site}", "up");
+    }
+
+    private async Task HelmAsync(int site, params string[] words) => Require(await sites.HelmAsync(site, Scope, ["-n", "till", .. words]), 0);
+
+    private async Task<string> CheopsAsync(int site, params string[] words) =>
+        Require(await sites.Mesh[site].CheopsAsync(words is [.., "--wait"] ? [.. words, "--timeout", "50s"] : words), 0);
+
+    private async Task<string> StandstillAsync(int site) => Require(await sites.Mesh[site].CheopsAsync("fleets", "till", "--timeout", "50s"), 1);
+
+    private string Require(Ran ran, int exitCode)
+    {
+        Assert.True(ran.ExitCode == exitCode, $"{ran.All}\n{sites.Mesh.Logs()}");
+        return ran.Output.Trim();
+    }
+}

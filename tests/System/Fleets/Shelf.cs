@@ -1,0 +1,75 @@
+using System.Collections.Concurrent;
+using System.Text.Json.Nodes;
+using Cheops.Tests.System.Harness;
+
+namespace Cheops.Tests.System.Fleets;
+
+/// <summary>A plain REST service. An item has the name that it is posted with, and an order gets a number.</summary>
+internal sealed class Shelf : IAsyncDisposable
+{
+    private readonly RestService _service;
+    private int _number;
+
+    public Shelf(string address, int firstNumber)
+    {
+        (_service, _number) = (new(AnswerAsync, address), firstNumber);
+    }
+
+    public string Url => _service.Url;
+
+    public ConcurrentDictionary<string, JsonObject> Things { get; } = new();
+
+    /// <summary>Each write as <c>METHOD PATH USER</c>.</summary>
+    public ConcurrentQueue<string> Writes { get; } = new();
+
+    /// <summary>The users by their tokens; null where anybody may do anything.</summary>
+    public Dictionary<string, string>? Tokens { get; set; }
+
+    public int PriceMax { get; set; } = int.MaxValue;
+
+    public string? this[string path, string field] => Things.GetValueOrDefault(path)?[field]?.ToString();
+
+    public ValueTask DisposeAsync() => _service.DisposeAsync();
+
+    private async Task AnswerAsync(RestCall call)
+    {
+        var (path, text) = (call.Target.Split('?')[0], await call.BodyAsync());
+        var user = Tokens is null ? "" : Tokens.GetValueOrDefault(call.Head["Authorization"]?.Replace("Bearer ", "", StringComparison.Ordinal) ?? "");
+        var body = text.Length > 0 ? JsonNode.Parse(text) as JsonObject : null;
+        if (user is not null && call.Method is not ("GET" or "HEAD")) Writes.Enqueue($"{call.Method} {path} {user}".Trim());
+        var (status, answer) = user is null ? (401, null)
+            : path == "/whoami" ? (200, new JsonObject { ["name"] = user })
+            : (int?)body?["price"] > PriceMax ? (422, new JsonObject { ["message"] = "too expensive" })
+            : Do(call.Method, path, body);
+        await call.AnswerJsonAsync(status, answer?.ToJsonString() ?? "{}");
+    }
+
+    private (int, JsonNode?) Do(string method, string path, JsonObject? body)
+    {
+        if (method == "POST")
+        {
+            body!["id"] = body["name"]?.DeepClone() ?? Interlocked.Increment(ref _number);
+            body["created_at"] = DateTimeOffset.UtcNow.ToString("O");
+            return Things.TryAdd($"{path}/{body["id"]}", body) ? (201, body) : (409, null);
+        }
+
+        if (!Things.TryGetValue(path, out var thing))
+        {
+            var listed = Things.Where(one => one.Key.StartsWith(path + "/", StringComparison.Ordinal)).Select(one => one.Value.DeepClone());
+            return method == "GET" && path.Count('/') == 2 ? (200, new JsonArray([.. listed])) : (404, null);
+        }
+
+        if (method == "DELETE") Things.TryRemove(path, out _);
+        if (method is not ("PUT" or "PATCH")) return (200, thing);
+
+        var changed = method == "PUT" ? [] : thing.DeepClone().AsObject();
+        foreach (var (name, value) in body!)
+        {
+            if (value is null) changed.Remove(name);
+            else changed[name] = value.DeepClone();
+        }
+
+        (changed["id"], changed["created_at"]) = (thing["id"]?.DeepClone(), thing["created_at"]?.DeepClone());
+        return (200, Things[path] = changed);
+    }
+}
