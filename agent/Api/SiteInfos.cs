@@ -41,7 +41,7 @@ internal static class SiteInfos
             roundTrips[to] = MillisecondsOf(site.RoundTripsFromThere[to]);
         info.RoundTripsMs = Omitted.IfEmpty(roundTrips);
         info.Unreachable = Omitted.IfEmpty([.. site.AwayFromThere]);
-        if (site.EntryVersion > 0) info.Allows = LevelsOf(site.Grant);
+        if (site.EntryVersion > 0 && site is not { IsOccasional: true, Incarnation: "" }) info.Allows = LevelsOf(site.Grant);
         info.AllowedHere = LevelsOf(site.Granted);
     }
 

@@ -23,7 +23,7 @@ internal enum StepState
 /// <summary>The result of a step, with its reason for a person.</summary>
 internal readonly record struct StepResult(StepState State, string Detail = "")
 {
-    public static StepResult Done => default;
+    public static StepResult Done => new(StepState.Done);
 
     /// <summary>Of a create: <see cref="Holding.Local"/>. A shared container has it only if the step has made it.</summary>
     public ReadOnlyMemory<byte> Local { get; init; }

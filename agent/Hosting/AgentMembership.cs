@@ -67,6 +67,7 @@ internal sealed partial class AgentMembership : IDisposable
         mesh.Node.Labelled = Labels.Of;
         if (settings().TakesHostName && context.Data.Read(HostName.FileName).Length == 0) context.Data.Keep(HostName.FileName, settings().Site + "\n");
         mesh.NewcomerHandler = Members.AnswerNewcomerAsync;
+        mesh.Node.HasAddress = Members.IsReached;
         mesh.Node.BarOf = Members.BarOf;
         mesh.Node.SiteChanged += Members.Notice;
         mesh.Node.Security = (bytes, site, calls, cancellation) =>

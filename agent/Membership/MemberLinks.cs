@@ -149,13 +149,17 @@ internal sealed class MemberLinks(MembersParts parts, KeptMembership kept) : IDi
 
     private OccasionalSite OccasionalOf(MemberState state, SiteEntry other)
     {
-        var facts = other.Facts;
+        var (facts, isBarred) = (other.Facts, kept.Bar(state, other) is not null);
+        var forGroups = isBarred ? GroupFacts.None : facts.ForGroups;
         return new(other.Key, new SiteStatus
         {
             Name = other.Site,
-            State = kept.Bar(state, other) is null ? SiteState.Up : SiteState.Unknown,
+            State = isBarred ? SiteState.Unknown : SiteState.Up,
             IsOccasional = true,
             Services = facts.Services,
+            EntryVersion = forGroups.EntryVersion,
+            SealingKey = forGroups.SealingKey,
+            UserServices = forGroups.UserServices,
             HeardAt = facts.At <= 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds(Math.Min(facts.At, kept.NowMs)),
         });
     }
@@ -186,7 +190,8 @@ internal sealed class MemberLinks(MembersParts parts, KeptMembership kept) : IDi
         var near = kept.Near?.AsMemory() ?? facts.Near;
         var admins = Admission.Of(parts.Mesh.Policy.Admins is { Count: <= Bounds.DisagreementsToldMax } listed ? listed : null);
         byte[] strangers = [.. state.Strangers.SelectMany(SiteEntry.MarkOf)];
-        if (!isBehind && start == facts.Start && listen.ToString() == state.Listen && addresses.SequenceEqual(told) && admits.Span.SequenceEqual(facts.Admits.Span)
+        var forGroups = ForGroups(facts, start);
+        if (!isBehind && forGroups == facts.ForGroups && start == facts.Start && listen.ToString() == state.Listen && addresses.SequenceEqual(told) && admits.Span.SequenceEqual(facts.Admits.Span)
             && admins.Span.SequenceEqual(facts.Admins.Span) && facts.Strangers.Span.SequenceEqual(strangers)
             && services == facts.Services && place == facts.Place && near.Span.SequenceEqual(facts.Near.Span)) return state;
         if (start == _start.Number)
@@ -198,7 +203,7 @@ internal sealed class MemberLinks(MembersParts parts, KeptMembership kept) : IDi
         }
 
         facts = facts with { Number = newest.Number + 1, Addresses = addresses, Start = start, Admits = admits, Services = services, At = kept.NowMs, Place = place, Near = near };
-        facts = facts with { Admins = admins, Strangers = strangers };
+        facts = facts with { Admins = admins, Strangers = strangers, ForGroups = forGroups };
 
         // Those who dialed it look at the old address, and cannot be told without a link. So it dials them from now on, as a newcomer does.
         if (isKnown && state.HasMoved(all))
@@ -211,6 +216,12 @@ internal sealed class MemberLinks(MembersParts parts, KeptMembership kept) : IDi
 
     /// <summary>Has this site show another certificate from the next step on.</summary>
     public void ShowAnew() => (_shownAt, _done) = (default, null);
+
+    // A key without its site's setting would have credentials sealed for that site. So both are told, or neither.
+    private GroupFacts ForGroups(SiteFacts told, string start) =>
+        start != _start.Number || parts.Mesh.Sites.First(static site => site.IsSelf) is not { SealingKey.Length: > 0 } own ? told.ForGroups
+        : parts.Mesh.Policy.UserServices is { Length: <= GroupFacts.TextLengthMax } users ? new(own.EntryVersion, own.SealingKey, users)
+        : GroupFacts.None;
 
     // Told at most every few seconds. A version that is not known now is the one that was.
     private ImmutableDictionary<string, string> Offered(ImmutableDictionary<string, string> told)

@@ -67,6 +67,9 @@ internal sealed class Members : IAsyncDisposable
     /// <summary>Whether other sites are known by invitation.</summary>
     public bool HasOthers => _kept.State?.Others.Any() ?? false;
 
+    /// <summary>Whether a member, which may be this site, has told an address.</summary>
+    public bool IsReached(string site) => _kept.State?.Catalog.Called(site).Any(static one => one.IsReached) == true;
+
     /// <summary>Why an invited site is not linked, and what to do, for a person; null for nothing.</summary>
     public string? BarOf(string site) =>
         _kept.State is { } state && state.Other(site) is { } other ? _kept.Bar(state, other) : null;

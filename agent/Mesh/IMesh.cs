@@ -41,6 +41,9 @@ public interface IMesh
     /// <summary>Whether a site's invitations and removals count here now (<c>CHEOPS_ADMINS</c>). This site's own always do.</summary>
     bool Honours(string site) => true;
 
+    /// <summary>Whether a site is an invited one that others can dial. All members come to the same answer.</summary>
+    bool CanBeDialled(string site) => false;
+
     /// <summary>The labels that admin sites have given a site.</summary>
     Labels LabelsOf(string site) => Labels.None;
 
@@ -231,6 +234,9 @@ public sealed record SiteStatus
 
     /// <summary>Whether it is taken for up, and has no link now.</summary>
     public bool IsIdle => IsOccasional && State == SiteState.Up && Through.Length == 0;
+
+    /// <summary>Whether it has said to have a direct link with a site now.</summary>
+    public bool HasLinkWith(string site) => RoundTripsFromThere.ContainsKey(site) && !AwayFromThere.Contains(site);
 
     /// <summary>Whether it may offer a service: one that was not heard from may offer anything.</summary>
     public bool MayOffer(string service) => Services.ContainsKey(service) || State is not (SiteState.Up or SiteState.Draining) || (IsIdle && Services.IsEmpty);

@@ -76,6 +76,9 @@ public enum PeerFeature
 
     /// <summary>Knows labels and fleets, and reads scopes with <c>sites</c> and <c>fleet</c>.</summary>
     Fleets,
+
+    /// <summary>Passes the changes of <c>&amp;~</c> on at once, and tells its key in its entry of the catalog.</summary>
+    SyncTrees,
 }
 
 /// <summary>Agents announce one number, the newest version of log entries that they read. This table says what it implies.</summary>
@@ -100,7 +103,8 @@ public static class PeerFeatures
         PeerFeature.OwnFields => 8,
         PeerFeature.Loans => 8,
         PeerFeature.Checks or PeerFeature.Positions => Proto.Operations.GroupEntry.Effects,
-        PeerFeature.Sealing or PeerFeature.NamesAgain or PeerFeature.Fleets => Proto.Operations.GroupEntry.Sealing,
+        PeerFeature.Sealing or PeerFeature.NamesAgain => Proto.Operations.GroupEntry.Sealing,
+        PeerFeature.Fleets or PeerFeature.SyncTrees => Proto.Operations.GroupEntry.Sealing,
         _ => throw new ArgumentOutOfRangeException(nameof(feature)),
     };
 

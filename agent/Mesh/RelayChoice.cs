@@ -24,7 +24,7 @@ internal static class RelayChoice
         string[] able =
         [
             .. known.Where(site => site is { IsSelf: false, IsOccasional: false, State: SiteState.Up, Relays: true, Through.Length: 0 })
-                .Where(site => site.Name != peer && site.RoundTripsFromThere.ContainsKey(peer) && !site.AwayFromThere.Contains(peer))
+                .Where(site => site.Name != peer && site.HasLinkWith(peer))
                 .OrderBy(site => (site.RoundTrip ?? TimeSpan.FromHours(1)) + site.RoundTripsFromThere[peer])
                 .ThenBy(site => site.Name, StringComparer.Ordinal)
                 .Select(site => site.Name),

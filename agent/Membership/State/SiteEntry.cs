@@ -65,6 +65,19 @@ internal sealed record SiteFacts
 
     /// <summary>The sites whose invitation it does not honour: the first bytes of each key (<see cref="SiteEntry.MarkOf"/>).</summary>
     public ReadOnlyMemory<byte> Strangers { get; init; }
+
+    /// <summary>What a site must know of it to share a group, so that no link is opened just to hear that.</summary>
+    public GroupFacts ForGroups { get; init; } = GroupFacts.None;
+}
+
+/// <summary>The part of a site's status that its entry repeats. <see cref="Mesh.SiteStatus"/> says what each member means.</summary>
+internal sealed record GroupFacts(byte EntryVersion, string SealingKey, string UserServices)
+{
+    /// <summary>Longest text in it.</summary>
+    public const int TextLengthMax = 1024;
+
+    /// <summary>Of a site that tells none.</summary>
+    public static GroupFacts None { get; } = new(0, "", "");
 }
 
 /// <summary>Who has signed what a site tells: the key of the authority (<see cref="SiteEntry.Key"/>), null when it was not that authority.</summary>
@@ -143,7 +156,9 @@ internal sealed class SiteEntry
             .Texts(facts.Addresses).Bytes(facts.Authority.Span).Bytes(facts.LinkKey.Span).Text(facts.Start).Bytes(facts.Admits.Span).Small(facts.Services.Count);
         foreach (var (name, version) in facts.Services.OrderBy(one => one.Key, StringComparer.Ordinal)) writer.Text(name).Text(version);
         writer.Number(facts.At).Number(facts.Since).Text(facts.InvitedBy).Small(facts.Place).Bytes(facts.Near.Span).Bytes(facts.Succession.Span);
-        if (!facts.Admins.IsEmpty || !facts.Strangers.IsEmpty) writer.Bytes(facts.Admins.Span).Bytes(facts.Strangers.Span);
+        var tellsGroups = facts.ForGroups != GroupFacts.None;
+        if (tellsGroups || !facts.Admins.IsEmpty || !facts.Strangers.IsEmpty) writer.Bytes(facts.Admins.Span).Bytes(facts.Strangers.Span);
+        if (tellsGroups) writer.Byte(facts.ForGroups.EntryVersion).Text(facts.ForGroups.SealingKey).Text(facts.ForGroups.UserServices);
         var content = writer.Written.ToArray();
         return Read(new EntryWriter().Bytes(content).Bytes(sign(content)).Written.ToArray(), proof) ?? throw new ArgumentException("a site's entry that none would take", nameof(facts));
     }
@@ -177,6 +192,7 @@ internal sealed class SiteEntry
             : (reader.Text(Bounds.SiteNameLengthMax), reader.Small(), reader.Bytes(Bounds.SiteEntrySizeMax), reader.Bytes(Bounds.SiteEntrySizeMax));
         var admins = reader.IsWhole ? default : reader.Bytes(Bounds.SiteEntrySizeMax);
         var strangers = reader.IsWhole ? default : reader.Bytes(Bounds.SiteEntrySizeMax);
+        var forGroups = ReadGroupFacts(ref reader);
         if (reader.Failed || version == 0 || !ScopeParser.IsName(site) || addresses.Any(address => HostPort.TryParse(address, out _) is not null)) return null;
         return new SiteFacts
         {
@@ -198,8 +214,12 @@ internal sealed class SiteEntry
             Succession = succession,
             Admins = admins,
             Strangers = strangers,
+            ForGroups = forGroups,
         };
     }
+
+    private static GroupFacts ReadGroupFacts(ref EntryReader reader) =>
+        reader.IsWhole ? GroupFacts.None : new(reader.Byte(), reader.Text(GroupFacts.TextLengthMax), reader.Text(GroupFacts.TextLengthMax));
 
     /// <summary>The key of an authority.</summary>
     public static string KeyOf(X509Certificate2 authority) => Convert.ToHexStringLower(SHA256.HashData(authority.PublicKey.ExportSubjectPublicKeyInfo()));

@@ -130,6 +130,12 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
     /// <inheritdoc cref="IMesh.Honours"/>
     public bool Honours(string site) => site == _options.Site || _policy.Honours(site, IsProven(site));
 
+    /// <summary>Returns whether an invited site has an address. Set before the start.</summary>
+    public Func<string, bool> HasAddress { get; set; } = static _ => false;
+
+    /// <inheritdoc/>
+    public bool CanBeDialled(string site) => HasAddress(site);
+
     /// <summary>Returns the labels of a site. Set before the start.</summary>
     public Func<string, Labels> Labelled { get; set; } = static _ => Labels.None;
 

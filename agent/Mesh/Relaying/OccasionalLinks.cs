@@ -110,8 +110,12 @@ internal sealed class OccasionalLinks(RelayedLinks relayed, IMesh mesh, Action a
         if (known.At >= 0) _statuses = _statuses.SetItem(known.At, status);
     }
 
+    private static SiteStatus Announced(SiteStatus told, SiteStatus heard) => heard.Incarnation.Length == 0 ? told
+        : told.SealingKey.Length == 0 ? heard
+        : heard with { SealingKey = told.SealingKey, UserServices = told.UserServices, EntryVersion = told.EntryVersion };
+
     // What it said last, and what is told of it since.
-    private static SiteStatus Idle(Known known, string away) => (known.Status.Incarnation.Length == 0 ? known.Site.Told : known.Status) with
+    private static SiteStatus Idle(Known known, string away) => Announced(known.Site.Told, known.Status) with
     {
         State = away.Length > 0 ? SiteState.Down : known.Site.Told.State,
         Reason = away.Length > 0 ? away : known.Site.Told.Reason,

@@ -9,7 +9,8 @@ namespace Cheops.Agent.Replication.Merging;
 /// <summary>An operator's view of the groups of <c>&amp;~</c>, the commands on their membership, and their side of handovers.</summary>
 internal sealed class MergeAdministration(string self, MergeProtocol protocol, RosterCalls rosters) : IGroupAdministration
 {
-    public IEnumerable<string> Members => protocol.All.SelectMany(static group => group.RemainingSites);
+    public IEnumerable<string> Members => protocol.All.SelectMany(static group =>
+        group.Store.Read(() => group.RemainingSites.RemoveAll(site => group.Routes.To(site) is not null)));
 
     public ImmutableArray<string> RemovableSites => [.. protocol.All.SelectMany(group => group.Sites.Remove(self))];
 

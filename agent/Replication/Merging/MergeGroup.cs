@@ -23,6 +23,9 @@ internal sealed class MergeGroup : ISiteGroup
     /// <summary>Conflicts that a response warns of by name.</summary>
     private const int MergeWarningsMax = 3;
 
+    /// <summary>For how many heartbeats progress waits while more of it is coming.</summary>
+    private const int MergeGatherTicksMax = 3;
+
     private readonly StepParts _parts;
     private readonly MergeBacklog _backlog;
     private readonly RecordMirror _mirror;
@@ -30,6 +33,8 @@ internal sealed class MergeGroup : ISiteGroup
     private readonly LocalChanges _local;
     private readonly ReplicaUpkeep _upkeep;
     private readonly StepRunner _runner;
+    private VersionVector _seenAtTick = VersionVector.Empty;
+    private int _gatheredTicks;
 
     public MergeGroup(StepParts parts, AgentClient client)
     {
@@ -40,8 +45,9 @@ internal sealed class MergeGroup : ISiteGroup
         Salvaged = new(parts, _recorder);
         _runner = new(parts, _local, new RemoteChanges(parts, new RemoteValues(parts), Deletions), _upkeep);
         Partners = new(parts.Context.Mesh, Store);
+        Routes = new(parts.Context, Store, site => PeerOf(site)?.Problem.Length > 0 || Partners.WhyApart(site) is not null);
         Peers = [.. Sites.Remove(parts.Site).Select(site =>
-            new PeerSync(parts.Context, Store, Partners, client, parts.Instance.Credentials, site, WakeAll))];
+            new PeerSync(parts.Context, Store, Partners, Routes, client, parts.Instance.Credentials, site, WakeAll))];
         Roster = new(parts.Context, Store, Peers, _mirror.Invalidate);
     }
 
@@ -65,6 +71,8 @@ internal sealed class MergeGroup : ISiteGroup
     public ImmutableArray<PeerSync> Peers { get; }
 
     public Partners Partners { get; }
+
+    public SyncRoutes Routes { get; }
 
     public Roster Roster { get; }
 
@@ -116,8 +124,11 @@ internal sealed class MergeGroup : ISiteGroup
         lock (Store.Gate)
         {
             Partners.Tick();
-            foreach (var peer in Peers) peer.Tick();
-            Store.Tail.DropWhile(dot => Peers.All(peer => peer.Seen.Covers(dot) || Roster.IsOut(peer.Site)));
+            Routes.Tick();
+            _gatheredTicks = Routes.IsTree && !_seenAtTick.Covers(Store.Seen) ? (_gatheredTicks + 1) % (MergeGatherTicksMax + 1) : 0;
+            _seenAtTick = Store.Seen;
+            foreach (var peer in Peers) peer.Tick(isGathering: _gatheredTicks > 0);
+            Store.Tail.DropWhile(dot => Peers.All(peer => peer.Seen.Covers(dot) || Roster.IsOut(peer.Site) || Routes.To(peer.Site) is not null));
             Store.Shelf.Tick();
         }
 
@@ -140,7 +151,7 @@ internal sealed class MergeGroup : ISiteGroup
         Store.Transact(() =>
         {
             if (transfer.ApplyTo(Store)) _parts.Context.Events.Publish(new RecordsAreLost(Sites));
-            Peers.First(peer => peer.Site == site).Heard(transfer.Seen);
+            PeerOf(site)!.Heard(transfer.Seen);
             seen = Store.Seen;
         });
         await Store.SyncAsync();
@@ -260,8 +271,8 @@ internal sealed class MergeGroup : ISiteGroup
     public Task RequireWritableAsync(CancellationToken cancellation) => RequireRoomAsync();
 
     public Task<bool> HasAllOfAsync(string site, CancellationToken cancellation) => Task.FromResult(
-        Peers.FirstOrDefault(peer => peer.Site == site) is not { } known || Partners.WhyApart(site) is not null
-        || (Store.Read(() => known.WasCaughtUpWith) && !IsIndexBehind));
+        PeerOf(site) is not { } known || Partners.WhyApart(site) is not null
+        || (Store.Read(() => known.WasCaughtUpWith || PeerOf(Routes.To(site)?.Through)?.WasCaughtUpWith == true) && !IsIndexBehind));
 
     public Task<ImmutableArray<(string Site, string Reason)>> ReadmitAsync(CancellationToken cancellation) => Roster.ReadmitAsync();
 
@@ -367,15 +378,25 @@ internal sealed class MergeGroup : ISiteGroup
         foreach (var slot in Store.Slots) Store.SlotChanged?.Invoke(slot);
     }
 
-    // Mere progress is urgent only for the sites whose changes it answers.
+    private PeerSync? PeerOf(string? site) => Peers.FirstOrDefault(peer => peer.Site == site);
+
+    // Mere progress is urgent only on the way to the sites whose changes it answers.
     private void Announce(RecordSlot slot, Fact? former, Fact? now)
     {
-        if (former is not null || now!.Site != _parts.Site) return;
+        if (former is not null) return;
 
-        foreach (var peer in Peers)
+        var isOwn = now!.Site == _parts.Site;
+        PeerOf(now.Site)?.NoteFact();
+        if (now is SiteProgress { Observed.IsEmpty: true })
         {
-            if (now is not SiteProgress { Observed.IsEmpty: true } || slot.Record.Chains.Any(chain => chain[^1].Site == peer.Site))
-                peer.Hasten();
+            foreach (var author in slot.Record.Chains.Select(static chain => chain[^1].Site).Where(site => site != now.Site))
+            {
+                if (isOwn || Routes.Passes(now.Site, author)) PeerOf(Routes.To(author)?.Through ?? author)?.Hasten();
+            }
+
+            return;
         }
+
+        foreach (var peer in Peers.Where(peer => isOwn || Routes.Passes(now.Site, peer.Site))) peer.Pass(isOwn);
     }
 }

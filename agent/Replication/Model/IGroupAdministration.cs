@@ -86,7 +86,7 @@ internal interface IGroupAdministration : IHandoverSide
     /// <summary>The protocol's own moves between its groups; null when it leaves them to handovers.</summary>
     IGroupMoves? Moves => null;
 
-    /// <summary>The members of this site's groups, witnesses included.</summary>
+    /// <summary>The members of this site's groups with which it talks itself, witnesses included.</summary>
     IEnumerable<string> Members { get; }
 
     /// <summary>The other sites that can be named for removal.</summary>

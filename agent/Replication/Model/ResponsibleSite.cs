@@ -28,7 +28,7 @@ internal static class ResponsibleSite
         bool IsUpHere(string holder) => mesh.Named(holder) is { } site && Nearness.IsThere(site);
 
         bool IsUpAtCoordinator(string holder) =>
-            mesh.Named(coordinator) is { } there && there.RoundTripsFromThere.ContainsKey(holder) && !there.AwayFromThere.Contains(holder);
+            mesh.Named(coordinator) is { } there && there.HasLinkWith(holder);
     }
 
     /// <summary>A move is completed by the site where it was requested, else by the first candidate that is up.</summary>

@@ -119,7 +119,10 @@ public sealed class FleetTests : Chain
     public async Task AFollowerActsByItsOwnLineForTheUserAndATakeKeepsLostWrites()
     {
         var profile = Path.Combine(Office.Directory, "shop.json");
-        await File.WriteAllTextAsync(profile, """{"profile":"shop","services":{"shop":{"whoami":{"path":"/whoami","field":"name"}}}}""");
+        await File.WriteAllTextAsync(profile, """
+            {"profile":"shop","services":{"shop":{"whoami":{"path":"/whoami","field":"name"},
+             "resources":{"items":{"collection":"/v1/items","id":"name","idChosenBy":"client"}}}}}
+            """);
         var (shop, spare) = (NewSite("shop-1", await InviteShopsAsync()), NewSite("spare", await RunAsync(Office, "invite", "spare")));
         foreach (var site in new[] { Office, shop, spare })
         {

@@ -10,13 +10,14 @@ namespace Cheops.Agent.Replication.Merging.Sync;
 
 /// <summary>Sends one other site what it lacks of a group, whoever has made it. At rest it sends nothing.</summary>
 /// <remarks>
-/// This site's own changes go at once. Anything else waits for a heartbeat, and for the question what the site has by then, since it mostly
-/// gets that first-hand. The group's lock guards the fields.
+/// Changes go at once, unless the site gets them another way. Anything else waits for a heartbeat. Where all send to all, it also waits for
+/// the question what the site has by then, since it mostly gets that first-hand. The group's lock guards the fields.
 /// </remarks>
 internal sealed class PeerSync(
     ReplicationContext context,
     RecordStore store,
     Partners partners,
+    SyncRoutes routes,
     AgentClient client,
     SealedCredentials credentials,
     string site,
@@ -28,6 +29,9 @@ internal sealed class PeerSync(
     /// <summary>How often a site without a standing link is asked what it lacks, since nothing tells of its new start.</summary>
     private const int MergeIdlePollMs = 600_000;
 
+    /// <summary>How long a site that gets a change through others may tell nothing of it, before it is sent the change directly.</summary>
+    private const int MergeDetourWaitMs = 30_000;
+
     private readonly DeltaTail.Bookmark _bookmark = new();
     private bool _isSending;
     private bool _isUrgent;
@@ -36,6 +40,7 @@ internal sealed class PeerSync(
     private long _askedAt;
     private int _pauseTicks;
     private int _failures;
+    private long? _awaitedSince;
 
     public string Site => site;
 
@@ -67,22 +72,41 @@ internal sealed class PeerSync(
         if (!_isSending && _pauseTicks == 0 && StatusIfReachable() is not null) _ = RunAsync();
     }
 
-    public void Tick()
+    /// <summary>Has the site get a change in a moment, from this site or through a neighbour.</summary>
+    /// <param name="isOwn">Whether the change is this site's, which then watches that it arrives.</param>
+    public void Pass(bool isOwn)
     {
-        if (StatusIfReachable() is not { } status)
+        if (routes.To(site) is null) Hasten();
+        else if (isOwn) _awaitedSince ??= context.Time.GetTimestamp();
+    }
+
+    /// <summary>Notes that a fact of the site has come, whoever has brought it.</summary>
+    public void NoteFact() => _awaitedSince = null;
+
+    /// <param name="isGathering">Whether more progress is coming, with which the present can travel.</param>
+    public void Tick(bool isGathering)
+    {
+        if (!IsWanted() || StatusIfReachable() is not { } status)
         {
-            (_isAsked, _pauseTicks, _failures) = (false, 0, 0);
+            (_isAsked, _pauseTicks, _failures) = (_isSending && _isAsked, 0, 0);
             return;
         }
 
         var isPollDue = status.IsOccasional && context.Time.GetElapsedTime(_askedAt).TotalMilliseconds > MergeIdlePollMs;
         var isNew = status.Incarnation.Length > 0 && status.Incarnation != _incarnation;
         if (_isSending || (_pauseTicks > 0 && --_pauseTicks > 0)) return;
-        if (_isAsked && !isPollDue && !isNew && Seen.Covers(store.Seen) && store.HeardSinceLoss?.ContainsKey(site) != false) return;
+        var isKnown = _isAsked && !isPollDue && !isNew && !IsUnheardSinceLoss;
+        if (isKnown && (isGathering || Seen.Covers(store.Seen))) return;
 
-        (_isAsked, _incarnation) = (false, isNew ? status.Incarnation : _incarnation);
+        (_isAsked, _incarnation) = (isKnown && routes.IsTree, isNew ? status.Incarnation : _incarnation);
         _ = RunAsync();
     }
+
+    private bool IsUnheardSinceLoss => store.HeardSinceLoss?.ContainsKey(site) == false;
+
+    // A neighbour may take a change and fail to pass it on, as with a disk that is full a moment later.
+    private bool IsWanted() => routes.To(site) is not { } route || IsUnheardSinceLoss || (route.IsKnown && _awaitedSince is { } since
+        && context.Time.GetElapsedTime(since).TotalMilliseconds > context.TimeoutMs(MergeDetourWaitMs, 8));
 
     private SiteStatus? StatusIfReachable() =>
         partners.WhyApart(site) is null
@@ -101,7 +125,7 @@ internal sealed class PeerSync(
                 await SendAsync(isQuestion: false);
                 lock (store.Gate)
                 {
-                    (Problem, _failures) = ("", 0);
+                    (Problem, _failures, _awaitedSince) = ("", 0, null);
                     if (!(_isSending = _isUrgent && StatusIfReachable() is not null)) return;
                 }
             }
@@ -112,6 +136,7 @@ internal sealed class PeerSync(
             {
                 _pauseTicks = Math.Min(++_failures, Bounds.FollowPauseMaxMs / Bounds.HeartbeatMs);
                 (Problem, _isAsked, _isSending) = (e.Message, false, false);
+                routes.Tick();
             }
         }
     }
