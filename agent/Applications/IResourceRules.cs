@@ -25,13 +25,13 @@ public interface IResourceRules
     ReadOnlyMemory<byte> WithoutControllerFields(ReadOnlyMemory<byte> body, ReadOnlyMemory<byte> replica);
 
     /// <summary>Whether <see cref="WithoutControllerFields"/> may take anything out for a replica.</summary>
-    bool MayHaveControllerFields(JsonObject replica) => true;
+    bool MayHaveControllerFields(JsonObject replica);
 
     /// <summary>A replica without the fields that its site's controllers have written. They stay that site's own.</summary>
     ReadOnlyMemory<byte> WithoutSiteWritten(ReadOnlyMemory<byte> replica);
 
     /// <summary>Tells by a field's pointer whether anybody may have written it; null where a resource does not record that.</summary>
-    Predicate<string>? FindWritten(JsonObject replica) => null;
+    Predicate<string>? FindWritten(JsonObject replica);
 
     /// <summary>The body of a copy with the original's record of who has written each field; null where there is no such record.</summary>
     byte[]? WithWriters(ReadOnlyMemory<byte> copy, ReadOnlyMemory<byte> original);
@@ -40,16 +40,16 @@ public interface IResourceRules
     byte[]? PatchOfWriters(JsonNode? copy, ReadOnlyMemory<byte> replica);
 
     /// <summary>The record of writers that a JSON Patch sets as a whole, in the form of a copy; null for any other patch.</summary>
-    JsonNode? WritersSetBy(ReadOnlyMemory<byte> patch) => null;
+    JsonNode? WritersSetBy(ReadOnlyMemory<byte> patch);
 
     /// <summary>
     /// What a person does about a conflict in a resource that is a tool's own record, whose content tells people nothing. Null for others.
     /// </summary>
-    string? AdviseOnConflict(string itemPath) => null;
+    string? AdviseOnConflict(string itemPath);
 
     /// <summary>Whether a replica has the writers of <see cref="WithWriters"/>, whenever they have written.</summary>
-    bool HasWritersOf(JsonNode? copy, ReadOnlyMemory<byte> replica) => true;
+    bool HasWritersOf(JsonNode? copy, ReadOnlyMemory<byte> replica);
 
     /// <summary>What a resource is to a tool that installs releases.</summary>
-    ReleaseRole RoleInRelease(string itemPath, JsonObject resource) => default;
+    ReleaseRole RoleInRelease(string itemPath, JsonObject resource);
 }

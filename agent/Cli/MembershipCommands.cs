@@ -80,6 +80,10 @@ internal static class MembershipCommands
         var more = Parameter(invocation, Count, "count") + Parameter(invocation, Label, "labels") + AddressOf(invocation);
         var reply = await client.PostAsync(
             string.Create(CultureInfo.InvariantCulture, $"{MembersApi.InvitationsPath}?site={Uri.EscapeDataString(site)}&seconds={seconds}{(invocation.Has(Again) ? "&again=1" : "")}{more}"), Bounds.JoinTimeMaxMs);
+
+        // Settings that are to be copied get lines of their own.
+        if (reply.Status == 422 && reply.Reason().Split(": CHEOPS_ADMINS=") is [var advice, var settings])
+            return invocation.Fail(ExitCode.Mistake, $"{advice}:\nCHEOPS_ADMINS={settings.Replace(' ', '\n')}");
         if (reply.Status != 200) return Failed(invocation, reply);
         var invited = reply.Read<InviteResponse>();
         if (invocation.WantsJson)

@@ -74,8 +74,8 @@ internal sealed class Inviter(MembersParts parts, KeptMembership kept, MemberLin
             : !SiteNames.IsPattern(pattern) ? "with --count, the name is a pattern that ends in '*', such as 'shop-*'"
             : policy is not { Admins: not null, Narrows: true }
                 ? "whoever has an invitation for many sites can join, so the sites must first limit what members may do. "
-                    + "Set these two lines here, reload the agent, and put them into the image too:\n"
-                    + $"CHEOPS_ADMINS={string.Join(',', admins)}\nCHEOPS_ALLOW={string.Join(',', admins.Select(static one => $"{one}=write"))}"
+                    + "Set these two lines here, reload the agent, and put them into the image too: "
+                    + $"CHEOPS_ADMINS={string.Join(',', admins)} CHEOPS_ALLOW={string.Join(',', admins.Select(static one => $"{one}=write"))}"
             : null;
     }
 

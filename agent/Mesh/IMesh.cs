@@ -41,6 +41,11 @@ public interface IMesh
     /// <summary>Whether a site's invitations and removals count here now (<c>CHEOPS_ADMINS</c>). This site's own always do.</summary>
     bool Honours(string site) => true;
 
+    /// <summary>Has heartbeats tell from now on which links have ended, so that neighbours know whom this site reaches.</summary>
+    void TellUnlinked()
+    {
+    }
+
     /// <summary>Whether a site is an invited one that others can dial. All members come to the same answer.</summary>
     bool CanBeDialled(string site) => false;
 
@@ -229,14 +234,20 @@ public sealed record SiteStatus
     /// <summary>Sites that it has said to have no direct link with now.</summary>
     public ImmutableArray<string> AwayFromThere { get; init; } = [];
 
+    /// <summary>The same, also where the link is not metered, if it has called <see cref="IMesh.TellUnlinked"/>.</summary>
+    public ImmutableArray<string> UnlinkedFromThere { get; init; } = [];
+
     /// <summary>Whether links to it are made when they are needed, each through another site. Until a try shows otherwise, it is taken for up.</summary>
     public bool IsOccasional { get; init; }
 
     /// <summary>Whether it is taken for up, and has no link now.</summary>
     public bool IsIdle => IsOccasional && State == SiteState.Up && Through.Length == 0;
 
-    /// <summary>Whether it has said to have a direct link with a site now.</summary>
+    /// <summary>Whether it has had a link with a site, and has not said on a metered link that this has ended.</summary>
     public bool HasLinkWith(string site) => RoundTripsFromThere.ContainsKey(site) && !AwayFromThere.Contains(site);
+
+    /// <summary>Whether it has said to have a direct link with a site now.</summary>
+    public bool HasDirectLinkWith(string site) => HasLinkWith(site) && !UnlinkedFromThere.Contains(site);
 
     /// <summary>Whether it may offer a service: one that was not heard from may offer anything.</summary>
     public bool MayOffer(string service) => Services.ContainsKey(service) || State is not (SiteState.Up or SiteState.Draining) || (IsIdle && Services.IsEmpty);

@@ -74,6 +74,9 @@ public sealed record HeartbeatStatus
     /// <summary>The sites of <see cref="RoundTrips"/> that the sender has no direct link with now. Told on metered links.</summary>
     public ImmutableArray<string> Away { get; init; } = [];
 
+    /// <summary>The same sites, told on all links by a site that passes changes on for others.</summary>
+    public ImmutableArray<string> Unlinked { get; init; } = [];
+
     /// <summary>Whether the sender needs the link, and wants to hear at once that the receiver is there.</summary>
     public bool Asks { get; init; }
 
@@ -122,7 +125,8 @@ public sealed record HeartbeatStatus
         if (HeartbeatMaxMs > 0) json.WriteNumber("heartbeatMax", HeartbeatMaxMs);
         if (ClockMs != 0) json.WriteNumber("clock", ClockMs);
         WriteDigests(json);
-        if (!Away.IsEmpty) json.WriteString("away", string.Join(',', Away.AsSpan()));
+        WriteNames(json, "away", Away);
+        WriteNames(json, "unlinked", Unlinked);
         if (Asks) json.WriteBoolean("asks", true);
         if (EntriesRead > 1) json.WriteNumber("entries", EntriesRead);
         WriteMembers(json, "services", Services);
@@ -156,6 +160,14 @@ public sealed record HeartbeatStatus
         HeldMicroseconds = BinaryPrimitives.ReadUInt32LittleEndian(brief[6..]),
         Digests = brief.Length == BriefSize ? Digests : Digests with { Fleets = BinaryPrimitives.ReadInt64LittleEndian(brief[BriefSize..]) },
     };
+
+    private static void WriteNames(Utf8JsonWriter json, string member, ImmutableArray<string> names)
+    {
+        if (!names.IsEmpty) json.WriteString(member, string.Join(',', names.AsSpan()));
+    }
+
+    private static ImmutableArray<string> Names(JsonElement root, string member) =>
+        root.TryGetProperty(member, out var names) ? [.. (names.GetString() ?? "").Split(',', Bounds.SiteCountMax)] : [];
 
     private void WriteDigests(Utf8JsonWriter json)
     {
@@ -212,7 +224,8 @@ public sealed record HeartbeatStatus
                 {
                     Fleets = Number(root, "fleets"),
                 },
-                Away = root.TryGetProperty("away", out var away) ? [.. (away.GetString() ?? "").Split(',', Bounds.SiteCountMax)] : [],
+                Away = Names(root, "away"),
+                Unlinked = Names(root, "unlinked"),
                 Asks = root.TryGetProperty("asks", out var asks) && asks.GetBoolean(),
                 EntriesRead = root.TryGetProperty("entries", out var entries) && entries.TryGetByte(out var version) && version > 0 ? version : (byte)1,
                 Services = Members(root, "services", Bounds.HeartbeatServicesMax, value => Limited(value.GetString())),

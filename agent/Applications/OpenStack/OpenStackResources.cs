@@ -44,5 +44,14 @@ internal sealed class OpenStackResources(IResourceRules others) : IResourceRules
     public JsonNode? WritersSetBy(ReadOnlyMemory<byte> patch) => others.WritersSetBy(patch);
 
     /// <inheritdoc/>
+    public Predicate<string>? FindWritten(JsonObject replica) => others.FindWritten(replica);
+
+    /// <inheritdoc/>
+    public bool HasWritersOf(JsonNode? copy, ReadOnlyMemory<byte> replica) => others.HasWritersOf(copy, replica);
+
+    /// <inheritdoc/>
+    public ReleaseRole RoleInRelease(string itemPath, JsonObject resource) => others.RoleInRelease(itemPath, resource);
+
+    /// <inheritdoc/>
     public string? AdviseOnConflict(string itemPath) => others.AdviseOnConflict(itemPath);
 }

@@ -33,5 +33,20 @@ internal sealed class RestResources : IResourceRules
     public byte[]? WithWriters(ReadOnlyMemory<byte> copy, ReadOnlyMemory<byte> original) => null;
 
     /// <inheritdoc/>
+    public Predicate<string>? FindWritten(JsonObject replica) => null;
+
+    /// <inheritdoc/>
+    public JsonNode? WritersSetBy(ReadOnlyMemory<byte> patch) => null;
+
+    /// <inheritdoc/>
+    public string? AdviseOnConflict(string itemPath) => null;
+
+    /// <inheritdoc/>
+    public bool HasWritersOf(JsonNode? copy, ReadOnlyMemory<byte> replica) => true;
+
+    /// <inheritdoc/>
+    public ReleaseRole RoleInRelease(string itemPath, JsonObject resource) => default;
+
+    /// <inheritdoc/>
     public byte[]? PatchOfWriters(JsonNode? copy, ReadOnlyMemory<byte> replica) => null;
 }

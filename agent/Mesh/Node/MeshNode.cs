@@ -45,6 +45,7 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
     private volatile bool _draining;
     private volatile SitePolicy _policy = SitePolicy.Open;
     private HashSet<string> _partners = [];
+    private volatile bool _tellsUnlinked;
     private bool _toldReplicants;
     private int _ticks;
     private volatile SiteData _data;
@@ -130,6 +131,15 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
     /// <inheritdoc cref="IMesh.Honours"/>
     public bool Honours(string site) => site == _options.Site || _policy.Honours(site, IsProven(site));
 
+    /// <inheritdoc/>
+    public void TellUnlinked() => _tellsUnlinked = true;
+
+    private ImmutableArray<string> Unlinked =>
+    [
+        .. Sites.Where(static site => site is { IsOccasional: false } and ({ State: SiteState.Down } or { Through.Length: > 0 }))
+            .Select(static site => site.Name),
+    ];
+
     /// <summary>Returns whether an invited site has an address. Set before the start.</summary>
     public Func<string, bool> HasAddress { get; set; } = static _ => false;
 
@@ -214,11 +224,8 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
         RestMs = BeatSchedule.RestOf(_links.Count) * Bounds.LinkTickMs,
         HeartbeatMs = (int)_options.Heartbeat.TotalMilliseconds,
         HeartbeatMaxMs = (int)_options.HeartbeatMax.TotalMilliseconds,
-        Away =
-        [
-            .. Sites.Where(site => site is { IsOccasional: false } and ({ State: SiteState.Down } or { Through.Length: > 0 }))
-                .Select(site => site.Name),
-        ],
+        Away = Unlinked,
+        Unlinked = _tellsUnlinked ? Unlinked : [],
         Services = _services,
         Troubles = _troubles,
         RoundTrips = Sites

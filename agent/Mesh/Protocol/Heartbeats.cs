@@ -109,6 +109,7 @@ internal sealed class Heartbeats(
                     Session = liveness.PeerSession,
                     Digests = PeerStatus.Digests,
                     AwayFromThere = PeerStatus.Away,
+                    UnlinkedFromThere = PeerStatus.Unlinked,
                 };
             }
         }

@@ -43,7 +43,7 @@ internal sealed class StatusExchange
     {
         var knowsFleets = PeerFeatures.Includes(Peer.EntriesRead, PeerFeature.Fleets);
         if (isUp && !knowsFleets && status.Digests.Fleets != 0) status = status with { Digests = status.Digests with { Fleets = 0 } };
-        if (status.Digests.Fleets != _fleets) (_fleets, _fleetsFrom) = (status.Digests.Fleets, frame.Sequence);
+        if (status.Digests.Fleets != _fleets) (_fleets, _fleetsFrom) = (status.Digests.Fleets, frame.Offset);
 
         var digest = DigestOf(status with { RoundTrips = _roundTrips });
         if (!IsMutual || digest != _digest || AreNews(status.RoundTrips, isMetered))

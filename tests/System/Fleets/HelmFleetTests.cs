@@ -45,6 +45,10 @@ public sealed class HelmFleetTests(KubernetesChain sites) : IClassFixture<Kubern
             await OpenALateShopAsync();
             await TakeAndUninstallAsync();
         }
+        catch (Xunit.Sdk.XunitException e)
+        {
+            throw new InvalidOperationException(sites.Mesh.Logs(), e);
+        }
         finally
         {
             foreach (var controllers in _at[1..]) await controllers.DisposeAsync();
@@ -151,7 +155,7 @@ public sealed class HelmFleetTests(KubernetesChain sites) : IClassFixture<Kubern
 
     private string Require(Ran ran, int exitCode)
     {
-        Assert.True(ran.ExitCode == exitCode, $"{ran.All}\n{sites.Mesh.Logs()}");
+        Assert.True(ran.ExitCode == exitCode, ran.All);
         return ran.Output.Trim();
     }
 }

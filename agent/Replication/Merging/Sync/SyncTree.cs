@@ -35,7 +35,7 @@ internal static class SyncTree
             one == self || other == self ? neighbours.ContainsKey(one == self ? other : one) : (Hears(one, other), Hears(other, one)) is
                 (true, not false) or (not false, true);
 
-        bool? Hears(string site, string other) => neighbours.TryGetValue(site, out var status) ? status.HasLinkWith(other) : null;
+        bool? Hears(string site, string other) => neighbours.TryGetValue(site, out var status) ? status.HasDirectLinkWith(other) : null;
 
         void Visit(string site, string first)
         {
