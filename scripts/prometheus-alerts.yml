@@ -159,6 +159,27 @@ groups:
           summary: "Changes that have lost in a merge: {{ $value }}"
           description: "Run 'cheops conflicts', and restore or dismiss each."
 
+      - alert: CheopsFleetStopped
+        expr: cheops_fleet_stopped > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The roll-out of the fleet {{ $labels.fleet }} has stopped"
+          description: "Run 'cheops fleets {{ $labels.fleet }}'. Write a better edition, roll back, or let it proceed."
+
+      - alert: CheopsFleetSitesFailed
+        expr: cheops_fleet_sites{state="failed"} > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Sites that have failed to follow the fleet {{ $labels.fleet }}: {{ $value }}"
+          description: "Run 'cheops fleets {{ $labels.fleet }}': it has each site's reason."
+
+      - alert: CheopsFleetSitesDiffer
+        expr: cheops_fleet_sites{state="differs"} > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Sites that differ from the fleet {{ $labels.fleet }}: {{ $value }}"
+          description: "Run 'cheops fleets {{ $labels.fleet }}', and repair each site."
+
       - alert: CheopsWritersCompete
         expr: cheops_replicants_contested > 0
         labels: {severity: warning}

@@ -1,5 +1,6 @@
 """What changes cost the lines of a chain, for scripts/crowd. Bytes are those of TCP and IP at the mesh ports, both ways, net of rest."""
 import base64
+import contextlib
 import http.client
 import http.server
 import json
@@ -29,6 +30,11 @@ class Site(Protocol):
 
 class Shop(http.server.BaseHTTPRequestHandler):
     """Each site's items, by the address at which it is asked."""
+
+    def handle(self) -> None:
+        # Agents look whether it is there, and hang up.
+        with contextlib.suppress(ConnectionError):
+            super().handle()
 
     def answer(self) -> None:
         things, path = THINGS[self.connection.getsockname()[0]], self.path.partition("?")[0]

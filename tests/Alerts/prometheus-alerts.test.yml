@@ -338,6 +338,51 @@ tests:
               description: "Run 'cheops conflicts', and restore or dismiss each."
       - {alertname: CheopsConflicts, eval_time: 10m}
 
+  - name: CheopsFleetStopped
+    interval: 1m
+    input_series:
+      - {series: 'cheops_fleet_stopped{instance="a:7070", fleet="till"}', values: "0+0x1 1+0x7 0+0x2"}
+    alert_rule_test:
+      - {alertname: CheopsFleetStopped, eval_time: 1m}
+      - alertname: CheopsFleetStopped
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: "a:7070", fleet: till}
+            exp_annotations:
+              summary: "The roll-out of the fleet till has stopped"
+              description: "Run 'cheops fleets till'. Write a better edition, roll back, or let it proceed."
+      - {alertname: CheopsFleetStopped, eval_time: 10m}
+
+  - name: CheopsFleetSitesFailed
+    interval: 1m
+    input_series:
+      - {series: 'cheops_fleet_sites{instance="a:7070", fleet="till", state="failed"}', values: "0+0x1 1+0x7 0+0x2"}
+    alert_rule_test:
+      - {alertname: CheopsFleetSitesFailed, eval_time: 1m}
+      - alertname: CheopsFleetSitesFailed
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: "a:7070", fleet: till, state: failed}
+            exp_annotations:
+              summary: "Sites that have failed to follow the fleet till: 1"
+              description: "Run 'cheops fleets till': it has each site's reason."
+      - {alertname: CheopsFleetSitesFailed, eval_time: 10m}
+
+  - name: CheopsFleetSitesDiffer
+    interval: 1m
+    input_series:
+      - {series: 'cheops_fleet_sites{instance="a:7070", fleet="till", state="differs"}', values: "0+0x1 1+0x7 0+0x2"}
+    alert_rule_test:
+      - {alertname: CheopsFleetSitesDiffer, eval_time: 1m}
+      - alertname: CheopsFleetSitesDiffer
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: "a:7070", fleet: till, state: differs}
+            exp_annotations:
+              summary: "Sites that differ from the fleet till: 1"
+              description: "Run 'cheops fleets till', and repair each site."
+      - {alertname: CheopsFleetSitesDiffer, eval_time: 10m}
+
   - name: CheopsWritersCompete
     interval: 1m
     input_series:

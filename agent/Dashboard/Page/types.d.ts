@@ -68,6 +68,15 @@ interface Conflicts { conflicts: Conflict[]; more: boolean }
 
 interface AtRisks { resources: AtRisk[]; more: boolean }
 
+interface Wave { wave: string; state: string; sites: number; ready: number; working: number; failed: number; differs: number; notHeard: number }
+
+interface FleetSite { site: string; state: string; detail: string }
+
+interface Fleet {
+  name: string; service: string; labels: string; author: string; edition: number; state: string; reason: string;
+  here?: FleetSite; waves?: Wave[]; sites?: FleetSite[];
+}
+
 interface Plan { site?: string; local?: boolean; first?: Plan[]; all?: Plan[]; spread?: Plan[]; operator?: string }
 
 interface ScopeMistake { error: string; column: number; found: string; expected: string }

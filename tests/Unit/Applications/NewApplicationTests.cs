@@ -53,6 +53,18 @@ public sealed class NewApplicationTests
 
         public byte[]? PatchOfWriters(JsonNode? copy, ReadOnlyMemory<byte> replica) => null;
 
+        public bool MayHaveControllerFields(JsonObject replica) => false;
+
+        public Predicate<string>? FindWritten(JsonObject replica) => null;
+
+        public JsonNode? WritersSetBy(ReadOnlyMemory<byte> patch) => null;
+
+        public string? AdviseOnConflict(string itemPath) => null;
+
+        public bool HasWritersOf(JsonNode? copy, ReadOnlyMemory<byte> replica) => true;
+
+        public ReleaseRole RoleInRelease(string itemPath, JsonObject resource) => default;
+
         public bool IsTerminating(JsonElement resource) => resource.TryGetProperty("withdrawn", out _);
 
         public bool ConfirmsDeletion(JsonElement response) => false;

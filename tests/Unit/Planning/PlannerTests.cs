@@ -50,6 +50,9 @@ public class PlannerTests
     [InlineData("each(around(here, 3ms))", "Site1 & Site2 & Site4")]
     [InlineData("each(Site2 + Site3); here", "(Site2 & Site3); Site1")]
     [InlineData("each(here)", "Site1")]
+    [InlineData("each(here &~ everywhere)", "Site1 &~ Site2 &~ Site4 &~ Site6 &~ Site3")]
+    [InlineData("each(Site3; Site1 &~ Site2)", "Site3 &~ Site1 &~ Site2")]
+    [InlineData("fleet(till, kind=shop)", "fleet(till, kind=shop)")]
     [InlineData("deep(Site1 + Site2)", "Site1 % Site2")]
     [InlineData("Site6", "Site6")]
     [InlineData("Site5; Site2", "Site2")]
@@ -72,7 +75,7 @@ public class PlannerTests
     [Theory]
     [InlineData("only(everywhere)", "'only' takes one site")]
     [InlineData("each(Site1 && Site2)", "'each' joins sites by '&'")]
-    [InlineData("each(Site3; Site1 &~ Site2)", "'each' joins sites by '&'")]
+    [InlineData("each((Site3 & Site4); Site1 &~ Site2)", "'each' joins sites by '&'")]
     public void A_word_that_would_overrule_its_location_is_refused(string scope, string reason) =>
         Assert.Contains(reason, Plan(scope).Refusal?.Detail, StringComparison.Ordinal);
 

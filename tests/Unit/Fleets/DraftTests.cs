@@ -1,0 +1,109 @@
+using System.Text;
+using Cheops.Agent.Applications;
+using Cheops.Agent.Fleets.State;
+
+namespace Cheops.Tests.Unit.Fleets;
+
+/// <summary>What a follower does after Helm's writes at the author.</summary>
+public sealed class DraftTests
+{
+    private readonly Draft _draft = new(Edition.Empty);
+
+    [Fact]
+    public void A_newcomer_runs_a_hook_that_its_release_has_deleted_and_shows_the_revision_last()
+    {
+        Release(1, "one");
+
+        Assert.Empty(_draft.Holds);
+        Assert.Equal(["Write job", "AwaitRun job", "Remove job", "Write web", "Write v1"], StepsFrom([]));
+    }
+
+    [Fact]
+    public void An_upgrade_migrates_before_it_changes_the_workload_and_runs_no_earlier_hook()
+    {
+        Release(1, "one");
+        var held = Held();
+        Release(2, "two");
+        Release(3, "three");
+
+        Assert.Equal(["Write v2", "Write job", "AwaitRun job", "Remove job", "Write web", "Write v3", "Release job"], StepsFrom(held));
+    }
+
+    [Fact]
+    public void A_failed_revision_holds_editions_back_also_when_its_record_is_pruned()
+    {
+        Record(1, ReleaseState.Pending);
+        Record(1, ReleaseState.Failed);
+        Apply(DraftChange.Of(DraftChangeKind.Delete, "v1"));
+        Assert.Equal(ReleaseState.Failed, Assert.Single(_draft.Holds).State);
+
+        Release(2, "two");
+        Assert.Empty(_draft.Holds);
+    }
+
+    [Fact]
+    public void A_name_with_a_new_id_is_replaced_unless_it_holds_data()
+    {
+        Write("web", "one");
+        Write("claim", "one", EntryMarks.Lasting);
+        Write("old", "one");
+        var held = Held();
+        foreach (var address in (string[])["old", "web", "claim"]) Apply(DraftChange.Of(DraftChangeKind.Delete, address));
+        Write("web", "two");
+        Write("claim", "two", EntryMarks.Lasting);
+
+        Assert.Equal(["Delete web", "Write web", "Inherit claim", "Write claim", "Delete old"], StepsFrom(held));
+    }
+
+    [Fact]
+    public void What_an_edition_merely_lacks_is_not_deleted()
+    {
+        Write("web", "one");
+        var plan = new FollowPlan(Edition.Empty, Held(), isAuthor: false);
+
+        Assert.Empty(plan.Steps);
+        Assert.Equal("web", Assert.Single(plan.Beyond).Entry.Address);
+    }
+
+    [Theory]
+    [InlineData(4, 2, false)]
+    [InlineData(3, 2, false)]
+    [InlineData(6, 3, false)]
+    [InlineData(5, 3, true)]
+    public void An_edition_deletes_most_with_more_than_half_and_at_least_three(int count, int deleted, bool halts)
+    {
+        for (var at = 0; at < count; at++) Write($"item-{at}", "one");
+        var stable = _draft.ToEdition();
+        for (var at = 0; at < deleted; at++) Apply(DraftChange.Of(DraftChangeKind.Delete, $"item-{at}"));
+
+        Assert.Equal(halts, _draft.ToEdition().DeletesMostOf(stable));
+    }
+
+    private void Release(int revision, string version)
+    {
+        Record(revision, ReleaseState.Pending);
+        Write("job", version, EntryMarks.Hook | EntryMarks.Run);
+        Apply(DraftChange.Of(DraftChangeKind.Delete, "job"));
+        Write("web", version);
+        Record(revision, ReleaseState.Deployed);
+    }
+
+    private void Record(int revision, ReleaseState state) =>
+        Apply(new(DraftChangeKind.Update, new($"v{revision}", Hash($"{state}"), EntryMarks.Record) { Release = "till", Revision = revision })
+        {
+            Release = state,
+        });
+
+    private void Write(string address, string content, EntryMarks marks = EntryMarks.None) =>
+        Apply(new(_draft.Find(address) is null ? DraftChangeKind.Create : DraftChangeKind.Update, new(address, Hash(content), marks)));
+
+    private void Apply(DraftChange change) => _draft.Apply(change with { At = new(1_000, _draft.Place + 1) });
+
+    private static ObjectHash Hash(string content) => ObjectHash.Of(Encoding.UTF8.GetBytes(content));
+
+    private List<Holding> Held() =>
+        [.. _draft.ToEdition().Entries.Select(entry => new Holding(entry, entry.Removed == 0 ? HoldingState.Settled : HoldingState.Passed))];
+
+    private IEnumerable<string> StepsFrom(List<Holding> held) =>
+        new FollowPlan(_draft.ToEdition(), held, isAuthor: false).Steps.Select(step => $"{step.Kind} {step.Entry.Address}");
+}

@@ -1,0 +1,51 @@
+using Cheops.Agent.Fleets.State;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Tests.Unit.Fleets;
+
+/// <summary>The bytes that sites store and send each other. A change here is a new format.</summary>
+public sealed class FleetFormatTests
+{
+    private static readonly string Key = new('a', 64);
+    private static readonly EditionName Name = new(new(1, 2), new(3, 4), 5, 6);
+
+    private static readonly Entry Item = new("/a", new(1, 2), EntryMarks.Run | EntryMarks.Hook)
+    {
+        Id = 3, Created = 4, Changed = 5, Start = 6, Ended = 7, Removed = 8, Release = "r", Revision = 9, Containers = [10], Needs = [11],
+    };
+
+    private static readonly Head Head = new Head
+    {
+        Name = "till", Service = "shop", Labels = FleetWorld.Shops, Author = "office", Epoch = new(3, 4), Number = 7, Start = 8, Round = 9,
+        Newest = Name, Wave = 2, OpenedUnixMs = 10, Halt = Halt.Failures,
+    }.Signed(Key, _ => new byte[64]);
+
+    private static readonly List<byte[]> Parts = EditionFormat.Write(new([Item], [new(12, new(6, 13))], [new(6, 13)]));
+
+    [Fact]
+    public void The_bytes_stay()
+    {
+        byte[][] all =
+        [
+            SiteLabels.Make("shop", FleetWorld.Shops, 1, Key, _ => new byte[64]).Statement.Written.ToArray(),
+            Head.Statement!.Written.ToArray(),
+            new Report("till", new(3, 4), 9, Name, FollowState.Failed, "no") { Number = 1 }.Write(new EntryWriter()).Written.ToArray(),
+            new Holding(Item, HoldingState.Failed) { Local = "l"u8.ToArray(), IsStale = true, Finding = "f" }.Write().ToArray(),
+            new DraftChange(DraftChangeKind.Update, Item) { At = new(6, 5) }.Write().ToArray(),
+            .. Parts,
+        ];
+
+        Assert.Equal("@@", string.Join(' ', all.Select(bytes => ObjectHash.Of(bytes).ToString()[..8])));
+    }
+
+    [Fact]
+    public void What_is_written_is_read_and_what_is_cut_off_is_not()
+    {
+        var written = Head.Statement!.Written.ToArray();
+        Assert.Equal(written, Head.Read(Statement.Read(StatementKind.Head, written))!.Signed(Key, _ => new byte[64]).Statement!.Written);
+        Assert.Equal(Parts, EditionFormat.Write(EditionFormat.Read(Parts[..^1])!));
+
+        for (var size = 0; size < written.Length; size++) Assert.Null(Head.Read(Statement.Read(StatementKind.Head, written.AsSpan(0, size))));
+        for (var size = 0; size < Parts[0].Length; size++) Assert.Null(EditionFormat.Read([Parts[0][..size]]));
+    }
+}
