@@ -37,7 +37,9 @@ public interface IWriteRules
     /// <summary>The JSON by which the service confirms the deletion of a kind that it deletes with bodies; null where a 204 does.</summary>
     byte[]? DeletionConfirmed() => null;
 
-    /// <summary>The JSON body of a deletion that takes along what controllers have made of the resource; null where none is needed.</summary>
+    /// <summary>
+    /// The JSON body of a deletion that takes along what controllers have made of the resource; null where none is needed.
+    /// </summary>
     byte[]? DeletionWithDependents() => null;
 
     /// <summary>The version that a resource has, or that a change demands of it, where no profile names one; empty for none.</summary>

@@ -86,10 +86,13 @@ internal static class FleetCommands
         if (waits && !isNamed) return invocation.Fail(ExitCode.Mistake, "--wait needs the name of a fleet");
         if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
 
-        var reply = waits ? await AwaitAsync(invocation, client, seconds.Value) : await client.GetAsync(isNamed ? PathOf(invocation) : FleetsApi.FleetsPath);
+        var reply = waits
+            ? await AwaitAsync(invocation, client, seconds.Value)
+            : await client.GetAsync(isNamed ? PathOf(invocation) : FleetsApi.FleetsPath);
         if (reply.Status != 200) return invocation.Fail(ExitCode.Failed, reply.Reason());
         await invocation.Out.WriteAsync(
-            invocation.WantsJson ? reply.Body : isNamed ? FleetScreen.Of(reply.Read<FleetInfo>()) : FleetScreen.Of(reply.Read<FleetsResponse>()));
+            invocation.WantsJson ? reply.Body : isNamed ? FleetScreen.Of(reply.Read<FleetInfo>())
+                : FleetScreen.Of(reply.Read<FleetsResponse>()));
         return waits && reply.Read<FleetInfo>().State != FleetInfo.IsStable ? ExitCode.Failed : ExitCode.Ok;
     }
 
@@ -130,7 +133,8 @@ internal static class FleetCommands
         var lines = labelled.Sites.Select(static site => $"{site.Key}: {(site.Value.Length > 0 ? site.Value : "no labels")}\n");
         await invocation.Out.WriteAsync(invocation.WantsJson ? reply.Body : string.Concat(lines));
         if (labelled.NotHonouredBy.Length > 0)
-            await invocation.Error.WriteLineAsync($"this site's labels do not count at {FleetScreen.Some(labelled.NotHonouredBy)} (CHEOPS_ADMINS there)");
+            await invocation.Error.WriteLineAsync(
+                $"this site's labels do not count at {FleetScreen.Some(labelled.NotHonouredBy)} (CHEOPS_ADMINS there)");
         return ExitCode.Ok;
     }
 }

@@ -19,13 +19,17 @@ internal static class FleetScreen
 
     public static string Of(FleetInfo fleet)
     {
-        var text = new StringBuilder($"{Text(fleet.Name)}: {Text(fleet.Service)} at the sites with {Text(fleet.Labels)}, written at {Text(fleet.Author)}\n");
-        var stable = fleet.Stable == fleet.Edition ? "" : fleet.Stable == 0 ? "; none is stable yet" : $"; edition {fleet.Stable} is stable";
-        text.Append(fleet.State is FleetInfo.Writing or FleetInfo.Held ? "the next edition" : $"edition {fleet.Edition}").Append(": ").Append(fleet.State).Append(stable).Append('\n');
+        var text = new StringBuilder(
+            $"{Text(fleet.Name)}: {Text(fleet.Service)} at the sites with {Text(fleet.Labels)}, written at {Text(fleet.Author)}\n");
+        var stable = fleet.Stable == fleet.Edition ? ""
+            : fleet.Stable == 0 ? "; none is stable yet"
+            : $"; edition {fleet.Stable} is stable";
+        text.Append(fleet.State is FleetInfo.Writing or FleetInfo.Held ? "the next edition" : $"edition {fleet.Edition}").Append(": ")
+            .Append(fleet.State).Append(stable).Append('\n');
         if (fleet.Reason.Length > 0) text.Append(Text(fleet.Reason)).Append('\n');
         if (fleet.Conflicts > 0) text.Append("writes of a former author are missing: see 'cheops conflicts'\n");
         if (fleet.Here is { } here && (fleet.Waves is null || here.Detail.Length > 0))
-            text.Append(Text(string.Join(": ", new[] { $"{here.Site} has edition {here.Edition}", here.State, here.Detail }.Where(static part => part.Length > 0)))).Append('\n');
+            text.Append(Text($"{here.Site} has edition {here.Edition}: {here.State}: {here.Detail}".TrimEnd(' ', ':'))).Append('\n');
         return text.Append(WavesOf(fleet)).ToString();
     }
 
@@ -35,9 +39,11 @@ internal static class FleetScreen
         if (taken.FormerAuthor.Length == 0) return $"{Text(fleet.Author)} is the author already\n\n{Of(fleet)}";
         var from = fleet.Edition == 0 ? "from nothing: apply its resources again" : $"from edition {fleet.Edition}";
         return $"{Text(fleet.Author)} is the author now, and goes on {from}\n"
-            + (taken.Unavailable > 0 ? $"no site that is up has edition {taken.Unavailable}; sites that have it keep it until the next one\n" : "")
+            + (taken.Unavailable > 0
+            ? $"no site that is up has edition {taken.Unavailable}; sites that have it keep it until the next one\n" : "")
             + (taken.NotHonouredBy.Length > 0
-                ? $"{Screen.Count(taken.NotHonouredBy.Length, "site")} will not follow, since CHEOPS_ADMINS there lacks this one: {Some(taken.NotHonouredBy)}\n"
+                ? $"{Screen.Count(taken.NotHonouredBy.Length, "site")} will not follow, since CHEOPS_ADMINS there lacks this one: "
+                    + $"{Some(taken.NotHonouredBy)}\n"
                 : "")
             + $"\n{Of(fleet)}";
     }
@@ -45,7 +51,8 @@ internal static class FleetScreen
     /// <summary>One line on the open wave.</summary>
     public static string ProgressOf(FleetInfo fleet) =>
         fleet.State == FleetInfo.Rolling && fleet.Waves?.FirstOrDefault(static wave => wave.State == "open") is { } open
-            ? $"edition {fleet.Edition}, {(open.Wave == "last" ? "last wave" : $"wave {open.Wave}")}: {open.Ready} of {open.Sites} ready, {open.Failed} failed"
+            ? $"edition {fleet.Edition}, {(open.Wave == "last" ? "last wave" : $"wave {open.Wave}")}: {open.Ready} of {open.Sites} ready, "
+                + $"{open.Failed} failed"
             : fleet.State == FleetInfo.Writing ? "the author waits for the end of the writes" : $"edition {fleet.Edition}: {fleet.State}";
 
     public static string Some(string[] sites) =>
@@ -57,7 +64,8 @@ internal static class FleetScreen
         if (waves.Length == 0) return $"no site has {Text(fleet.Labels)} yet\n";
         var counts = TextTable.Format(
             ["WAVE", "STATE", "SITES", "READY", "WORKING", "FAILED", "DIFFERS", "NOT HEARD"],
-            [.. waves.Select(static one => new[] { one.Wave, one.State, $"{one.Sites}", $"{one.Ready}", $"{one.Working}", $"{one.Failed}", $"{one.Differs}", $"{one.NotHeard}" })]);
+            [.. waves.Select(static one => new[] { one.Wave, one.State, $"{one.Sites}", $"{one.Ready}", $"{one.Working}", $"{one.Failed}",
+                $"{one.Differs}", $"{one.NotHeard}" })]);
         return fleet.Sites is not [_, ..] sites ? $"\n{counts}" : $"\n{counts}\n" + TextTable.Format(
             ["SITE", "STATE", "DETAIL"],
             [.. sites.Select(static one => new[] { Text(one.Site), Text(one.State), one.Detail.Length > 0 ? Text(one.Detail) : "-" })]);

@@ -35,7 +35,8 @@ internal static class MembershipCommands
             """,
         Positionals = [new("SITE", "the new site's name (its CHEOPS_SITE)")],
         Options = [For, Count, Label, Address, Again, CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
-        Examples = ["cheops invite Site2", "cheops invite Site2 --for 1h --address site1.example:7422", "cheops invite Site2 | ssh site2 cheops join",
+        Examples = ["cheops invite Site2", "cheops invite Site2 --for 1h --address site1.example:7422",
+            "cheops invite Site2 | ssh site2 cheops join",
             "cheops invite 'shop-*' --count 500 --for 30d --label kind=shop"],
         Run = InviteAsync,
     };
@@ -78,8 +79,9 @@ internal static class MembershipCommands
         if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
         var site = invocation.Positionals[0];
         var more = Parameter(invocation, Count, "count") + Parameter(invocation, Label, "labels") + AddressOf(invocation);
+        var query = string.Create(CultureInfo.InvariantCulture, $"site={Uri.EscapeDataString(site)}&seconds={seconds}");
         var reply = await client.PostAsync(
-            string.Create(CultureInfo.InvariantCulture, $"{MembersApi.InvitationsPath}?site={Uri.EscapeDataString(site)}&seconds={seconds}{(invocation.Has(Again) ? "&again=1" : "")}{more}"), Bounds.JoinTimeMaxMs);
+            $"{MembersApi.InvitationsPath}?{query}{(invocation.Has(Again) ? "&again=1" : "")}{more}", Bounds.JoinTimeMaxMs);
 
         // Settings that are to be copied get lines of their own.
         if (reply.Status == 422 && reply.Reason().Split(": CHEOPS_ADMINS=") is [var advice, var settings])
@@ -109,7 +111,8 @@ internal static class MembershipCommands
 
         await invocation.Error.WriteLineAsync(
             invocation.Value(Count) is { } count
-                ? $"good for {count} sites like {site}, until {invited.Until:yyyy-MM-dd HH:mm} UTC; in their image: CHEOPS_JOIN=THE LINE ABOVE"
+                ? $"good for {count} sites like {site}, until {invited.Until:yyyy-MM-dd HH:mm} UTC; in their image: "
+                    + "CHEOPS_JOIN=THE LINE ABOVE"
                 : $"good once, for {site}, until {invited.Until:yyyy-MM-dd HH:mm} UTC; at that machine: cheops join 'THE LINE ABOVE'");
         return ExitCode.Ok;
     }

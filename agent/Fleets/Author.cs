@@ -5,7 +5,9 @@ using Cheops.Store;
 
 namespace Cheops.Agent.Fleets;
 
-/// <summary>This site as a fleet's author: it records writes, and signs editions and heads. All but its properties need the fleet's turn.</summary>
+/// <summary>
+/// This site as a fleet's author: it records writes, and signs editions and heads. All but its properties need the fleet's turn.
+/// </summary>
 internal sealed class Author
 {
     public const string FileName = "author";
@@ -95,13 +97,15 @@ internal sealed class Author
         if (!await SettleAsync()) throw new FleetException(503, $"{WhyHeld}. Try again when its service responds");
         if (_log.Count >= DraftLog.ChangesMax && Draft.Holds.Count == 0) Seal();
         if (mayAdd && (Draft.Count >= Edition.EntriesMax - Entry.ContainersMax || _log.Count >= DraftLog.ChangesMax))
-            throw new FleetException(422, $"the fleet {_fleet.Name} is full, with {Draft.Count} resources: put further ones into another fleet");
+            throw new FleetException(
+                422, $"the fleet {_fleet.Name} is full, with {Draft.Count} resources: put further ones into another fleet");
 
         // Followers wait for a run just where its user has.
         foreach (var run in Draft.Running.ToList())
         {
             if (_fleet.Holdings.Find(run.Id) is not { Exists: true } held) continue;
-            if ((await _parts.Resources.ObserveAsync(Head, held)).State != StepState.Waiting) Record(DraftChange.Of(DraftChangeKind.End, run.Address));
+            if ((await _parts.Resources.ObserveAsync(Head, held)).State != StepState.Waiting)
+                Record(DraftChange.Of(DraftChangeKind.End, run.Address));
         }
 
         _files.Write(IntentFile, intent.Span);
@@ -166,7 +170,8 @@ internal sealed class Author
     {
         if (IsUnsettled && await _parts.Resources.SettleAsync(this, _files.Read(IntentFile)) is var result)
         {
-            if (result.State == StepState.Failed) _parts.RaiseIncident($"a write may be at {_parts.Site} and not in the fleet {_fleet.Name}: {result.Detail}");
+            if (result.State == StepState.Failed)
+                _parts.RaiseIncident($"a write may be at {_parts.Site} and not in the fleet {_fleet.Name}: {result.Detail}");
             if (result.State == StepState.Waiting) _whyUnsettled = result.Detail;
             else NoteSettled();
         }

@@ -61,7 +61,8 @@ internal sealed class DraftLog
         foreach (var place in folded) _files.Remove(FileOf(place));
     }
 
-    private static List<string> FilesIn(SmallFiles files) => [.. files.Names.Where(static name => name.StartsWith(Prefix, StringComparison.Ordinal))];
+    private static List<string> FilesIn(SmallFiles files) =>
+        [.. files.Names.Where(static name => name.StartsWith(Prefix, StringComparison.Ordinal))];
 
     private static string FileOf(long place) => Prefix + place.ToString(CultureInfo.InvariantCulture);
 

@@ -4,7 +4,9 @@ using Cheops.Agent.Support;
 
 namespace Cheops.Agent.Fleets;
 
-/// <summary>Compares the resources that the sweep suspects with their edition. <c>CHEOPS_DRIFT</c> decides whether they are mended.</summary>
+/// <summary>
+/// Compares the resources that the sweep suspects with their edition. <c>CHEOPS_DRIFT</c> decides whether they are mended.
+/// </summary>
 internal sealed class DriftWatch(FleetParts parts, Fleet fleet)
 {
     /// <summary>Most repairs of one resource in a day. Something that undoes more needs a person.</summary>

@@ -10,7 +10,8 @@ internal sealed class EditionStore(SmallFiles files)
 
     private readonly Lock _gate = new();
     private readonly HashSet<ObjectHash> _stored =
-        [.. files.Names.Where(static name => name.StartsWith(Prefix, StringComparison.Ordinal)).Select(static name => ObjectHash.Parse(name.AsSpan(1)))];
+        [.. files.Names.Where(static name => name.StartsWith(Prefix, StringComparison.Ordinal))
+            .Select(static name => ObjectHash.Parse(name.AsSpan(1)))];
 
     private readonly Dictionary<ObjectHash, Edition> _whole = [];
 

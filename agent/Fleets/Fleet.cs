@@ -6,7 +6,9 @@ using Cheops.Store;
 
 namespace Cheops.Agent.Fleets;
 
-/// <summary>One fleet at this site: its head, and the parts that act on it. Every member has one for each head, if only to pass that on.</summary>
+/// <summary>
+/// One fleet at this site: its head, and the parts that act on it. Every member has one for each head, if only to pass that on.
+/// </summary>
 internal sealed class Fleet
 {
     /// <summary>How long a site keeps a new head to itself while it fetches the editions.</summary>
@@ -67,8 +69,10 @@ internal sealed class Fleet
     public bool IsBusy => _turns.IsTaken(this);
 
     public string WhyNoAuthor => _head.Author == _parts.Site
-        ? $"{_parts.Site} has stopped as the author of the fleet {Name}, since its disk lacks what it has signed: run 'cheops fleets take {Name}'"
-        : $"{_head.Author}, the author of the fleet {Name}, does not respond. If it is lost, run 'cheops fleets take {Name}' at an admin site";
+        ? $"{_parts.Site} has stopped as the author of the fleet {Name}, since its disk lacks what it has signed: "
+            + $"run 'cheops fleets take {Name}'"
+        : $"{_head.Author}, the author of the fleet {Name}, does not respond. If it is lost, "
+            + $"run 'cheops fleets take {Name}' at an admin site";
 
     /// <summary>Completes when no background work runs, once the agent closes.</summary>
     public Task Ended => Task.WhenAll(_fetch.Ended, Follower.Chore.Ended, Reporter.Chore.Ended, _author?.Chore.Ended ?? Task.CompletedTask);
@@ -146,7 +150,9 @@ internal sealed class Fleet
         Reporter.Tick();
     }
 
-    /// <summary>Makes this site the author of a new epoch. The caller has the fleet's turn, and the head's newest edition is here.</summary>
+    /// <summary>
+    /// Makes this site the author of a new epoch. The caller has the fleet's turn, and the head's newest edition is here.
+    /// </summary>
     public Author Lead(Head unsigned)
     {
         EndAuthor();
@@ -205,7 +211,8 @@ internal sealed class Fleet
         using (await TakeTurnAsync())
         {
             if (head != _head || _ended is not null) return WorkResult.Poll;
-            if (_parts.Trust.IsAdmin(_parts.Site) && Editions.Find(head.Newest.Root) is { } newest) LostWrites.Compare(head.Newest.Root, newest);
+            if (_parts.Trust.IsAdmin(_parts.Site) && Editions.Find(head.Newest.Root) is { } newest)
+                LostWrites.Compare(head.Newest.Root, newest);
             if (isWhole) DropUnneeded(head);
         }
 

@@ -20,7 +20,9 @@ internal sealed class FleetCalls(FleetSite site, FleetCommands commands)
     /// <exception cref="IOException">This site's disk fails.</exception>
     public async Task<ReadOnlyMemory<byte>?> ServeAsync(string caller, FleetCall call, ReadOnlyMemory<byte> request)
     {
-        using var turn = call == FleetCall.Objects ? await _serving.TakeAsync((int)((uint)Interlocked.Increment(ref _served) % ServedMax), Parts.Closing) : null;
+        using var turn = call == FleetCall.Objects
+            ? await _serving.TakeAsync((int)((uint)Interlocked.Increment(ref _served) % ServedMax), Parts.Closing)
+            : null;
         return await Serve(caller, call, new(request));
     }
 
@@ -38,7 +40,8 @@ internal sealed class FleetCalls(FleetSite site, FleetCommands commands)
             FleetCall.Reports => new(fleet.Reporter.ServeAsync(caller, Statement.ReadAll(ref request, StatementKind.Report))),
             FleetCall.Awake when Parts.Trust.IsAdmin(caller) => new(WaveKeeper.ServeAwake(Parts, fleet, request.Byte())),
             FleetCall.Status when fleet.Head.Author == Parts.Site => DescribeAsync(caller, fleet, proceeds: request.Byte() != 0),
-            FleetCall.Restore when MayChange(caller, fleet) => RestoreAsync(fleet, LostWrite.Read(ref request), request.Bytes(Edition.ContentSizeMax), request.IsWhole),
+            FleetCall.Restore when MayChange(caller, fleet) =>
+                RestoreAsync(fleet, LostWrite.Read(ref request), request.Bytes(Edition.ContentSizeMax), request.IsWhole),
             _ => default,
         };
     }
@@ -49,7 +52,8 @@ internal sealed class FleetCalls(FleetSite site, FleetCommands commands)
         !Parts.Trust.IsAdmin(caller) || (proceeds && !MayChange(caller, fleet)) ? Absent.Bytes
             : ApiJson.Write(proceeds ? await commands.ProceedAsync(fleet) : FleetInfos.Of(Parts, fleet));
 
-    private static async ValueTask<ReadOnlyMemory<byte>?> RestoreAsync(Fleet fleet, LostWrite lost, ReadOnlyMemory<byte> content, bool isWhole) =>
+    private static async ValueTask<ReadOnlyMemory<byte>?> RestoreAsync(
+        Fleet fleet, LostWrite lost, ReadOnlyMemory<byte> content, bool isWhole) =>
         isWhole ? new EntryWriter().Text(Report.Shorten(await fleet.LostWrites.WriteAgainAsync(lost, content))).Written : Absent.Bytes;
 
     private async ValueTask<ReadOnlyMemory<byte>?> RepairAsync(string caller, string service) =>

@@ -20,7 +20,8 @@ internal sealed class FleetCommands(FleetSite site)
     public Fleet Require(string name)
     {
         string[] known = [.. site.All.Select(static fleet => fleet.Name)];
-        return site.Find(name) ?? throw new FleetException(404, $"{Parts.Site} knows no fleet '{Printable.Line(name)}'{NearestName.Hint(name, known)}");
+        return site.Find(name)
+            ?? throw new FleetException(404, $"{Parts.Site} knows no fleet '{Printable.Line(name)}'{NearestName.Hint(name, known)}");
     }
 
     /// <summary>A fleet with its waves, if the author responds.</summary>
@@ -38,7 +39,8 @@ internal sealed class FleetCommands(FleetSite site)
     public async Task<FleetInfo> ProceedAsync(Fleet fleet)
     {
         RequireAdmin(fleet);
-        if (fleet.Head.Author != Parts.Site) return await AskAuthorAsync(fleet, proceeds: true) ?? throw new FleetException(503, fleet.WhyNoAuthor);
+        if (fleet.Head.Author != Parts.Site)
+            return await AskAuthorAsync(fleet, proceeds: true) ?? throw new FleetException(503, fleet.WhyNoAuthor);
 
         using (await fleet.TakeTurnAsync())
         {
@@ -81,7 +83,8 @@ internal sealed class FleetCommands(FleetSite site)
         var request = new EntryWriter().Text(service).Written;
         var repaired = at == Parts.Site ? await RepairHereAsync(service)
             : Read<FleetsResponse>(await Parts.Links.CallAsync(at, FleetCall.Repair, request))?.Fleets;
-        if (repaired is null) problems.Add($"{at} has not reported on its fleets: it is slow or too old, or does not honour {Parts.Site} (CHEOPS_ADMINS)");
+        if (repaired is null)
+            problems.Add($"{at} has not reported on its fleets: it is slow or too old, or does not honour {Parts.Site} (CHEOPS_ADMINS)");
         problems.AddRange(
             from fleet in repaired ?? []
             where fleet.Here?.State is "failed" or "differs"
@@ -107,7 +110,8 @@ internal sealed class FleetCommands(FleetSite site)
     private void RequireAdmin(Fleet fleet)
     {
         if (!Parts.Trust.IsAdmin(Parts.Site))
-            throw new FleetException(403, $"{Parts.Site} is no admin site (CHEOPS_ADMINS). The author of the fleet {fleet.Name} is {fleet.Head.Author}");
+            throw new FleetException(
+                403, $"{Parts.Site} is no admin site (CHEOPS_ADMINS). The author of the fleet {fleet.Name} is {fleet.Head.Author}");
     }
 
     private async Task<FleetInfo?> AskAuthorAsync(Fleet fleet, bool proceeds)
@@ -127,7 +131,8 @@ internal sealed class FleetCommands(FleetSite site)
             using var turn = await fleet.TakeTurnAsync();
             if (head != fleet.Head) continue;
 
-            var whole = new[] { head.Newest, fleet.Follower.Progress.Edition, head.Stable }.Where(one => fleet.Editions.Find(one.Root) is not null);
+            var whole =
+                new[] { head.Newest, fleet.Follower.Progress.Edition, head.Stable }.Where(one => fleet.Editions.Find(one.Root) is not null);
             var newest = whole.Aggregate(default(EditionName), static (best, one) => best.IsNone || one.IsAfter(best) ? one : best);
             var stable = head.Stable.IsAfter(newest) ? newest : fleet.Editions.Find(head.Stable.Root) is null ? default : head.Stable;
             fleet.Lead(head with

@@ -16,7 +16,8 @@ internal static class FleetInfos
         if (fleet.Author is not { Head: var head } author) return info;
 
         var sites = author.Waves.Sites(head);
-        info.Waves = [.. sites.GroupBy(static site => site.Wave).OrderBy(static wave => wave.Key).Select(wave => WaveOf(head, wave.Key, [.. wave]))];
+        info.Waves =
+            [.. sites.GroupBy(static site => site.Wave).OrderBy(static wave => wave.Key).Select(wave => WaveOf(head, wave.Key, [.. wave]))];
         info.Sites =
         [
             .. sites.Where(site => site.State != FollowState.Ready && (site.State != FollowState.NotHeard || IsOpened(head, site.Wave)))
@@ -26,7 +27,8 @@ internal static class FleetInfos
         if (author.WhyHeld is { } held) (info.State, info.Reason) = (FleetInfo.Held, held);
         else if (author.HasUnsigned) (info.State, info.Reason) = (FleetInfo.Writing, "");
         else if (head is { IsStable: false, Halt: Halt.None } && author.Waves.StandsStill && author.Chore.IsIdle)
-            (info.State, info.Reason) = (FleetInfo.Still, $"too few sites of {NameOf(head.Wave)} are ready, and none is working. {Advice(head)}");
+            (info.State, info.Reason) =
+                (FleetInfo.Still, $"too few sites of {NameOf(head.Wave)} are ready, and none is working. {Advice(head)}");
         return info;
     }
 
@@ -43,7 +45,10 @@ internal static class FleetInfos
             Author = head.Author,
             Edition = head.Newest.Number,
             Stable = head.Stable.Number,
-            State = isStopped ? FleetInfo.Held : head.IsStable ? FleetInfo.IsStable : head.Halt == Halt.None ? FleetInfo.Rolling : FleetInfo.Halted,
+            State = isStopped ? FleetInfo.Held
+                : head.IsStable ? FleetInfo.IsStable
+                : head.Halt == Halt.None ? FleetInfo.Rolling
+                : FleetInfo.Halted,
             Reason = isStopped ? fleet.WhyNoAuthor : WhyHalted(head),
             Conflicts = fleet.LostWrites.All.Length,
             Here = progress.State == FollowState.NotHeard && !fleet.Matches(parts.Site) ? null : new()

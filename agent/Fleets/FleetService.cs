@@ -5,7 +5,8 @@ using Cheops.Proto;
 namespace Cheops.Agent.Fleets;
 
 /// <summary>Serves <see cref="FleetCalls"/> to members, over their links.</summary>
-internal sealed class FleetService(FleetParts parts, FleetCalls calls) : AgentService(ServiceName, Edition.ContentSizeMax + Bounds.HeadSizeMax)
+internal sealed class FleetService(FleetParts parts, FleetCalls calls)
+    : AgentService(ServiceName, Edition.ContentSizeMax + Bounds.HeadSizeMax)
 {
     public const string ServiceName = "cheops.fleets";
 

@@ -16,7 +16,8 @@ internal sealed class FleetSite
     private readonly FleetParts _parts;
     private readonly Lock _gate = new();
     private readonly Chore _labels;
-    private volatile ImmutableSortedDictionary<string, Fleet> _fleets = ImmutableSortedDictionary.Create<string, Fleet>(StringComparer.Ordinal);
+    private volatile ImmutableSortedDictionary<string, Fleet> _fleets =
+        ImmutableSortedDictionary.Create<string, Fleet>(StringComparer.Ordinal);
     private (long Labels, long Trust) _reviewed;
     private HashSet<string> _neighbours = [];
     private long _announced;
@@ -41,7 +42,8 @@ internal sealed class FleetSite
     public bool Any => !_fleets.IsEmpty;
 
     /// <summary>The digest of all heads and labels; 0 for none.</summary>
-    public long Digest => _fleets.Values.Aggregate(_parts.Labels.Digest, static (sum, fleet) => unchecked(sum + fleet.Head.Statement!.Digest));
+    public long Digest =>
+        _fleets.Values.Aggregate(_parts.Labels.Digest, static (sum, fleet) => unchecked(sum + fleet.Head.Statement!.Digest));
 
     /// <summary>Completes when no background work runs, once the agent closes.</summary>
     public Task Ended => Task.WhenAll([News.Chore.Ended, _labels.Ended, .. All.Select(static fleet => fleet.Ended)]);

@@ -9,7 +9,8 @@ namespace Cheops.Agent.Fleets;
 /// <param name="Files">The files of a folder, which are encrypted.</param>
 /// <param name="IsMetered">Whether this site's line is metered.</param>
 /// <param name="Tell">Writes a line to the log.</param>
-internal sealed record FleetSurroundings(IFleetTrust Trust, LabelBook Labels, Func<string, SmallFiles> Files, bool IsMetered, Action<string> Tell)
+internal sealed record FleetSurroundings(
+    IFleetTrust Trust, LabelBook Labels, Func<string, SmallFiles> Files, bool IsMetered, Action<string> Tell)
 {
     /// <summary>Those of a site that has no invited sites, and so no fleets.</summary>
     public static FleetSurroundings None(string site, TimeProvider time)

@@ -25,14 +25,17 @@ internal sealed class FleetsApi(IFleetTrust trust, LabelBook labels, Func<FleetC
     public async ValueTask<ApiAnswer> AnswerAsync(ApiRequest request)
     {
         var below = request.Path == LabelsPath ? null : request.Path[FleetsPath.Length..].Split('/', StringSplitOptions.RemoveEmptyEntries);
-        if (below is not (null or [] or [_] or [_, "proceed" or "take"]) || (below is not null && !request.Path.StartsWith(FleetsPath, StringComparison.Ordinal)))
+        if (below is not (null or [] or [_] or [_, "proceed" or "take"])
+            || (below is not null && !request.Path.StartsWith(FleetsPath, StringComparison.Ordinal)))
             return ApiAnswer.Failure(trust.Site, 404, "not-found", "There is nothing here", $"{FleetsPath}/NAME has /proceed and /take");
 
         var isRead = below is [] or [_];
         if (isRead ? request.Method is not (HttpMethod.Get or HttpMethod.Head) : request.Method != HttpMethod.Post)
-            return ApiAnswer.Failure(trust.Site, 405, "method-not-allowed", "The method is not allowed", $"{request.Path} takes {(isRead ? "GET" : "POST")}");
+            return ApiAnswer.Failure(
+                trust.Site, 405, "method-not-allowed", "The method is not allowed", $"{request.Path} takes {(isRead ? "GET" : "POST")}");
         if (!isRead && !request.MayChange)
-            return ApiAnswer.Failure(trust.Site, 403, "not-local", "Only from this machine", "labels and fleets are changed at this machine only: log in there");
+            return ApiAnswer.Failure(
+                trust.Site, 403, "not-local", "Only from this machine", "labels and fleets are changed at this machine only: log in there");
 
         try
         {
@@ -66,20 +69,25 @@ internal sealed class FleetsApi(IFleetTrust trust, LabelBook labels, Func<FleetC
 
     private LabelsResponse Label(ApiRequest request)
     {
-        var (sites, change) = (Encoding.UTF8.GetString(request.Body.Span).Split((char[])[' ', '\n', '\r', '\t'], StringSplitOptions.RemoveEmptyEntries), request.Query.GetValueOrDefault("labels", ""));
-        if (trust.Key.Length == 0) throw new FleetException(422, "only sites that have joined by invitation have labels: see 'cheops invite'");
+        var sites = Encoding.UTF8.GetString(request.Body.Span).Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
+        var change = request.Query.GetValueOrDefault("labels", "");
+        if (trust.Key.Length == 0)
+            throw new FleetException(422, "only sites that have joined by invitation have labels: see 'cheops invite'");
         labels.RequireAdmin();
-        if (sites.Length == 0 || change.Length == 0) throw new FleetException(422, "name sites and labels, as in: cheops sites label Site2 kind=shop");
+        if (sites.Length == 0 || change.Length == 0)
+            throw new FleetException(422, "name sites and labels, as in: cheops sites label Site2 kind=shop");
 
         var (members, changed) = (trust.Members.ToHashSet(), new Dictionary<string, Labels>(StringComparer.Ordinal));
         foreach (var site in sites)
         {
             if (!members.Contains(site))
-                throw new FleetException(422, $"no invited site is called '{Printable.Line(site)}'{NearestName.Hint(site, [.. members])}. Nothing was labelled");
+                throw new FleetException(
+                    422, $"no invited site is called '{Printable.Line(site)}'{NearestName.Hint(site, [.. members])}. Nothing was labelled");
             changed[site] = labels.Of(site).TryChange(change, out var now) is { } mistake ? throw new FleetException(422, mistake) : now;
         }
 
         labels.Sign(changed);
-        return new() { Sites = changed.ToDictionary(static one => one.Key, static one => one.Value.ToString()), NotHonouredBy = [.. trust.Dissenting] };
+        return new() { Sites = changed.ToDictionary(static one => one.Key, static one => one.Value.ToString()),
+            NotHonouredBy = [.. trust.Dissenting] };
     }
 }

@@ -16,7 +16,8 @@ internal sealed record FollowProgress(EditionName Edition, FollowState State, st
     public static FollowProgress Read(ReadOnlyMemory<byte> written)
     {
         var reader = new EntryReader(written);
-        var progress = new FollowProgress(EditionName.Read(ref reader), (FollowState)reader.Byte(), reader.Text(4 * Report.DetailLengthMax));
+        var progress =
+            new FollowProgress(EditionName.Read(ref reader), (FollowState)reader.Byte(), reader.Text(4 * Report.DetailLengthMax));
         return reader.Failed ? None : progress;
     }
 }

@@ -3,7 +3,9 @@ using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Fleets;
 
-/// <summary>Carries out a follower's steps at this site's service, and keeps the holdings in step. The caller has the fleet's turn.</summary>
+/// <summary>
+/// Carries out a follower's steps at this site's service, and keeps the holdings in step. The caller has the fleet's turn.
+/// </summary>
 internal sealed class FollowSteps(FleetParts parts, Fleet fleet)
 {
     private static readonly StepResult Unread = new(StepState.Waiting, "its content is being fetched");
@@ -99,7 +101,8 @@ internal sealed class FollowSteps(FleetParts parts, Fleet fleet)
         if (fleet.Editions.Read(entry.Content) is not { } content) return Unread;
 
         // A container that the fleet has made for another resource's sake becomes the fleet's when a user writes it.
-        if (held is { State: HoldingState.Passed, Local.IsEmpty: false } && !entry.Is(EntryMarks.Brought) && Resources.Claim(fleet.Head, held))
+        if (held is { State: HoldingState.Passed, Local.IsEmpty: false } && !entry.Is(EntryMarks.Brought)
+            && Resources.Claim(fleet.Head, held))
             held = held with { State = HoldingState.Written };
         if (held is not { Exists: true }) return await CreateAsync(entry, held, content);
 
@@ -112,7 +115,9 @@ internal sealed class FollowSteps(FleetParts parts, Fleet fleet)
     private async Task<StepResult> ChangeAsync(Entry entry, Holding held, byte[] content)
     {
         var isRun = entry.Is(EntryMarks.Run);
-        var result = isRun && held.Entry.Content == entry.Content ? StepResult.Done : await Resources.ChangeAsync(fleet.Head, held, content);
+        var result = isRun && held.Entry.Content == entry.Content
+            ? StepResult.Done
+            : await Resources.ChangeAsync(fleet.Head, held, content);
 
         // A run that is gone is not missed.
         if (result.State != StepState.Done && !(isRun && result.State == StepState.Missing)) return result;

@@ -114,7 +114,9 @@ internal sealed class Follower
     private EditionName Target()
     {
         var allowed = _fleet.Head.EditionFor(Head.WaveOf(_parts.Labels.Of(_parts.Site)));
-        return allowed.IsNone || Progress.Edition.IsAfter(allowed) || _fleet.Editions.Find(allowed.Root) is null ? Progress.Edition : allowed;
+        return allowed.IsNone || Progress.Edition.IsAfter(allowed) || _fleet.Editions.Find(allowed.Root) is null
+            ? Progress.Edition
+            : allowed;
     }
 
     // Another fleet, or the site, may have taken a path over meanwhile.
@@ -158,7 +160,8 @@ internal sealed class Follower
             if (_fleet.Author is null && (!_fleet.Matches(_parts.Site) || (head != _fleet.Head && Target() != begun)))
                 return new(StepState.Waiting, "a newer edition has come");
 
-            var startsRun = step.Kind == FollowStepKind.Write && step.Entry.Is(EntryMarks.Run) && _fleet.Holdings.Find(step.Entry.Id) is null;
+            var startsRun = step.Kind == FollowStepKind.Write && step.Entry.Is(EntryMarks.Run)
+                && _fleet.Holdings.Find(step.Entry.Id) is null;
             if (startsRun && _fleet.Author is null && await WhyNotStartedAsync(step.Entry) is { } why) return new(StepState.Waiting, why);
             if (await _steps.RunAsync(step) is { State: not StepState.Done } stopped) return stopped;
         }
@@ -203,7 +206,8 @@ internal sealed class Follower
         if (!isNews || progress.State is FollowState.NotHeard or FollowState.Working) return;
 
         var edition = $"edition {progress.Edition.Number} of the fleet {_fleet.Name}";
-        if (progress.State == FollowState.Ready) _parts.Tell($"this site has {edition}");
-        else _parts.Warn($"this site {(progress.State == FollowState.Failed ? "has failed" : "differs from")} {edition}: {progress.Detail}");
+        var verb = progress.State == FollowState.Failed ? "has failed" : "differs from";
+        if (progress.State != FollowState.Ready) _parts.Warn($"this site {verb} {edition}: {progress.Detail}");
+        else if (!progress.Edition.IsNone) _parts.Tell($"this site has {edition}");
     }
 }

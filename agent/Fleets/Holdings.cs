@@ -20,7 +20,8 @@ internal sealed class Holdings
     {
         (_parts, _fleet, _files) = (parts, fleet, files);
         _all = files.Names.Where(static name => name.StartsWith(Prefix, StringComparison.Ordinal))
-            .Select(name => Holding.Read(files.Read(name))).OfType<Holding>().ToImmutableSortedDictionary(static one => one.Id, static one => one);
+            .Select(name => Holding.Read(files.Read(name))).OfType<Holding>()
+            .ToImmutableSortedDictionary(static one => one.Id, static one => one);
     }
 
     public IEnumerable<Holding> All => _all.Values;

@@ -29,7 +29,9 @@ internal readonly record struct StepResult(StepState State, string Detail = "")
     public ReadOnlyMemory<byte> Local { get; init; }
 }
 
-/// <summary>This site's services, as fleets use them. No method waits for a roll-out, and none throws for a failure of the service.</summary>
+/// <summary>
+/// This site's services, as fleets use them. No method waits for a roll-out, and none throws for a failure of the service.
+/// </summary>
 internal interface IFleetResources
 {
     /// <summary>Creates a resource, or adopts an equal one. It is repeated with the same holding until it no longer waits.</summary>

@@ -34,7 +34,8 @@ internal sealed class LabelBook
     {
         (_trust, _files, _time) = (trust, files, time);
         var reader = new EntryReader(files.Read(FileName));
-        foreach (var labels in Statement.ReadAll(ref reader, StatementKind.Labels).Select(SiteLabels.Read).OfType<SiteLabels>()) Put(labels);
+        foreach (var labels in Statement.ReadAll(ref reader, StatementKind.Labels).Select(SiteLabels.Read).OfType<SiteLabels>())
+            Put(labels);
         _savedDigest = _digest;
     }
 
@@ -97,7 +98,8 @@ internal sealed class LabelBook
 
     /// <summary>The statements of some parts, each of which is a bit.</summary>
     public IEnumerable<Statement> In(long parts) =>
-        _all.Values.Where(labels => ((parts >> PartOf(labels.Statement)) & 1) != 0).OrderBy(static labels => labels.Site, StringComparer.Ordinal)
+        _all.Values.Where(labels => ((parts >> PartOf(labels.Statement)) & 1) != 0)
+            .OrderBy(static labels => labels.Site, StringComparer.Ordinal)
             .Select(static labels => labels.Statement);
 
     /// <summary>Stores what was learned, and signs again what a newcomer could not check any more.</summary>
@@ -125,7 +127,8 @@ internal sealed class LabelBook
         {
             // The number stays below that of any later command.
             var orphans = _all.Values.GroupBy(static one => one.Statement.Signer)
-                .Where(signed => _trust.NameOf(signed.Key) is not { } signer || !_trust.IsAdmin(signer)).SelectMany(static signed => signed);
+                .Where(signed => _trust.NameOf(signed.Key) is not { } signer || !_trust.IsAdmin(signer))
+                .SelectMany(static signed => signed);
             if (orphans.Select(one => Make(one.Site, one.Labels, one.Number + 1)).ToList() is [_, ..] signedAgain) Keep(signedAgain);
         }
 

@@ -43,7 +43,8 @@ internal sealed class LostWrites
                 .ExceptBy(All.Select(static one => one.Id), static one => one.Id),
         ];
         Keep([root], [.. All, .. found]);
-        if (found.Count > 0) _parts.Warn($"the fleet {_fleet.Name} goes on without {found.Count} writes of a former author: see 'cheops conflicts'");
+        if (found.Count > 0)
+            _parts.Warn($"the fleet {_fleet.Name} goes on without {found.Count} writes of a former author: see 'cheops conflicts'");
     }
 
     public async Task DismissAsync(LostWrite lost)
@@ -55,11 +56,14 @@ internal sealed class LostWrites
     /// <exception cref="FleetException">It is not written.</exception>
     public async Task RestoreAsync(LostWrite lost)
     {
-        var content = lost.IsDeletion ? [] : _fleet.Editions.Read(lost.Entry.Content) ?? throw new FleetException(409, "its content is lost here");
+        var content = lost.IsDeletion
+            ? []
+            : _fleet.Editions.Read(lost.Entry.Content) ?? throw new FleetException(409, "its content is lost here");
         var author = _fleet.Head.Author;
         var request = lost.Write(new EntryWriter().Text(_fleet.Name)).Bytes(content).Written;
         var refusal = author == _parts.Site ? await WriteAgainAsync(lost, content)
-            : await _parts.Links.CallAsync(author, FleetCall.Restore, request) is { } response ? new EntryReader(response).Text(Statement.SizeMax)
+            : await _parts.Links.CallAsync(author, FleetCall.Restore, request) is { } response
+                ? new EntryReader(response).Text(Statement.SizeMax)
             : _fleet.WhyNoAuthor;
         if (refusal.Length > 0) throw new FleetException(409, refusal);
         await DismissAsync(lost);
@@ -84,7 +88,8 @@ internal sealed class LostWrites
             return "";
         }
 
-        if (entry.Is(EntryMarks.Hook | EntryMarks.Record)) return "it belongs to a revision of a release: upgrade the release again, and dismiss this";
+        if (entry.Is(EntryMarks.Hook | EntryMarks.Record))
+            return "it belongs to a revision of a release: upgrade the release again, and dismiss this";
         var (result, local) = await PutAsync(head, entry = entry with { Content = _fleet.Editions.Put(content.Span) }, held, content);
         if (result.State is not (StepState.Done or StepState.Shared)) return result.Detail;
         if (result.State == StepState.Shared) (entry, local) = (entry with { Marks = entry.Marks | EntryMarks.Brought }, default);
@@ -92,7 +97,8 @@ internal sealed class LostWrites
         return "";
     }
 
-    private async Task<(StepResult Result, ReadOnlyMemory<byte> Local)> PutAsync(Head head, Entry entry, Holding? held, ReadOnlyMemory<byte> content)
+    private async Task<(StepResult Result, ReadOnlyMemory<byte> Local)> PutAsync(
+        Head head, Entry entry, Holding? held, ReadOnlyMemory<byte> content)
     {
         if (held is not null && await _parts.Resources.ChangeAsync(head, held, content) is { State: not StepState.Missing } changed)
             return (changed, changed.Local.IsEmpty ? held.Local : changed.Local);

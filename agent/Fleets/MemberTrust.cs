@@ -73,10 +73,12 @@ internal sealed class MemberTrust(string site, Members members, IMesh mesh, Func
     public bool IsProven(string other) => Now.Names.Contains(other) && !isUnproven(other);
 
     /// <inheritdoc/>
-    public bool IsAdmin(string other) => other == site ? Now.IsAdmin : Now.Names.Contains(other) && mesh.Policy.Honours(other, isProven: true);
+    public bool IsAdmin(string other) =>
+        other == site ? Now.IsAdmin : Now.Names.Contains(other) && mesh.Policy.Honours(other, isProven: true);
 
     /// <inheritdoc/>
-    public bool MayWrite(string other, string service) => other == site || mesh.Policy.GrantTo(other, isProven: true).Of(service) == Access.Write;
+    public bool MayWrite(string other, string service) =>
+        other == site || mesh.Policy.GrantTo(other, isProven: true).Of(service) == Access.Write;
 
     // A site's own setting need not name it, and by default each site goes by what it allows.
     private bool IsHonoured(MemberState state, SitePolicy policy) =>

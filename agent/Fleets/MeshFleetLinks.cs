@@ -27,8 +27,10 @@ internal sealed class MeshFleetLinks(IMesh mesh, Deadlines deadlines, bool isMet
         {
             var (known, sites) = (_known, mesh.Sites);
             if (known.Sites == sites) return known.Neighbours;
-            var up = sites.Where(static site => site is { IsSelf: false, IsOccasional: false, State: SiteState.Up } && site.Has(PeerFeature.Fleets));
-            return (_known = new(sites, [.. up.OrderBy(Rank).Select(static site => new Neighbour(site.Name, site.Digests.Fleets))])).Neighbours;
+            var up = sites.Where(
+                static site => site is { IsSelf: false, IsOccasional: false, State: SiteState.Up } && site.Has(PeerFeature.Fleets));
+            return (_known =
+                new(sites, [.. up.OrderBy(Rank).Select(static site => new Neighbour(site.Name, site.Digests.Fleets))])).Neighbours;
         }
     }
 
@@ -36,7 +38,8 @@ internal sealed class MeshFleetLinks(IMesh mesh, Deadlines deadlines, bool isMet
     public bool IsMetered => isMetered;
 
     /// <inheritdoc/>
-    public IEnumerable<string> Between(string site) => RelayChoice.Next(site, mesh.Sites, 0).Intersect(Neighbours.Select(static one => one.Name));
+    public IEnumerable<string> Between(string site) =>
+        RelayChoice.Next(site, mesh.Sites, 0).Intersect(Neighbours.Select(static one => one.Name));
 
     /// <inheritdoc/>
     public void Announce(long digest) => mesh.Announce(digests => digests with { Fleets = digest });
@@ -48,7 +51,8 @@ internal sealed class MeshFleetLinks(IMesh mesh, Deadlines deadlines, bool isMet
         {
             await mesh.WakeAsync(site);
             if (mesh.Sites.Named(site)?.Has(PeerFeature.Fleets) != true) return Absent.Bytes;
-            var response = await _client.PostAsync(site, FleetService.PathOf(call), request, call >= FleetCall.Status ? OfCommands : Limits);
+            var response =
+                await _client.PostAsync(site, FleetService.PathOf(call), request, call >= FleetCall.Status ? OfCommands : Limits);
             return response.Status == 200 ? response.Body : Absent.Bytes;
         }
         catch (IOException)
@@ -58,5 +62,6 @@ internal sealed class MeshFleetLinks(IMesh mesh, Deadlines deadlines, bool isMet
     }
 
     // Milliseconds, so that the order does not change with each measurement. A link through another site costs that one too.
-    private static int Rank(SiteStatus site) => (int)(site.ShortestRoundTrip ?? TimeSpan.FromMinutes(1)).TotalMilliseconds + (site.Through.Length > 0 ? 1 << 20 : 0);
+    private static int Rank(SiteStatus site) =>
+        (int)(site.ShortestRoundTrip ?? TimeSpan.FromMinutes(1)).TotalMilliseconds + (site.Through.Length > 0 ? 1 << 20 : 0);
 }

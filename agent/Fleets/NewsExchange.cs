@@ -5,7 +5,9 @@ using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Fleets;
 
-/// <summary>Asks a neighbour whose digest is unknown here for the heads and labels that this site lacks, and responds to the same.</summary>
+/// <summary>
+/// Asks a neighbour whose digest is unknown here for the heads and labels that this site lacks, and responds to the same.
+/// </summary>
 internal sealed class NewsExchange
 {
     /// <summary>How many of its own former digests a site remembers. A neighbour with one of them is behind.</summary>
@@ -75,7 +77,8 @@ internal sealed class NewsExchange
     /// <summary>Learns all that a site knows. False when it does not respond.</summary>
     public async Task<bool> AskAsync(string site)
     {
-        var known = Numbers.Write(new EntryWriter().Number(_parts.Labels.Digest), [.. _site.All.Select(static one => one.Head.Statement!.Digest)]);
+        var known =
+            Numbers.Write(new EntryWriter().Number(_parts.Labels.Digest), [.. _site.All.Select(static one => one.Head.Statement!.Digest)]);
         if (await _parts.Links.CallAsync(site, FleetCall.News, known.Written) is not { } response) return false;
 
         var reader = new EntryReader(response);
@@ -94,7 +97,8 @@ internal sealed class NewsExchange
     {
         var (labels, known) = (request.Number(), Numbers.Read(ref request, FleetSite.FleetsMax));
         var heads = _site.All.Select(static fleet => fleet.Head.Statement!).Where(head => !known.Contains(head.Digest));
-        return Numbers.Write(Statement.WriteAll(new EntryWriter(), [.. heads]), labels == _parts.Labels.Digest ? [] : _parts.Labels.DigestsOfParts())
+        return Numbers.Write(
+            Statement.WriteAll(new EntryWriter(), [.. heads]), labels == _parts.Labels.Digest ? [] : _parts.Labels.DigestsOfParts())
             .Written;
     }
 

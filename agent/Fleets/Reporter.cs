@@ -43,7 +43,8 @@ internal sealed class Reporter
     private sealed record Signed(string Key, Report Report)
     {
         // What a site waits for changes too often.
-        public bool Says(Signed other) => Key == other.Key && Report with { Number = 0, Detail = "" } == other.Report with { Number = 0, Detail = "" }
+        public bool Says(Signed other) =>
+            Key == other.Key && Report with { Number = 0, Detail = "" } == other.Report with { Number = 0, Detail = "" }
             && (Report.State is FollowState.Working or FollowState.Failed || Report.Detail == other.Report.Detail);
     }
 
@@ -159,7 +160,8 @@ internal sealed class Reporter
     // One without a key is not acknowledged. It needs the disk only if it replaces one that was.
     private void Keep(Signed signed)
     {
-        if (signed.Key.Length + _stored.Key.Length > 0) _files.Write(FileName, signed.Report.Write(new EntryWriter().Text(signed.Key)).Written.Span);
+        if (signed.Key.Length + _stored.Key.Length > 0)
+            _files.Write(FileName, signed.Report.Write(new EntryWriter().Text(signed.Key)).Written.Span);
         _stored = signed;
     }
 }

@@ -31,7 +31,8 @@ internal sealed class WaveKeeper
         var reader = new EntryReader(files.Read(FileName));
         while (!reader.Failed && !reader.IsWhole)
         {
-            var (site, received) = (reader.Text(Bounds.SiteNameLengthMax), new Received(reader.Text(64), Report.Read(ref reader), reader.Number()));
+            var (site, received) =
+                (reader.Text(Bounds.SiteNameLengthMax), new Received(reader.Text(64), Report.Read(ref reader), reader.Number()));
             if (!reader.Failed) _reports = _reports.SetItem(site, received);
         }
     }
@@ -89,14 +90,16 @@ internal sealed class WaveKeeper
             if (_fleet.Author != author) return;
             if (head != author.Head) continue;
             author.Publish(next);
-            if (next.Halt == Halt.Failures) _parts.Warn($"the fleet {head.Name} is halted: too many sites have failed edition {head.Newest.Number}");
+            if (next.Halt == Halt.Failures)
+                _parts.Warn($"the fleet {head.Name} is halted: too many sites have failed edition {head.Newest.Number}");
             else if (next.IsStable) _parts.Tell($"edition {head.Newest.Number} of the fleet {head.Name} is stable");
         }
     }
 
     /// <summary>Responds to <see cref="FleetCall.Awake"/>.</summary>
     public static ReadOnlyMemory<byte> ServeAwake(FleetParts parts, Fleet fleet, int wave) => Packing.Pack(new EntryWriter().Texts(
-        [.. parts.Links.Neighbours.Select(static one => one.Name).Where(site => fleet.Matches(site) && Head.WaveOf(parts.Labels.Of(site)) == wave)])
+        [.. parts.Links.Neighbours.Select(static one => one.Name)
+            .Where(site => fleet.Matches(site) && Head.WaveOf(parts.Labels.Of(site)) == wave)])
         .Written.Span);
 
     private async Task<(Head Head, Head? Next)> NextAsync(Head head)
@@ -143,7 +146,8 @@ internal sealed class WaveKeeper
         if (report.Edition != head.Newest)
         {
             return report.Edition.IsAfter(head.Newest)
-                ? site with { State = FollowState.Differs, Detail = $"it keeps edition {report.Edition.Number} of a former author until the next one" }
+                ? site with { State = FollowState.Differs,
+                    Detail = $"it keeps edition {report.Edition.Number} of a former author until the next one" }
                 : site;
         }
 

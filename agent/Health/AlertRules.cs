@@ -186,7 +186,8 @@ internal static class AlertRules
         new("CheopsConflicts", "conflicts", Gauges.Conflicts, Breach.Above, 0)
         {
             Describe = static one => new(
-                $"{Count(one, "change has", "changes have")} lost in a merge or a take", "Restore or dismiss each conflict.", "cheops conflicts"),
+                $"{Count(one, "change has", "changes have")} lost in a merge or a take", "Restore or dismiss each conflict.",
+                    "cheops conflicts"),
         },
         new("CheopsFleetStopped", "fleets", Gauges.FleetStopped, Breach.Above, 0)
         {

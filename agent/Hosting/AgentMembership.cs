@@ -65,7 +65,8 @@ internal sealed partial class AgentMembership : IDisposable
         Trust = new MemberTrust(settings().Site, Members, mesh.Node, named.IsUnproven);
         Labels = new LabelBook(Trust, new SmallFiles(context.Data.Path), context.Time);
         mesh.Node.Labelled = Labels.Of;
-        if (settings().TakesHostName && context.Data.Read(HostName.FileName).Length == 0) context.Data.Keep(HostName.FileName, settings().Site + "\n");
+        if (settings().TakesHostName && context.Data.Read(HostName.FileName).Length == 0)
+            context.Data.Keep(HostName.FileName, settings().Site + "\n");
         mesh.NewcomerHandler = Members.AnswerNewcomerAsync;
         mesh.Node.HasAddress = Members.IsReached;
         mesh.Node.BarOf = Members.BarOf;

@@ -154,7 +154,8 @@ internal sealed class AgentReplication(
         StoreKeyring(keyring);
         
         // Other sites ask those that say so after each 404. A fleet's resources are none of their business.
-        mesh.HoldsReplicants = () => opened.Index.Any && (!opened.Fleets.Site.Any || opened.Protocol.Groups.Any() || opened.Merging.Groups.Any());
+        mesh.HoldsReplicants = () =>
+            opened.Index.Any && (!opened.Fleets.Site.Any || opened.Protocol.Groups.Any() || opened.Merging.Groups.Any());
         mesh.Partners = () => opened.Administration.Members;
         _api = opened.Api;
     }

@@ -75,12 +75,14 @@ internal sealed class Inviter(MembersParts parts, KeptMembership kept, MemberLin
             : policy is not { Admins: not null, Narrows: true }
                 ? "whoever has an invitation for many sites can join, so the sites must first limit what members may do. "
                     + "Set these two lines here, reload the agent, and put them into the image too: "
-                    + $"CHEOPS_ADMINS={string.Join(',', admins)} CHEOPS_ALLOW={string.Join(',', admins.Select(static one => $"{one}=write"))}"
+                    + $"CHEOPS_ADMINS={string.Join(',', admins)} "
+                    + $"CHEOPS_ALLOW={string.Join(',', admins.Select(static one => $"{one}=write"))}"
             : null;
     }
 
     private Invitation NewInvitation(string name, TimeSpan life) =>
-        new() { Id = RandomNumberGenerator.GetHexString(16, lowercase: true), Site = name, Until = kept.NowMs + (long)life.TotalMilliseconds };
+        new() { Id = RandomNumberGenerator.GetHexString(16, lowercase: true), Site = name,
+            Until = kept.NowMs + (long)life.TotalMilliseconds };
 
     private async Task<JoinLine> IssueAsync(Invitation invitation, TimeSpan life, ImmutableArray<string> addresses)
     {
@@ -100,7 +102,8 @@ internal sealed class Inviter(MembersParts parts, KeptMembership kept, MemberLin
         }
         catch (IOException)
         {
-            if (!kept.Change(state => state with { Invitations = state.Invitations.RemoveAll(one => one.Id == invitation.Id) }).IsUsed) await links.CloseAsync();
+            if (!kept.Change(state => state with { Invitations = state.Invitations.RemoveAll(one => one.Id == invitation.Id) }).IsUsed)
+                await links.CloseAsync();
             throw;
         }
 
@@ -234,9 +237,12 @@ internal sealed class Inviter(MembersParts parts, KeptMembership kept, MemberLin
     {
         if (kept.State is not { } state) return null;
         var deed = state.Heard.Deeds.Where(one => one.Kind == DeedKind.Invited && one.Site == site).MaxBy(static one => one.At);
-        if (deed?.Details is not [var id, var end] || !long.TryParse(end, CultureInfo.InvariantCulture, out var until) || until <= kept.NowMs) return null;
+        if (deed?.Details is not [var id, var end] || !long.TryParse(end, CultureInfo.InvariantCulture, out var until)
+            || until <= kept.NowMs) return null;
         if (state.Invitations.FirstOrDefault(one => one.Id == id) is { } own)
-            return own.IsOpen(kept.NowMs) ? $"its invitation is still open, so its disk can join again: cheops invites withdraw '{own.Site}'" : null;
+            return own.IsOpen(kept.NowMs)
+                ? $"its invitation is still open, so its disk can join again: cheops invites withdraw '{own.Site}'"
+                : null;
         var inviter = state.Heard.Of(deed.Signer)?.Site ?? "another site";
         return $"it has joined with an invitation for many sites, which may still be open: see 'cheops invites' at {inviter}";
     }

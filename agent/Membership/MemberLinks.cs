@@ -191,7 +191,8 @@ internal sealed class MemberLinks(MembersParts parts, KeptMembership kept) : IDi
         var admins = Admission.Of(parts.Mesh.Policy.Admins is { Count: <= Bounds.DisagreementsToldMax } listed ? listed : null);
         byte[] strangers = [.. state.Strangers.SelectMany(SiteEntry.MarkOf)];
         var forGroups = ForGroups(facts, start);
-        if (!isBehind && forGroups == facts.ForGroups && start == facts.Start && listen.ToString() == state.Listen && addresses.SequenceEqual(told) && admits.Span.SequenceEqual(facts.Admits.Span)
+        if (!isBehind && forGroups == facts.ForGroups && start == facts.Start && listen.ToString() == state.Listen
+            && addresses.SequenceEqual(told) && admits.Span.SequenceEqual(facts.Admits.Span)
             && admins.Span.SequenceEqual(facts.Admins.Span) && facts.Strangers.Span.SequenceEqual(strangers)
             && services == facts.Services && place == facts.Place && near.Span.SequenceEqual(facts.Near.Span)) return state;
         if (start == _start.Number)

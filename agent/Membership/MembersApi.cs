@@ -25,7 +25,9 @@ internal sealed class MembersApi(string site, Members members, LongCommands comm
     /// <summary>How long an invitation is good when nothing else is said.</summary>
     private const int InvitationTimeMs = 24 * 3_600_000;
 
-    /// <summary>The invitations: GET lists them, POST with <c>?site=…&amp;seconds=…&amp;address=…&amp;labels=…&amp;count=…</c> gives one.</summary>
+    /// <summary>
+    /// The invitations: GET lists them, POST with <c>?site=…&amp;seconds=…&amp;address=…&amp;labels=…&amp;count=…</c> gives one.
+    /// </summary>
     public const string InvitationsPath = "/_cheops/v1/invitations";
 
     /// <summary>POST with <c>?site=…</c> withdraws one.</summary>
@@ -49,7 +51,8 @@ internal sealed class MembersApi(string site, Members members, LongCommands comm
     /// <inheritdoc/>
     public async ValueTask<ApiAnswer> AnswerAsync(ApiRequest request)
     {
-        if (request.Path == InvitationsPath && request.Method is HttpMethod.Get or HttpMethod.Head) return List(request.Query.GetValueOrDefault("site", ""));
+        if (request.Path == InvitationsPath && request.Method is HttpMethod.Get or HttpMethod.Head)
+            return List(request.Query.GetValueOrDefault("site", ""));
         if (request.Method != HttpMethod.Post) return Failure(405, "method-not-allowed", "It is changed by POST", $"{request.Path} takes POST");
         if (!request.MayChange) return Failure(403, "not-local", "Only from this machine", "who is a member is changed at this machine only: log in there");
         return await (request.Path == JoinedPath
@@ -106,22 +109,26 @@ internal sealed class MembersApi(string site, Members members, LongCommands comm
         });
     }
 
-    private async Task<JoinLine> InviteAsync(string name, TimeSpan life, ImmutableArray<string> addresses, ImmutableDictionary<string, string> query)
+    private async Task<JoinLine> InviteAsync(
+        string name, TimeSpan life, ImmutableArray<string> addresses, ImmutableDictionary<string, string> query)
     {
         var (again, said) = (query.GetValueOrDefault("again", "") is "1" or "true", query.GetValueOrDefault("labels"));
         if (Labels.None.TryChange(said ?? "", out var labels) is { } mistake) throw new JoinException(mistake, isFinal: true);
         if (members.HasOthers && (said is not null || query.ContainsKey("count"))) RequireAdmin();
         if (!query.TryGetValue("count", out var number))
         {
-            if (SiteNames.IsPattern(name)) throw new JoinException($"{name} is a pattern: say how many sites may join, with --count N", isFinal: true);
+            if (SiteNames.IsPattern(name))
+                throw new JoinException($"{name} is a pattern: say how many sites may join, with --count N", isFinal: true);
             var line = await members.InviteAsync(name, life, addresses, again);
             if (said is not null) members.Label(name, labels);
             return line;
         }
 
-        return !again && int.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var count) && count is > 0 and < Bounds.MembersMax
+        return !again && int.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var count)
+            && count is > 0 and < Bounds.MembersMax
             ? await members.InviteManyAsync(name, count, labels, life, addresses)
-            : throw new JoinException($"--count takes a number from 1 to {Bounds.MembersMax - 1}, and does not go with --again", isFinal: true);
+            : throw new JoinException(
+                $"--count takes a number from 1 to {Bounds.MembersMax - 1}, and does not go with --again", isFinal: true);
     }
 
     private ApiAnswer? Addresses(ImmutableDictionary<string, string> query, out ImmutableArray<string> addresses)

@@ -27,7 +27,8 @@ internal sealed class Newcomers(MembersParts parts, KeptMembership kept, MemberL
             return JoinTalk.Answer(new Greeting(kept.NowMs, place) { Entry = state.Own.Written });
         }
 
-        if (!SiteNames.Fits(entry.Site, invitation.Site)) return JoinTalk.Refuse($"the invitation is for {invitation.Site}, not for {entry.Site}");
+        if (!SiteNames.Fits(entry.Site, invitation.Site))
+            return JoinTalk.Refuse($"the invitation is for {invitation.Site}, not for {entry.Site}");
         try
         {
             // Once, whoever comes at the same time: only what was kept counts.
@@ -102,7 +103,8 @@ internal sealed class Newcomers(MembersParts parts, KeptMembership kept, MemberL
     {
         var isGiven = parts.Mesh.Policy.Named.Concat(parts.Named()).Contains(name, StringComparer.OrdinalIgnoreCase)
             || state.Others.Any(other => other.Facts.Admins is { IsEmpty: false } admins && Admission.Takes(admins.Span, name));
-        return state.Catalog.Called(name).Any() ? $"a site is called {name} already. If this machine replaces it, run: cheops sites remove {name}"
+        return state.Catalog.Called(name).Any()
+            ? $"a site is called {name} already. If this machine replaces it, run: cheops sites remove {name}"
             : isGiven ? $"the settings of an admin site name {name}, so it needs an invitation of its own: cheops invite {name}"
             : parts.Listed() is { } listed && !listed.Contains(name) ? Joining.Unlisted(name)
             : null;

@@ -57,7 +57,8 @@ internal sealed class PlanEvaluation(string service, SiteTable table, FastestOrd
     {
         var sites = table.NearestFirst().RemoveAll(site => !table.LabelsOf(site).Include(labelled.Labels));
         if (!sites.IsEmpty) return EvaluateFitting(sites, EvaluateSite) is { } plans ? PlanShape.Spread(plans) : null;
-        return Refuse(new PlanRefusal(PlanRefusalKind.NotOffered, $"no site has the labels {labelled.Labels}; 'cheops sites' shows each site's"));
+        return Refuse(
+            new PlanRefusal(PlanRefusalKind.NotOffered, $"no site has the labels {labelled.Labels}; 'cheops sites' shows each site's"));
     }
 
     private string NameOf(SiteLocation site) => site.MentionsHere ? table.Here : site.Name;

@@ -69,7 +69,9 @@ public sealed class Planner
             return replicant is null ? _here : PlanReplicant(replicant, request.IsRead, table);
 
         // 5.
-        return location is FleetLocation fleet ? PlanFleet(fleet, request, replicant, table) : PlanLocation(location, request, replicant, table);
+        return location is FleetLocation fleet
+            ? PlanFleet(fleet, request, replicant, table)
+            : PlanLocation(location, request, replicant, table);
     }
 
     // What a service does for such a request is each site's own business.
@@ -100,7 +102,9 @@ public sealed class Planner
 
         // Its policy refuses a change by any other scope than the fleet's.
         if (replicant is { Operator: ReplicationOperator.Fleet })
-            return request.IsRead ? new PlanResult(plan, null, evaluation.Notes) { Asked = plan } : PlanReplicant(replicant, isRead: false, table);
+            return request.IsRead
+                ? new PlanResult(plan, null, evaluation.Notes) { Asked = plan }
+                : PlanReplicant(replicant, isRead: false, table);
 
         // Alternatives of a change that have operators of their own are planned one by one, as they are tried.
         if (!request.IsRead && plan is FirstPlan && Composition.IsComposed(plan)) replicant = null;

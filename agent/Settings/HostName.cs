@@ -2,7 +2,9 @@ using Cheops.Agent.Membership.State;
 
 namespace Cheops.Agent.Settings;
 
-/// <summary>The name of a site without <c>CHEOPS_SITE</c>: a box that joins with an invitation for many takes its host name, and keeps it.</summary>
+/// <summary>
+/// The name of a site without <c>CHEOPS_SITE</c>: a box that joins with an invitation for many takes its host name, and keeps it.
+/// </summary>
 internal static class HostName
 {
     /// <summary>The file in the data directory that keeps it.</summary>
@@ -22,7 +24,9 @@ internal static class HostName
             // Only a command that another user runs cannot read it. The agent refuses a name that is not its membership's.
         }
 
-        return JoinLine.TryRead(Said(Variables.Join), out var line) is null && SiteNames.IsPattern(line!.Site) ? Environment.MachineName : null;
+        return JoinLine.TryRead(Said(Variables.Join), out var line) is null && SiteNames.IsPattern(line!.Site)
+            ? Environment.MachineName
+            : null;
 
         string Said(string name) => variables.GetValueOrDefault(name, "").Trim();
     }

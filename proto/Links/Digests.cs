@@ -9,7 +9,9 @@ public sealed record Digests(long Groups, long Catalog, long Samples)
     /// <summary>As <see cref="Samples"/>: the sender has nothing to report.</summary>
     public const long Quiet = 1;
 
-    /// <summary>Of the sender's labels and heads of fleets. It is no part of the numbered status, since it changes with each wave.</summary>
+    /// <summary>
+    /// Of the sender's labels and heads of fleets. It is no part of the numbered status, since it changes with each wave.
+    /// </summary>
     public long Fleets { get; init; }
 
     /// <summary>Of an agent that gives none.</summary>

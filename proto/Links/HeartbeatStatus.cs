@@ -158,7 +158,9 @@ public sealed record HeartbeatStatus
         Asks = (brief[0] & 1) != 0,
         Echo = (BinaryPrimitives.ReadUInt64LittleEndian(brief) >> 8) & 0xFF_FFFF_FFFF,
         HeldMicroseconds = BinaryPrimitives.ReadUInt32LittleEndian(brief[6..]),
-        Digests = brief.Length == BriefSize ? Digests : Digests with { Fleets = BinaryPrimitives.ReadInt64LittleEndian(brief[BriefSize..]) },
+        Digests = brief.Length == BriefSize
+            ? Digests
+            : Digests with { Fleets = BinaryPrimitives.ReadInt64LittleEndian(brief[BriefSize..]) },
     };
 
     private static void WriteNames(Utf8JsonWriter json, string member, ImmutableArray<string> names)

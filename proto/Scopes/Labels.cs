@@ -43,7 +43,8 @@ public sealed record Labels
                 return "a label is KEY=VALUE, and its key is a letter, then letters, digits, '_', '.' or '-'";
             if (value.Length > Bounds.SiteNameLengthMax || !value.All(ScopeScanner.IsNameCharacter))
                 return $"the value of {key} may have at most {Bounds.SiteNameLengthMax} letters, digits, '_', '.' or '-'";
-            if (key == "wave" && value is not ("" or [>= '1' and <= '9'])) return "the waves are 1 to 9, and sites without one are the last";
+            if (key == "wave" && value is not ("" or [>= '1' and <= '9']))
+                return "the waves are 1 to 9, and sites without one are the last";
             if (keys.Contains(key)) return $"{key} is given twice, and a site has one value for it";
             keys.Add(key);
             pairs.RemoveAll(pair => HasKey(pair, key));

@@ -153,7 +153,8 @@ public static class ScopeParser
                 : _scanner.Take(')') ? Labels.None
                 : Fail<Labels>(ScopeErrorKind.Unexpected, "',' or ')' after the fleet's name, as in fleet(till, kind=shop)");
             return labels is null ? null
-                : _scanner.Peek is ';' or '&' or '%' or '+' ? Fail<FleetLocation>(ScopeErrorKind.Unexpected, $"no operator: {EnclosesAll("fleet")}")
+                : _scanner.Peek is ';' or '&' or '%' or '+'
+                    ? Fail<FleetLocation>(ScopeErrorKind.Unexpected, $"no operator: {EnclosesAll("fleet")}")
                 : new FleetLocation(name, labels);
         }
 
@@ -172,7 +173,8 @@ public static class ScopeParser
                 if (ParseName("a label, such as kind=shop") is not { } key) return null;
                 var column = _scanner.Column;
                 if (!_scanner.Take('=')) return Fail<Labels>(ScopeErrorKind.Unexpected, $"'=' and a value after '{key}'");
-                if (_scanner.TakeValue() is not { IsEmpty: false } value) return Fail<Labels>(ScopeErrorKind.Unexpected, $"a value of '{key}'");
+                if (_scanner.TakeValue() is not { IsEmpty: false } value)
+                    return Fail<Labels>(ScopeErrorKind.Unexpected, $"a value of '{key}'");
                 if ((labels[key] is null ? labels.TryChange($"{key}={value}", out labels) : $"{key} once") is not { } mistake) continue;
                 _scanner.Fail(ScopeErrorKind.Unexpected, column, $"the label {key}", $"other labels: {mistake}");
                 return null;
@@ -287,7 +289,8 @@ public static class ScopeParser
                 "deep" or "only" or "fleet" => Fail<Location>(ScopeErrorKind.Unexpected, $"an operator: {EnclosesAll(name)}"),
                 _ => Fail<Location>(
                     ScopeErrorKind.Unexpected,
-                    $"an operator after '{name}': the words before '(' are 'around', 'fastest', 'each', 'sites', 'deep', 'only' and 'fleet'"),
+                    $"an operator after '{name}': the words before '(' are 'around', 'fastest', 'each', 'sites', 'deep', "
+                        + "'only' and 'fleet'"),
             };
         }
 

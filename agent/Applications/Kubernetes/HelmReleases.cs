@@ -31,7 +31,8 @@ internal static class HelmReleases
         }
 
         var events = Said("annotations", "helm.sh/hook").Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
-        var isHook = Array.Exists(events, static one => one.ToUpperInvariant().Split('-') is ["PRE" or "POST", "INSTALL" or "UPGRADE" or "ROLLBACK"]);
+        var isHook = Array.Exists(
+            events, static one => one.ToUpperInvariant().Split('-') is ["PRE" or "POST", "INSTALL" or "UPGRADE" or "ROLLBACK"]);
         return new() { IsHook = isHook, IsOtherHook = events.Length > 0 && !isHook };
 
         string Said(string map, string key) => JsonTree.TextOf(JsonTree.At(resource, ["metadata", map, key]));

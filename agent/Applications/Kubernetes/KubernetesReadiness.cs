@@ -19,7 +19,9 @@ internal static class KubernetesReadiness
         var hasFailed = KubernetesConditions.Holds(status, "Stalled") || Text(status, "phase") == "Failed"
             || (kind is "Deployment" or "Job" && KubernetesConditions.HasFailure(status));
         if (hasFailed) return (fault ?? "its controller has given up", true);
-        return (isWorkload ? LackOfPods(resource, status) : LagOfOther(kind, status)) is { } lag ? (fault is null ? lag : $"{lag}; {fault}", false) : null;
+        return (isWorkload ? LackOfPods(resource, status) : LagOfOther(kind, status)) is { } lag
+            ? (fault is null ? lag : $"{lag}; {fault}", false)
+            : null;
     }
 
     private static string? LackOfPods(JsonObject resource, JsonObject status)
@@ -28,7 +30,8 @@ internal static class KubernetesReadiness
         if (Text(strategy, "type") == "OnDelete") return null;
         var wanted = WantedOf(resource) ?? 0;
         var held = Number(strategy?["rollingUpdate"] as JsonObject, "partition") ?? 0;
-        var lacking = PodCountsOf(resource, null).FirstOrDefault(count => (Number(status, count) ?? 0) < wanted - (count == "updatedReplicas" ? held : 0));
+        var lacking = PodCountsOf(resource, null)
+            .FirstOrDefault(count => (Number(status, count) ?? 0) < wanted - (count == "updatedReplicas" ? held : 0));
         return lacking is not null ? $"it has {lacking} {Number(status, lacking) ?? 0} of {wanted}"
             : Number(status, "replicas") > wanted ? "its new pods are not ready, or its old ones have not ended"
             : null;
@@ -40,7 +43,8 @@ internal static class KubernetesReadiness
         "CustomResourceDefinition" => KubernetesConditions.Holds(status, "Established") ? null : "it is not established",
         "Pod" => KubernetesConditions.Holds(status, "Ready") || Text(status, "phase") == "Succeeded" ? null : "it is not ready",
         _ when KubernetesConditions.Holds(status, "Reconciling") => "it is being reconciled",
-        _ => (status["conditions"] as JsonArray ?? []).OfType<JsonObject>().Any(static one => Text(one, "type") == "Ready" && Text(one, "status") != "True")
+        _ => (status["conditions"] as JsonArray ?? []).OfType<JsonObject>()
+            .Any(static one => Text(one, "type") == "Ready" && Text(one, "status") != "True")
             ? "it is not ready"
             : null,
     };

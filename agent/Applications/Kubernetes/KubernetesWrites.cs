@@ -65,7 +65,8 @@ internal sealed class KubernetesWrites(IWriteRules others) : IWriteRules
     public byte[]? DeletionConfirmed() => """{"kind":"Status","apiVersion":"v1","metadata":{},"status":"Success"}"""u8.ToArray();
 
     /// <summary>By default the Pods of a Job outlive it.</summary>
-    public byte[]? DeletionWithDependents() => """{"kind":"DeleteOptions","apiVersion":"v1","propagationPolicy":"Background"}"""u8.ToArray();
+    public byte[]? DeletionWithDependents() =>
+        """{"kind":"DeleteOptions","apiVersion":"v1","propagationPolicy":"Background"}"""u8.ToArray();
 
     /// <inheritdoc/>
     public bool IsAlreadyExists(string errorBody) =>

@@ -17,7 +17,7 @@ internal readonly record struct Epoch(long Count, long Tie)
 /// <summary>Names an edition, and orders it among others. The default value names none.</summary>
 /// <param name="Root">The hash of its root.</param>
 /// <param name="Epoch">The epoch in which it was signed.</param>
-/// <param name="Stamp">The author's time in seconds, raised above that of the edition before. A restored author counts from the past.</param>
+/// <param name="Stamp">The author's time in seconds, raised above that of the edition before. A backup sets numbers back.</param>
 /// <param name="Number">Its number, for people.</param>
 internal readonly record struct EditionName(ObjectHash Root, Epoch Epoch, long Stamp, long Number)
 {

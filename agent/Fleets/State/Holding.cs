@@ -42,7 +42,8 @@ internal sealed record Holding(Entry Entry, HoldingState State)
     public bool Exists => State is HoldingState.Written or HoldingState.Settled or HoldingState.Failed;
 
     public ReadOnlyMemory<byte> Write() =>
-        Entry.Write(new EntryWriter().Byte(Format)).Byte((byte)State).Bytes(Local.Span).Byte(IsStale ? (byte)1 : (byte)0).Text(Finding).Written;
+        Entry.Write(new EntryWriter().Byte(Format)).Byte((byte)State).Bytes(Local.Span).Byte(IsStale ? (byte)1 : (byte)0)
+            .Text(Finding).Written;
 
     /// <summary>Null when it is malformed.</summary>
     public static Holding? Read(ReadOnlyMemory<byte> written)

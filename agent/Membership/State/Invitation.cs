@@ -69,7 +69,9 @@ internal sealed record Invitation
     private string? RefusalOfMany(string key, long now, string inviter)
     {
         if (IsOpen(now) || (key.Length == 0 ? !Users.IsEmpty : Users.Contains(MarkOf(key)))) return null;
-        var end = IsWithdrawn ? $"was withdrawn at {Time(EndedAt)}" : now < Until ? $"is used up by {Count} sites" : $"has expired at {Time(Until)}";
+        var end = IsWithdrawn ? $"was withdrawn at {Time(EndedAt)}"
+            : now < Until ? $"is used up by {Count} sites"
+            : $"has expired at {Time(Until)}";
         return $"the invitation for {Site} {end}; ask for a new one at {inviter}: cheops invite '{Site}' --count N";
     }
 

@@ -51,7 +51,8 @@ internal sealed record JoinLine
 
     /// <summary>Why a site of this name cannot join with the line; null when it can.</summary>
     public string? MistakeFor(string site) => SiteNames.Fits(site, Site) ? null
-        : SiteNames.IsPattern(Site) ? $"the invitation is for names like {Site}, and this site is called {site}: change its host name, or set CHEOPS_SITE"
+        : SiteNames.IsPattern(Site)
+            ? $"the invitation is for names like {Site}, and this site is called {site}: change its host name, or set CHEOPS_SITE"
         : $"the invitation is for {Site}, and this site is called {site} (CHEOPS_SITE): "
             + $"ask {Inviter} for another one (cheops invite {site}), or call this site {Site}";
 

@@ -209,7 +209,8 @@ internal sealed record MemberState
     private ReadOnlyMemory<byte> WriteJudged()
     {
         var beyond = Heard.Since(Catalog.Unjudged.Merge(Catalog));
-        if (beyond.IsEmpty && Exempt.IsEmpty && Renewals.IsEmpty && Asked.IsEmpty && Invitations.All(one => one is { AskedBy: "", IsForMany: false }))
+        if (beyond.IsEmpty && Exempt.IsEmpty && Renewals.IsEmpty && Asked.IsEmpty
+            && Invitations.All(one => one is { AskedBy: "", IsForMany: false }))
             return default;
         var writer = beyond.WriteDeeds(beyond.Write(new EntryWriter())).Texts([.. Exempt.Keys.Order(StringComparer.Ordinal)]);
         writer.Texts([.. Renewals.Keys.Order(StringComparer.Ordinal).Select(former => former + Renewals[former])]);

@@ -182,7 +182,8 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
         lock (_gate) _digests = change(_digests);
 
         // A roll-out must not wait for links that rest.
-        foreach (var link in _digests.Fleets == before.Fleets ? [] : Sessions.Where(static one => one.IsUp && one.Status.Has(PeerFeature.Fleets)))
+        foreach (var link in _digests.Fleets == before.Fleets ? []
+            : Sessions.Where(static one => one.IsUp && one.Status.Has(PeerFeature.Fleets)))
             link.Beats.Beat();
     }
 

@@ -67,7 +67,8 @@ internal sealed class StatusExchange
     /// <summary>All that a heartbeat says; null when it is malformed, or leaves out a status that is not held here.</summary>
     public HeartbeatStatus? Read(in Frame frame, ReadOnlySpan<byte> payload)
     {
-        if (payload.Length is not (HeartbeatStatus.BriefSize or HeartbeatStatus.BriefWithFleetsSize)) return HeartbeatStatus.Decode(payload);
+        if (payload.Length is not (HeartbeatStatus.BriefSize or HeartbeatStatus.BriefWithFleetsSize))
+            return HeartbeatStatus.Decode(payload);
         return IsMutual && frame.FromSession == _heldSession && (uint)frame.Stream == _held ? Peer.WithBrief(payload) : null;
     }
 
@@ -79,7 +80,8 @@ internal sealed class StatusExchange
     }
 
     private static long DigestOf(HeartbeatStatus status) =>
-        Digests.Of((status with { Echo = 0, HeldMicroseconds = 0, Asks = false, Digests = status.Digests with { Fleets = 0 } }).Encode().Span);
+        Digests.Of(
+            (status with { Echo = 0, HeldMicroseconds = 0, Asks = false, Digests = status.Digests with { Fleets = 0 } }).Encode().Span);
 
     // Round trips differ a little each time that they are measured.
     private bool AreNews(ImmutableDictionary<string, long> measured, bool isMetered)

@@ -131,7 +131,8 @@ internal sealed class ConflictCommands(
     }
 
     // During a move, two groups may have the same conflict.
-    private ApiAnswer? WhyNotOne(string id, List<Listed> found) => found.Select(static one => one.Conflict.Id).Union(fleets.Find(id).Select(static one => one.Id)).ToList() switch
+    private ApiAnswer? WhyNotOne(string id, List<Listed> found) =>
+        found.Select(static one => one.Conflict.Id).Union(fleets.Find(id).Select(static one => one.Id)).ToList() switch
     {
         [] => Unknown(id),
         [_] => null,

@@ -21,7 +21,8 @@ internal sealed class OnlyRouting(ReplicationContext context, GroupRegistry grou
         if (site != context.Site && versions.Of(site) is > 0 and var version && !PeerFeatures.Includes(version, PeerFeature.OwnFields))
             return Upgrade([site]);
         var (shape, problem) = RequestShape.Of(write.Request, write.Plan.Replicant);
-        if (shape is { Kind: null } || (site != context.Site && record is null or { Operator: Operation.OfFleet })) return new WriteOutcome.Forward(site);
+        if (shape is { Kind: null } || (site != context.Site && record is null or { Operator: Operation.OfFleet }))
+            return new WriteOutcome.Forward(site);
         if (shape is null) return problem;
         if (record is null) return OnlyWrites.Refuse(site, WhyNoReplicant(shape, site));
         if (WhyUnchangeable(write, shape, record, site) is { } reason) return OnlyWrites.Refuse(site, reason);

@@ -118,7 +118,8 @@ internal sealed class ReplicaRepairer(ReplicationContext context, LocalInstance 
     /// <summary>The fields in which a replica differs from what a repair wants, whose body is in memory. It sends nothing.</summary>
     /// <exception cref="IOException">The repair cannot be read.</exception>
     public ImmutableArray<string> DifferencesOf(DecodedOperation repair, ReplicantRecord record, ResourceContent own) =>
-        Compare(repair, record, own, ResourceContent.Decode(repair.Body.Span) ?? throw new IOException("its content is malformed")).Differences();
+        Compare(repair, record, own, ResourceContent.Decode(repair.Body.Span) ?? throw new IOException("its content is malformed"))
+            .Differences();
 
     private ContentComparison Compare(Repair repair) =>
         Compare(repair.Attempt.Operation, repair.Attempt.Job.Replicant!, repair.Own.Content!, repair.Wanted);

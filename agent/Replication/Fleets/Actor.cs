@@ -34,7 +34,8 @@ internal sealed record Actor(string Origin, string User, ImmutableArray<string> 
     public string Name => NamedUser.Parse(HeaderLines.ValueOf(Headers.Span, OperationHeaders.Named))?.Name ?? User;
 
     /// <remarks>The headers differ with each token and each port of a client.</remarks>
-    public bool IsSameAs(Actor other) => (Origin, User, Name) == (other.Origin, other.User, other.Name) && Groups.SequenceEqual(other.Groups);
+    public bool IsSameAs(Actor other) =>
+        (Origin, User, Name) == (other.Origin, other.User, other.Name) && Groups.SequenceEqual(other.Groups);
 
     /// <summary>An operation as this user's. The head's signature has proven where it comes from.</summary>
     public Operation Make(Operation operation, OperationId id) => operation with

@@ -24,7 +24,8 @@ internal sealed record AuthorWrite(ExecutionOutcome Outcome, StepResult Recorded
 
 /// <summary>Carries a client's write out at the author, and brings its result into the draft. The caller has the fleet's turn.</summary>
 internal sealed class AuthorWrites(
-    ReplicationContext context, LocalInstance instance, OperationExecutor executor, DirectSender sender, FleetRecords records, ContentCapture capture)
+    ReplicationContext context, LocalInstance instance, OperationExecutor executor, DirectSender sender, FleetRecords records,
+    ContentCapture capture)
 {
     // The last write of each fleet while it is not settled. Only this has its credential.
     private readonly ConcurrentDictionary<string, Unsettled> _unsettled = new(StringComparer.Ordinal);
@@ -49,7 +50,8 @@ internal sealed class AuthorWrites(
         var record = OwnRecord(fleet, write.Replicant);
         if (record is not null && !(write is { Kind: OperationKind.Create, Method: "POST" }))
         {
-            var change = write with { Kind = write.Kind == OperationKind.Delete ? write.Kind : OperationKind.Update, Replicant = record.Key };
+            var change =
+                write with { Kind = write.Kind == OperationKind.Delete ? write.Kind : OperationKind.Update, Replicant = record.Key };
             var outcome = await executor.RunAsync(FleetExecution.Deciding(context.Site, record.Group, change, record));
             if (outcome.Result.Status != ServiceResult.NoReplica) return outcome;
 
@@ -58,10 +60,12 @@ internal sealed class AuthorWrites(
         }
 
         if (write.Kind != OperationKind.Delete)
-            return await executor.RunAsync(FleetExecution.Deciding(context.Site, HeldReplica.GroupOf(fleet), write with { Kind = OperationKind.Create }, null));
+            return await executor.RunAsync(
+                FleetExecution.Deciding(context.Site, HeldReplica.GroupOf(fleet), write with { Kind = OperationKind.Create }, null));
 
         var reply = await sender.SendAsync(write, null, write.Options.Spools);
-        return reply.Response is { } response ? new(response.Status < 300 ? OutcomeKind.Done : OutcomeKind.Refused, new(response.Status, "", ""), "", response)
+        return reply.Response is { } response
+            ? new(response.Status < 300 ? OutcomeKind.Done : OutcomeKind.Refused, new(response.Status, "", ""), "", response)
             : reply.MayBeExecuted() ? ExecutionOutcome.InDoubt(reply.Detail)
             : ExecutionOutcome.Without(OutcomeKind.NotExecuted, 503, reply.Detail);
     }
@@ -90,8 +94,11 @@ internal sealed class AuthorWrites(
     /// <remarks>No credential is stored. After a start, a write that had one is looked for with the site's own.</remarks>
     public async Task<StepResult> SettleAsync(Author author, ReadOnlyMemory<byte> intent)
     {
-        if (ReadIntent(intent) is not var (stored, actor)) return new(StepState.Failed, "its record is damaged. Apply the fleet's resources again");
-        var (write, outcome) = _unsettled.GetValueOrDefault(author.Head.Name) is { } live && live.Write.Id == stored.Id ? live : new(stored, null);
+        if (ReadIntent(intent) is not var (stored, actor))
+            return new(StepState.Failed, "its record is damaged. Apply the fleet's resources again");
+        var (write, outcome) = _unsettled.GetValueOrDefault(author.Head.Name) is { } live && live.Write.Id == stored.Id
+            ? live
+            : new(stored, null);
         var result = await SettleAsync(author, write, actor, outcome);
         if (result.State != StepState.Waiting) End(author, write);
         return result.State == StepState.Failed ? result with { Detail = $"{result.Detail}. Write {write.Replicant} again" } : result;
@@ -101,8 +108,10 @@ internal sealed class AuthorWrites(
     public void RequireOwnPath(string fleet, DecodedOperation write)
     {
         if (records.At(write.Replicant) is not { } owner || owner.Group == HeldReplica.GroupOf(fleet)) return;
-        if (write.ResourceProfile is { IsContainer: true } && write.Kind != OperationKind.Delete && owner.Operator == Operation.OfFleet) return;
-        throw new FleetException(409, $"{owner.Key.DisplayPath()} belongs to {records.Describe(owner)} at {context.Site}, and a path has one owner");
+        if (write.ResourceProfile is { IsContainer: true } && write.Kind != OperationKind.Delete && owner.Operator == Operation.OfFleet)
+            return;
+        throw new FleetException(
+            409, $"{owner.Key.DisplayPath()} belongs to {records.Describe(owner)} at {context.Site}, and a path has one owner");
     }
 
     private Author End(Author author, DecodedOperation write)
@@ -112,7 +121,8 @@ internal sealed class AuthorWrites(
         return author;
     }
 
-    private ReplicantRecord? OwnRecord(string fleet, ReplicantKey key) => records.At(key) is { } record && record.Group == HeldReplica.GroupOf(fleet) ? record : null;
+    private ReplicantRecord? OwnRecord(string fleet, ReplicantKey key) =>
+        records.At(key) is { } record && record.Group == HeldReplica.GroupOf(fleet) ? record : null;
 
     private async Task<StepResult> SettleAsync(Author author, DecodedOperation write, Actor actor, ExecutionOutcome? outcome)
     {
@@ -123,12 +133,14 @@ internal sealed class AuthorWrites(
         var own = OwnRecord(fleet, write.Replicant);
         if (!isKnown && own is null && write.Kind == OperationKind.Create)
         {
-            outcome = await executor.FindOutcomeAsync(FleetExecution.Deciding(context.Site, HeldReplica.GroupOf(fleet), write, null, mayBeExecuted: true));
+            outcome = await executor.FindOutcomeAsync(
+                FleetExecution.Deciding(context.Site, HeldReplica.GroupOf(fleet), write, null, mayBeExecuted: true));
             if (outcome is { Kind: OutcomeKind.InDoubt }) return new(StepState.Failed, outcome.Result.Excerpt);
             if (outcome is null && write.Method == "POST") return StepResult.Done;
         }
 
-        var isMade = outcome is { Kind: OutcomeKind.Done } && (outcome.Result.Status == 201 || write is { Method: "POST", Kind: OperationKind.Create });
+        var isMade = outcome is { Kind: OutcomeKind.Done }
+            && (outcome.Result.Status == 201 || write is { Method: "POST", Kind: OperationKind.Create });
         var record = own is null || isMade ? NewRecord(fleet, write, outcome, isMade) : own;
         if (!records.Claim(record))
         {
@@ -161,7 +173,8 @@ internal sealed class AuthorWrites(
         if (outcome?.Kind != OutcomeKind.Done && record is not null)
         {
             var read = await instance.Contents.ReadAsync(
-                new(ReaderFor(write, record), record.LocalIds[context.Site], ReadOptions.WithFallback | ReadOptions.ForAgent), context.Closing);
+                new(ReaderFor(write, record), record.LocalIds[context.Site], ReadOptions.WithFallback | ReadOptions.ForAgent),
+                    context.Closing);
             if (read.Content is null && !read.IsGone) return outcome is null ? FollowerRequests.ResultOf(read.Reply) : StepResult.Done;
             if (read.Content is not null && !context.IsTerminating(write, read.Reply.Response!)) return StepResult.Done;
         }
@@ -175,7 +188,8 @@ internal sealed class AuthorWrites(
         author.Delete(address);
         return outcome?.Kind != OutcomeKind.Done || (isInFleet && !isLasting) ? StepResult.Done
             : new(StepState.Shared, $"{write.Replicant.MetaId} is deleted at {context.Site} alone: "
-                + (isInFleet ? "a fleet leaves what holds data or other resources to each site" : $"it is not in the fleet {author.Head.Name}"));
+                + (isInFleet ? "a fleet leaves what holds data or other resources to each site" : $"it is not in the fleet "
+                + $"{author.Head.Name}"));
     }
 
     private DecodedOperation ReaderFor(DecodedOperation write, ReplicantRecord record) =>

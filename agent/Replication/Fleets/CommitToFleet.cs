@@ -19,7 +19,9 @@ internal sealed class CommitToFleet(ReplicationContext context, FleetRecords rec
         if (FleetRouting.NamedBy(write) is not { } named)
         {
             var whole = write.Replicant ?? write.Owner;
-            return whole is not null && records.FleetOf(whole) is { } owner ? FleetProblems.NotItsScope(whole.Key.DisplayPath(), owner) : new WriteOutcome.RunLocally();
+            return whole is not null && records.FleetOf(whole) is { } owner
+                ? FleetProblems.NotItsScope(whole.Key.DisplayPath(), owner)
+                : new WriteOutcome.RunLocally();
         }
 
         var operation = write.Operation with { Options = new() { Spools = write.Spools } };
@@ -49,7 +51,8 @@ internal sealed class CommitToFleet(ReplicationContext context, FleetRecords rec
         if (outcome.Kind != OutcomeKind.Done || operation.Kind == OperationKind.Delete)
         {
             records.Forget(operation.Id);
-            return new(outcome, new(StepState.Shared, outcome.Kind == OutcomeKind.Done ? $"there is no fleet {named.Name}, so it is deleted at {context.Site} alone" : ""));
+            return new(outcome, new(StepState.Shared,
+                outcome.Kind == OutcomeKind.Done ? $"there is no fleet {named.Name}, so it is deleted at {context.Site} alone" : ""));
         }
 
         var fleet = records.Site.Found(named.Name, operation.Replicant.Service, named.Labels);
@@ -63,8 +66,10 @@ internal sealed class CommitToFleet(ReplicationContext context, FleetRecords rec
     private WriteOutcome Conclude(WriteContext write, string fleet, AuthorWrite made)
     {
         var (outcome, recorded) = made;
-        if (outcome.MetaId.Length > 0) write.Operation = write.Operation with { Replicant = write.Operation.Replicant with { MetaId = outcome.MetaId } };
-        if (outcome.Kind == OutcomeKind.NotExecuted) return new WriteOutcome.Reject(ReplicationProblems.NotExecuted(write.Operation.Id, outcome.Result));
+        if (outcome.MetaId.Length > 0)
+            write.Operation = write.Operation with { Replicant = write.Operation.Replicant with { MetaId = outcome.MetaId } };
+        if (outcome.Kind == OutcomeKind.NotExecuted)
+            return new WriteOutcome.Reject(ReplicationProblems.NotExecuted(write.Operation.Id, outcome.Result));
         if (outcome.Response is not { } response)
         {
             var detail = $"{context.Site} may have executed it, and the fleet {fleet} gets what a read shows: {outcome.Result.Excerpt}";
@@ -79,7 +84,8 @@ internal sealed class CommitToFleet(ReplicationContext context, FleetRecords rec
         }
 
         write.Request.Exchange.Admit();
-        write.Warn(recorded.Detail is { Length: > 0 } warning ? warning : $"the other sites follow in waves: see 'cheops fleets {fleet} --wait'");
+        write.Warn(
+            recorded.Detail is { Length: > 0 } warning ? warning : $"the other sites follow in waves: see 'cheops fleets {fleet} --wait'");
         return new WriteOutcome.Relay(response);
     }
 }

@@ -22,7 +22,8 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Fleets;
 
 /// <summary>Reads a resource at the author as for a copy, and records it in the draft with the containers that it needs.</summary>
-internal sealed class ContentCapture(ReplicationContext context, ResourceIndex index, LocalInstance instance, BlobStore blobs, FleetRecords records)
+internal sealed class ContentCapture(
+    ReplicationContext context, ResourceIndex index, LocalInstance instance, BlobStore blobs, FleetRecords records)
 {
     // The kinds that have no definition, since the service has them built in. Each write would ask again.
     private readonly ExpiringMap<ReplicantKey, bool> _builtIn = new(256, TimeSpan.FromMinutes(1), context.Time);
@@ -43,13 +44,16 @@ internal sealed class ContentCapture(ReplicationContext context, ResourceIndex i
 
         var (address, body) = (records.AddressOf(record.Key), original.Read!.Reply.Response!.Body);
         var role = kind.Rules.Resources.RoleInRelease(address, original.Content.Item);
-        if (role.IsOtherHook) return new(StepState.Shared, $"{record.Key.MetaId} is a hook that stays at {context.Site}: no other site of the fleet runs it");
+        if (role.IsOtherHook)
+            return new(StepState.Shared, $"{record.Key.MetaId} is a hook that stays at {context.Site}: no other site of the fleet runs it");
 
         var known = author.Draft.Find(address);
         var before = known is null ? null : FleetContent.Decode(author.Fleet.Editions.Read(known.Content));
         var content = await ContentOfAsync(original, write, replica.Actor, isMade ? null : before);
-        var needs = RequestReferences.Of(write.Profile, content.Create).Needs(context.Profiles).FindAll(need => need.Key.Service == record.Key.Service);
-        foreach (var container in needs.Where(static need => need.Reference is null)) await BringAsync(author, write, replica.Actor, container.Key, container.Kind);
+        var needs = RequestReferences.Of(write.Profile, content.Create).Needs(context.Profiles)
+            .FindAll(need => need.Key.Service == record.Key.Service);
+        foreach (var container in needs.Where(static need => need.Reference is null))
+            await BringAsync(author, write, replica.Actor, container.Key, container.Kind);
 
         var hash = before is not null && IsSame(kind, record, before, content) ? known!.Content : Store(author, content);
         if (hash.IsNone) return new(StepState.Failed, $"{record.Key} has more than {Edition.ContentSizeMax / 2} bytes");
@@ -61,7 +65,8 @@ internal sealed class ContentCapture(ReplicationContext context, ResourceIndex i
             Needs = [.. needs.Where(static need => need.Reference is not null).Take(Entry.NeedsMax).Select(NameOf)],
         };
         var expires = RequestMarks.AnyIn(kind, kind.ExpiresIf, body);
-        author.Write(new(isMade ? DraftChangeKind.Create : DraftChangeKind.Update, entry) { Release = role.State }, (replica with { Expires = expires }).Encode());
+        author.Write(new(isMade ? DraftChangeKind.Create : DraftChangeKind.Update, entry) { Release = role.State },
+            (replica with { Expires = expires }).Encode());
         return StepResult.Done;
 
         long NameOf(Need need) => Entry.NameOf(records.AddressOf(need.Key));
@@ -72,7 +77,8 @@ internal sealed class ContentCapture(ReplicationContext context, ResourceIndex i
     {
         var address = records.AddressOf(key);
         if (author.Draft.Find(address) is not null || _builtIn.Find(key)) return;
-        var record = records.NewRecord(author.Head.Name, write with { Replicant = key, Resource = kind.RecordedName }, key.MetaId, "", isMade: false);
+        var record = records.NewRecord(
+            author.Head.Name, write with { Replicant = key, Resource = kind.RecordedName }, key.MetaId, "", isMade: false);
         var original = await ReadAsync(write, record);
         if (original.IsGone && kind.Defines.Length > 0) _builtIn.Set(key, true);
         if (instance.Copier.WhyNotCopyable(original).Length > 0) return;
@@ -85,7 +91,8 @@ internal sealed class ContentCapture(ReplicationContext context, ResourceIndex i
     {
         var isRun = kind.Runs && (kind.RunsIf.IsEmpty || RequestMarks.AnyIn(kind, kind.RunsIf, original.Read!.Reply.Response!.Body));
         var rollsOut = !isRun && (kind.Rest is not null || kind.Rules.Status?.MayRollOut(original.Content.Item) == true);
-        return (kind.IsContainer || kind.Copy.HoldsData == true ? EntryMarks.Lasting : 0) | (isRun ? EntryMarks.Run : 0) | (rollsOut ? EntryMarks.RollsOut : 0)
+        return (kind.IsContainer || kind.Copy.HoldsData == true ? EntryMarks.Lasting : 0)
+            | (isRun ? EntryMarks.Run : 0) | (rollsOut ? EntryMarks.RollsOut : 0)
             | (role.IsHook ? EntryMarks.Hook : 0) | (role.Release is null ? 0 : EntryMarks.Record);
     }
 
@@ -98,13 +105,15 @@ internal sealed class ContentCapture(ReplicationContext context, ResourceIndex i
 
     private StepResult? WhyNotCopied(Original original, ResourceProfile kind)
     {
-        if (kind.Rest is { } rest && original.Read?.Reply.Response is { Status: 200 } item && ResourceReadiness.Of(rest, item.Body) is { Kind: ReadinessKind.Busy } busy)
+        if (kind.Rest is { } rest && original.Read?.Reply.Response is { Status: 200 } item
+            && ResourceReadiness.Of(rest, item.Body) is { Kind: ReadinessKind.Busy } busy)
             return new(StepState.Waiting, $"{original.Record.Key} is {busy.Said}");
 
         var note = index.Notes.Of(original.Record.Key);
         var reason = instance.Copier.WhyNotCopyable(original) is { Length: > 0 } refusal ? refusal
             : note.Has(NoteMarks.WriteOnly) ? $"{original.Record.Key} has a password or secret that no read shows, so a copy would lack it"
-            : note.Has(NoteMarks.WithHeaders) ? $"{original.Record.Key} was written with headers that the service keeps, and a copy would lack them"
+            : note.Has(NoteMarks.WithHeaders)
+                ? $"{original.Record.Key} was written with headers that the service keeps, and a copy would lack them"
             : null;
         return reason is null ? null : new(StepState.Failed, reason);
     }
@@ -128,7 +137,8 @@ internal sealed class ContentCapture(ReplicationContext context, ResourceIndex i
         };
         var original = await instance.Copier.ReadAsync(template, record, withData: false, context.Closing);
         return original.Read?.Reply.Response is { Status: 403 } && write.User.Length > 0 && Principal.HasOperators(write.Profile)
-            ? await instance.Copier.ReadAsync(instance.Operations.Read(Principal.OperatorOf(record, write.Profile), record), record, false, context.Closing)
+            ? await instance.Copier.ReadAsync(
+                instance.Operations.Read(Principal.OperatorOf(record, write.Profile), record), record, false, context.Closing)
             : original;
     }
 
@@ -149,7 +159,8 @@ internal sealed class ContentCapture(ReplicationContext context, ResourceIndex i
             if ((pins = PinnedFields.Beyond(chosen, copy)).Count > 0) create = create.WithBody(JsonTree.BytesOf(chosen));
         }
 
-        if (write is not null && !kind.Traits.NamesAllSiteFields && original.Content.IsJson && ResourceContent.Decode((before?.Repair.Body ?? default).Span) is { } former)
+        if (write is not null && !kind.Traits.NamesAllSiteFields && original.Content.IsJson
+            && ResourceContent.Decode((before?.Repair.Body ?? default).Span) is { } former)
         {
             var views = new PinnedFields.Views(former.Item, original.Content.Item, Compared(former), Compared(original.Content));
             PinnedFields.AddUncompared(pins, earlier, JsonTree.TryParse(write.Body.Span) as JsonObject, views);
@@ -166,7 +177,8 @@ internal sealed class ContentCapture(ReplicationContext context, ResourceIndex i
 
     // A repair has the whole read, whose status and version change by themselves.
     private bool IsSame(ResourceProfile kind, ReplicantRecord record, FleetContent before, FleetContent now) =>
-        before.Actor.IsSameAs(now.Actor) && before.Create.Target == now.Create.Target && before.Create.Body.Span.SequenceEqual(now.Create.Body.Span)
+        before.Actor.IsSameAs(now.Actor) && before.Create.Target == now.Create.Target
+            && before.Create.Body.Span.SequenceEqual(now.Create.Body.Span)
         && before.Pins.Span.SequenceEqual(now.Pins.Span)
         && ResourceContent.Decode(before.Repair.Body.Span) is { } former && ResourceContent.Decode(now.Repair.Body.Span) is { } present
         && instance.Contents.Compare(kind, record.Key, null, [], former, present).Differences().IsEmpty;

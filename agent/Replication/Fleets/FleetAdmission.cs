@@ -17,14 +17,17 @@ internal sealed class FleetAdmission(UserNaming naming) : IWriteStep
     private static string? WhyNotHeld(WriteContext write)
     {
         var (shape, kind) = (write.Shape, write.Shape.Resource);
-        var isAction = write.Request.Match.Kind == PathKind.Action || kind.HasNoItems || shape is { Kind: OperationKind.Update, Resource.About: not null }
-            || (shape.Kind == OperationKind.Update && write.Request.Exchange.Request.Method is not (Proto.Http.HttpMethod.Put or Proto.Http.HttpMethod.Patch)
+        var isAction = write.Request.Match.Kind == PathKind.Action || kind.HasNoItems
+            || shape is { Kind: OperationKind.Update, Resource.About: not null }
+            || (shape.Kind == OperationKind.Update
+            && write.Request.Exchange.Request.Method is not (Proto.Http.HttpMethod.Put or Proto.Http.HttpMethod.Patch)
                 && !RequestShape.IsPutByPost(write.Request));
         return isAction ? "a fleet keeps the state of resources, and this request is an action. Write the resource itself"
             : shape is { Kind: OperationKind.Delete, MetaId: "" } ? "a fleet's resources are deleted one by one"
             : shape.Kind == OperationKind.Delete ? null
             : kind.WhyNeverCopied is { Length: > 0 } never ? $"a fleet copies its resources, and {kind.Name} cannot be copied: {never}"
-            : kind.Upload is not null || ReplicaContents.DataOf(kind).Any() ? $"a fleet does not carry the data of {kind.Name}. Use '&' for them"
+            : kind.Upload is not null || ReplicaContents.DataOf(kind).Any()
+                ? $"a fleet does not carry the data of {kind.Name}. Use '&' for them"
             : null;
     }
 }

@@ -5,7 +5,9 @@ using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Fleets;
 
-/// <summary>What the executor sees of one request of a fleet. Its caller holds the fleet's turn, so nothing else is before or behind it.</summary>
+/// <summary>
+/// What the executor sees of one request of a fleet. Its caller holds the fleet's turn, so nothing else is before or behind it.
+/// </summary>
 internal sealed class FleetExecution(ExecutionJob job) : IExecutionContext
 {
     /// <summary>Why the last attempt has had no outcome; null where it has not said.</summary>
@@ -26,14 +28,16 @@ internal sealed class FleetExecution(ExecutionJob job) : IExecutionContext
     public bool IsSupersededByDeletion => false;
 
     /// <summary>A client's write at the author.</summary>
-    public static FleetExecution Deciding(string site, GroupId group, DecodedOperation write, ReplicantRecord? record, bool mayBeExecuted = false) =>
+    public static FleetExecution Deciding(
+        string site, GroupId group, DecodedOperation write, ReplicantRecord? record, bool mayBeExecuted = false) =>
         new(new(group, write, new(write, 0, site, [site]), record, Decides: true, mayBeExecuted)
         {
             IsVerifiedByRead = write.Kind != OperationKind.Create,
         });
 
     /// <summary>A follower's copy, repair or deletion.</summary>
-    public static FleetExecution Following(string site, GroupId group, DecodedOperation request, ReplicantRecord? record, bool mayBeExecuted)
+    public static FleetExecution Following(
+        string site, GroupId group, DecodedOperation request, ReplicantRecord? record, bool mayBeExecuted)
     {
         var view = new OperationView(request, 0, request.Origin, [site]) { Decision = Decision.Accepted };
         if (request.Kind == OperationKind.Create) view = view with { Makes = new(request.Id.Value + 1) };

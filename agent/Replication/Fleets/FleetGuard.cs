@@ -11,7 +11,9 @@ using Cheops.Proto.Problems;
 
 namespace Cheops.Agent.Replication.Fleets;
 
-/// <summary>Refuses the deletion of a container or a collection with a fleet's resources in it. Only that fleet's scope may delete the first.</summary>
+/// <summary>
+/// Refuses the deletion of a container or a collection with a fleet's resources in it. Only that fleet's scope may delete the first.
+/// </summary>
 internal sealed class FleetGuard(FleetSite site, ResourceIndex index, IWriteGuard next) : IWriteGuard
 {
     /// <inheritdoc/>
@@ -24,7 +26,8 @@ internal sealed class FleetGuard(FleetSite site, ResourceIndex index, IWriteGuar
         {
             await Scheduling.Yield();
             var address = index.AddressOf(request.Service, request.Exchange.Path);
-            var others = site.All.Where(fleet => fleet.HoldsPaths && fleet.Head.Service == request.Service && fleet.Name != (plan as FleetPlan)?.Name);
+            var others = site.All.Where(
+                fleet => fleet.HoldsPaths && fleet.Head.Service == request.Service && fleet.Name != (plan as FleetPlan)?.Name);
             foreach (var fleet in others)
             {
                 if (fleet.Holdings.All.FirstOrDefault(held => held.Exists && IsIn(held.Entry, address)) is { } inner)
@@ -36,7 +39,8 @@ internal sealed class FleetGuard(FleetSite site, ResourceIndex index, IWriteGuar
     }
 
     private static bool IsIn(Entry entry, string address) => entry.Containers.Contains(Entry.NameOf(address))
-        || (entry.Address.Length > address.Length && entry.Address[address.Length] == '/' && entry.Address.StartsWith(address, StringComparison.Ordinal));
+        || (entry.Address.Length > address.Length && entry.Address[address.Length] == '/'
+        && entry.Address.StartsWith(address, StringComparison.Ordinal));
 
     private bool Concerns(in PlannedRequest request, Plan plan) =>
         request.Exchange.Request.Method == Proto.Http.HttpMethod.Delete && site.Any && plan is not SitePlan { IsLocal: false }

@@ -19,7 +19,8 @@ internal sealed class FleetRecords(ReplicationContext context, ResourceIndex ind
 
     /// <summary>The replicant that has a resource's path at this site, in any version of its API; null for none.</summary>
     public ReplicantRecord? At(ReplicantKey key) =>
-        key.MetaId.Length == 0 || index.Find(key.Service, Encoding.UTF8.GetBytes(key.ItemPath()))?.Record is not { } record || IsAbandoned(record)
+        key.MetaId.Length == 0 || index.Find(key.Service, Encoding.UTF8.GetBytes(key.ItemPath()))?.Record is not { } record
+            || IsAbandoned(record)
             ? null
             : record;
 

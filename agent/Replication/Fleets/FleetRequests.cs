@@ -13,8 +13,11 @@ using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Replication.Fleets;
 
-/// <summary>The collaboration for <c>fleet(…)</c>. It finds the author, whose service answers reads, and whose pipeline takes writes.</summary>
-internal sealed class FleetRequests(ReplicationContext context, FleetSite site, ICollaboration oneSite, ICollaboration replicated) : ICollaboration
+/// <summary>
+/// The collaboration for <c>fleet(…)</c>. It finds the author, whose service answers reads, and whose pipeline takes writes.
+/// </summary>
+internal sealed class FleetRequests(ReplicationContext context, FleetSite site, ICollaboration oneSite, ICollaboration replicated)
+    : ICollaboration
 {
     /// <inheritdoc/>
     public async ValueTask RunAsync(PlannedRequest request, Plan plan)
@@ -34,24 +37,30 @@ internal sealed class FleetRequests(ReplicationContext context, FleetSite site, 
 
     /// <summary>Why a scope does not fit the fleet of its name; null when it does.</summary>
     public static string? WhyUnfit(string service, Labels labels, Fleet fleet) =>
-        fleet.Head.Service != service ? $"the fleet {fleet.Name} is of the service {fleet.Head.Service}. Give {service} a fleet of another name"
+        fleet.Head.Service != service
+            ? $"the fleet {fleet.Name} is of the service {fleet.Head.Service}. Give {service} a fleet of another name"
         : !labels.IsEmpty && labels != fleet.Head.Labels
-            ? $"the fleet {fleet.Name} is for the sites with {fleet.Head.Labels}, and that never changes. Say fleet({fleet.Name}), or choose another name"
+            ? $"the fleet {fleet.Name} is for the sites with {fleet.Head.Labels}, and that never changes. Say fleet({fleet.Name}), "
+                + "or choose another name"
         : null;
 
     private Problem? WhyRefused(in PlannedRequest request, FleetPlan named, Fleet? fleet)
     {
         var trust = site.Parts.Trust;
-        if (trust.Key.Length == 0) return FleetProblems.Refused(422, "a fleet needs sites that have joined by invitation: see 'cheops invite'");
+        if (trust.Key.Length == 0)
+            return FleetProblems.Refused(422, "a fleet needs sites that have joined by invitation: see 'cheops invite'");
 
-        var entry = Via.Hops(ForeignUsers.ViaOf(request)).Select(Via.SiteOf).Append(context.Site).FirstOrDefault(one => !trust.IsAdmin(one));
+        var entry = Via.Hops(ForeignUsers.ViaOf(request)).Select(Via.SiteOf).Append(context.Site)
+            .FirstOrDefault(one => !trust.IsAdmin(one));
         if (entry is not null)
         {
             var where = fleet is null ? "at one of them" : $"at {fleet.Head.Author}, the author of the fleet {named.Name}";
-            return FleetProblems.Refused(403, $"only admin sites use a fleet's scope, and {entry} is none (CHEOPS_ADMINS): send the request {where}");
+            return FleetProblems.Refused(
+                403, $"only admin sites use a fleet's scope, and {entry} is none (CHEOPS_ADMINS): send the request {where}");
         }
 
-        if (fleet is not null) return WhyUnfit(request.Service, named.Labels, fleet) is { } unfit ? FleetProblems.Refused(409, unfit) : null;
+        if (fleet is not null)
+            return WhyUnfit(request.Service, named.Labels, fleet) is { } unfit ? FleetProblems.Refused(409, unfit) : null;
         return !named.Labels.IsEmpty ? null : FleetProblems.Refused(
             422,
             $"there is no fleet {named.Name}{Proto.NearestName.Hint(named.Name, [.. site.All.Select(static one => one.Name)])}. "
@@ -62,12 +71,18 @@ internal sealed class FleetRequests(ReplicationContext context, FleetSite site, 
     private async Task<Problem?> WhyNoAuthorAsync(PlannedRequest request, Fleet? fleet)
     {
         var isHandedOn = request.Exchange.Origin.Link is not null;
-        if (fleet is null) return isHandedOn ? FleetProblems.Refused(503, $"{context.Site} has lost the fleet: run 'cheops fleets take' at an admin site") : null;
+        if (fleet is null)
+            return isHandedOn
+            ? FleetProblems.Refused(503, $"{context.Site} has lost the fleet: run 'cheops fleets take' at an admin site")
+            : null;
         if (fleet.Author is not null) return null;
 
         var author = fleet.Head.Author;
-        if (isHandedOn && author != context.Site) return FleetProblems.Refused(503, $"{author} has just taken the fleet {fleet.Name}: try again");
+        if (isHandedOn && author != context.Site)
+            return FleetProblems.Refused(503, $"{author} has just taken the fleet {fleet.Name}: try again");
         await context.Mesh.ReachAllAsync([author]);
-        return author != context.Site && context.Mesh.Sites.Named(author) is { State: SiteState.Up } ? null : FleetProblems.Refused(503, fleet.WhyNoAuthor);
+        return author != context.Site && context.Mesh.Sites.Named(author) is { State: SiteState.Up }
+            ? null
+            : FleetProblems.Refused(503, fleet.WhyNoAuthor);
     }
 }

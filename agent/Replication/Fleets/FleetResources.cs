@@ -37,10 +37,13 @@ internal sealed class FleetResources(
             var owner = records.At(key);
             if (owner is not null && (owner.Group != HeldReplica.GroupOf(head.Name) || kind.IsContainer))
             {
-                return kind.IsContainer ? new(StepState.Shared) : new(StepState.Failed, $"its path belongs to {records.Describe(owner)} at {context.Site}");
+                return kind.IsContainer
+                    ? new(StepState.Shared)
+                    : new(StepState.Failed, $"its path belongs to {records.Describe(owner)} at {context.Site}");
             }
 
-            if (AdoptedRecord.IsNamedByClients(kind, key.MetaId) && await AdoptAsync(head, begun, copy, overwrites) is { } adopted) return adopted;
+            if (AdoptedRecord.IsNamedByClients(kind, key.MetaId) && await AdoptAsync(head, begun, copy, overwrites) is { } adopted)
+                return adopted;
 
             var policy = overwrites ? NameConflictPolicy.Replace : NameConflictPolicy.AdoptIfEqual;
             var (result, outcome) = await _requests.AttemptAsync(head.Name, create.With(policy), null);
@@ -53,13 +56,17 @@ internal sealed class FleetResources(
     {
         var create = CreateOf(copy, begun);
         if (AdoptedRecord.IsNamedByClients(create.ResourceProfile, create.Replicant.MetaId))
-            return records.At(create.Replicant) is null ? await AdoptAsync(head, begun, copy, overwrites: false) ?? new(StepState.Missing) : new(StepState.Missing);
+            return records.At(create.Replicant) is null
+                ? await AdoptAsync(head, begun, copy, overwrites: false) ?? new(StepState.Missing)
+                : new(StepState.Missing);
 
         var execution = FleetExecution.Following(context.Site, HeldReplica.GroupOf(head.Name), create, null, mayBeExecuted: true);
         var outcome = await executor.FindOutcomeAsync(execution);
-        if (outcome is { Kind: Execution.Jobs.OutcomeKind.Done, Result: var made }) return Made(head, begun, copy, made.LocalId, made.Identity);
+        if (outcome is { Kind: Execution.Jobs.OutcomeKind.Done, Result: var made })
+            return Made(head, begun, copy, made.LocalId, made.Identity);
         if (outcome is { Kind: Execution.Jobs.OutcomeKind.InDoubt })
-            context.Events.Publish(new DataDamaged($"{create.Replicant} of the fleet {head.Name} may be at {context.Site} twice: {outcome.Result.Excerpt}"));
+            context.Events.Publish(
+                new DataDamaged($"{create.Replicant} of the fleet {head.Name} may be at {context.Site} twice: {outcome.Result.Excerpt}"));
         records.Forget(create.Id);
         return new(StepState.Missing);
     });
@@ -72,7 +79,8 @@ internal sealed class FleetResources(
         if (WhyUnread(repair, replica.Record, read) is { } unread) return unread;
         if (!repairer.DifferencesOf(repair, replica.Record, read.Content!).IsEmpty)
         {
-            if ((await _requests.AttemptAsync(head.Name, repair, replica.Record)).Result is { State: not StepState.Done } undone) return undone;
+            if ((await _requests.AttemptAsync(head.Name, repair, replica.Record)).Result is { State: not StepState.Done } undone)
+                return undone;
         }
         else if (HasPins(copy, read) && !AreWritersDue(copy, repair, read))
         {
@@ -104,16 +112,20 @@ internal sealed class FleetResources(
 
         var (kind, body) = (reader.ResourceProfile!, read.Reply.Response!.Body);
         var state = kind.Rest is { } rest ? ResourceReadiness.Of(rest, body)
-            : kind.Rules.Status?.LagOf(read.Content!.Item) is var (why, hasFailed) ? new(hasFailed ? ReadinessKind.Failed : ReadinessKind.Busy, why)
+            : kind.Rules.Status?.LagOf(read.Content!.Item) is var (why, hasFailed)
+                ? new(hasFailed ? ReadinessKind.Failed : ReadinessKind.Busy, why)
             : new(ReadinessKind.Ready, "");
         if (held.Entry.Is(EntryMarks.Run))
         {
-            return RequestMarks.AnyIn(kind, kind.FailedIf, body) ? new(StepState.Failed, $"its run has failed{(state.Said.Length > 0 ? $" ({state.Said})" : "")}")
+            return RequestMarks.AnyIn(kind, kind.FailedIf, body)
+                ? new(StepState.Failed, $"its run has failed{(state.Said.Length > 0 ? $" ({state.Said})" : "")}")
                 : RequestMarks.AnyIn(kind, kind.SucceededIf, body) ? StepResult.Done
                 : new(StepState.Waiting, "it has not finished");
         }
 
-        return state.Kind == ReadinessKind.Ready ? StepResult.Done : new(state.Kind == ReadinessKind.Busy ? StepState.Waiting : StepState.Failed, state.Said);
+        return state.Kind == ReadinessKind.Ready
+            ? StepResult.Done
+            : new(state.Kind == ReadinessKind.Busy ? StepState.Waiting : StepState.Failed, state.Said);
     });
 
     /// <inheritdoc/>
@@ -135,7 +147,8 @@ internal sealed class FleetResources(
     });
 
     /// <inheritdoc/>
-    public Task<StepResult> SettleAsync(Author author, ReadOnlyMemory<byte> intent) => GuardedAsync(() => writes.SettleAsync(author, intent));
+    public Task<StepResult> SettleAsync(Author author, ReadOnlyMemory<byte> intent) =>
+        GuardedAsync(() => writes.SettleAsync(author, intent));
 
     /// <inheritdoc/>
     public bool Claim(Head head, Holding held)
@@ -161,7 +174,8 @@ internal sealed class FleetResources(
         }
     }
 
-    private Task<StepResult> WithAsync(Head head, ReadOnlyMemory<byte> content, Func<FleetContent, Task<StepResult>> step, StepState unfit = StepState.Failed) =>
+    private Task<StepResult> WithAsync(
+        Head head, ReadOnlyMemory<byte> content, Func<FleetContent, Task<StepResult>> step, StepState unfit = StepState.Failed) =>
         GuardedAsync(async () =>
         {
             await Support.DocumentShare.CoverAsync(content);
@@ -173,7 +187,8 @@ internal sealed class FleetResources(
     private string? WhyUnfit(Head head, FleetContent? copy) =>
         copy is null || copy.Create.Replicant.Service != head.Service || copy.Repair.Replicant.Service != head.Service
             ? $"its content is of a newer Cheops: upgrade {context.Site}"
-        : context.Mesh.Sites.Named(context.Site) is { } self && !self.Services.ContainsKey(head.Service) ? $"{context.Site} has no service {head.Service}"
+        : context.Mesh.Sites.Named(context.Site) is { } self && !self.Services.ContainsKey(head.Service)
+            ? $"{context.Site} has no service {head.Service}"
         : context.ResourceOf(copy.Create) is null ? $"the profile at {context.Site} does not name its kind, {copy.Create.Resource}"
         : _requests.WhyNotActing(context.Decode(copy.Actor.Make(copy.Repair, instance.Operations.NewId())));
 
@@ -233,11 +248,13 @@ internal sealed class FleetResources(
     private static bool HasPins(FleetContent copy, ContentRead read) =>
         copy.Pins.IsEmpty || PinnedFields.AreIn(JsonTree.TryParse(copy.Pins.Span), read.Content!.Item);
 
-    private static string NamesOfPins(FleetContent copy) => string.Join(", ", JsonTree.TryParse(copy.Pins.Span)!.AsObject().Select(static one => one.Key));
+    private static string NamesOfPins(FleetContent copy) =>
+        string.Join(", ", JsonTree.TryParse(copy.Pins.Span)!.AsObject().Select(static one => one.Key));
 
     // Where a service records who has written each field, the next author's apply needs the managers of the last one's.
     private static bool AreWritersDue(FleetContent copy, DecodedOperation repair, ContentRead read) =>
-        repair.ResourceProfile!.Traits.RecordsWriters && !repair.Rules.Resources.HasWritersOf(JsonTree.TryParse(copy.Create.Body.Span), read.Reply.Response!.Body);
+        repair.ResourceProfile!.Traits.RecordsWriters
+            && !repair.Rules.Resources.HasWritersOf(JsonTree.TryParse(copy.Create.Body.Span), read.Reply.Response!.Body);
 
     // What a repair leaves out. A controller may change the resource in between, and the next attempt reads again.
     private async Task<StepResult> CompleteAsync(FleetContent copy, DecodedOperation repair, ReplicantRecord record)
@@ -251,17 +268,20 @@ internal sealed class FleetResources(
             if (reply.Response is { Status: 404 or 405 or 415 or 501 })
             {
                 var whole = JsonTree.BytesOf(PinnedFields.Into(JsonTree.TryParse(copy.Pins.Span)!.AsObject(), read.Content!.Item));
-                reply = await sender.SendUnattendedAsync(repair.WithBody(whole) with { Method = "PUT", RetrySafety = RetrySafety.Idempotent }, record);
+                reply = await sender.SendUnattendedAsync(
+                    repair.WithBody(whole) with { Method = "PUT", RetrySafety = RetrySafety.Idempotent }, record);
             }
 
             if (WhyUnread(repair, record, read = await ReadAsync(repair, record)) is { } lost) return lost;
-            if (!HasPins(copy, read)) return FollowerRequests.ResultOf(reply) with { Detail = $"it differs in {NamesOfPins(copy)}: {reply.Describe()}" };
+            if (!HasPins(copy, read))
+                return FollowerRequests.ResultOf(reply) with { Detail = $"it differs in {NamesOfPins(copy)}: {reply.Describe()}" };
         }
 
         var managers = AreWritersDue(copy, repair, read)
             ? repair.Rules.Resources.PatchOfWriters(JsonTree.TryParse(copy.Create.Body.Span), read.Reply.Response!.Body)
             : null;
-        return managers is not null && await sender.PatchAsync(repair, path, managers, context.Closing) is { Response: null or { Status: 409 } } busy
+        return managers is not null
+            && await sender.PatchAsync(repair, path, managers, context.Closing) is { Response: null or { Status: 409 } } busy
             ? new(StepState.Waiting, busy.Describe())
             : StepResult.Done;
     }

@@ -8,7 +8,8 @@ namespace Cheops.Agent.Replication.Fleets;
 internal sealed class FleetRouting(string site, FleetRecords records) : IWriteStep
 {
     /// <summary>The fleet that a write's scope names; null for none.</summary>
-    public static FleetLocation? NamedBy(WriteContext write) => write.Request.Workflow?.Scope.LocationOf(write.Request.Service) as FleetLocation;
+    public static FleetLocation? NamedBy(WriteContext write) =>
+        write.Request.Workflow?.Scope.LocationOf(write.Request.Service) as FleetLocation;
 
     public ValueTask<WriteOutcome?> RunAsync(WriteContext write) => new(Route(write));
 

@@ -24,10 +24,12 @@ internal sealed class FollowerRequests(ReplicationContext context, LocalInstance
         : new(StepState.Waiting, reply.Describe());
 
     /// <summary>Why this site does not act for a request's user, with the setting that decides it; null when it does.</summary>
-    public string? WhyNotActing(DecodedOperation request) => instance.Client.WhyNotAllowed(request) ?? instance.StandIns.For(request)?.Withheld;
+    public string? WhyNotActing(DecodedOperation request) =>
+        instance.Client.WhyNotAllowed(request) ?? instance.StandIns.For(request)?.Withheld;
 
     /// <returns>The outcome is null unless the step is done or its resource is missing.</returns>
-    public async Task<(StepResult Result, ExecutionOutcome? Outcome)> AttemptAsync(string fleet, DecodedOperation request, ReplicantRecord? record)
+    public async Task<(StepResult Result, ExecutionOutcome? Outcome)> AttemptAsync(
+        string fleet, DecodedOperation request, ReplicantRecord? record)
     {
         var what = $"{request.Method} {request.Target} {request.Replicant.MetaId} {Proto.Links.Digests.Of(request.Body.Span)}";
         if (_attempts.GetValueOrDefault(fleet) is not { } attempts || attempts.What != what)
@@ -40,8 +42,10 @@ internal sealed class FollowerRequests(ReplicationContext context, LocalInstance
 
         // The executor waits for a user's credential without end. A wave must hear of that.
         var isRefused = execution.Waiting is not null && limiter.WhyUnreachable is null && !attempts.Retry.MayBeExecuted
-            && attempts.Retry.Accepted is null && context.Time.GetElapsedTime(attempts.Retry.StartedAt).TotalMilliseconds > 2 * Bounds.FollowRefusedMs;
-        if (outcome is null && !isRefused) return (new(StepState.Waiting, execution.Waiting ?? limiter.WhyUnreachable ?? "its service is busy"), null);
+            && attempts.Retry.Accepted is null
+            && context.Time.GetElapsedTime(attempts.Retry.StartedAt).TotalMilliseconds > 2 * Bounds.FollowRefusedMs;
+        if (outcome is null && !isRefused)
+            return (new(StepState.Waiting, execution.Waiting ?? limiter.WhyUnreachable ?? "its service is busy"), null);
 
         _attempts.TryRemove(fleet, out _);
         return outcome switch

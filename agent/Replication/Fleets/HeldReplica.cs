@@ -13,7 +13,8 @@ internal sealed record HeldReplica(ReplicantRecord Record, Actor Actor, bool Exp
     /// <summary>The group of a fleet's records. No protocol knows it, so none takes them for its own.</summary>
     public static GroupId GroupOf(string fleet) => GroupId.Of(["fleet(", fleet]);
 
-    public ReadOnlyMemory<byte> Encode() => Actor.Write(new EntryWriter().Bytes(Record.Encode().Span)).Byte(Expires ? (byte)1 : (byte)0).Written;
+    public ReadOnlyMemory<byte> Encode() =>
+        Actor.Write(new EntryWriter().Bytes(Record.Encode().Span)).Byte(Expires ? (byte)1 : (byte)0).Written;
 
     /// <exception cref="IOException">It is malformed.</exception>
     public static HeldReplica Of(Holding held)

@@ -20,7 +20,8 @@ internal static class PinnedFields
     {
         var (isWritten, sent) = (kind.Rules.Resources.FindWritten(item), SentBy(kind, write));
         var pinned = new FieldSet(before, kind.Keys).All.Select(static field => field.Path).ToHashSet();
-        var chosen = new FieldSet(item, kind.Keys).All.Where(field => field.Kind == FieldKind.Leaf && FieldPointer.IsAmong(field.Path, kind.Choosable)
+        var chosen = new FieldSet(item, kind.Keys).All.Where(
+            field => field.Kind == FieldKind.Leaf && FieldPointer.IsAmong(field.Path, kind.Choosable)
             && (isWritten?.Invoke(field.Path) ?? (sent.ContainsKey(field.Path) || pinned.Contains(field.Path))));
         return DocumentEditor.With(copy, chosen);
     }
@@ -56,7 +57,8 @@ internal static class PinnedFields
             }
 
             // A client may send back what it has read, such as the time of the create.
-            var isWritten = sent?.ContainsKey(name) == true && JsonNode.DeepEquals(sent[name], value) && !JsonNode.DeepEquals(views.Before?[name], value);
+            var isWritten = sent?.ContainsKey(name) == true && JsonNode.DeepEquals(sent[name], value)
+                && !JsonNode.DeepEquals(views.Before?[name], value);
             var isKept = earlier?.ContainsKey(name) == true && JsonNode.DeepEquals(earlier[name], value);
             var isCompared = value is null ? views.ComparedBefore?[name] is not null : JsonNode.DeepEquals(views.Compared?[name], value);
             if ((isWritten || isKept) && !isCompared) pins[name] = value?.DeepClone();
@@ -67,7 +69,8 @@ internal static class PinnedFields
     public static bool AreIn(JsonNode? pins, JsonNode? item) => pins switch
     {
         JsonObject members => item is JsonObject others && members.All(member => AreIn(member.Value, others[member.Key])),
-        JsonArray list => item is JsonArray other && list.Count == other.Count && list.Zip(other).All(static both => AreIn(both.First, both.Second)),
+        JsonArray list =>
+            item is JsonArray other && list.Count == other.Count && list.Zip(other).All(static both => AreIn(both.First, both.Second)),
         _ => JsonNode.DeepEquals(pins, item),
     };
 
@@ -85,12 +88,14 @@ internal static class PinnedFields
     }
 
     private static Dictionary<string, Field> SentBy(ResourceProfile kind, DecodedOperation write) =>
-        (FieldSelection.SentIn(kind, write, write.Body) ?? []).DistinctBy(static field => field.Path).ToDictionary(static field => field.Path);
+        (FieldSelection.SentIn(kind, write, write.Body) ?? []).DistinctBy(static field => field.Path)
+            .ToDictionary(static field => field.Path);
 
     /// <summary>One place in a resource before and after a write, as it is read and as it is compared.</summary>
     public sealed record Views(JsonObject? Before, JsonObject? After, JsonObject? ComparedBefore, JsonObject? Compared)
     {
         public Views Of(string name) =>
-            new(Before?[name] as JsonObject, After?[name] as JsonObject, ComparedBefore?[name] as JsonObject, Compared?[name] as JsonObject);
+            new(Before?[name] as JsonObject, After?[name] as JsonObject, ComparedBefore?[name] as JsonObject,
+                Compared?[name] as JsonObject);
     }
 }

@@ -18,7 +18,8 @@ internal sealed class SiteFleets
     private readonly AuthorWrites _writes;
 
     public SiteFleets(
-        ProtocolParts shared, FleetSurroundings around, ReplicaRepairer repairer, DirectSender sender, Func<string, DriftMode> driftOf, Action<string> warn)
+        ProtocolParts shared, FleetSurroundings around, ReplicaRepairer repairer, DirectSender sender, Func<string, DriftMode> driftOf,
+        Action<string> warn)
     {
         var (context, instance) = (shared.Context, shared.Instance);
         (_shared, _records) = (shared, new(context, shared.Index, shared.Journal));
@@ -49,7 +50,8 @@ internal sealed class SiteFleets
     public IAgentService Service { get; }
 
     public OperatorPolicy PolicyBeside(IReplicationProtocol protocol) =>
-        new FleetPolicy(protocol, new(_shared.Context.Site, _records), new(_shared.Instance.Naming), new(_shared.Context, _records, _writes));
+        new FleetPolicy(
+            protocol, new(_shared.Context.Site, _records), new(_shared.Instance.Naming), new(_shared.Context, _records, _writes));
 
     /// <summary>Takes the sweep's look at a fleet's resource.</summary>
     public void Notice(ReplicantRecord record, bool isSuspect)

@@ -84,7 +84,8 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
     /// <summary>Visits all replicants until the visitor returns false.</summary>
     /// <remarks>A fleet's resources are in no group, so they are left out unless they are asked for.</remarks>
     public void Visit(Func<ReplicantRecord, bool> visitor, bool withFleets = false) => VisitValues((_, value) =>
-        StoredRecords.RecordIn(value.ToArray()) is not { } record || (record.Operator == Operation.OfFleet && !withFleets) || visitor(record));
+        StoredRecords.RecordIn(value.ToArray()) is not { } record || (record.Operator == Operation.OfFleet && !withFleets)
+            || visitor(record));
 
     /// <inheritdoc cref="StoredRecords.Visit"/>
     public void VisitValues(TableVisitor visitor) => _records.Visit(visitor);

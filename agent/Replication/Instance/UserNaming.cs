@@ -51,7 +51,9 @@ internal sealed class UserNaming(
         var own = new ClientCredentials(request.Exchange.Request, request.Exchange.Target, mayPage: false);
         if (request.User is not null || ReceivedWith(request) is not null || !own.AreAny) return null;
         var problem = own.WhyNotWithheld() is { } unclear ? UserProblems.NotTaken(unclear) : (await whoami.AskAsync(request)).Problem;
-        return problem is { Status: 403 } ? problem with { Status = 422, Detail = $"a fleet holds no credential, and {problem.Detail}" } : problem;
+        return problem is { Status: 403 }
+            ? problem with { Status = 422, Detail = $"a fleet holds no credential, and {problem.Detail}" }
+            : problem;
     }
 
     /// <inheritdoc/>

@@ -128,7 +128,8 @@ internal sealed class MergeGroup : ISiteGroup
             _gatheredTicks = Routes.IsTree && !_seenAtTick.Covers(Store.Seen) ? (_gatheredTicks + 1) % (MergeGatherTicksMax + 1) : 0;
             _seenAtTick = Store.Seen;
             foreach (var peer in Peers) peer.Tick(isGathering: _gatheredTicks > 0);
-            Store.Tail.DropWhile(dot => Peers.All(peer => peer.Seen.Covers(dot) || Roster.IsOut(peer.Site) || Routes.To(peer.Site) is not null));
+            Store.Tail.DropWhile(
+                dot => Peers.All(peer => peer.Seen.Covers(dot) || Roster.IsOut(peer.Site) || Routes.To(peer.Site) is not null));
             Store.Shelf.Tick();
         }
 

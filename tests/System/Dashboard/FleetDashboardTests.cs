@@ -15,7 +15,8 @@ public sealed class FleetDashboardTests(DashboardSites browser) : Chain, IClassF
         await ExpectAsync(201, Office, "POST", "/v1/items", "fleet(till, kind=shop)", """{"name":"tea","price":50}""");
 
         await using var tab = await browser.OpenAsync("", $"{Office.ApiUrl}/");
-        await tab.ShowsAsync("[aria-label='Fleet till']", "1 halted 1 0 0 1 0 0", "last waiting 1 0 0 0 0 1", "shop-1 failed", "too expensive");
+        await tab.ShowsAsync(
+            "[aria-label='Fleet till']", "1 halted 1 0 0 1 0 0", "last waiting 1 0 0 0 0 1", "shop-1 failed", "too expensive");
         await using var atShop = await browser.OpenAsync("", $"{shop.ApiUrl}/");
         await atShop.ShowsAsync("[aria-label='Fleet till']", "written at office", "shop-2 waiting");
     }

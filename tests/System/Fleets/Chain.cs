@@ -45,7 +45,8 @@ public abstract class Chain : IAsyncLifetime
         return ran.Output.Trim();
     }
 
-    private protected Task<string> InviteShopsAsync(int count = 9) => RunAsync(Office, "invite", "shop-*", "--count", $"{count}", "--label", "kind=shop");
+    private protected Task<string> InviteShopsAsync(int count = 9) =>
+        RunAsync(Office, "invite", "shop-*", "--count", $"{count}", "--label", "kind=shop");
 
     private protected async Task<Site> JoinAsync(Site site)
     {

@@ -40,7 +40,8 @@ internal sealed class Controllers : IAsyncDisposable
             await Task.Delay(300);
             await SettleAsync("/apis/apps/v1", "deployments", RolledOut);
             await SettleAsync("/apis/batch/v1", "jobs", Ended);
-            await SettleAsync("/api/v1", "persistentvolumeclaims", claim => (string?)claim["status"]?["phase"] == "Bound" ? null : """{"phase":"Bound"}""");
+            await SettleAsync("/api/v1", "persistentvolumeclaims",
+                claim => (string?)claim["status"]?["phase"] == "Bound" ? null : """{"phase":"Bound"}""");
         }
     }
 
@@ -49,23 +50,27 @@ internal sealed class Controllers : IAsyncDisposable
         foreach (var item in (await ReadAsync($"{group}/{kind}"))?["items"]?.AsArray() ?? [])
         {
             if (statusOf(item!) is not { } status) continue;
-            if (ImageOf(item!) is { } image && $"{item!["metadata"]!["name"]} {image}" is var done && Done.LastOrDefault() != done) Done.Enqueue(done);
+            if (ImageOf(item!) is { } image && $"{item!["metadata"]!["name"]} {image}" is var done && Done.LastOrDefault() != done)
+                Done.Enqueue(done);
             using var patch = new StringContent($$"""{"status":{{status}}}""", Encoding.UTF8, "application/merge-patch+json");
-            using var response = await _api.PatchAsync($"{group}/namespaces/{item!["metadata"]!["namespace"]}/{kind}/{item["metadata"]!["name"]}/status", patch);
+            using var response = await _api.PatchAsync(
+                $"{group}/namespaces/{item!["metadata"]!["namespace"]}/{kind}/{item["metadata"]!["name"]}/status", patch);
         }
     }
 
     private static string? ImageOf(JsonNode item) => (string?)item["spec"]?["template"]?["spec"]?["containers"]?[0]?["image"];
 
     private static string? RolledOut(JsonNode deployment) =>
-        (int?)deployment["metadata"]!["generation"] is var generation && generation == (int?)deployment["status"]?["observedGeneration"] ? null : $$"""
+        (int?)deployment["metadata"]!["generation"] is var generation
+        && generation == (int?)deployment["status"]?["observedGeneration"] ? null : $$"""
             {"observedGeneration":{{generation}},"replicas":1,"updatedReplicas":1,"readyReplicas":1,"availableReplicas":1,"conditions":[
              {"type":"Available","status":"True"},{"type":"Progressing","status":"True","reason":"NewReplicaSetAvailable"}]}
             """;
 
     private string? Ended(JsonNode job) => job["status"]?["conditions"] is not null ? null
         : ImageOf(job) == Failing ? """
-            {"startTime":"2026-01-01T00:00:00Z","failed":1,"conditions":[{"type":"FailureTarget","status":"True","reason":"BackoffLimitExceeded"},
+            {"startTime":"2026-01-01T00:00:00Z","failed":1,"conditions":[
+             {"type":"FailureTarget","status":"True","reason":"BackoffLimitExceeded"},
              {"type":"Failed","status":"True","reason":"BackoffLimitExceeded","message":"Job has reached the specified backoff limit"}]}
             """
         : """

@@ -13,7 +13,8 @@ public sealed class FleetTests : Chain
     public async Task SleepersAndNewcomersGetTheStateFromANeighbour()
     {
         var line = await InviteShopsAsync();
-        var made = await ExpectAsync(201, Office, "POST", "/v1/items", Founding, """{"name":"tea","price":1,"until":"2030-01-01T00:00:00Z"}""");
+        var made =
+            await ExpectAsync(201, Office, "POST", "/v1/items", Founding, """{"name":"tea","price":1,"until":"2030-01-01T00:00:00Z"}""");
         Assert.Contains("cheops fleets till --wait", made, StringComparison.Ordinal);
         await ExpectAsync(201, Office, "POST", "/v1/items", Till, """{"name":"milk","note":"secret-recipe"}""");
         var order = JsonNode.Parse((await ExpectAsync(201, Office, "POST", "/v1/orders", Till, """{"count":1}""")).Split('\n')[0])!["id"];
@@ -52,9 +53,11 @@ public sealed class FleetTests : Chain
 
         await ExpectAsync(409, Office, "PATCH", Tea, "fleet(till, kind=other)", """{"price":9}""");
         await ExpectAsync(409, Office, "PATCH", Tea, "fleet(other, kind=shop)", """{"price":9}""");
-        Assert.Contains("at office, the author", await ExpectAsync(403, shop, "PATCH", Tea, Till, """{"price":9}"""), StringComparison.Ordinal);
+        Assert.Contains(
+            "at office, the author", await ExpectAsync(403, shop, "PATCH", Tea, Till, """{"price":9}"""), StringComparison.Ordinal);
         foreach (var (site, scope) in new[] { (Office, null), (shop, null), (shop, "here"), (spare, "shop-1"), (Office, "office & spare") })
-            Assert.Contains("belongs to the fleet till", await ExpectAsync(409, site, "PATCH", Tea, scope, """{"price":9}"""), StringComparison.Ordinal);
+            Assert.Contains("belongs to the fleet till", await ExpectAsync(409, site, "PATCH", Tea, scope, """{"price":9}"""),
+                StringComparison.Ordinal);
         await ExpectAsync(409, shop, "DELETE", Tea, null);
         await ExpectAsync(409, shop, "DELETE", "/v1/items", null);
         await ExpectAsync(404, spare, "GET", Tea, null);
@@ -69,13 +72,15 @@ public sealed class FleetTests : Chain
 
         // Labels never delete, and a site that returns is overwritten.
         await RunAsync(Office, "sites", "label", "shop-1", "kind=");
-        await Wait.UntilAsync("the shop may change it", async () => (await SendAsync(shop, "PATCH", Tea, null, """{"price":5}""")).Status == 200);
+        await Wait.UntilAsync(
+            "the shop may change it", async () => (await SendAsync(shop, "PATCH", Tea, null, """{"price":5}""")).Status == 200);
         await RunAsync(Office, "sites", "label", "shop-1", "kind=shop");
         await UntilAsync("the shop follows again", () => At(shop)[Tea, "price"] == "2");
 
         await Office.KillAsync();
         await spare.SeesAsync("office", "down");
-        Assert.Contains("cheops fleets take till", await ExpectAsync(503, spare, "PATCH", Tea, Till, """{"price":3}"""), StringComparison.Ordinal);
+        Assert.Contains(
+            "cheops fleets take till", await ExpectAsync(503, spare, "PATCH", Tea, Till, """{"price":3}"""), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -89,7 +94,8 @@ public sealed class FleetTests : Chain
         await ExpectAsync(201, Office, "POST", "/v1/items", Founding, """{"name":"tea","price":1}""");
 
         var halted = await Office.CheopsAsync("fleets", "till", "--wait");
-        Assert.True(halted.ExitCode == 1 && halted.Output.Contains("has one of its own, which differs in price", StringComparison.Ordinal), halted.All);
+        Assert.True(halted.ExitCode == 1 && halted.Output.Contains("has one of its own, which differs in price", StringComparison.Ordinal),
+            halted.All);
         Assert.Contains("roll-out of the fleet till has stopped", (await Office.CheopsAsync("status")).Output, StringComparison.Ordinal);
         Assert.Contains("fleet till: ready", await RunAsync(Office, "replicants", "repair", "--site", "shop-1"), StringComparison.Ordinal);
         await UntilFleetAsync(Office, "the roll-out goes on", fleet => (string?)fleet["state"] == "stable");
@@ -107,7 +113,8 @@ public sealed class FleetTests : Chain
         await shop.EndAsync();
         At(shop).Things[Tea]["price"] = 3;
         await shop.StartAsync();
-        await UntilFleetAsync(Office, "the author hears of the drift", fleet => $"{fleet["sites"]}".Contains("differs in price", StringComparison.Ordinal));
+        await UntilFleetAsync(
+            Office, "the author hears of the drift", fleet => $"{fleet["sites"]}".Contains("differs in price", StringComparison.Ordinal));
         await shop.EndAsync();
         At(shop).Things.Clear();
         shop.Settings["CHEOPS_DRIFT"] = "repair";
@@ -135,7 +142,8 @@ public sealed class FleetTests : Chain
         await Task.WhenAll(JoinAsync(shop), JoinAsync(spare));
         await ExpectAsync(401, Office, "POST", "/v1/items", "fleet(till, kind=wrong)", """{"name":"tea"}""", "stolen");
         await ExpectAsync(201, Office, "POST", "/v1/items", Founding, """{"name":"tea","price":1}""", "token-of-office");
-        Assert.Contains("CHEOPS_USERS at shop-1 has no line for office:ci", (await Office.CheopsAsync("fleets", "till", "--wait")).Output, StringComparison.Ordinal);
+        Assert.Contains("CHEOPS_USERS at shop-1 has no line for office:ci", (await Office.CheopsAsync("fleets", "till", "--wait")).Output,
+            StringComparison.Ordinal);
 
         shop.Reload("CHEOPS_USERS", UsersFile.Write(shop, LineOf(shop)));
         await UntilFleetAsync(spare, "the edition is stable", fleet => (string?)fleet["state"] == "stable");

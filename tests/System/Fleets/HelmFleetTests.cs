@@ -28,7 +28,8 @@ public sealed class HelmFleetTests(KubernetesChain sites) : IClassFixture<Kubern
 {
     private const int Office = 1, Spare = 2, Canary = 3, Late = 4;
     private const string Scope = "/@fleet(till,kind=shop)", Space = "/api/v1/namespaces/till";
-    private const string Deployment = "/apis/apps/v1/namespaces/till/deployments/till", Price = "/apis/till.example/v1/namespaces/till/prices/tea";
+    private const string Deployment = "/apis/apps/v1/namespaces/till/deployments/till",
+        Price = "/apis/till.example/v1/namespaces/till/prices/tea";
 
     private readonly Controllers[] _at = new Controllers[5];
 
@@ -75,7 +76,8 @@ public sealed class HelmFleetTests(KubernetesChain sites) : IClassFixture<Kubern
     {
         // An upgrade that fails at the author never leaves it.
         _at[Office].Failing = "till:broken";
-        Assert.NotEqual(0, (await sites.HelmAsync(Office, Scope, "-n", "till", "upgrade", "till", Chart, "--set", "image=till:broken", "--wait")).ExitCode);
+        Assert.NotEqual(0, (await sites.HelmAsync(
+            Office, Scope, "-n", "till", "upgrade", "till", Chart, "--set", "image=till:broken", "--wait")).ExitCode);
         Assert.Contains("revision 2 of the release till/till has failed", await StandstillAsync(Office), StringComparison.Ordinal);
 
         _at[Canary].Failing = "till:2";
@@ -94,7 +96,8 @@ public sealed class HelmFleetTests(KubernetesChain sites) : IClassFixture<Kubern
         (await sites.RunAsync(Late, "admin", "direct", "label", "namespace", "till", "own=yes")).Succeeded();
         await JoinAsync(Late, sites.Mesh[Canary].Settings["CHEOPS_JOIN"]);
         await Wait.UntilAsync(
-            "the late shop is ready", async () => await sites.Mesh[Office].MetricAsync("cheops_fleet_sites", "\"ready\"") == 3, more: sites.Mesh.Logs);
+            "the late shop is ready", async () => await sites.Mesh[Office].MetricAsync("cheops_fleet_sites", "\"ready\"") == 3,
+                more: sites.Mesh.Logs);
 
         await AssertHasAsync(Late, "till:1", nodePort: 30100);
         Assert.Equal(["migrate till:1", "till till:1"], _at[Late].Done.Order(StringComparer.Ordinal));
@@ -124,7 +127,8 @@ public sealed class HelmFleetTests(KubernetesChain sites) : IClassFixture<Kubern
         {
             foreach (var path in (string[])[Deployment, Price, $"{Space}/services/till"]) Assert.Null(await _at[shop].ReadAsync(path));
             Assert.Empty((await _at[shop].ReadAsync($"{Space}/secrets"))!["items"]!.AsArray());
-            foreach (var path in (string[])[Space, $"{Space}/persistentvolumeclaims/till", "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/prices.till.example"])
+            foreach (var path in (string[])[Space, $"{Space}/persistentvolumeclaims/till",
+                "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/prices.till.example"])
                 Assert.Null((await _at[shop].ReadAsync(path))!["metadata"]!["deletionTimestamp"]);
         }
     }
@@ -146,12 +150,14 @@ public sealed class HelmFleetTests(KubernetesChain sites) : IClassFixture<Kubern
         await sites.Mesh[Office].SeesAsync($"Site{site}", "up");
     }
 
-    private async Task HelmAsync(int site, params string[] words) => Require(await sites.HelmAsync(site, Scope, ["-n", "till", .. words]), 0);
+    private async Task HelmAsync(int site, params string[] words) =>
+        Require(await sites.HelmAsync(site, Scope, ["-n", "till", .. words]), 0);
 
     private async Task<string> CheopsAsync(int site, params string[] words) =>
         Require(await sites.Mesh[site].CheopsAsync(words is [.., "--wait"] ? [.. words, "--timeout", "50s"] : words), 0);
 
-    private async Task<string> StandstillAsync(int site) => Require(await sites.Mesh[site].CheopsAsync("fleets", "till", "--timeout", "50s"), 1);
+    private async Task<string> StandstillAsync(int site) =>
+        Require(await sites.Mesh[site].CheopsAsync("fleets", "till", "--timeout", "50s"), 1);
 
     private string Require(Ran ran, int exitCode)
     {

@@ -21,8 +21,10 @@ public sealed class LabelTests : Chain
         await RunAsync(Office, "sites", "label", "shop-1", "wave=1");
         var (admin, twin) = (NewSite("spare", line), NewSite("shop-1", line));
         await Task.WhenAll(admin.StartAsync(), twin.StartAsync());
-        await UntilAsync("an admin's name is refused", () => admin.Log.Contains("needs an invitation of its own", StringComparison.Ordinal));
-        await UntilAsync("a member's name is refused", () => twin.Log.Contains("a site is called shop-1 already", StringComparison.Ordinal));
+        await UntilAsync(
+            "an admin's name is refused", () => admin.Log.Contains("needs an invitation of its own", StringComparison.Ordinal));
+        await UntilAsync(
+            "a member's name is refused", () => twin.Log.Contains("a site is called shop-1 already", StringComparison.Ordinal));
         await admin.EndAsync();
 
         // The box that waits for the name gets it, with the invitation's labels alone.
@@ -54,10 +56,13 @@ public sealed class LabelTests : Chain
         Assert.Equal("shop-1: kind=shop,region=north", await RunAsync(Office, "sites", "label", "shop-1", "region=north"));
         await Wait.UntilAsync(
             "another shop hears the labels",
-            async () => (await south.SitesAsync()).TryGetValue("shop-1", out var site) && $"{site}".Contains("region=north", StringComparison.Ordinal));
+            async () => (await south.SitesAsync()).TryGetValue("shop-1", out var site)
+                && $"{site}".Contains("region=north", StringComparison.Ordinal));
 
-        Assert.Contains("only admin sites label", (await south.CheopsAsync("sites", "label", "shop-2", "region=north")).Error, StringComparison.Ordinal);
-        Assert.Contains("did you mean", (await Office.CheopsAsync("sites", "label", "shop-22", "a=b")).Error, StringComparison.OrdinalIgnoreCase);
+        Assert.Contains("only admin sites label", (await south.CheopsAsync("sites", "label", "shop-2", "region=north")).Error,
+            StringComparison.Ordinal);
+        Assert.Contains(
+            "did you mean", (await Office.CheopsAsync("sites", "label", "shop-22", "a=b")).Error, StringComparison.OrdinalIgnoreCase);
 
         await ExpectAsync(201, north, "POST", "/v1/items", null, """{"name":"fish"}""");
         await ExpectAsync(201, south, "POST", "/v1/items", null, """{"name":"wine"}""");
@@ -65,7 +70,8 @@ public sealed class LabelTests : Chain
         Assert.True(listed.Contains("fish", StringComparison.Ordinal) && !listed.Contains("wine", StringComparison.Ordinal), listed);
         Assert.Contains("wine", await ExpectAsync(200, Office, "GET", "/v1/items", "sites(kind=shop)"), StringComparison.Ordinal);
         await ExpectAsync(200, Office, "GET", "/v1/items/fish", "fastest(sites(kind=shop, region=north))");
-        Assert.Contains("no site has the labels", await ExpectAsync(422, Office, "GET", "/v1/items", "sites(region=east)"), StringComparison.Ordinal);
+        Assert.Contains(
+            "no site has the labels", await ExpectAsync(422, Office, "GET", "/v1/items", "sites(region=east)"), StringComparison.Ordinal);
 
         // A box that replaces another by name keeps that one's labels.
         await north.EndAsync();

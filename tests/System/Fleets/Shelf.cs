@@ -34,7 +34,9 @@ internal sealed class Shelf : IAsyncDisposable
     private async Task AnswerAsync(RestCall call)
     {
         var (path, text) = (call.Target.Split('?')[0], await call.BodyAsync());
-        var user = Tokens is null ? "" : Tokens.GetValueOrDefault(call.Head["Authorization"]?.Replace("Bearer ", "", StringComparison.Ordinal) ?? "");
+        var user = Tokens is null
+            ? ""
+            : Tokens.GetValueOrDefault(call.Head["Authorization"]?.Replace("Bearer ", "", StringComparison.Ordinal) ?? "");
         var body = text.Length > 0 ? JsonNode.Parse(text) as JsonObject : null;
         if (user is not null && call.Method is not ("GET" or "HEAD")) Writes.Enqueue($"{call.Method} {path} {user}".Trim());
         var (status, answer) = user is null ? (401, null)

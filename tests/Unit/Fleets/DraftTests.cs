@@ -89,7 +89,8 @@ public sealed class DraftTests
     }
 
     private void Record(int revision, ReleaseState state) =>
-        Apply(new(DraftChangeKind.Update, new($"v{revision}", Hash($"{state}"), EntryMarks.Record) { Release = "till", Revision = revision })
+        Apply(
+            new(DraftChangeKind.Update, new($"v{revision}", Hash($"{state}"), EntryMarks.Record) { Release = "till", Revision = revision })
         {
             Release = state,
         });
@@ -102,7 +103,8 @@ public sealed class DraftTests
     private static ObjectHash Hash(string content) => ObjectHash.Of(Encoding.UTF8.GetBytes(content));
 
     private List<Holding> Held() =>
-        [.. _draft.ToEdition().Entries.Select(entry => new Holding(entry, entry.Removed == 0 ? HoldingState.Settled : HoldingState.Passed))];
+        [.. _draft.ToEdition().Entries.Select(
+            entry => new Holding(entry, entry.Removed == 0 ? HoldingState.Settled : HoldingState.Passed))];
 
     private IEnumerable<string> StepsFrom(List<Holding> held) =>
         new FollowPlan(_draft.ToEdition(), held, isAuthor: false).Steps.Select(step => $"{step.Kind} {step.Entry.Address}");

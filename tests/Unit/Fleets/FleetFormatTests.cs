@@ -45,7 +45,8 @@ public sealed class FleetFormatTests
         Assert.Equal(written, Head.Read(Statement.Read(StatementKind.Head, written))!.Signed(Key, _ => new byte[64]).Statement!.Written);
         Assert.Equal(Parts, EditionFormat.Write(EditionFormat.Read(Parts[..^1])!));
 
-        for (var size = 0; size < written.Length; size++) Assert.Null(Head.Read(Statement.Read(StatementKind.Head, written.AsSpan(0, size))));
+        for (var size = 0; size < written.Length; size++) Assert.Null(
+            Head.Read(Statement.Read(StatementKind.Head, written.AsSpan(0, size))));
         for (var size = 0; size < Parts[0].Length; size++) Assert.Null(EditionFormat.Read([Parts[0][..size]]));
     }
 }

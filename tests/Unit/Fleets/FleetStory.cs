@@ -143,11 +143,13 @@ internal sealed class FleetStory(int seed)
 
         await RunAsync(60);
         _world.Require(Authors.Count() <= 1, "there is at most one author");
-        if (_world.Sites["admin2"].Fleet is null) _world.Sites["admin2"].Commands.Site.Found(FleetWorld.FleetName, "shop", FleetWorld.Shops);
+        if (_world.Sites["admin2"].Fleet is null)
+            _world.Sites["admin2"].Commands.Site.Found(FleetWorld.FleetName, "shop", FleetWorld.Shops);
         if (!Authors.Any()) await _world.Sites["admin2"].Commands.TakeAsync(FleetWorld.FleetName);
 
         var author = Authors.First();
-        foreach (var address in Addresses.Where(one => one == "/a" || author.Things.ContainsKey(one) || author.Fleet!.Author!.Draft.Find(one) is not null))
+        foreach (var address in Addresses.Where(
+            one => one == "/a" || author.Things.ContainsKey(one) || author.Fleet!.Author!.Draft.Find(one) is not null))
             await author.Service.WriteAsync(address, Encoding.UTF8.GetBytes($"good {++_values}"));
         await RunAsync(5);
 
@@ -155,7 +157,8 @@ internal sealed class FleetStory(int seed)
         for (var left = 30; left > 0 && !IsAtRest(author); left--)
         {
             if (author.Fleet!.Head.Halt == Halt.Deletions) await author.Commands.ProceedAsync(author.Fleet);
-            foreach (var site in All.Where(one => one.Fleet?.Follower.Progress.Detail.EndsWith("its own", StringComparison.Ordinal) == true))
+            foreach (var site in All.Where(
+                one => one.Fleet?.Follower.Progress.Detail.EndsWith("its own", StringComparison.Ordinal) == true))
             {
                 site.IsRepaired = true;
                 await site.Commands.RepairHereAsync("");
@@ -165,7 +168,8 @@ internal sealed class FleetStory(int seed)
         }
 
         var states = string.Join("\n", All.Select(one => $"{one.Name} {one.Labels.Of(one.Name)} {one.Fleet?.Follower.Progress}"));
-        _world.Require(IsAtRest(author), $"there is one head, and a good edition reaches every matching site:\n{author.Fleet!.Head}\n{states}");
+        _world.Require(
+            IsAtRest(author), $"there is one head, and a good edition reaches every matching site:\n{author.Fleet!.Head}\n{states}");
         await RunAsync(10);
     }
 
@@ -181,11 +185,13 @@ internal sealed class FleetStory(int seed)
         var newest = fleet.Editions.Find(fleet.Head.Newest.Root)!;
         foreach (var write in _world.Writes.Where(one => one.Disk == one.Site.Disk && !one.IsIn(newest.Ancestry)))
         {
-            var isReplaced = _world.Writes.Exists(later => later != write && later.Entry.Address == write.Entry.Address && write.IsIn(later.Ancestry));
+            var isReplaced =
+                _world.Writes.Exists(later => later != write && later.Entry.Address == write.Entry.Address && write.IsIn(later.Ancestry));
             var isMoot = write.IsDeletion && newest.Entries.All(entry => entry.Id != write.Entry.Id);
             var isConflict = write.Site.Fleet!.LostWrites.All.Any(lost =>
                 lost.At == write.Ancestry[^1] && (lost.IsDeletion || write.Site.Fleet.Editions.Read(lost.Entry.Content) is not null));
-            _world.Require(isReplaced || isMoot || isConflict, $"{write.Site.Name}'s write {write.Ancestry[^1]} of {write.Entry.Address} is not lost");
+            _world.Require(
+                isReplaced || isMoot || isConflict, $"{write.Site.Name}'s write {write.Ancestry[^1]} of {write.Entry.Address} is not lost");
         }
     }
 }

@@ -5,12 +5,16 @@ using Cheops.Tests.Unit.Mesh;
 
 namespace Cheops.Tests.Unit.Fleets;
 
-/// <summary>Sites with the real protocol of fleets, in simulated time. Only the reachable ones have standing links with all others.</summary>
+/// <summary>
+/// Sites with the real protocol of fleets, in simulated time. Only the reachable ones have standing links with all others.
+/// </summary>
 internal sealed class FleetWorld(int seed)
 {
     public const string FleetName = "till";
 
-    /// <summary>What a call costs a line beside its bodies, and what one costs that tells a new digest. Both are from real agents.</summary>
+    /// <summary>
+    /// What a call costs a line beside its bodies, and what one costs that tells a new digest. Both are from real agents.
+    /// </summary>
     private const int CallOverhead = 1_200, DigestOverhead = 100;
 
     private readonly List<(WorldSite From, WorldSite To, FleetCall Call, ReadOnlyMemory<byte> Request)> _calls = [];
@@ -106,10 +110,12 @@ internal sealed class FleetWorld(int seed)
     /// <summary>Delivers a call of the past again.</summary>
     public async Task ReplayAsync()
     {
-        if (_calls.Count > 0 && AnyOf(_calls) is { Call: <= FleetCall.Awake } old) await old.To.ServeAsync(old.From.Name, old.Call, old.Request);
+        if (_calls.Count > 0 && AnyOf(_calls) is { Call: <= FleetCall.Awake } old)
+            await old.To.ServeAsync(old.From.Name, old.Call, old.Request);
     }
 
-    private static void Count(WorldSite one, WorldSite other, long bytes) => (one.Bytes, other.Bytes) = (one.Bytes + bytes, other.Bytes + bytes);
+    private static void Count(WorldSite one, WorldSite other, long bytes) =>
+        (one.Bytes, other.Bytes) = (one.Bytes + bytes, other.Bytes + bytes);
 
     private bool Reaches(WorldSite from, WorldSite to) => !(HasFaults && Random.Next(30) == 0)
         && (AreLinked(from, to) || from.Linked.Any(between => AreLinked(between, to)));
@@ -123,5 +129,6 @@ internal sealed class FleetWorld(int seed)
 /// <param name="Ancestry">What it builds on, itself last.</param>
 internal sealed record WorldWrite(WorldSite Site, int Disk, Entry Entry, bool IsDeletion, IReadOnlyList<WritePlace> Ancestry)
 {
-    public bool IsIn(IEnumerable<WritePlace> ancestry) => ancestry.Any(one => one.Start == Ancestry[^1].Start && one.Place >= Ancestry[^1].Place);
+    public bool IsIn(IEnumerable<WritePlace> ancestry) =>
+        ancestry.Any(one => one.Start == Ancestry[^1].Start && one.Place >= Ancestry[^1].Place);
 }

@@ -12,6 +12,7 @@ public sealed class FleetWorldTests
     private static void Live(int first, int count)
     {
         var broken = Enumerable.Range(first, count).Select(seed => new FleetStory(seed).Live()).Where(story => story.Length > 0).ToList();
-        Assert.True(broken.Count == 0, $"{broken.Count} of {count} worlds have broken a promise. The first has the {broken.FirstOrDefault()}");
+        Assert.True(
+            broken.Count == 0, $"{broken.Count} of {count} worlds have broken a promise. The first has the {broken.FirstOrDefault()}");
     }
 }

@@ -12,11 +12,13 @@ public sealed class ThousandsTests(Xunit.Abstractions.ITestOutputHelper output)
     private WorldSite Office => _world.Sites["office"];
 
     [Fact]
-    public void An_edition_passes_each_line_once() => _world.Simulator.Run(() => LiveAsync(30, atAuthorMax: 500_000), TimeSpan.FromHours(1));
+    public void An_edition_passes_each_line_once() =>
+        _world.Simulator.Run(() => LiveAsync(30, atAuthorMax: 500_000), TimeSpan.FromHours(1));
 
     [Fact]
     [Trait("Tier", "long")]
-    public void So_it_does_with_thousands_of_shops() => _world.Simulator.Run(() => LiveAsync(2_000, atAuthorMax: 2_500_000), TimeSpan.FromHours(1));
+    public void So_it_does_with_thousands_of_shops() =>
+        _world.Simulator.Run(() => LiveAsync(2_000, atAuthorMax: 2_500_000), TimeSpan.FromHours(1));
 
     private async Task LiveAsync(int count, int atAuthorMax)
     {
@@ -41,7 +43,8 @@ public sealed class ThousandsTests(Xunit.Abstractions.ITestOutputHelper output)
         Assert.Empty(_world.Broken);
     }
 
-    private static string WaveOf(int shop, int count) => shop is 3 or 4 ? "kind=shop,wave=1" : shop > 4 && shop < 5 + (count / 10) ? "kind=shop,wave=2" : "kind=shop";
+    private static string WaveOf(int shop, int count) =>
+        shop is 3 or 4 ? "kind=shop,wave=1" : shop > 4 && shop < 5 + (count / 10) ? "kind=shop,wave=2" : "kind=shop";
 
     private async Task WriteLargeAsync()
     {

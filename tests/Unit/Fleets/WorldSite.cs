@@ -59,7 +59,8 @@ internal sealed class WorldSite(FleetWorld world, string name, bool isAdmin, boo
         get
         {
             if (_linked.Topology != world.Topology)
-                (_linked, _neighbours) = ((world.Topology, [.. world.Sites.Values.Where(other => FleetWorld.AreLinked(this, other))]), null);
+                (_linked, _neighbours) =
+                    ((world.Topology, [.. world.Sites.Values.Where(other => FleetWorld.AreLinked(this, other))]), null);
             return _linked.Sites;
         }
     }

@@ -21,7 +21,8 @@ internal sealed class SyncRoutes(ReplicationContext context, RecordStore store, 
 
     /// <summary>How a site gets what this one does not send it.</summary>
     /// <param name="Through">The neighbour that passes it on; empty while links are coming up.</param>
-    /// <param name="IsKnown">Whether standing links are known to lead there. Otherwise the neighbour opens a link, if any site does.</param>
+    /// <param name="IsKnown">Whether standing links are known to lead there. Otherwise the neighbour opens a link, if any site
+    /// does.</param>
     public sealed record Route(string Through, bool IsKnown);
 
     /// <summary>Whether a site mostly gets each delta from one neighbour.</summary>
@@ -48,12 +49,14 @@ internal sealed class SyncRoutes(ReplicationContext context, RecordStore store, 
         if (store.Remaining.Length < 3 || HasOlderSite) return routes;
 
         context.Mesh.TellUnlinked();
-        SiteStatus[] others = [.. context.Mesh.Sites.Where(site => !site.IsSelf && store.Remaining.Contains(site.Name) && !fails(site.Name))];
+        SiteStatus[] others =
+            [.. context.Mesh.Sites.Where(site => !site.IsSelf && store.Remaining.Contains(site.Name) && !fails(site.Name))];
         var neighbours = others.Where(static site => site is { IsOccasional: false, State: SiteState.Up, Through.Length: 0 })
             .ToDictionary(static site => site.Name, StringComparer.Ordinal);
         var ranked = Ranked(others.Select(static site => site.Name).Append(store.Site));
         var hops = SyncTree.FirstHops(ranked, store.Site, neighbours);
-        var opener = ranked.TakeWhile(site => site != store.Site).FirstOrDefault(neighbours.ContainsKey) ?? (IsStarting(others) ? "" : null);
+        var opener = ranked.TakeWhile(site => site != store.Site).FirstOrDefault(neighbours.ContainsKey)
+            ?? (IsStarting(others) ? "" : null);
         foreach (var site in others.Where(site => site.IsOccasional || IsTree))
         {
             if (hops.TryGetValue(site.Name, out var first) ? first == site.Name : !site.IsOccasional || opener is null) continue;
