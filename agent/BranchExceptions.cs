@@ -25,9 +25,6 @@ using System.Diagnostics.CodeAnalysis;
 [assembly: SuppressMessage("Maintainability", "CA1502", Scope = "member", Target =
     "~M:Cheops.Agent.Membership.State.Catalog.Merge(Cheops.Agent.Membership.State.Catalog)~Cheops.Agent.Membership.State.Catalog")]
 [assembly: SuppressMessage("Maintainability", "CA1502", Scope = "member", Target =
-    "~M:Cheops.Agent.Planning.Planner.Plan(Cheops.Agent.Planning.PlanRequest@,"
-    + "System.Collections.Immutable.ImmutableArray{Cheops.Agent.Mesh.SiteStatus})~Cheops.Agent.Planning.PlanResult")]
-[assembly: SuppressMessage("Maintainability", "CA1502", Scope = "member", Target =
     "~M:Cheops.Agent.Planning.ScopeFit.OfReplicant(Cheops.Agent.Planning.Plan,Cheops.Proto.Scopes.ScopeMode,"
     + "Cheops.Agent.Planning.Replicant,Cheops.Agent.Profiles.ResourceProfile)~System.Collections.Generic.List{System.String}")]
 [assembly: SuppressMessage("Maintainability", "CA1502", Scope = "member", Target =

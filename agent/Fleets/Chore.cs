@@ -1,5 +1,4 @@
 using Cheops.Agent.Support;
-using Cheops.Proto;
 
 namespace Cheops.Agent.Fleets;
 

@@ -1,5 +1,5 @@
 using Cheops.Agent.Fleets.State;
-using Cheops.Proto;
+using Cheops.Agent.Support;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Fleets;

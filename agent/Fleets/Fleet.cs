@@ -1,7 +1,6 @@
 using System.Text;
 using Cheops.Agent.Fleets.State;
 using Cheops.Agent.Support;
-using Cheops.Proto.Operations;
 using Cheops.Store;
 
 namespace Cheops.Agent.Fleets;

@@ -87,7 +87,7 @@ internal sealed class FleetsApi(IFleetTrust trust, LabelBook labels, Func<FleetC
         }
 
         labels.Sign(changed);
-        return new() { Sites = changed.ToDictionary(static one => one.Key, static one => one.Value.ToString()),
-            NotHonouredBy = [.. trust.Dissenting] };
+        var texts = changed.ToDictionary(static one => one.Key, static one => one.Value.ToString());
+        return new() { Sites = texts, NotHonouredBy = [.. trust.Dissenting] };
     }
 }

@@ -1,6 +1,5 @@
 using Cheops.Agent.Fleets.State;
 using Cheops.Agent.Support;
-using Cheops.Proto;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Fleets;

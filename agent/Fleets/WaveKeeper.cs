@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Fleets.State;
+using Cheops.Agent.Support;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Store;
@@ -145,10 +146,8 @@ internal sealed class WaveKeeper
         if (_reports.GetValueOrDefault(site.Name) is not var (key, report, since) || _parts.Trust.NameOf(key) != site.Name) return site;
         if (report.Edition != head.Newest)
         {
-            return report.Edition.IsAfter(head.Newest)
-                ? site with { State = FollowState.Differs,
-                    Detail = $"it keeps edition {report.Edition.Number} of a former author until the next one" }
-                : site;
+            var kept = $"it keeps edition {report.Edition.Number} of a former author until the next one";
+            return report.Edition.IsAfter(head.Newest) ? site with { State = FollowState.Differs, Detail = kept } : site;
         }
 
         var detail = Printable.Line(report.Detail);

@@ -1,4 +1,3 @@
-using Cheops.Agent.Api;
 using Cheops.Agent.Api.Contracts;
 
 namespace Cheops.Agent.Health;

@@ -189,8 +189,8 @@ internal static class Gauges
         "At a fleet's author: 1 while its roll-out is halted, or its next edition is held back.",
         static now => from fleet in now.Fleets
                       where fleet.Author == fleet.Here?.Site
-                      select new Reading(fleet.State is FleetInfo.Halted or FleetInfo.Held ? 1 : 0,
-                          new MetricLabel(Fleet, fleet.Name)) { Detail = fleet.Reason });
+                      let isStopped = fleet.State is FleetInfo.Halted or FleetInfo.Held
+                      select new Reading(isStopped ? 1 : 0, new MetricLabel(Fleet, fleet.Name)) { Detail = fleet.Reason });
 
     public static readonly Gauge FleetSites = new(
         "cheops_fleet_sites",

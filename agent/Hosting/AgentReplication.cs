@@ -152,7 +152,7 @@ internal sealed class AgentReplication(
         });
         Opened = opened;
         StoreKeyring(keyring);
-        
+
         // Other sites ask those that say so after each 404. A fleet's resources are none of their business.
         mesh.HoldsReplicants = () =>
             opened.Index.Any && (!opened.Fleets.Site.Any || opened.Protocol.Groups.Any() || opened.Merging.Groups.Any());

@@ -80,9 +80,12 @@ internal sealed class Inviter(MembersParts parts, KeptMembership kept, MemberLin
             : null;
     }
 
-    private Invitation NewInvitation(string name, TimeSpan life) =>
-        new() { Id = RandomNumberGenerator.GetHexString(16, lowercase: true), Site = name,
-            Until = kept.NowMs + (long)life.TotalMilliseconds };
+    private Invitation NewInvitation(string name, TimeSpan life) => new()
+    {
+        Id = RandomNumberGenerator.GetHexString(16, lowercase: true),
+        Site = name,
+        Until = kept.NowMs + (long)life.TotalMilliseconds,
+    };
 
     private async Task<JoinLine> IssueAsync(Invitation invitation, TimeSpan life, ImmutableArray<string> addresses)
     {

@@ -86,29 +86,11 @@ public sealed class Planner
         var plan = evaluation.Evaluate(location);
         if (evaluation.Refusal is { } refusal) return new PlanResult(null, refusal, evaluation.Notes);
 
-        if (plan is not SitePlan && scope.HasMode
-            && scope.ModeOf(request.Service, request.Origin == RequestOrigin.Client) == ScopeMode.Only)
-        {
-            return new PlanResult(null, new PlanRefusal(PlanRefusalKind.TooLarge, "'only' takes one site, as in only(Site2)"), []);
-        }
-
-        // What a service does for such a change is that site's own business, unless it concerns a replicant.
-        if (!request.IsRead && scope.HasMode && plan is SitePlan
-            && scope.ModeOf(request.Service, request.Origin == RequestOrigin.Client) == ScopeMode.Only
-            && (request.Origin == RequestOrigin.Client || request.IsHandedOn || replicant is not null))
-        {
-            return new PlanResult(new AllPlan(ReplicationOperator.Eventual, [plan], replicant), null, []) { Replicant = replicant };
-        }
+        if (PlanOnly(plan!, request, replicant) is { } only) return only;
 
         // Its policy refuses a change by any other scope than the fleet's.
-        if (replicant is { Operator: ReplicationOperator.Fleet })
-            return request.IsRead
-                ? new PlanResult(plan, null, evaluation.Notes) { Asked = plan }
-                : PlanReplicant(replicant, isRead: false, table);
-
-        // Alternatives of a change that have operators of their own are planned one by one, as they are tried.
-        if (!request.IsRead && plan is FirstPlan && Composition.IsComposed(plan)) replicant = null;
-        if (request.IsAlternative && replicant?.Sites.Intersect(Composition.SitesOf(plan!)).Any() == false) replicant = null;
+        if (replicant is { Operator: ReplicationOperator.Fleet } && !request.IsRead) return PlanReplicant(replicant, isRead: false, table);
+        if (!Concerns(replicant, plan!, request)) replicant = null;
         var unfit = replicant is not null ? PlanOperators.WhyWeaker(plan!, replicant)
             : request.IsRead ? null
             : PlanOperators.WhyMixed(plan!);
@@ -119,6 +101,26 @@ public sealed class Planner
         var mayNameMore = (scope.HasEach && location.HasEach) || scope.ModeOf(request.Service) == ScopeMode.Deep;
         return PlanReplicantAsScoped(replicant, plan!, request.IsRead, table, mayNameMore);
     }
+
+    private static PlanResult? PlanOnly(Plan plan, in PlanRequest request, Replicant? replicant)
+    {
+        var (scope, isOfClient) = (request.Scope!, request.Origin == RequestOrigin.Client);
+        if (!scope.HasMode || scope.ModeOf(request.Service, isOfClient) != ScopeMode.Only) return null;
+        if (plan is not SitePlan)
+            return new(null, new PlanRefusal(PlanRefusalKind.TooLarge, "'only' takes one site, as in only(Site2)"), []);
+
+        // What a service does for such a change is that site's own business, unless it concerns a replicant.
+        return !request.IsRead && (isOfClient || request.IsHandedOn || replicant is not null)
+            ? new(new AllPlan(ReplicationOperator.Eventual, [plan], replicant), null, []) { Replicant = replicant }
+            : null;
+    }
+
+    // A fleet's resource is read wherever the scope says. Alternatives of a change that have operators of their own are planned one by
+    // one, as they are tried.
+    private static bool Concerns(Replicant? replicant, Plan plan, in PlanRequest request) =>
+        replicant is { Operator: not ReplicationOperator.Fleet }
+        && (request.IsRead || plan is not FirstPlan || !Composition.IsComposed(plan))
+        && (!request.IsAlternative || replicant.Sites.Intersect(Composition.SitesOf(plan)).Any());
 
     /// <summary>The scope with the sites of each <c>each</c> named, so that every agent that it reaches means the same ones.</summary>
     /// <param name="scope">A scope that was planned.</param>

@@ -5,6 +5,7 @@ using Cheops.Agent.Hosting;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Membership;
 using Cheops.Agent.Redirection;
+using Cheops.Agent.Settings;
 using Cheops.Proto.Operations;
 using Cheops.Proto.Scopes;
 

@@ -133,11 +133,11 @@ internal sealed class ConflictCommands(
     // During a move, two groups may have the same conflict.
     private ApiAnswer? WhyNotOne(string id, List<Listed> found) =>
         found.Select(static one => one.Conflict.Id).Union(fleets.Find(id).Select(static one => one.Id)).ToList() switch
-    {
-        [] => Unknown(id),
-        [_] => null,
-        var ids => ApiRequests.Ambiguous(_site, id, "conflicts", ids),
-    };
+        {
+            [] => Unknown(id),
+            [_] => null,
+            var ids => ApiRequests.Ambiguous(_site, id, "conflicts", ids),
+        };
 
     private ApiAnswer Unknown(string id) => ApiAnswer.Failure(
         _site, 404, "no-conflict", "The conflict is not known here", $"{_site} has no conflict {id}; 'cheops conflicts' lists them");

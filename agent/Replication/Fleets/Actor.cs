@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using System.Text;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Profiles;

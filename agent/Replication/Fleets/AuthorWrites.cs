@@ -5,14 +5,11 @@ using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Execution.Senders;
-using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
-using Cheops.Agent.Replication.Instance.Copies;
 using Cheops.Agent.Replication.Instance.Credentials;
 using Cheops.Agent.Replication.Instance.Reading;
 using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
-using Cheops.Agent.Translation.Resources;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Fleets;

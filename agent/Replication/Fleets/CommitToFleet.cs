@@ -4,7 +4,6 @@ using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Proto.Operations;
-using Cheops.Proto.Problems;
 using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Replication.Fleets;

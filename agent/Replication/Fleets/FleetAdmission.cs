@@ -1,10 +1,8 @@
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Instance.Copies;
-using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Proto.Operations;
-using Cheops.Proto.Problems;
 
 namespace Cheops.Agent.Replication.Fleets;
 

@@ -1,5 +1,5 @@
-using Cheops.Agent.Fleets;
 using Cheops.Agent.Fleets.State;
+using Cheops.Agent.Support;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 

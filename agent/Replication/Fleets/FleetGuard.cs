@@ -1,9 +1,7 @@
-using System.Text;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Fleets;
 using Cheops.Agent.Fleets.State;
 using Cheops.Agent.Planning;
-using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Requests;
 using Cheops.Agent.Support;

@@ -1,6 +1,5 @@
 using System.Text;
 using Cheops.Agent.Fleets;
-using Cheops.Agent.Fleets.State;
 using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;

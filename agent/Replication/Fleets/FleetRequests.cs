@@ -1,4 +1,3 @@
-using System.Text;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Fleets;

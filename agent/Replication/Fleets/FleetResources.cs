@@ -1,9 +1,6 @@
-using System.Text;
-using System.Text.Json.Nodes;
 using Cheops.Agent.Fleets;
 using Cheops.Agent.Fleets.State;
 using Cheops.Agent.Mesh;
-using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Execution.Senders;
 using Cheops.Agent.Replication.Index;

@@ -1,4 +1,3 @@
-using Cheops.Agent.Fleets;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Proto.Scopes;
 

@@ -3,9 +3,6 @@ using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Watching;
 using Cheops.Agent.Translation.Documents;
-using Cheops.Agent.Translation.Json;
-using Cheops.Agent.Translation.Resources;
-using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Fleets;
 
@@ -57,11 +54,9 @@ internal static class PinnedFields
             }
 
             // A client may send back what it has read, such as the time of the create.
-            var isWritten = sent?.ContainsKey(name) == true && JsonNode.DeepEquals(sent[name], value)
-                && !JsonNode.DeepEquals(views.Before?[name], value);
-            var isKept = earlier?.ContainsKey(name) == true && JsonNode.DeepEquals(earlier[name], value);
+            var isWritten = Has(sent, name, value) && !JsonNode.DeepEquals(views.Before?[name], value);
             var isCompared = value is null ? views.ComparedBefore?[name] is not null : JsonNode.DeepEquals(views.Compared?[name], value);
-            if ((isWritten || isKept) && !isCompared) pins[name] = value?.DeepClone();
+            if ((isWritten || Has(earlier, name, value)) && !isCompared) pins[name] = value?.DeepClone();
         }
     }
 
@@ -86,6 +81,9 @@ internal static class PinnedFields
 
         return whole;
     }
+
+    private static bool Has(JsonObject? members, string name, JsonNode? value) =>
+        members?.ContainsKey(name) == true && JsonNode.DeepEquals(members[name], value);
 
     private static Dictionary<string, Field> SentBy(ResourceProfile kind, DecodedOperation write) =>
         (FieldSelection.SentIn(kind, write, write.Body) ?? []).DistinctBy(static field => field.Path)

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using Cheops.Tests.System.Harness;
 
@@ -10,10 +11,8 @@ internal sealed class Shelf : IAsyncDisposable
     private readonly RestService _service;
     private int _number;
 
-    public Shelf(string address, int firstNumber)
-    {
-        (_service, _number) = (new(AnswerAsync, address), firstNumber);
-    }
+    public Shelf(string address, int firstNumber, int port = 0, Func<Socket>? newSocket = null) =>
+        (_service, _number) = (new(AnswerAsync, address, port, newSocket), firstNumber);
 
     public string Url => _service.Url;
 

@@ -91,9 +91,9 @@ public sealed class DraftTests
     private void Record(int revision, ReleaseState state) =>
         Apply(
             new(DraftChangeKind.Update, new($"v{revision}", Hash($"{state}"), EntryMarks.Record) { Release = "till", Revision = revision })
-        {
-            Release = state,
-        });
+            {
+                Release = state,
+            });
 
     private void Write(string address, string content, EntryMarks marks = EntryMarks.None) =>
         Apply(new(_draft.Find(address) is null ? DraftChangeKind.Create : DraftChangeKind.Update, new(address, Hash(content), marks)));

@@ -11,13 +11,32 @@ public sealed class FleetFormatTests
 
     private static readonly Entry Item = new("/a", new(1, 2), EntryMarks.Run | EntryMarks.Hook)
     {
-        Id = 3, Created = 4, Changed = 5, Start = 6, Ended = 7, Removed = 8, Release = "r", Revision = 9, Containers = [10], Needs = [11],
+        Id = 3,
+        Created = 4,
+        Changed = 5,
+        Start = 6,
+        Ended = 7,
+        Removed = 8,
+        Release = "r",
+        Revision = 9,
+        Containers = [10],
+        Needs = [11],
     };
 
     private static readonly Head Head = new Head
     {
-        Name = "till", Service = "shop", Labels = FleetWorld.Shops, Author = "office", Epoch = new(3, 4), Number = 7, Start = 8, Round = 9,
-        Newest = Name, Wave = 2, OpenedUnixMs = 10, Halt = Halt.Failures,
+        Name = "till",
+        Service = "shop",
+        Labels = FleetWorld.Shops,
+        Author = "office",
+        Epoch = new(3, 4),
+        Number = 7,
+        Start = 8,
+        Round = 9,
+        Newest = Name,
+        Wave = 2,
+        OpenedUnixMs = 10,
+        Halt = Halt.Failures,
     }.Signed(Key, _ => new byte[64]);
 
     private static readonly List<byte[]> Parts = EditionFormat.Write(new([Item], [new(12, new(6, 13))], [new(6, 13)]));

@@ -32,6 +32,8 @@ internal sealed class PeerSync(
     /// <summary>How long a site that gets a change through others may tell nothing of it, before it is sent the change directly.</summary>
     private const int MergeDetourWaitMs = 30_000;
 
+    private const int MergePackedSizeMin = 512;
+
     private readonly DeltaTail.Bookmark _bookmark = new();
     private bool _isSending;
     private bool _isUrgent;
@@ -155,11 +157,16 @@ internal sealed class PeerSync(
 
         await store.SyncAsync();
         if (mayLackSeals) transfer = LateSeals.Add(transfer, site, credentials);
-        var seen = await TransferService.SendAsync(client, site, store.Sites, transfer);
+        var seen = await TransferService.SendAsync(client, site, store.Sites, transfer, GainsByPacking(transfer));
         lock (store.Gate)
         {
             (Seen, _isAsked, _askedAt) = (seen, true, context.Time.GetTimestamp());
             Heard(seen);
         }
     }
+
+    // The sites' progress is nearly the same. A user's text is never compressed, since its size would tell of it.
+    private bool GainsByPacking(ReadOnlyMemory<byte> transfer) => transfer.Length is > MergePackedSizeMin and <= Bounds.MergePartSize
+        && store.Read(() => routes.IsTree) && context.Mesh.Sites.Named(site)?.Has(PeerFeature.SyncTrees) == true
+        && Transfer.Decode(transfer)?.Items.All(static item => item.IsMereProgress) == true;
 }

@@ -9,6 +9,7 @@ using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Support;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
@@ -27,6 +28,9 @@ internal sealed class TransferService(
     public const string LinkService = "cheops.merges";
 
     private const byte Version = 1;
+
+    // The same, with a compressed transfer that has at most the size of a part.
+    private const byte Packed = 2;
 
     // The transfers of which parts are still to come, by sender and group.
     private readonly Dictionary<string, Partial> _partial = new(StringComparer.Ordinal);
@@ -48,13 +52,15 @@ internal sealed class TransferService(
 
     /// <exception cref="IOException">The site has not taken it.</exception>
     public static async Task<VersionVector> SendAsync(
-        AgentClient client, string to, ImmutableArray<string> sites, ReadOnlyMemory<byte> bytes)
+        AgentClient client, string to, ImmutableArray<string> sites, ReadOnlyMemory<byte> bytes, bool isPacked = false)
     {
+        if (isPacked) bytes = Packing.Pack(bytes.Span);
         var hash = bytes.Length > Bounds.MergePartSize ? BinaryPrimitives.ReadInt64LittleEndian(SHA256.HashData(bytes.Span)) : 0;
         for (var at = 0; ; at += Bounds.MergePartSize)
         {
             var end = Math.Min(bytes.Length, at + Bounds.MergePartSize);
-            var part = new EntryWriter(256 + end - at).Byte(Version).Texts(sites).Number(hash).Small(bytes.Length).Small(at)
+            var part = new EntryWriter(256 + end - at).Byte(isPacked ? Packed : Version).Texts(sites).Number(hash).Small(bytes.Length)
+                .Small(at)
                 .Bytes(bytes.Span[at..end]);
             var response = await client.PostAsync(to, "/", part.Written);
             if (response.Status != 200) throw new IOException($"{to} answers {response.Status}: {Excerpts.Of(response)}");
@@ -98,7 +104,7 @@ internal sealed class TransferService(
         var reader = new EntryReader(request.Body ?? default);
         var (version, sites, hash) = (reader.Byte(), StoreFrames.ReadSites(ref reader), reader.Number());
         var (size, at, bytes) = (reader.Count(Bounds.MergeMessageSizeMax), reader.Small(), reader.Bytes(Bounds.MergePartSize));
-        if (!reader.IsWhole || version != Version || !sites.SequenceEqual(sites.Distinct().Order(StringComparer.Ordinal)))
+        if (!reader.IsWhole || version is not (Version or Packed) || !sites.SequenceEqual(sites.Distinct().Order(StringComparer.Ordinal)))
             return AgentResponse.Text(400, "the transfer is malformed, too large, or of a newer version");
         if (!sites.Contains(request.Site) || !sites.Contains(context.Site)) return AgentResponse.Text(403, "it is of other sites");
         if (context.Mesh.WhyNotWriter(null, request.Site, [context.Site]) is { } barred) return AgentResponse.Text(403, barred);
@@ -110,6 +116,7 @@ internal sealed class TransferService(
             if ((bytes = partial.Bytes.WrittenMemory).Length < size) return AgentResponse.Binary(default);
         }
 
+        if (version == Packed) bytes = Packing.Unpack(bytes.Span, Bounds.MergePartSize) ?? default;
         if (Transfer.Decode(bytes) is not { } transfer) return AgentResponse.Text(400, "the transfer is malformed");
 
         try

@@ -3,9 +3,9 @@ using System.IO.Compression;
 using System.Numerics;
 using Cheops.Proto;
 
-namespace Cheops.Agent.Fleets;
+namespace Cheops.Agent.Support;
 
-/// <summary>Compresses with Brotli. Its window must span a content, whose create and repair repeat each other.</summary>
+/// <summary>Compresses with Brotli. Its window spans all the bytes, so that distant repetitions cost nothing.</summary>
 internal static class Packing
 {
     private const int Quality = 5;
