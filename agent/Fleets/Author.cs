@@ -64,6 +64,9 @@ internal sealed class Author
     /// <summary>Whether a write may have been executed that the draft lacks.</summary>
     public bool IsUnsettled { get; private set; }
 
+    /// <summary>Whether a release holds the next edition back.</summary>
+    public bool IsHeld => _hold is not null;
+
     /// <summary>Whether writes wait for an edition.</summary>
     public bool HasUnsigned => _log.Count > 0 || IsUnsettled;
 

@@ -29,7 +29,8 @@ internal sealed class DriftWatch(FleetParts parts, Fleet fleet)
     }
 
     /// <summary>Compares the suspects, and marks those that the next steps are to mend. The caller has the fleet's turn.</summary>
-    public async Task LookAsync()
+    /// <param name="isNewEdition">Whether all resources are compared and mended, whatever the setting.</param>
+    public async Task LookAsync(bool isNewEdition)
     {
         List<string> suspects;
         lock (_suspects)
@@ -38,14 +39,15 @@ internal sealed class DriftWatch(FleetParts parts, Fleet fleet)
             _suspects.Clear();
         }
 
-        foreach (var held in suspects.Select(fleet.Holdings.At).OfType<Holding>())
+        var all = fleet.Holdings.All.Where(static held => held.Exists && !held.Entry.Is(EntryMarks.Run));
+        foreach (var held in isNewEdition ? all : suspects.Select(fleet.Holdings.At).OfType<Holding>())
         {
             if (held.IsStale || fleet.Editions.Read(held.Entry.Content) is not { } content) continue;
             var result = await parts.Resources.CompareAsync(fleet.Head, held, content);
             if (result.State == StepState.Waiting) continue;
 
             var finding = result.State == StepState.Missing ? "is missing" : Report.Shorten(result.Detail);
-            var mends = finding.Length > 0 && MayMend(held.Entry, finding);
+            var mends = finding.Length > 0 && (isNewEdition || MayMend(held.Entry, finding));
             if (mends || finding != held.Finding) fleet.Holdings.Put(held with { Finding = finding, IsStale = mends });
             if (mends && result.State == StepState.Missing) BringContainers(held.Entry);
         }

@@ -17,12 +17,14 @@ internal sealed class Follower
     private readonly SmallFiles _files;
     private readonly FollowSteps _steps;
     private long? _settlingSince;
+    private bool _isNewEdition;
     private volatile bool _isRepairing;
 
     public Follower(FleetParts parts, Fleet fleet, SmallFiles files)
     {
         (_parts, _fleet, _files, _steps) = (parts, fleet, files, new(parts, fleet));
         (Progress, Drift) = (FollowProgress.Read(files.Read(FileName)), new(parts, fleet));
+        _isNewEdition = Progress.State == FollowState.Working;
         Chore = new(parts, $"following the fleet {fleet.Name}", RunAsync);
     }
 
@@ -104,7 +106,7 @@ internal sealed class Follower
         if (Progress.State == FollowState.NotHeard) Claim(areStale: true);
         if (Progress.State == FollowState.NotHeard || target != Progress.Edition)
         {
-            _settlingSince = null;
+            (_settlingSince, _isNewEdition) = (null, true);
             Set(new(target, FollowState.Working, ""));
         }
 
@@ -133,7 +135,8 @@ internal sealed class Follower
         _steps.Overwrites = _isRepairing;
         if (await _steps.SettleBegunAsync(edition) is { State: not StepState.Done } unsettled) return unsettled;
         if (_isRepairing && await RunAllAsync(EndsOfFailedRuns()) is { State: not StepState.Done } left) return left;
-        await Drift.LookAsync();
+        await Drift.LookAsync(_isNewEdition && _fleet.Author is null);
+        _isNewEdition = false;
 
         var plan = new FollowPlan(edition, _steps.Settled, isAuthor: _fleet.Author is not null);
         if (_isRepairing) plan.Steps.AddRange(plan.Beyond.Select(FollowPlan.EndOf));

@@ -16,7 +16,7 @@ internal static class FleetReadings
         yield return Of("differs", waves.Sum(static wave => wave.Differs));
         yield return Of("not heard", waves.Sum(static wave => wave.NotHeard));
 
-        Reading Of(string state, int others)
+        Reading Of(string state, long others)
         {
             var named = (fleet.Sites ?? []).Prepend(fleet.Here!).Where(site => site.State == state).Select(static site => site.Site);
             var count = others + (fleet.Here!.State == state ? 1 : 0);

@@ -39,7 +39,7 @@ internal sealed class FleetInfo : ApiBody
     public string Reason { get; set; } = "";
 
     /// <summary>The conflicts that this site keeps of it.</summary>
-    public int Conflicts { get; set; }
+    public long Conflicts { get; set; }
 
     /// <summary>Null at a site that neither matches nor is the author.</summary>
     public FleetSiteInfo? Here { get; set; }
@@ -59,17 +59,17 @@ internal sealed class WaveInfo
 
     public string State { get; set; } = "";
 
-    public int Sites { get; set; }
+    public long Sites { get; set; }
 
-    public int Ready { get; set; }
+    public long Ready { get; set; }
 
-    public int Working { get; set; }
+    public long Working { get; set; }
 
-    public int Failed { get; set; }
+    public long Failed { get; set; }
 
-    public int Differs { get; set; }
+    public long Differs { get; set; }
 
-    public int NotHeard { get; set; }
+    public long NotHeard { get; set; }
 }
 
 /// <summary>How far one site is with a fleet.</summary>

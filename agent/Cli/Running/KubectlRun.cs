@@ -17,19 +17,24 @@ internal static class KubectlRun
         var arguments = TakeServer(line[1..], out var server);
         if (server is null)
         {
-            var asked = AskServer(invocation, line[0], Chosen(arguments), out var error);
+            var asked = AskServer(invocation, line[0], Chosen(arguments), "--server", out var error);
             if (asked is null) return error;
             server = asked;
         }
 
-        var scoped = $"--server={server.TrimEnd('/')}/@{Uri.EscapeDataString(scope)}";
+        var scoped = $"--server={Scoped(server, scope)}";
         return RunCommand.Become(invocation, [line[0], .. Insert(arguments, scoped)], invocation.Context.Environment);
     }
 
-    /// <summary>Takes <c>--server</c> out of the arguments, up to <c>--</c>, where those of another command begin.</summary>
-    internal static ImmutableArray<string> TakeServer(ImmutableArray<string> arguments, out string? server)
+    internal static string Scoped(string server, string scope) => $"{server.TrimEnd('/')}/@{Uri.EscapeDataString(scope)}";
+
+    internal static ImmutableArray<string> TakeServer(ImmutableArray<string> arguments, out string? server) =>
+        TakeOption(arguments, ["--server", "-s"], out server);
+
+    /// <summary>Takes an option out of the arguments, up to <c>--</c>, where those of another command begin.</summary>
+    internal static ImmutableArray<string> TakeOption(ImmutableArray<string> arguments, string[] names, out string? value)
     {
-        server = null;
+        value = null;
         var left = ImmutableArray.CreateBuilder<string>();
         for (var i = 0; i < arguments.Length; i++)
         {
@@ -40,8 +45,8 @@ internal static class KubectlRun
                 break;
             }
 
-            if (argument is "--server" or "-s" && i + 1 < arguments.Length) server = arguments[++i];
-            else if (argument.StartsWith("--server=", StringComparison.Ordinal)) server = argument["--server=".Length..];
+            if (names.Contains(argument) && i + 1 < arguments.Length) value = arguments[++i];
+            else if (argument.StartsWith($"{names[0]}=", StringComparison.Ordinal)) value = argument[(names[0].Length + 1)..];
             else left.Add(argument);
         }
 
@@ -72,7 +77,7 @@ internal static class KubectlRun
         return arguments.Insert(0, option);
     }
 
-    private static string? AskServer(Invocation invocation, string kubectl, ImmutableArray<string> chosen, out int exitCode)
+    internal static string? AskServer(Invocation invocation, string kubectl, ImmutableArray<string> chosen, string option, out int exitCode)
     {
         var start = new ProcessStartInfo(kubectl, ["config", "view", "--minify", "--output=jsonpath={.clusters[0].cluster.server}", .. chosen])
         {
@@ -87,12 +92,15 @@ internal static class KubectlRun
             process.WaitForExit();
             exitCode = ExitCode.Failed;
             if (process.ExitCode == 0 && server.Length > 0) return server;
-            exitCode = invocation.Fail(ExitCode.Failed, $"kubectl names no server to put the scope behind; choose a context, or say --server URL. {errors.Result.Trim()}");
+            exitCode = invocation.Fail(ExitCode.Failed,
+                $"kubectl names no server to put the scope behind; choose a context, or say {option} URL. {errors.Result.Trim()}");
             return null;
         }
         catch (Win32Exception e)
         {
             exitCode = RunCommand.NotStarted(invocation, kubectl, e.NativeErrorCode);
+            if (kubectl != invocation.Rest[0])
+                invocation.Fail(exitCode, $"it reads the server from the kubeconfig. Without it, say {option} URL");
             return null;
         }
     }

@@ -19,6 +19,8 @@ internal static class RunCommand
               openstack  gets a plug-in that adds the Scope header to all requests; the line may then have
                          --scope '…' anywhere too. Names (--image debian) are looked up at the scope's sites.
               kubectl    gets --server SERVER/@SCOPE, with the server of its kubeconfig and context.
+              helm       gets the same as HELM_KUBEAPISERVER, in its commands on releases. kubectl must be in PATH,
+                         unless the line has --kube-apiserver.
               others     get http_proxy: a proxy on loopback, for as long as the command runs, that adds the Scope
                          header to http:// requests which have none. What does not look at http_proxy, and Go programs
                          that talk to loopback addresses, are not reached; that is said at the end. Requests to https://
@@ -52,13 +54,14 @@ internal static class RunCommand
         {
             "openstack" => OpenStackRun.Run(invocation, scope.ToString()),
             "kubectl" => KubectlRun.Run(invocation, scope.ToString()),
+            _ when HelmRun.Takes(invocation.Rest) => HelmRun.Run(invocation, scope.ToString()),
             _ => await ProxyRun.RunAsync(invocation, scope.ToString()),
         };
     }
 
     /// <summary>Runs the command with a scope, and returns its exit code. This process stays.</summary>
     internal static Task<int> RunAsChildAsync(Invocation invocation, string scope) =>
-        Path.GetFileName(invocation.Rest[0]) is "openstack" or "kubectl"
+        Path.GetFileName(invocation.Rest[0]) is "openstack" or "kubectl" || HelmRun.Takes(invocation.Rest)
             ? ProxyRun.AwaitAsync(invocation, new(Environment.ProcessPath!, ["run", ScopeOption.Name, scope, "--", .. invocation.Rest]))
             : ProxyRun.RunAsync(invocation, scope, isWatched: true);
 

@@ -32,8 +32,8 @@ function fleetCard(fleet) {
     ${sites.length > 0 && table(["Site", "State", "Detail"], sites.map(siteRow))}`, worded(fleet.state));
 }
 
-export function Fleets() {
-  /** @type {Polled<{fleets: Fleet[]}>} */
+export function FleetCards() {
+  /** @type {Polled<Fleets>} */
   const polled = usePoll(api("fleets"));
   return html`${failure("the fleets", polled)}${polled.data?.fleets.map(fleetCard)}`;
 }

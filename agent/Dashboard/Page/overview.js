@@ -2,7 +2,7 @@
 // Overview: the figures, what waits, and the sites as a map and a table.
 import { useMemo, useRef, useState } from "preact/hooks";
 import { api, usePoll } from "./api.js";
-import { Fleets } from "./fleets.js";
+import { FleetCards } from "./fleets.js";
 import { byName, duration, link, milliseconds, number, rate } from "./format.js";
 import { MAP_SITES_MAX, routeOf, SiteMap } from "./map.js";
 import { card, command, empty, failure, html, state, table, typing } from "./parts.js";
@@ -125,7 +125,7 @@ export function Overview({ status }) {
       && `, ${number(status.checks.unchecked)} unchecked: ${status.checks.advice}`}</p>`}
     ${failure("the sites", polled)}
     <div class=${polled.error ? "stale" : undefined}>
-      <${Fleets} />
+      <${FleetCards} />
       ${sites.length > 1 && card("Sites and links", html`<${SiteMap} sites=${sites} />`)}
       ${sites.length === 1 && card("Sites and links", html`
         <div class="body">

@@ -77,6 +77,8 @@ interface Fleet {
   here?: FleetSite; waves?: Wave[]; sites?: FleetSite[];
 }
 
+interface Fleets { fleets: Fleet[] }
+
 interface Plan { site?: string; local?: boolean; first?: Plan[]; all?: Plan[]; spread?: Plan[]; operator?: string }
 
 interface ScopeMistake { error: string; column: number; found: string; expected: string }

@@ -17,7 +17,9 @@ internal sealed class ResetCommand(
     {
         var record = finder.Find(name, request.Parameter("service"));
         var site = request.Parameter("site") is { Length: > 0 } named ? named : context.Site;
-        var isOfFleet = record.Operator == Operation.OfFleet && site == context.Site;
+        var isOfFleet = record.Operator == Operation.OfFleet;
+        if (isOfFleet && site != context.Site)
+            throw new CommandException(409, $"{record.Key} belongs to a fleet: run this at {site} itself");
         var sites = isOfFleet ? [site] : groups.Require(record).Sites;
         if (!sites.Contains(site)) return ApiRequests.NoMember(context.Site, site, sites);
         using var deadline = context.GroupDeadlineIn(ReplicantCommands.ServiceWaitMs);

@@ -137,6 +137,8 @@ internal sealed class ChangeMeaning(
 
     private void WarnOfOldAgents(PeerFeature lacking, string effect)
     {
+        // A fleet has no group, and its followers get no request.
+        if (record.Operator == Operation.OfFleet) return;
         foreach (var old in write.Group.MembersLacking(lacking).Where(write.Sites.Contains))
             write.Warn($"{old} runs an earlier release, and {effect}: upgrade it");
     }

@@ -83,8 +83,11 @@ internal sealed class CommitToFleet(ReplicationContext context, FleetRecords rec
         }
 
         write.Request.Exchange.Admit();
-        write.Warn(
-            recorded.Detail is { Length: > 0 } warning ? warning : $"the other sites follow in waves: see 'cheops fleets {fleet} --wait'");
+        if (recorded.Detail is { Length: > 0 } warning) write.Warn(warning);
+
+        // Helm would print it for each object of a release.
+        else if (records.Site.Find(fleet)?.Author?.IsHeld != true)
+            write.Warn($"the other sites follow in waves: see 'cheops fleets {fleet} --wait'");
         return new WriteOutcome.Relay(response);
     }
 }

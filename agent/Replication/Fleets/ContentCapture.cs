@@ -145,6 +145,7 @@ internal sealed class ContentCapture(
     private async Task<FleetContent> ContentOfAsync(Original original, DecodedOperation? write, Actor actor, FleetContent? before)
     {
         using var lease = new BlobLease(blobs);
+        original.Content.ForgetOwn();
         var (create, repair) = await instance.Copier.InMemoryAsync(original, lease, context.Closing);
         var (kind, note, pins) = (create.ResourceProfile!, index.Notes.Of(original.Record.Key), new JsonObject());
 

@@ -15,17 +15,23 @@ internal sealed class FleetAdmission(UserNaming naming) : IWriteStep
     private static string? WhyNotHeld(WriteContext write)
     {
         var (shape, kind) = (write.Shape, write.Shape.Resource);
-        var isAction = write.Request.Match.Kind == PathKind.Action || kind.HasNoItems
-            || shape is { Kind: OperationKind.Update, Resource.About: not null }
-            || (shape.Kind == OperationKind.Update
-            && write.Request.Exchange.Request.Method is not (Proto.Http.HttpMethod.Put or Proto.Http.HttpMethod.Patch)
-                && !RequestShape.IsPutByPost(write.Request));
-        return isAction ? "a fleet keeps the state of resources, and this request is an action. Write the resource itself"
+        return IsAction(write) ? "a fleet keeps the state of resources, and this request is an action. Write the resource itself"
             : shape is { Kind: OperationKind.Delete, MetaId: "" } ? "a fleet's resources are deleted one by one"
             : shape.Kind == OperationKind.Delete ? null
             : kind.WhyNeverCopied is { Length: > 0 } never ? $"a fleet copies its resources, and {kind.Name} cannot be copied: {never}"
             : kind.Upload is not null || ReplicaContents.DataOf(kind).Any()
                 ? $"a fleet does not carry the data of {kind.Name}. Use '&' for them"
             : null;
+    }
+
+    // Where a service records who has written each field, a read shows all that a write below an item has done, as of a scale.
+    private static bool IsAction(WriteContext write)
+    {
+        var (shape, method) = (write.Shape, write.Request.Exchange.Request.Method);
+        var setsState = method is Proto.Http.HttpMethod.Put or Proto.Http.HttpMethod.Patch;
+        if (write.Request.Match.Kind == PathKind.Action)
+            return !setsState || !shape.Resource.Traits.RecordsWriters || write.Replicant is not { Operator: Operation.OfFleet };
+        return shape.Resource.HasNoItems || (shape.Kind == OperationKind.Update
+            && (shape.Resource.About is not null || !(setsState || RequestShape.IsPutByPost(write.Request))));
     }
 }

@@ -74,7 +74,9 @@ internal sealed class FleetResources(
         var (replica, repair) = (HeldReplica.Of(held) with { Actor = copy.Actor }, RepairOf(copy));
         var read = await ReadAsync(repair, replica.Record);
         if (WhyUnread(repair, replica.Record, read) is { } unread) return unread;
-        if (!repairer.DifferencesOf(repair, replica.Record, read.Content!).IsEmpty)
+
+        // A repair also tells the fields that are this site's own their common values, which a reset brings back.
+        if (read.Content!.OwnPaths.Any() || !repairer.DifferencesOf(repair, replica.Record, read.Content).IsEmpty)
         {
             if ((await _requests.AttemptAsync(head.Name, repair, replica.Record)).Result is { State: not StepState.Done } undone)
                 return undone;
@@ -109,7 +111,7 @@ internal sealed class FleetResources(
 
         var (kind, body) = (reader.ResourceProfile!, read.Reply.Response!.Body);
         var state = kind.Rest is { } rest ? ResourceReadiness.Of(rest, body)
-            : kind.Rules.Status?.LagOf(read.Content!.Item) is var (why, hasFailed)
+            : kind.Rules.Status?.LagOf(read.Content!.AsItIs().Item) is var (why, hasFailed)
                 ? new(hasFailed ? ReadinessKind.Failed : ReadinessKind.Busy, why)
             : new(ReadinessKind.Ready, "");
         if (held.Entry.Is(EntryMarks.Run))

@@ -56,10 +56,8 @@ internal sealed class GroupRegistry(ReplicationContext context) : IGroupProgress
     /// <summary>The group of a replicant that a command names.</summary>
     /// <exception cref="CommandException">This site does not know the group yet, or cannot read it.</exception>
     public ISiteGroup Require(ReplicantRecord record) =>
-        record.Operator == Operation.OfFleet
-            ? throw new CommandException(409, $"{record.Key} belongs to a fleet: see 'cheops fleets'")
-            : Unreadable.WhyRefused(record.Group) is { } reason
-        ? throw new CommandException(503, reason)
+        record.Operator == Operation.OfFleet ? throw new CommandException(409, $"{record.Key} belongs to a fleet: see 'cheops fleets'")
+        : Unreadable.WhyRefused(record.Group) is { } reason ? throw new CommandException(503, reason)
         : Find(record.Group) ?? throw new CommandException(503, $"the group of {record.Key} is not known here yet; try again");
 
     /// <inheritdoc cref="IReplicationProtocol.WaitForRecoveryAsync"/>

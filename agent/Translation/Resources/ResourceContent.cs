@@ -70,6 +70,9 @@ internal sealed class ResourceContent
         _parts[OwnPart] = new JsonArray([.. paths.ConvertAll(static path => (JsonNode?)path)]);
     }
 
+    /// <summary>Lets the common values stand for themselves, so that a repair writes them at other sites.</summary>
+    public void ForgetOwn() => _parts.Remove(OwnPart);
+
     /// <summary>The content with its site's own values.</summary>
     public ResourceContent AsItIs() => _actual is null ? this : With(_actual);
 

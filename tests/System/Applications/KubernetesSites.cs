@@ -102,9 +102,12 @@ public abstract class KubernetesSites(string prefix, string version) : IAsyncLif
         Commands.RunAsync(Kubectl(site, user, scope, arguments), new Dictionary<string, string> { ["HOME"] = _state }, input: input);
 
     /// <summary>Runs Helm as a site's administrator through its agent, in a directory of the sites' own.</summary>
-    internal Task<Ran> HelmAsync(int site, string scope, params string[] arguments) => Commands.RunAsync(
+    internal Task<Ran> HelmAsync(int site, string scope, params string[] arguments) => HelmAsync(site, scope, [], arguments);
+
+    /// <summary>The same behind a command that runs it.</summary>
+    internal Task<Ran> HelmAsync(int site, string scope, string[] runner, string[] arguments) => Commands.RunAsync(
         [
-            "env", "-C", _state, Path.Combine(Programs, "helm"), "--kubeconfig", $"site-{site}/admin.kubeconfig",
+            "env", "-C", _state, .. runner, Path.Combine(Programs, "helm"), "--kubeconfig", $"site-{site}/admin.kubeconfig",
             "--kube-apiserver", UrlOf(site) + scope, .. arguments,
         ],
         new Dictionary<string, string> { ["HOME"] = _state },

@@ -63,9 +63,9 @@ internal sealed class Controllers : IAsyncDisposable
     private static string? RolledOut(JsonNode deployment) =>
         (int?)deployment["metadata"]!["generation"] is var generation
         && generation == (int?)deployment["status"]?["observedGeneration"] ? null : $$"""
-            {"observedGeneration":{{generation}},"replicas":1,"updatedReplicas":1,"readyReplicas":1,"availableReplicas":1,"conditions":[
+            {"observedGeneration":{{generation}},"replicas":#,"updatedReplicas":#,"readyReplicas":#,"availableReplicas":#,"conditions":[
              {"type":"Available","status":"True"},{"type":"Progressing","status":"True","reason":"NewReplicaSetAvailable"}]}
-            """;
+            """.Replace("#", $"{deployment["spec"]!["replicas"]}", StringComparison.Ordinal);
 
     private string? Ended(JsonNode job) => job["status"]?["conditions"] is not null ? null
         : ImageOf(job) == Failing ? """

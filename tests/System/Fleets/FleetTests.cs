@@ -70,6 +70,13 @@ public sealed class FleetTests : Chain
         Assert.Equal(("2", "7"), (At(shop)[Tea, "price"], At(shop)[Tea, "stock"]));
         Assert.Empty(At(spare).Things);
 
+        // A reset brings the latest common value, also if that is all that has changed, and the author has a value of its own.
+        await ExpectAsync(200, Office, "PATCH", Tea, "only(office)", """{"stock":8}""");
+        await ExpectAsync(200, Office, "PATCH", Tea, Till, """{"stock":3}""");
+        await RunAsync(Office, "fleets", "till", "--wait");
+        await RunAsync(shop, "replicants", "reset", Tea);
+        Assert.Equal(("8", "3"), (At(Office)[Tea, "stock"], At(shop)[Tea, "stock"]));
+
         // Labels never delete, and a site that returns is overwritten.
         await RunAsync(Office, "sites", "label", "shop-1", "kind=");
         await Wait.UntilAsync(
@@ -115,6 +122,9 @@ public sealed class FleetTests : Chain
         await shop.StartAsync();
         await UntilFleetAsync(
             Office, "the author hears of the drift", fleet => $"{fleet["sites"]}".Contains("differs in price", StringComparison.Ordinal));
+        await ExpectAsync(201, Office, "POST", "/v1/items", Till, """{"name":"milk","price":1}""");
+        At(canary).PriceMax = 99;
+        await UntilAsync("the next edition mends it", () => At(shop)[Tea, "price"] == "50");
         await shop.EndAsync();
         At(shop).Things.Clear();
         shop.Settings["CHEOPS_DRIFT"] = "repair";

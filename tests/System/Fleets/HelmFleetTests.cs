@@ -44,6 +44,7 @@ public sealed class HelmFleetTests(KubernetesChain sites) : IClassFixture<Kubern
             await InstallAsync();
             await FailAndRollBackAsync();
             await OpenALateShopAsync();
+            await ChangeWithKubectlAsync();
             await TakeAndUninstallAsync();
         }
         catch (Xunit.Sdk.XunitException e)
@@ -61,7 +62,8 @@ public sealed class HelmFleetTests(KubernetesChain sites) : IClassFixture<Kubern
         await JoinAsync(Spare, await CheopsAsync(Office, "invite", "Site2"));
         await JoinAsync(Canary, await CheopsAsync(Office, "invite", "Site*", "--count", "2", "--label", "kind=shop"));
         await CheopsAsync(Office, "sites", "label", "Site3", "wave=1");
-        await HelmAsync(Office, "upgrade", "--install", "till", Chart, "--create-namespace", "--wait");
+        string[] install = ["-n", "till", "upgrade", "--install", "till", Chart, "--create-namespace", "--wait"];
+        Require(await sites.HelmAsync(Office, "", [Places.Cheops, "run", "--scope", "fleet(till, kind=shop)", "--"], install), 0);
         await CheopsAsync(Office, "fleets", "till", "--wait");
 
         Assert.Equal(["migrate till:1", "till till:1"], _at[Canary].Done);
@@ -104,6 +106,31 @@ public sealed class HelmFleetTests(KubernetesChain sites) : IClassFixture<Kubern
         Assert.Equal("yes", (string?)(await _at[Late].ReadAsync(Space))!["metadata"]!["labels"]!["own"]);
     }
 
+    private async Task ChangeWithKubectlAsync()
+    {
+        const string Web = "/apis/apps/v1/namespaces/till/deployments/web";
+        const string Patch = """{"spec":{"template":{"spec":{"containers":[{"name":"web","env":[{"name":"A","value":"b"}]}]}}}}""";
+        await KubectlAsync("create", "deployment", "web", "--image", "web");
+        await KubectlAsync("patch", "deployment", "web", "-p", Patch);
+        await CheopsAsync(Office, "fleets", "till", "--wait");
+        await KubectlAsync("scale", "deployment", "web", "--replicas", "3");
+        await CheopsAsync(Office, "fleets", "till", "--wait");
+        var spec = (await _at[Late].ReadAsync(Web))!["spec"]!;
+        Assert.Equal((3, "b"), ((int)spec["replicas"]!, (string?)spec["template"]!["spec"]!["containers"]![0]!["env"]![0]!["value"]));
+
+        // A shop with a count of its own rolls out, and gets the latest common one back.
+        Require(await sites.RunAsync(Office, "admin", "/@only(Site4)", "-n", "till", "scale", "deployment", "web", "--replicas", "1"), 0);
+        await KubectlAsync("scale", "deployment", "web", "--replicas", "4");
+        await CheopsAsync(Office, "fleets", "till", "--wait");
+        await CheopsAsync(Late, "replicants", "reset", Web);
+        Assert.Equal(4, (int)(await _at[Late].ReadAsync(Web))!["spec"]!["replicas"]!);
+        await KubectlAsync("delete", "deployment", "web");
+        await CheopsAsync(Office, "fleets", "till", "--wait");
+
+        async Task KubectlAsync(params string[] words) =>
+            Require(await sites.RunAsync(Office, "admin", Scope, ["-n", "till", .. words]), 0);
+    }
+
     private async Task TakeAndUninstallAsync()
     {
         await sites.Mesh[Office].KillAsync();
@@ -115,7 +142,7 @@ public sealed class HelmFleetTests(KubernetesChain sites) : IClassFixture<Kubern
         await HelmAsync(Spare, "upgrade", "till", Chart, "--set", "image=till:3,nodePort=30200", "--wait");
         await CheopsAsync(Spare, "fleets", "till", "--wait");
         await AssertHasAsync(Late, "till:3", nodePort: 30200);
-        Assert.Equal(["migrate till:3", "till till:3"], _at[Late].Done.Skip(2));
+        Assert.Equal(["migrate till:3", "till till:3"], _at[Late].Done.TakeLast(2));
 
         // The test's own controllers would never finish the claim.
         await HelmAsync(Spare, "uninstall", "till");

@@ -39,6 +39,10 @@ public sealed class DashboardTypeTests
         [typeof(RefusalInfo)] = "Refusal",
         [typeof(LatencyInfo)] = "Latency",
         [typeof(SpeedInfo)] = "Speed",
+        [typeof(FleetsResponse)] = "Fleets",
+        [typeof(FleetInfo)] = "Fleet",
+        [typeof(FleetSiteInfo)] = "FleetSite",
+        [typeof(WaveInfo)] = "Wave",
     };
 
     private static readonly Dictionary<Type, string> Primitives = new()

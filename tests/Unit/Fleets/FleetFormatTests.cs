@@ -54,7 +54,7 @@ public sealed class FleetFormatTests
             .. Parts,
         ];
 
-        Assert.Equal("@@", string.Join(' ', all.Select(bytes => ObjectHash.Of(bytes).ToString()[..8])));
+        Assert.Equal("@@", string.Concat(all.Select(bytes => ObjectHash.Of(bytes).ToString()[..4])));
     }
 
     [Fact]

@@ -32,7 +32,7 @@ public sealed class EnumNumberTests
             ((byte)MoveMarkKind.Returned, 4));
         Pin<ReplicationOperator>(
             ((byte)ReplicationOperator.Eventual, 0), ((byte)ReplicationOperator.Strong, 1), ((byte)ReplicationOperator.Mergeable, 2),
-            ((byte)ReplicationOperator.Divided, 3));
+            ((byte)ReplicationOperator.Divided, 3), ((byte)ReplicationOperator.Fleet, 4));
         Pin<SiteStep>(
             ((byte)SiteStep.Pending, 0), ((byte)SiteStep.Applied, 1), ((byte)SiteStep.Failed, 2), ((byte)SiteStep.Skipped, 3),
             ((byte)SiteStep.InDoubt, 4), ((byte)SiteStep.Removed, 5), ((byte)SiteStep.Replaced, 6));

@@ -91,7 +91,10 @@ public sealed class AlertRuleTests
         ["CheopsGroupUnavailable"] = (
             Well with { Replication = new() { Groups = [new("Site1 & Site2", null, "no majority")] } },
             "1 group accepts no changes here (Site1 & Site2: no majority)"),
-        ["CheopsConflicts"] = (Well with { Replication = new() { Conflicts = 2 } }, "2 changes have lost in a merge"),
+        ["CheopsConflicts"] = (Well with { Replication = new() { Conflicts = 2 } }, "2 changes have lost in a merge or a take"),
+        ["CheopsFleetStopped"] = (WithFleet(FleetInfo.Held, "ready"), "the roll-out of the fleet till has stopped"),
+        ["CheopsFleetSitesFailed"] = (WithFleet(FleetInfo.Rolling, "failed"), "1 site has failed to follow the fleet till (Site1)"),
+        ["CheopsFleetSitesDiffer"] = (WithFleet(FleetInfo.IsStable, "differs"), "1 site differs from the fleet till (Site1)"),
         ["CheopsWritersCompete"] = (
             Well with { Replication = new() { Contested = ["/v1/a"] } }, "two writers keep overwriting each other in 1 replicant"),
         ["CheopsResourcesAtRisk"] = (Well with { Replication = new() { AtRisk = 1 } }, "1 resource relies on a site that is unreachable"),
@@ -282,4 +285,7 @@ public sealed class AlertRuleTests
         Gauges.Write(metrics, vitals);
         return string.Join(' ', MetricsText.Read(metrics.Written).Samples.Where(sample => sample.Key.Split('{')[0] == rule.Gauge.Name));
     }
+
+    private static Vitals WithFleet(string state, string here) =>
+        Well with { Fleets = [new() { Name = "till", Author = "Site1", State = state, Here = new() { Site = "Site1", State = here } }] };
 }
