@@ -28,6 +28,15 @@ internal sealed class DriftWatch(FleetParts parts, Fleet fleet)
         if (fleet.Follower.Chore.IsIdle) fleet.Follower.Chore.Request();
     }
 
+    /// <summary>Has the next pass compare every resource.</summary>
+    public void SuspectAll()
+    {
+        lock (_suspects) _suspects.UnionWith(Comparable.Select(static held => held.Entry.Address));
+    }
+
+    /// <summary>The resources that can drift. A run is not missed.</summary>
+    public IEnumerable<Holding> Comparable => fleet.Holdings.All.Where(static held => held.Exists && !held.Entry.Is(EntryMarks.Run));
+
     /// <summary>Compares the suspects, and marks those that the next steps are to mend. The caller has the fleet's turn.</summary>
     /// <param name="isNewEdition">Whether all resources are compared and mended, whatever the setting.</param>
     public async Task LookAsync(bool isNewEdition)
@@ -39,8 +48,7 @@ internal sealed class DriftWatch(FleetParts parts, Fleet fleet)
             _suspects.Clear();
         }
 
-        var all = fleet.Holdings.All.Where(static held => held.Exists && !held.Entry.Is(EntryMarks.Run));
-        foreach (var held in isNewEdition ? all : suspects.Select(fleet.Holdings.At).OfType<Holding>())
+        foreach (var held in isNewEdition ? Comparable : suspects.Select(fleet.Holdings.At).OfType<Holding>())
         {
             if (held.IsStale || fleet.Editions.Read(held.Entry.Content) is not { } content) continue;
             var result = await parts.Resources.CompareAsync(fleet.Head, held, content);

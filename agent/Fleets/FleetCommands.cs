@@ -100,6 +100,22 @@ internal sealed class FleetCommands(FleetSite site)
         return [.. own.Select(fleet => FleetInfos.Here(Parts, fleet))];
     }
 
+    /// <summary>Compares this site's resources of its fleets, or of those of one service, with their editions.</summary>
+    /// <returns>How many there are, and what is wrong; null for nothing.</returns>
+    public async Task<(int Count, string? Finding)> CheckHereAsync(string service)
+    {
+        var (count, finding) = (0, (string?)null);
+        foreach (var fleet in FleetsAt(Parts.Site, service))
+        {
+            fleet.Follower.Drift.SuspectAll();
+            await fleet.Follower.Chore.RunNowAsync();
+            if (fleet.Follower.Progress is { State: FollowState.Ready }) count += fleet.Follower.Drift.Comparable.Count();
+            else finding ??= $"{Parts.Site} does not have all of the fleet {fleet.Name}: see 'cheops fleets {fleet.Name}'";
+        }
+
+        return (count, finding);
+    }
+
     /// <summary>The fleets whose resources a site has, by what is known here.</summary>
     public IEnumerable<Fleet> FleetsAt(string at, string service) =>
         site.All.Where(fleet => (fleet.Matches(at) || fleet.Head.Author == at) && (service.Length == 0 || fleet.Head.Service == service));

@@ -196,7 +196,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             new(context, groups, finder, Status, checks, reconciler, outcomes, confirmation, divider, Index.Differences, Checking),
             new SiteRepairCommand(context, groups, finder, Checking, Fleets.Commands),
             new DescribeCommand(parts.Site, finder, Status, checks, new(context, Index, search, needs, parts.Loans, parts.Lent), Checking),
-            new CheckCommand(context, finder, Index, checks, gone, Checking, _reports?.Hold),
+            new CheckCommand(context, finder, Index, checks, gone, Checking, _reports?.Hold, Fleets.Commands),
             siteCommands,
             new DeepAddition(context, groups, outcomes, finder, Index, needs, carrier, siteCommands, service => OfOneSite(service)),
             new ResetCommand(context, groups, finder, checks, differenceCalls),

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Api;
 using Cheops.Agent.Api.Contracts;
+using Cheops.Agent.Fleets;
 using Cheops.Agent.Progress;
 using Cheops.Agent.Replication.Baselines;
 using Cheops.Agent.Replication.Checking;
@@ -21,7 +22,8 @@ namespace Cheops.Agent.Replication.Admin;
 /// </remarks>
 internal sealed class CheckCommand(
     ReplicationContext context, ReplicantFinder finder, ResourceIndex index, ReplicaChecks checks, GoneReplicants gone,
-    SiteChecking checking, StartHold? hold)
+    SiteChecking checking, StartHold? hold,
+    FleetCommands fleets)
 {
     /// <summary>Most replicants whose records a check holds at a time.</summary>
     internal const int CheckBatchSize = 1_000;
@@ -72,7 +74,15 @@ internal sealed class CheckCommand(
         };
         if (report.Forgotten.Count > 0) response.Forgotten = report.Forgotten.Select(KeyOf);
         if (report.Unlisted > 0) (response.Unlisted, response.UnlistedWithFindings) = (report.Unlisted, report.UnlistedWithFindings);
+        if (request.Parameter("name").Length == 0) await AddFleetsAsync(response, request.Parameter("service"));
         return ApiAnswer.Json(200, response, request);
+    }
+
+    private async Task AddFleetsAsync(CheckResponse response, string service)
+    {
+        var (count, finding) = await fleets.CheckHereAsync(service);
+        response.Incomplete ??= finding;
+        if (count > 0) response.Unlisted = (response.Unlisted ?? 0) + count;
     }
 
     // Only a verdict knows which site is wrong. Where all fields are equal, it can only end a finding.

@@ -37,6 +37,11 @@ internal sealed class FleetRecords(ReplicationContext context, ResourceIndex ind
         return true;
     }
 
+    /// <summary>Whether this site is deleting a fleet's resource. A person may then have to help, as by removing a finalizer.</summary>
+    public bool IsBeingDeleted(ReplicantRecord record) =>
+        FleetOf(record) is { Author: null } fleet && fleet.Holdings.At(AddressOf(record.Key)) is { } held
+        && fleet.Editions.Find(fleet.Follower.Progress.Edition.Root)?.Deletions.Any(one => one.Id == held.Id) == true;
+
     /// <summary>The record of a resource that a request has made, or has found.</summary>
     public ReplicantRecord NewRecord(string fleet, Operation request, string localId, string identity, bool isMade)
     {

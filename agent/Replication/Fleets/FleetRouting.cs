@@ -18,6 +18,7 @@ internal sealed class FleetRouting(string site, FleetRecords records) : IWriteSt
         var (request, record) = (write.Request, write.Replicant);
         var changesNothing = RequestShape.Of(request, write.Plan.Replicant).Shape is { Kind: null };
         return record is null || changesNothing || request.Profile.IsOfSite(request.User?.Name) || records.IsAbandoned(record)
+            || records.IsBeingDeleted(record)
             ? new WriteOutcome.Forward(site)
             : FleetProblems.NotItsScope(record.Key.DisplayPath(), records.FleetOf(record)!);
     }

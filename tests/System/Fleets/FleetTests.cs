@@ -115,6 +115,9 @@ public sealed class FleetTests : Chain
         Assert.Equal("1", At(shop)[Tea, "price"]);
         await RunAsync(Office, "fleets", "proceed", "till");
         await UntilAsync("the last wave has it", () => At(shop)[Tea, "price"] == "50");
+        Assert.Equal("1 checked, all as they should be", await RunAsync(shop, "replicants", "check"));
+        Assert.Contains(
+            "does not have all of the fleet", (await canary.CheopsAsync("replicants", "check")).Output, StringComparison.Ordinal);
 
         // A start has the sweep look at once.
         await shop.EndAsync();

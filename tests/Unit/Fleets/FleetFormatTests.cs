@@ -54,7 +54,7 @@ public sealed class FleetFormatTests
             .. Parts,
         ];
 
-        Assert.Equal("@@", string.Concat(all.Select(bytes => ObjectHash.Of(bytes).ToString()[..4])));
+        Assert.Equal("791d795da554f595410484f0a11644cb", ObjectHash.Of([.. all.SelectMany(bytes => bytes)]).ToString());
     }
 
     [Fact]
