@@ -166,7 +166,13 @@ internal sealed class Author
         Chore.Request();
 
         // What only counts as deleted stays at the author, as the release has left it.
-        foreach (var held in mine.Where(one => !Draft.Has(one.Id))) _fleet.Holdings.Release(held);
+        foreach (var held in mine.Where(one => !Draft.Has(one.Id)))
+        {
+            _fleet.Holdings.Release(held);
+
+            // After a take this site may follow, and has run that hook.
+            if (Draft.FindRemoved(held.Id) is { } hook) _fleet.Holdings.Put(new(hook, HoldingState.Passed));
+        }
     }
 
     private async Task<bool> SettleAsync()

@@ -64,7 +64,8 @@ class Shop(http.server.BaseHTTPRequestHandler):
 def hide(address: str) -> None:
     """Puts a site behind NAT: no connection reaches its mesh port."""
     rule = f"ip daddr {address} tcp dport 7422 reject with tcp reset"
-    subprocess.run(["nft", "-f", "-"], input=f"table ip crowd {{ chain in {{ type filter hook input priority 0; {rule}; }}; }}", text=True, check=True)
+    table = f"table ip crowd {{ chain in {{ type filter hook input priority 0; {rule}; }}; }}"
+    subprocess.run(["nft", "-f", "-"], input=table, text=True, check=True)
 
 
 def send(site: Site, method: str, path: str, scope: str, body: dict[str, Any]) -> None:
@@ -115,7 +116,8 @@ def links_on_demand(sites: list[Site]) -> set[frozenset[str]]:
 
 
 def arrive(sites: list[Site], name: str, **fields: Any) -> None:
-    until(f"{name} is at all sites", lambda: all(fields.items() <= THINGS[site.address].get(f"/v1/items/{name}", {}).items() for site in sites))
+    until(f"{name} is at all sites",
+          lambda: all(fields.items() <= THINGS[site.address].get(f"/v1/items/{name}", {}).items() for site in sites))
 
 
 def count_merge(sites: list[Site]) -> None:

@@ -38,6 +38,9 @@ internal sealed class Draft
     /// <summary>Whether it has a resource that exists at the author.</summary>
     public bool Has(long id) => _entries.GetValueOrDefault(id) is { Removed: 0 };
 
+    /// <summary>The entry of a hook that its release has deleted; null for any other id.</summary>
+    public Entry? FindRemoved(long id) => _entries.GetValueOrDefault(id) is { Removed: not 0 } hook ? hook : null;
+
     public Edition ToEdition() => new([.. _entries.Values.OrderBy(static entry => entry.Created)], [.. _deletions], [.. _ancestry]);
 
     /// <summary>Whether a change would make a difference. One that does not is never recorded, and begins no edition.</summary>

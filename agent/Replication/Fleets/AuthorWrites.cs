@@ -142,7 +142,7 @@ internal sealed class AuthorWrites(
         if (!records.Claim(record))
         {
             await capture.BringAsync(author, write, actor, record.Key, write.ResourceProfile!);
-            return new(StepState.Shared, $"{record.Key.MetaId} belongs to another fleet, so this one only creates it where it is missing");
+            return new(StepState.Shared, $"{record.Key.MetaId} belongs to another fleet, so no existing one at another site is changed");
         }
 
         var result = await capture.RecordAsync(author, write, new(record, actor), isMade);

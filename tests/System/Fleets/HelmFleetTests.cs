@@ -144,7 +144,15 @@ public sealed class HelmFleetTests(KubernetesChain sites) : IClassFixture<Kubern
         await AssertHasAsync(Late, "till:3", nodePort: 30200);
         Assert.Equal(["migrate till:3", "till till:3"], _at[Late].Done.TakeLast(2));
 
-        // The test's own controllers would never finish the claim.
+        // An author that becomes a follower does not run its last hook again.
+        await sites.Mesh[Office].StartAsync();
+        await CheopsAsync(Spare, "sites", "label", "Site2", "kind=shop");
+        await CheopsAsync(Office, "fleets", "take", "till");
+        await Wait.UntilAsync(
+            "the former author follows", async () => await sites.Mesh[Office].MetricAsync("cheops_fleet_sites", "\"ready\"") == 4);
+        Assert.Single(_at[Spare].Done, "migrate till:3");
+        await CheopsAsync(Spare, "fleets", "take", "till");
+
         await HelmAsync(Spare, "uninstall", "till");
         Assert.Contains("deletes most of the fleet's resources", await StandstillAsync(Spare), StringComparison.Ordinal);
         Assert.NotNull(await _at[Canary].ReadAsync(Deployment));
