@@ -39,8 +39,7 @@ internal sealed class FleetResources(
                     : new(StepState.Failed, $"its path belongs to {records.Describe(owner)} at {context.Site}");
             }
 
-            if (AdoptedRecord.IsNamedByClients(kind, key.MetaId) && await AdoptAsync(head, begun, copy, overwrites) is { } adopted)
-                return adopted;
+            if (await AdoptAnyAsync(head, begun, copy, overwrites) is { } adopted) return adopted;
 
             var policy = overwrites ? NameConflictPolicy.Replace : NameConflictPolicy.AdoptIfEqual;
             var (result, outcome) = await _requests.AttemptAsync(head.Name, create.With(policy), null);
@@ -54,7 +53,7 @@ internal sealed class FleetResources(
         var create = CreateOf(copy, begun);
         if (AdoptedRecord.IsNamedByClients(create.ResourceProfile, create.Replicant.MetaId))
             return records.At(create.Replicant) is null
-                ? await AdoptAsync(head, begun, copy, overwrites: false) ?? new(StepState.Missing)
+                ? await AdoptAnyAsync(head, begun, copy, overwrites: false) ?? new(StepState.Missing)
                 : new(StepState.Missing);
 
         var execution = FleetExecution.Following(context.Site, HeldReplica.GroupOf(head.Name), create, null, mayBeExecuted: true);
@@ -223,11 +222,30 @@ internal sealed class FleetResources(
         return new(begun.Entry.Is(EntryMarks.Brought) ? StepState.Shared : StepState.Done) { Local = replica.Encode() };
     }
 
-    // Null when nothing has the name.
-    private async Task<StepResult?> AdoptAsync(Head head, Holding begun, FleetContent copy, bool overwrites)
+    // Null when nothing has the name. A service that chooses ids may take a second resource of a name without an error.
+    private async Task<StepResult?> AdoptAnyAsync(Head head, Holding begun, FleetContent copy, bool overwrites)
     {
-        var (repair, key) = (RepairOf(copy), copy.Create.Replicant);
-        var record = records.NewRecord(head.Name, repair, key.MetaId, "", isMade: false);
+        var create = CreateOf(copy, begun);
+        if (AdoptedRecord.IsNamedByClients(create.ResourceProfile, create.Replicant.MetaId))
+            return await AdoptAsync(head, begun, copy, create.Replicant.MetaId, overwrites);
+        if (instance.Ids.NaturalKeyOf(create) is not { } search) return null;
+
+        var namesakes = await instance.Reader.FindByKeyAsync(
+            create, search, Reading, context.Closing, id => instance.Ids.IsOfOtherReplicant(create.Replicant, create.Resource, id));
+        if (namesakes.LastReply.Response is not { } listed || ServiceStatus.IsBusy(listed.Status))
+            return new(StepState.Waiting, namesakes.LastReply.Describe());
+        foreach (var id in namesakes.Ids)
+        {
+            if (await AdoptAsync(head, begun, copy, id, overwrites: false) is { State: not StepState.Failed } equal) return equal;
+        }
+
+        return namesakes.Ids is [var first, ..] ? await AdoptAsync(head, begun, copy, first, overwrites) : null;
+    }
+
+    private async Task<StepResult?> AdoptAsync(Head head, Holding begun, FleetContent copy, string localId, bool overwrites)
+    {
+        var repair = RepairOf(copy);
+        var record = records.NewRecord(head.Name, repair, localId, "", isMade: false);
         var read = await ReadAsync(repair, record);
 
         // The kind may come with a definition that is not served yet. The create waits for that.
@@ -237,7 +255,7 @@ internal sealed class FleetResources(
         var fields = repairer.DifferencesOf(repair, record, read.Content!);
         if (repair.ResourceProfile!.IsContainer && (begun.Entry.Is(EntryMarks.Brought) || !fields.IsEmpty)) return new(StepState.Shared);
         return fields.IsEmpty || overwrites
-            ? Made(head, begun, copy, key.MetaId, read.Identity)
+            ? Made(head, begun, copy, localId, read.Identity)
             : new(
                 StepState.Failed,
                 $"{context.Site} has one of its own, which differs in {string.Join(", ", fields)}. "

@@ -42,6 +42,28 @@ public sealed class FleetTests : Chain
     }
 
     [Fact]
+    public async Task ABoxWhoseServiceHasKeptItsDataGetsNoSecondResourceOfAName()
+    {
+        var profile = Path.Combine(Office.Directory, "orders.json");
+        await File.WriteAllTextAsync(profile, """
+            {"profile":"shop","services":{"shop":{"resources":{"orders":{"collection":"/v1/orders","naturalKey":["key"]}}}}}
+            """);
+        var shop = NewSite("shop-1", await InviteShopsAsync());
+        Office.Settings["CHEOPS_PROFILES"] = shop.Settings["CHEOPS_PROFILES"] = profile;
+        await Office.EndAsync();
+        await Office.StartAsync();
+        await JoinAsync(shop);
+        await ExpectAsync(201, shop, "POST", "/v1/orders", null, """{"key":"a","count":1}""");
+        await ExpectAsync(201, Office, "POST", "/v1/orders", Founding, """{"key":"a","count":1}""");
+        await ExpectAsync(201, Office, "POST", "/v1/orders", Till, """{"key":"b","count":1}""");
+        await RunAsync(Office, "fleets", "till", "--wait");
+        Assert.Equal(["a", "b"], At(shop).Things.Values.Select(thing => $"{thing["key"]}").Order());
+
+        await ExpectAsync(200, Office, "PATCH", "/v1/orders/1", Till, """{"count":2}""");
+        await UntilAsync("the adopted one is changed", () => At(shop)["/v1/orders/101", "count"] == "2");
+    }
+
+    [Fact]
     public async Task EachOtherWayToAFleetsResourceIsRefusedOrIsTheSitesOwn()
     {
         var shop = await JoinAsync("shop-1", await InviteShopsAsync());

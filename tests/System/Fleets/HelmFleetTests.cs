@@ -148,8 +148,13 @@ public sealed class HelmFleetTests(KubernetesChain sites) : IClassFixture<Kubern
         await sites.Mesh[Office].StartAsync();
         await CheopsAsync(Spare, "sites", "label", "Site2", "kind=shop");
         await CheopsAsync(Office, "fleets", "take", "till");
+        var screen = "";
         await Wait.UntilAsync(
-            "the former author follows", async () => await sites.Mesh[Office].MetricAsync("cheops_fleet_sites", "\"ready\"") == 4);
+            "the former author follows",
+            async () => (screen = await CheopsAsync(Office, "fleets", "till")).Contains("last  passed  2      2", StringComparison.Ordinal),
+            more: () => screen + sites.Mesh.Logs());
+        Assert.False(screen.Contains("Site1 has edition", StringComparison.Ordinal), screen);
+        await AssertHasAsync(Office, "till:3", nodePort: 30200);
         Assert.Single(_at[Spare].Done, "migrate till:3");
         await CheopsAsync(Spare, "fleets", "take", "till");
 
