@@ -12,6 +12,8 @@ internal sealed class FleetCommands(FleetSite site)
     /// <summary>Most admin sites without a standing link that a take asks.</summary>
     private const int AdminsAskedMax = 8;
 
+    private const int NeighbourWaitBeats = 10;
+
     public FleetSite Site => site;
 
     private FleetParts Parts => site.Parts;
@@ -56,6 +58,9 @@ internal sealed class FleetCommands(FleetSite site)
     /// <exception cref="FleetException">This site is no admin, or knows no such fleet.</exception>
     public async Task<FleetTakenResponse> TakeAsync(string name)
     {
+        // An agent that has just started may not have heard its neighbours yet.
+        for (var left = NeighbourWaitBeats; left > 0 && !Parts.Links.Neighbours.Any(static one => one.Digest != 0); left--)
+            await Task.Delay(TimeSpan.FromMilliseconds(Bounds.HeartbeatMs), Parts.Time, Parts.Closing);
         await site.News.AskAllAsync(int.MaxValue);
         var linked = Parts.Links.Neighbours.Select(static one => one.Name).Append(Parts.Site);
         var admins = Parts.Trust.Members.Where(Parts.Trust.IsAdmin).Except(linked).Take(AdminsAskedMax);

@@ -6,6 +6,7 @@ import http.server
 import json
 import os
 import re
+import statistics
 import subprocess
 import time
 from collections import Counter, defaultdict
@@ -115,6 +116,10 @@ def links_on_demand(sites: list[Site]) -> set[frozenset[str]]:
             for other in json.loads(site.get(7070, "/_cheops/v1/sites"))["sites"] if other.get("through")}
 
 
+def spread_of(sizes: list[float]) -> str:
+    return f"{statistics.median(sizes):.0f} ({max(sizes):.0f})"
+
+
 def arrive(sites: list[Site], name: str, **fields: Any) -> None:
     until(f"{name} is at all sites",
           lambda: all(fields.items() <= THINGS[site.address].get(f"/v1/items/{name}", {}).items() for site in sites))
@@ -160,8 +165,8 @@ class Chain:
         for number in range(1, 3):
             self.show(f"100 kB, edition {number}", self.awake, cost([self.author, *self.awake], self.change_much))
         woken = self.wake("item-109", note=THINGS[self.author.address]["/v1/items/item-109"]["note"])
-        most = max(woken[site.name] - idle[site.name] for site in self.sleepers) / 1000
-        print(f"| waking after both, beyond waking to no news | | {most:.0f} | | {len(links_on_demand(self.sites))} |")
+        hidden = spread_of([(woken[site.name] - idle[site.name]) / 1000 for site in self.sleepers])
+        print(f"| waking after both, beyond waking to no news | | {hidden} | | {len(links_on_demand(self.sites))} |")
 
     def change_price(self) -> None:
         send(self.author, "PATCH", "/v1/items/item-7", "fleet(till)", {"price": 2})
@@ -193,6 +198,7 @@ class Chain:
         return carried(self.sleepers)
 
     def show(self, what: str, shops: list[Site], spent: dict[str, float]) -> None:
-        hidden, serving = max(spent[site.name] for site in shops[REACHABLE:]), sum(spent[site.name] for site in shops[:REACHABLE])
+        hidden = spread_of([spent[site.name] for site in shops[REACHABLE:]])
+        serving = sum(spent[site.name] for site in shops[:REACHABLE])
         served = len(shops) - REACHABLE + 1 + 2 * (REACHABLE - 1)
-        print(f"| {what} | {spent[self.author.name]:.0f} | {hidden:.0f} | {serving / served:.0f} | {spent['links']:.0f} |", flush=True)
+        print(f"| {what} | {spent[self.author.name]:.0f} | {hidden} | {serving / served:.0f} | {spent['links']:.0f} |", flush=True)

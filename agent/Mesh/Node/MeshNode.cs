@@ -181,10 +181,12 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
         var before = _digests;
         lock (_gate) _digests = change(_digests);
 
-        // A roll-out must not wait for links that rest.
-        foreach (var link in _digests.Fleets == before.Fleets ? []
-            : Sessions.Where(static one => one.IsUp && one.Status.Has(PeerFeature.Fleets)))
-            link.Beats.Beat();
+        // A roll-out must not wait for links that rest. A site that has the same digest need not hear it at once.
+        var fleets = _digests.Fleets;
+        foreach (var link in fleets == before.Fleets ? [] : Sessions)
+        {
+            if (link.IsUp && link.Status is var peer && peer.Has(PeerFeature.Fleets) && peer.Digests.Fleets != fleets) link.Beats.Beat();
+        }
     }
 
     /// <summary>What each link carries now, for metrics.</summary>
