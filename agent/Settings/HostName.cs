@@ -8,7 +8,7 @@ namespace Cheops.Agent.Settings;
 internal static class HostName
 {
     /// <summary>The file in the data directory that keeps it.</summary>
-    public const string FileName = "site";
+    public const string FileName = "host-name";
 
     /// <summary>Null where the variables name the site, or must.</summary>
     public static string? For(IReadOnlyDictionary<string, string> variables)

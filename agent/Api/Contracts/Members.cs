@@ -47,9 +47,9 @@ internal sealed class InvitationInfo
     public DateTimeOffset Until { get; set; }
 
     /// <summary>Of an invitation for many: how many sites may join.</summary>
-    public int? Count { get; set; }
+    public long? Count { get; set; }
 
-    public int? Joined { get; set; }
+    public long? Joined { get; set; }
 
     public string? Labels { get; set; }
 }

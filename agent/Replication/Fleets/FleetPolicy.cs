@@ -1,8 +1,8 @@
+using Cheops.Agent.Replication.Differences;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
-using Cheops.Agent.Replication.Writes.Route;
 using Cheops.Agent.Replication.Writes.Enter;
-using Cheops.Agent.Replication.Differences;
+using Cheops.Agent.Replication.Writes.Route;
 using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Replication.Fleets;

@@ -390,9 +390,10 @@ internal sealed class MergeGroup : ISiteGroup
         PeerOf(now.Site)?.NoteFact();
         if (now is SiteProgress { Observed.IsEmpty: true })
         {
-            foreach (var author in slot.Record.Chains.Select(static chain => chain[^1].Site).Where(site => site != now.Site))
+            foreach (var author in Peers.Where(peer => isOwn || Routes.Passes(now.Site, peer.Site)))
             {
-                if (isOwn || Routes.Passes(now.Site, author)) PeerOf(Routes.To(author)?.Through ?? author)?.Hasten();
+                if (slot.Record.Chains.Any(chain => chain[^1].Site == author.Site))
+                    PeerOf(Routes.To(author.Site)?.Through ?? author.Site)?.Hasten();
             }
 
             return;

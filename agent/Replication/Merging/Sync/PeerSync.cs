@@ -90,7 +90,7 @@ internal sealed class PeerSync(
     {
         if (!IsWanted() || StatusIfReachable() is not { } status)
         {
-            (_isAsked, _pauseTicks, _failures) = (_isSending && _isAsked, 0, 0);
+            (_isAsked, _pauseTicks, _failures) = (false, 0, 0);
             return;
         }
 

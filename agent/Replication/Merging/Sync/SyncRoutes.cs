@@ -41,14 +41,14 @@ internal sealed class SyncRoutes(ReplicationContext context, RecordStore store, 
 
     /// <summary>Whether a site counts on this one for the changes of another.</summary>
     public bool Passes(string from, string to) => from != to
-        && (IsTree || (!HasOlderSite && context.Mesh.Sites.Named(to) is { IsOccasional: false } there && !there.HasDirectLinkWith(from)));
+        && (IsTree || (!HasOlderSite && context.Mesh.Sites.Named(to) is { IsOccasional: false } there && !there.HasLinkWith(from)));
 
     private Dictionary<string, Route> Find()
     {
         var routes = new Dictionary<string, Route>(StringComparer.Ordinal);
         if (store.Remaining.Length < 3 || HasOlderSite) return routes;
 
-        context.Mesh.TellUnlinked();
+        if (IsTree) context.Mesh.TellUnlinked();
         SiteStatus[] others =
             [.. context.Mesh.Sites.Where(site => !site.IsSelf && store.Remaining.Contains(site.Name) && !fails(site.Name))];
         var neighbours = others.Where(static site => site is { IsOccasional: false, State: SiteState.Up, Through.Length: 0 })
