@@ -61,11 +61,10 @@ internal static class FieldSelection
             compared.Remove(FieldPointer.PartsMember);
             if (!kind.Copy.Parts.IsEmpty && PartFields.Of(DocumentShape.Of(kind), content) is { Count: > 0 } parts)
                 compared[FieldPointer.PartsMember] = parts;
-            var isWritten = kind.Rules.Resources.FindWritten(content.Item);
             var leaves = new List<Leaf>(compared.Count);
             foreach (var field in FieldsOf(kind, compared))
             {
-                if (IsValue(kind, field) && LeafOf(kind, field, content.Item, isWritten) is { } leaf) leaves.Add(leaf);
+                if (IsValue(kind, field) && LeafOf(kind, field, content.Item) is { } leaf) leaves.Add(leaf);
             }
 
             leaves.AddRange(LooseIn(kind, compared));
@@ -186,18 +185,16 @@ internal static class FieldSelection
     };
 
     // Null for a value that is never watched.
-    private static Leaf? LeafOf(ResourceProfile kind, Field field, JsonObject item, Predicate<string>? isWritten)
+    private static Leaf? LeafOf(ResourceProfile kind, Field field, JsonObject item)
     {
-        var isUnwritten = isWritten?.Invoke(field.Path) == false;
-
         // A list that has just the elements that a user wrote must not get further ones.
         if (field.Kind == FieldKind.Order && !kind.Traits.EchoesWrites) return new(field.Path, ContentOf(kind, field), LooksOwn: true);
-        if (field.Kind != FieldKind.Leaf || FieldPointer.IsPart(field.Path)) return new(PathOf(field), field.Content!, isUnwritten);
+        if (field.Kind != FieldKind.Leaf || FieldPointer.IsPart(field.Path)) return new(PathOf(field), field.Content!, LooksOwn: false);
         var owner = FieldOwnership.Of(kind, field.Path, FieldContent.Of(field));
         if (owner.IsAny(NeverWatched)) return null;
 
         var looksOwn = IsStated(kind) ? owner.IsAny(FieldOwner.Stated) : owner.IsAny(Leaf.OwnSigns) || field.Content is ['[', '{', ..];
-        var leaf = new Leaf(field.Path, ContentOf(kind, field), looksOwn || isUnwritten);
+        var leaf = new Leaf(field.Path, ContentOf(kind, field), looksOwn);
         return owner.IsAny(FieldOwner.LinkText) && DocumentEditor.At(item, field.Path) is { } link
             ? leaf with { Shown = link.ToJsonString() }
             : leaf;

@@ -26,6 +26,7 @@ public sealed class MergeTreeTests() : HostsTest(5)
             await SendAsync(3, "PATCH", Tea, """{"price":2}""");
             await ArrivesAsync("2", 1, 2, 4, 5);
 
+            await SettleAsync();
             await StopAsync(4);
             await SendAsync(1, "PATCH", Tea, """{"price":3}""");
             await ArrivesAsync("3", 2, 3, 5);
@@ -46,9 +47,21 @@ public sealed class MergeTreeTests() : HostsTest(5)
         for (var host = 1; host <= 3; host++) await _network.PutBehindNatAsync(host);
         await Task.WhenAll(Enumerable.Range(1, 5).Select(host => StartAsync(host, Shop)));
         foreach (var host in (int[])[5, 1, 2, 3]) (await CheopsAsync(host, "join", await InviteAsync(4, $"Site{host}"))).Succeeded();
-        await SeesAsync(1, "Site4 up Site5 up Site2 idle Site3 idle");
-        await SeesAsync(2, "Site4 up Site5 up Site1 idle Site3 idle");
-        await SeesAsync(3, "Site4 up Site5 up Site1 idle Site2 idle");
+        await SettleAsync();
+    }
+
+    // Sites that have just joined may be linked through others for a while.
+    private async Task SettleAsync()
+    {
+        for (var host = 1; host <= 3; host++)
+        {
+            var shown = "";
+            await Wait.UntilAsync(
+                $"Site{host} has links with the hubs alone",
+                async () => (shown = (await CheopsAsync(host, "sites")).Output).Split(" idle").Length == 3
+                    && shown.Split(" up ").Length == 4 && !shown.Contains("through", StringComparison.Ordinal),
+                more: () => shown);
+        }
     }
 
     private async Task SendAsync(int host, string method, string path, string body)

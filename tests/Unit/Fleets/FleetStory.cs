@@ -183,7 +183,7 @@ internal sealed class FleetStory(int seed)
     {
         var fleet = Authors.First().Fleet!;
         var newest = fleet.Editions.Find(fleet.Head.Newest.Root)!;
-        foreach (var write in _world.Writes.Where(one => one.Disk == one.Site.Disk && !one.IsIn(newest.Ancestry)))
+        foreach (var write in _world.Writes.Where(one => one.IsAcknowledged && one.Disk == one.Site.Disk && !one.IsIn(newest.Ancestry)))
         {
             var isReplaced =
                 _world.Writes.Exists(later => later != write && later.Entry.Address == write.Entry.Address && write.IsIn(later.Ancestry));

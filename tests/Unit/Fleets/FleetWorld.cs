@@ -129,6 +129,9 @@ internal sealed class FleetWorld(int seed)
 /// <param name="Ancestry">What it builds on, itself last.</param>
 internal sealed record WorldWrite(WorldSite Site, int Disk, Entry Entry, bool IsDeletion, IReadOnlyList<WritePlace> Ancestry)
 {
+    /// <summary>False for one that a start has settled, whose client got no response.</summary>
+    public bool IsAcknowledged { get; init; }
+
     public bool IsIn(IEnumerable<WritePlace> ancestry) =>
         ancestry.Any(one => one.Start == Ancestry[^1].Start && one.Place >= Ancestry[^1].Place);
 }

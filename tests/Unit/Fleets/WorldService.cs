@@ -26,7 +26,7 @@ internal sealed class WorldService(FleetWorld world, WorldSite site, Cancellatio
         if (content is null) site.Things.Remove(address);
         else site.Things[address] = content;
         await PassAsync();
-        Record(author, address);
+        Record(author, address, isAcknowledged: true);
         author.NoteSettled();
     }
 
@@ -66,7 +66,7 @@ internal sealed class WorldService(FleetWorld world, WorldSite site, Cancellatio
     public async Task<StepResult> SettleAsync(Author author, ReadOnlyMemory<byte> intent)
     {
         await PassAsync();
-        Record(author, Encoding.UTF8.GetString(intent.Span));
+        Record(author, Encoding.UTF8.GetString(intent.Span), isAcknowledged: false);
         return StepResult.Done;
     }
 
@@ -84,14 +84,15 @@ internal sealed class WorldService(FleetWorld world, WorldSite site, Cancellatio
         return Made;
     }
 
-    private void Record(Author author, string address)
+    private void Record(Author author, string address, bool isAcknowledged)
     {
         var (before, place, content) = (author.Draft.Find(address), author.Draft.Place, site.Things.GetValueOrDefault(address));
         var marks = address == Claim ? EntryMarks.Lasting : EntryMarks.None;
         if (content is null) author.Delete(address);
         else author.Write(new(DraftChangeKind.Update, new(address, author.Fleet.Editions.Put(content), marks)), Made.Local);
-        if (author.Draft.Place != place)
-            world.Writes.Add(new(site, site.Disk, author.Draft.Find(address) ?? before!, content is null, author.Snapshot().Ancestry));
+        if (author.Draft.Place == place) return;
+        var entry = author.Draft.Find(address) ?? before!;
+        world.Writes.Add(new(site, site.Disk, entry, content is null, author.Snapshot().Ancestry) { IsAcknowledged = isAcknowledged });
     }
 
     private async Task PassAsync()
