@@ -14,6 +14,9 @@ public sealed class SmallFiles(string? path)
 
     private readonly ConcurrentDictionary<string, byte[]> _inMemory = new(StringComparer.Ordinal);
 
+    // Two writers of one name would share its temporary file.
+    private readonly Lock[] _writing = [.. Enumerable.Range(0, 8).Select(static _ => new Lock())];
+
     /// <summary>The names of all.</summary>
     /// <exception cref="IOException">They cannot be read.</exception>
     public IEnumerable<string> Names => path is null ? _inMemory.Keys : !Directory.Exists(path) ? [] : Directory.GetFiles(path).Select(file => Path.GetFileName(file)).Where(static name => !name.Contains('.', StringComparison.Ordinal));
@@ -33,7 +36,7 @@ public sealed class SmallFiles(string? path)
         }
     }
 
-    /// <summary>Writes a file in place of the one before.</summary>
+    /// <summary>Writes a file in place of the one before. Of concurrent writes, one stays whole.</summary>
     /// <exception cref="IOException">It is not durable.</exception>
     public void Write(string name, ReadOnlySpan<byte> content)
     {
@@ -44,7 +47,9 @@ public sealed class SmallFiles(string? path)
         }
 
         LinuxFile.MakeDirectory(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
-        LinuxFile.Replace(Path.Combine(path, name), ToStored(content.ToArray()));
+        var stored = ToStored(content.ToArray());
+        lock (_writing[(uint)name.GetHashCode(StringComparison.Ordinal) % _writing.Length])
+            LinuxFile.Replace(Path.Combine(path, name), stored);
     }
 
     /// <summary>Removes a file; after a crash it may be there again.</summary>

@@ -42,6 +42,9 @@ public interface IWriteRules
     /// </summary>
     byte[]? DeletionWithDependents() => null;
 
+    /// <summary>Whether a deletion asks to leave what controllers have made of the resource.</summary>
+    bool KeepsDependents(string query, ReadOnlySpan<byte> body) => false;
+
     /// <summary>The version that a resource has, or that a change demands of it, where no profile names one; empty for none.</summary>
     string VersionIn(ReadOnlySpan<byte> body) => "";
 

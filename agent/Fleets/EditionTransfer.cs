@@ -20,6 +20,7 @@ internal sealed class EditionTransfer(FleetParts parts, Fleet fleet)
     /// <summary>How long a site waits for neighbours that may still get an edition, before it opens a link.</summary>
     private const int NeighbourWaitMs = 60_000;
 
+    private readonly Turns<EditionTransfer> _turns = new();
     private long? _failingSince;
     private int _skipped;
 
@@ -38,6 +39,8 @@ internal sealed class EditionTransfer(FleetParts parts, Fleet fleet)
     /// <exception cref="IOException">It cannot be stored.</exception>
     public async Task<bool> FetchAsync(ObjectHash root, bool mayOpenLink = false)
     {
+        // A take may ask for what is being fetched in the background.
+        using var turn = await _turns.TakeAsync(this, parts.Closing);
         if (fleet.Editions.Lacking(root).Count == 0) return true;
         var neighbours = parts.Links.Neighbours.Select(static one => one.Name).Where(fleet.MayHaveContents).ToList();
         var isAwaited = neighbours.Count > SourcesMax;

@@ -9,14 +9,19 @@ namespace Cheops.Agent.Fleets;
 /// <summary>What a person does with fleets, at this site or through it.</summary>
 internal sealed class FleetCommands(FleetSite site)
 {
-    /// <summary>Most admin sites without a standing link that a take asks.</summary>
-    private const int AdminsAskedMax = 8;
-
     private const int NeighbourWaitBeats = 10;
 
     public FleetSite Site => site;
 
     private FleetParts Parts => site.Parts;
+
+    /// <summary>The fleet of a name. An admin site asks the others for one that it has not heard of yet.</summary>
+    /// <exception cref="FleetException">There is none.</exception>
+    public async Task<Fleet> RequireAsync(string name)
+    {
+        if (site.Find(name) is null && Parts.Trust.IsAdmin(Parts.Site)) await site.News.AskAdminsAsync();
+        return Require(name);
+    }
 
     /// <exception cref="FleetException">There is none.</exception>
     public Fleet Require(string name)
@@ -31,7 +36,13 @@ internal sealed class FleetCommands(FleetSite site)
     {
         var own = FleetInfos.Of(Parts, fleet);
         if (fleet.Head.Author == Parts.Site || !Parts.Trust.IsAdmin(Parts.Site)) return own;
-        if (await AskAuthorAsync(fleet, proceeds: false) is { } told) return told;
+        if (await AskAuthorAsync(fleet, proceeds: false) is { } told)
+        {
+            // A person may act here on what they are told.
+            if (told.Stable != own.Stable) await site.News.AskAsync(fleet.Head.Author);
+            return told;
+        }
+
         (own.State, own.Reason) = (FleetInfo.Unknown, fleet.WhyNoAuthor);
         return own;
     }
@@ -62,9 +73,7 @@ internal sealed class FleetCommands(FleetSite site)
         for (var left = NeighbourWaitBeats; left > 0 && !Parts.Links.Neighbours.Any(static one => one.Digest != 0); left--)
             await Task.Delay(TimeSpan.FromMilliseconds(Bounds.HeartbeatMs), Parts.Time, Parts.Closing);
         await site.News.AskAllAsync(int.MaxValue);
-        var linked = Parts.Links.Neighbours.Select(static one => one.Name).Append(Parts.Site);
-        var admins = Parts.Trust.Members.Where(Parts.Trust.IsAdmin).Except(linked).Take(AdminsAskedMax);
-        await Task.WhenAll(admins.Select(site.News.AskAsync));
+        await site.News.AskAdminsAsync();
 
         var fleet = Require(name);
         RequireAdmin(fleet);

@@ -16,6 +16,9 @@ internal sealed class FleetSite
     private readonly FleetParts _parts;
     private readonly Lock _gate = new();
     private readonly Chore _labels;
+
+    // The unknown fleets of which a site has told a head that no member has signed.
+    private volatile ImmutableHashSet<string> _unproven = [];
     private volatile ImmutableSortedDictionary<string, Fleet> _fleets =
         ImmutableSortedDictionary.Create<string, Fleet>(StringComparer.Ordinal);
     private (long Labels, long Trust) _reviewed;
@@ -79,10 +82,16 @@ internal sealed class FleetSite
     {
         if (head is null) return true;
 
-        // A thief must not use up the epochs.
-        var counts = head.Epoch.Count <= _parts.NowUnixMs / 1000 && _parts.Trust.SignerOf(head.Statement!) == head.Author
-            && _parts.Trust.IsAdmin(head.Author) && _parts.Trust.MayWrite(head.Author, head.Service);
-        if (!counts) return Find(head.Name) is { } known && !head.Supersedes(known.Head);
+        if (!Counts(head, teller))
+        {
+            if (Find(head.Name) is { } known) return !head.Supersedes(known.Head);
+            lock (_gate)
+            {
+                if (_parts.Trust.NameOf(head.Statement!.Signer) is null && _unproven.Count < FleetsMax) _unproven = _unproven.Add(head.Name);
+            }
+
+            return false;
+        }
 
         Fleet? fleet;
         lock (_gate)
@@ -105,8 +114,12 @@ internal sealed class FleetSite
     public async Task<Fleet?> FindAnywhereAsync(string name)
     {
         if (Find(name) is null) await News.AskAllAsync(AskedBeforeFoundingMax);
+        if (IsUnproven(name) && _parts.Trust.IsAdmin(_parts.Site)) await News.AskAdminsAsync();
         return Find(name);
     }
+
+    /// <summary>Whether other sites have a fleet of a name whose author was removed, and no admin site has confirmed it.</summary>
+    public bool IsUnproven(string name) => Find(name) is null && _unproven.Contains(name);
 
     /// <summary>The fleet of a name. If there is none, this site becomes the author of a new one.</summary>
     /// <exception cref="FleetException">There are too many fleets.</exception>
@@ -131,6 +144,19 @@ internal sealed class FleetSite
     public void RequireRoom()
     {
         if (_fleets.Count >= FleetsMax) throw new FleetException(422, $"a mesh has at most {FleetsMax} fleets: use one of those");
+    }
+
+    // An admin that was invited after the author's removal cannot check its signature, and must be able to take the fleet.
+    // Another admin's word counts for it, since that one could sign the same.
+    private bool Counts(Head head, string teller)
+    {
+        var (trust, statement) = (_parts.Trust, head.Statement!);
+        var isOfRemoved = trust.NameOf(statement.Signer) is null;
+        var guarantor = isOfRemoved && trust.IsAdmin(_parts.Site) ? teller : trust.SignerOf(statement) == head.Author ? head.Author : null;
+
+        // A thief must not use up the epochs.
+        return guarantor is not null && trust.IsAdmin(guarantor) && trust.MayWrite(guarantor, head.Service)
+            && head.Epoch.Count <= _parts.NowUnixMs / 1000;
     }
 
     private Fleet NewFleet(Head head) => new(_parts, head, () => News.IsCurrent);

@@ -57,13 +57,14 @@ internal sealed class FleetsApi(IFleetTrust trust, LabelBook labels, Func<FleetC
             return new FleetsResponse { Site = trust.Site, Fleets = [.. all ?? []] };
         }
 
-        if (commands is null) throw new FleetException(404, $"{trust.Site} knows no fleet, since it has no other site");
+        if (commands is null) throw new FleetException(
+                404, $"{trust.Site} has no other site, and so no fleet. If it has lost its disk, invite it again, or restore its backup");
         var name = Uri.UnescapeDataString(below[0]);
         return below switch
         {
             [_, "take"] => await commands.TakeAsync(name),
-            [_, _] => await commands.ProceedAsync(commands.Require(name)),
-            _ => await commands.DescribeAsync(commands.Require(name)),
+            [_, _] => await commands.ProceedAsync(await commands.RequireAsync(name)),
+            _ => await commands.DescribeAsync(await commands.RequireAsync(name)),
         };
     }
 

@@ -166,10 +166,25 @@ internal sealed class Follower
             var startsRun = step.Kind == FollowStepKind.Write && step.Entry.Is(EntryMarks.Run)
                 && _fleet.Holdings.Find(step.Entry.Id) is null;
             if (startsRun && _fleet.Author is null && await WhyNotStartedAsync(step.Entry) is { } why) return new(StepState.Waiting, why);
-            if (await _steps.RunAsync(step) is { State: not StepState.Done } stopped) return stopped;
+            if (await _steps.RunAsync(step) is { State: not StepState.Done } stopped)
+                return stopped.MayClash && await MakeWayAsync(step, steps) ? stopped with { State = StepState.Waiting } : stopped;
         }
 
         return StepResult.Done;
+    }
+
+    // An edition has no earlier states, so a later deletion or change may be what has freed a name at the author.
+    private async Task<bool> MakeWayAsync(FollowStep refused, List<FollowStep> steps)
+    {
+        var (collection, hasMoved) = (refused.Entry.Collection, false);
+        foreach (var step in steps.SkipWhile(one => one != refused).Skip(1))
+        {
+            var changesSibling = step.Kind == FollowStepKind.Write && step.Entry.Collection == collection
+                && _fleet.Holdings.Find(step.Entry.Id) is { Exists: true };
+            if (changesSibling || step.Kind == FollowStepKind.Delete) hasMoved |= (await _steps.RunAsync(step)).State != StepState.Failed;
+        }
+
+        return hasMoved;
     }
 
     private async Task<string?> WhyNotStartedAsync(Entry run)

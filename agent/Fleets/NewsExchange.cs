@@ -18,6 +18,9 @@ internal sealed class NewsExchange
     /// <summary>How often a site looks again at what it has refused. Its clock may have been wrong.</summary>
     private const int RefusedPauseMs = 600_000;
 
+    /// <summary>Most admin sites that are asked at a time, of those with a standing link and of those without one.</summary>
+    private const int AdminsAskedMax = 8;
+
     private const int LabelsSizeMax = 256 * 1024;
 
     private readonly FleetParts _parts;
@@ -71,6 +74,14 @@ internal sealed class NewsExchange
             var hasResponded = await AskAsync(neighbour.Name);
             lock (_gate) _asked[neighbour.Name] = new(neighbour.Digest, hasResponded ? null : _parts.Time.GetTimestamp());
         }
+    }
+
+    /// <summary>Asks other admin sites, with or without a standing link.</summary>
+    public Task AskAdminsAsync()
+    {
+        var linked = _parts.Links.Neighbours.Select(static one => one.Name).ToHashSet();
+        var admins = _parts.Trust.Members.Where(site => site != _parts.Site && _parts.Trust.IsAdmin(site));
+        return Task.WhenAll(admins.GroupBy(linked.Contains).SelectMany(static some => some.Take(AdminsAskedMax)).Select(AskAsync));
     }
 
     /// <summary>Learns all that a site knows. False when it does not respond.</summary>

@@ -11,7 +11,6 @@ internal static class PlanOperators
     /// <param name="mayReplicate">Whether changes with <c>&amp;</c> are carried out: a site without data does not replicate.</param>
     public static string NotBuilt(Plan plan, bool isRead, bool mayReplicate)
     {
-        if (plan is FleetPlan && !mayReplicate) return "fleet";
         if (plan is SitePlan || isRead || mayReplicate) return "";
         var found = new SortedSet<string>(StringComparer.Ordinal);
         Collect(plan, found);

@@ -171,7 +171,8 @@ public sealed class Planner
         if (Composition.Means(plan, replicant.Sites, mayNameMore)) return PlanReplicant(replicant, isRead, table, plan);
         var refusal = new PlanRefusal(
             PlanRefusalKind.OtherSites,
-            $"{replicant.MetaId} is replicated at {string.Join(" & ", replicant.Sites)}, and the scope names {plan}; "
+            $"{replicant.MetaId} is replicated at {string.Join($" {ScopePrinter.PrintOperator(replicant.Operator)} ", replicant.Sites)}, "
+            + $"and the scope names {plan}; "
             + "name those sites or leave the scope out, "
             + (plan is SitePlan { Site: var one } && replicant.Sites.Contains(one)
                 && replicant.Operator is ReplicationOperator.Eventual or ReplicationOperator.Mergeable

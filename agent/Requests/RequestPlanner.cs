@@ -315,6 +315,7 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
     private Planned Plan(in PlanRequest request, bool isInPath = false)
     {
         var result = planner.Plan(request, mesh.Sites);
+        if (result.Plan is FleetPlan && !mayReplicate) return new Planned(null, null, RequestProblems.NoFleets());
         if ((result.Asked ?? result.Plan) is { } asked && PlanOperators.NotBuilt(asked, request.IsRead, mayReplicate) is { Length: > 0 } operators)
             return new Planned(null, null, RequestProblems.NotBuilt(asked, operators));
         if (result.IsPlanned) return new Planned(result.Plan, result.Replicant, null) { Asked = result.Asked };

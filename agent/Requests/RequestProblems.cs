@@ -79,6 +79,16 @@ internal static class RequestProblems
         Members = [("operator", operators), ("plan", plan.ToString())],
     };
 
+    public static Problem NoFleets() => new()
+    {
+        Kind = "fleet-refused",
+        Title = "The request does not fit the fleet",
+        Status = 422,
+        Detail = "a fleet needs sites that have joined by invitation, and this site has no other: see 'cheops invite' and 'cheops join'",
+        Stage = Stage.Plan,
+        RetrySafe = true,
+    };
+
     public static Problem ItemNotFoundInBody() => new()
     {
         Kind = "body-too-large",

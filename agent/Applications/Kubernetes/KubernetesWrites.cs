@@ -69,6 +69,11 @@ internal sealed class KubernetesWrites(IWriteRules others) : IWriteRules
         """{"kind":"DeleteOptions","apiVersion":"v1","propagationPolicy":"Background"}"""u8.ToArray();
 
     /// <inheritdoc/>
+    public bool KeepsDependents(string query, ReadOnlySpan<byte> body) => JsonTree.TryParse(body) is JsonObject options
+        ? options["propagationPolicy"]?.ToString() == "Orphan" || options["orphanDependents"]?.ToString() == "true"
+        : query.TrimStart('?').Split('&').Any(static one => one is "propagationPolicy=Orphan" or "orphanDependents=true");
+
+    /// <inheritdoc/>
     public bool IsAlreadyExists(string errorBody) =>
         ResponseText.TextIn(errorBody, "reason") == StatusErrors.AlreadyExists || others.IsAlreadyExists(errorBody);
 

@@ -17,6 +17,8 @@ namespace Cheops.Agent.Applications.Kubernetes;
 /// </remarks>
 internal static class ManagedFields
 {
+    private const string LastApplied = "kubectl.kubernetes.io/last-applied-configuration";
+
     private const string Authority = "f:caBundle";
     private const string Replicas = "replicas";
     private const string Unnamed = "unknown";
@@ -130,13 +132,16 @@ internal static class ManagedFields
         // One empty entry clears the record, and is invalid beside others.
         if (entries.Count > 1) entries.RemoveAll(static entry => entry is JsonObject { Count: 0 });
         var patch = new JsonObject { ["resourceVersion"] = metadata["resourceVersion"]?.DeepClone(), ["managedFields"] = entries };
+        if (LastAppliedOf(copy) is { } applied && applied != LastAppliedOf(actual))
+            patch["annotations"] = new JsonObject { [LastApplied] = applied };
         return Encoding.UTF8.GetBytes(new JsonObject { ["metadata"] = patch }.ToJsonString());
     }
 
     /// <summary>Whether a replica has the managers of a copy, with their fields, and no others but its site's.</summary>
     public static bool HasWritersOf(JsonNode? copy, ReadOnlyMemory<byte> replica)
     {
-        return Told(copy).SetEquals(Told(JsonTree.TryParse(replica.Span)));
+        var actual = JsonTree.TryParse(replica.Span);
+        return Told(copy).SetEquals(Told(actual)) && (LastAppliedOf(copy) is not { } applied || applied == LastAppliedOf(actual));
 
         static HashSet<string> Told(JsonNode? resource) =>
         [
@@ -157,6 +162,10 @@ internal static class ManagedFields
             ? new() { ["metadata"] = new JsonObject { ["managedFields"] = entries.DeepClone() } }
             : null;
     }
+
+    // A client-side apply removes the fields that this has and its manifest lacks.
+    private static string? LastAppliedOf(JsonNode? resource) =>
+        (((resource as JsonObject)?["metadata"] as JsonObject)?["annotations"] as JsonObject)?[LastApplied]?.ToString();
 
     private static List<JsonObject> AllEntries(JsonNode? resource) =>
         [.. (((resource as JsonObject)?["metadata"] as JsonObject)?["managedFields"] as JsonArray ?? []).OfType<JsonObject>()];

@@ -41,6 +41,15 @@ internal sealed class Draft
     /// <summary>The entry of a hook that its release has deleted; null for any other id.</summary>
     public Entry? FindRemoved(long id) => _entries.GetValueOrDefault(id) is { Removed: not 0 } hook ? hook : null;
 
+    /// <summary>The resources below an address, or that refer to it, newest first. A service may delete them along with it.</summary>
+    /// <remarks>Those that have it as their container are left out, since they end with it anyway.</remarks>
+    public List<Entry> DependentsOf(string address)
+    {
+        var name = Entry.NameOf(address);
+        var dependents = _entries.Values.Where(one => one.Removed == 0 && (one.IsBelow(address) || one.Needs.Contains(name)));
+        return [.. dependents.Where(one => !one.Containers.Contains(name)).OrderByDescending(static one => one.Created)];
+    }
+
     public Edition ToEdition() => new([.. _entries.Values.OrderBy(static entry => entry.Created)], [.. _deletions], [.. _ancestry]);
 
     /// <summary>Whether a change would make a difference. One that does not is never recorded, and begins no edition.</summary>

@@ -66,10 +66,17 @@ internal sealed record Entry(string Address, ObjectHash Content, EntryMarks Mark
     /// <summary>The <see cref="NameOf"/> each other resource that it refers to.</summary>
     public ImmutableArray<long> Needs { get; init; } = [];
 
+    /// <summary>The address without its last segment.</summary>
+    public string Collection => Address[..(Address.TrimEnd('/').LastIndexOf('/') + 1)];
+
     /// <summary>What stands for an address in the entries of others.</summary>
     public static long NameOf(string address) => ObjectHash.Of(Encoding.UTF8.GetBytes(address)).Short;
 
     public bool Is(EntryMarks any) => (Marks & any) != 0;
+
+    /// <summary>Whether its path continues another address.</summary>
+    public bool IsBelow(string address) =>
+        Address.Length > address.Length && Address[address.Length] == '/' && Address.StartsWith(address, StringComparison.Ordinal);
 
     public EntryWriter Write(EntryWriter writer)
     {

@@ -22,6 +22,7 @@ public delegate void MeshMessageHandler(string site, ulong channel, ReadOnlySpan
 public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
 {
     private readonly MeshOptions _options;
+    private readonly OwnStatus _own;
     private readonly TimeProvider _time;
     private readonly Lock _pacing = new();
     private readonly ConcurrentDictionary<string, CompressionBudget> _compression = new();
@@ -39,16 +40,11 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
     private volatile ImmutableSortedDictionary<string, LinkSession> _links;
     private ITimer? _timer;
     private int _ticksAtOnce = 1;
-    private ImmutableDictionary<string, string> _services;
-    private volatile ImmutableDictionary<string, string> _troubles = ImmutableDictionary<string, string>.Empty;
     private ImmutableArray<SiteStatus> _sites;
-    private volatile bool _draining;
     private volatile SitePolicy _policy = SitePolicy.Open;
     private HashSet<string> _partners = [];
-    private volatile bool _tellsUnlinked;
     private bool _toldReplicants;
     private int _ticks;
-    private volatile SiteData _data;
     private Func<InboundStream, Task>? _handler;
 
     /// <summary>Makes a node with a link to each peer.</summary>
@@ -68,8 +64,7 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
         _chance = chance;
         _time = time;
         _warn = warn;
-        _services = options.Services;
-        _data = new SiteData(options.Incarnation, "");
+        _own = new OwnStatus(options);
         _relayed = new RelayedLinks(new RelayedParts
         {
             Site = options.Site,
@@ -89,8 +84,6 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
         _links = options.Peers.ToImmutableSortedDictionary(peer => peer.Site, peer => Connect(peer.Site), StringComparer.Ordinal);
         _sites = Snapshot();
     }
-
-    private sealed record SiteData(string Incarnation, string SealingKey);
 
     private LinkSession? DirectTo(string site) => _links.GetValueOrDefault(site);
 
@@ -132,13 +125,7 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
     public bool Honours(string site) => site == _options.Site || _policy.Honours(site, IsProven(site));
 
     /// <inheritdoc/>
-    public void TellUnlinked() => _tellsUnlinked = true;
-
-    private ImmutableArray<string> Unlinked =>
-    [
-        .. Sites.Where(static site => site is { IsOccasional: false } and ({ State: SiteState.Down } or { Through.Length: > 0 }))
-            .Select(static site => site.Name),
-    ];
+    public void TellUnlinked() => _own.TellUnlinked();
 
     /// <summary>Returns whether an invited site has an address. Set before the start.</summary>
     public Func<string, bool> HasAddress { get; set; } = static _ => false;
@@ -212,36 +199,17 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
 
     private IEnumerable<LinkSession> Sessions => _links.Values;
 
-    bool ILinkOwner.IsDraining => _draining;
+    bool ILinkOwner.IsDraining => _own.IsDraining;
 
-    HeartbeatStatus ILinkOwner.Status => new()
-    {
-        Draining = _draining,
-        AgentVersion = _options.AgentVersion,
-        Incarnation = _data.Incarnation,
-        SealingKey = _data.SealingKey,
-        UserServices = _policy.UserServices,
-        HoldsReplicants = HoldsReplicants(),
-        EntriesRead = GroupEntry.Newest,
-        Relays = _options.Relay is not null,
-        RestMs = BeatSchedule.RestOf(_links.Count) * Bounds.LinkTickMs,
-        HeartbeatMs = (int)_options.Heartbeat.TotalMilliseconds,
-        HeartbeatMaxMs = (int)_options.HeartbeatMax.TotalMilliseconds,
-        Away = Unlinked,
-        Unlinked = _tellsUnlinked ? Unlinked : [],
-        Services = _services,
-        Troubles = _troubles,
-        RoundTrips = Sites
-            .Where(site => site is { IsSelf: false, IsOccasional: false, RoundTrip: not null })
-            .ToImmutableDictionary(site => site.Name, site => (long)site.RoundTrip!.Value.TotalMicroseconds),
-    };
+    HeartbeatStatus ILinkOwner.Status =>
+        _own.ToHeartbeat(Sites, _links.Count) with { UserServices = _policy.UserServices, HoldsReplicants = HoldsReplicants() };
 
     /// <summary>Announces this site's durable data from now on. Before the first peer is heard.</summary>
     /// <param name="incarnation">Their name.</param>
     /// <param name="sealingKey">The public key for which credentials are sealed to this site.</param>
     public void SetData(string incarnation, string sealingKey)
     {
-        _data = new SiteData(incarnation, sealingKey);
+        _own.SetData(incarnation, sealingKey);
         Publish();
         if (_timer is not null) Beat();
     }
@@ -291,7 +259,7 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
     /// <summary>Announces that this one takes no new requests.</summary>
     public void Drain()
     {
-        _draining = true;
+        _own.Drain();
         Beat();
     }
 
@@ -301,7 +269,7 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
     /// <summary>Changes the versions that this site's services are known to have.</summary>
     public void SetServices(ImmutableDictionary<string, string> services)
     {
-        _services = services;
+        _own.SetServices(services);
         Publish();
         Beat();
     }
@@ -310,7 +278,7 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
     /// <param name="troubles">The services, each with the reason.</param>
     public void SetTroubles(ImmutableDictionary<string, string> troubles)
     {
-        _troubles = troubles;
+        _own.SetTroubles(troubles);
         Publish();
         Beat();
     }
@@ -387,7 +355,7 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
     {
         try
         {
-            return AsOpened(LinkTo(site).OpenStream(HeadOf(opening)), site, opening);
+            return AsOpened(LinkTo(site).OpenStream(StreamHeads.Of(opening)), site, opening);
         }
         catch (LinkException e) when (e.Error == LinkError.SiteDown && BarOf(site) is { } reason)
         {
@@ -399,25 +367,6 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
         ? CompressedTransport.Over(channel, _compression.GetOrAdd(site, static (_, time) => new CompressionBudget(time), _time))
         : channel;
 
-    private static StreamHead HeadOf(StreamOpening opening) => new()
-    {
-        Service = opening.Service,
-        WorkflowId = opening.Workflow?.Id ?? "",
-        Scope = opening.Workflow?.Scope ?? "",
-        User = opening.User?.Name ?? "",
-        Groups = opening.User?.Groups ?? [],
-        Uid = opening.User?.Uid ?? "",
-        Extra = opening.User?.Extra ?? [],
-        ClientAddress = opening.ClientAddress,
-        Scheme = opening.Scheme,
-        SignedIn = opening.SignedIn,
-        Replicate = opening.Replicate,
-        Shared = opening.Shared,
-        Compressed = opening.Compressed,
-        Via = opening.Via,
-        Named = opening.Named,
-    };
-
     void ILinkOwner.OnStream(LinkSession link, StreamHead head, Channel channel)
     {
         if (_relayed.Take(link, head, channel)) return;
@@ -427,20 +376,7 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
             return;
         }
 
-        var opening = new StreamOpening
-        {
-            Service = head.Service,
-            Workflow = head.Scope.Length > 0 ? new WorkflowOrigin(head.WorkflowId, head.Scope) : null,
-            User = head.User.Length > 0 ? new UserIdentity(head.User, head.Groups) { Uid = head.Uid, Extra = head.Extra } : null,
-            ClientAddress = head.ClientAddress,
-            Scheme = head.Scheme,
-            SignedIn = head.SignedIn,
-            Replicate = head.Replicate,
-            Shared = head.Shared,
-            Compressed = head.Compressed,
-            Via = head.Via,
-            Named = head.Named,
-        };
+        var opening = StreamHeads.OpeningOf(head);
         _ = _handler(new InboundStream(link.Peer, opening, AsOpened(channel, link.Peer, opening)));
     }
 
@@ -515,24 +451,8 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
 
     private ImmutableArray<SiteStatus> Snapshot() =>
     [
-        new SiteStatus
-        {
-            Name = _options.Site,
-            IsSelf = true,
-            State = _draining ? SiteState.Draining : SiteState.Up,
-            Reason = Sessions.Select(link => link.Beats.Twin).FirstOrDefault(twin => twin is not null) ?? "",
-            IsDuplicated = Sessions.Any(static link => link.Beats.Twin is not null),
-            HeardAt = _time.GetUtcNow(),
-            RoundTrip = TimeSpan.Zero,
-            RoundTripAt = _time.GetUtcNow(),
-            Services = _services,
-            Troubles = _troubles,
-            AgentVersion = _options.AgentVersion,
-            Incarnation = _data.Incarnation,
-            SealingKey = _data.SealingKey,
-            EntryVersion = GroupEntry.Newest,
-        },
-        .. Sessions.OrderBy(link => link.Peer, StringComparer.Ordinal).Select(link => _relayed.Best(link).Status),
+        _own.ToSite(Sessions.Select(static link => link.Beats.Twin).FirstOrDefault(static twin => twin is not null), _time.GetUtcNow()),
+        .. Sessions.OrderBy(link => link.Peer, StringComparer.Ordinal).Select(link => _occasional.Complete(_relayed.Best(link).Status)),
         .. _occasional.Statuses,
     ];
 

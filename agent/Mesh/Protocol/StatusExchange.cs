@@ -87,7 +87,9 @@ internal sealed class StatusExchange
     private bool AreNews(ImmutableDictionary<string, long> measured, bool isMetered)
     {
         if (++_roundTripsAge >= RoundTripsToldAgeMax || measured.Count != _roundTrips.Count) return true;
-        var mayTell = !isMetered || _roundTripsAge >= RoundTripsToldAgeMax / 4;
+
+        // Among many links, one has nearly always changed. So the longer the table is, the more rarely it is told.
+        var mayTell = _roundTripsAge >= Math.Min(isMetered ? int.MaxValue : measured.Count, RoundTripsToldAgeMax / 4);
         foreach (var (site, us) in measured)
         {
             if (!_roundTrips.TryGetValue(site, out var toldUs)) return true;

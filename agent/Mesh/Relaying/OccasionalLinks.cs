@@ -62,6 +62,11 @@ internal sealed class OccasionalLinks(RelayedLinks relayed, IMesh mesh, Action a
     /// <summary>Who a site is; null for one that is not known.</summary>
     public string? KeyOf(string name) => _sites.GetValueOrDefault(name)?.Site.Key;
 
+    /// <summary>The status of a lasting link. Until its site is heard, that has what groups need from the site's entry.</summary>
+    public SiteStatus Complete(SiteStatus link) => link.EntryVersion == 0 && _sites.GetValueOrDefault(link.Name)?.Site.Told is { } told
+        ? link with { SealingKey = told.SealingKey, UserServices = told.UserServices, EntryVersion = told.EntryVersion }
+        : link;
+
     /// <summary>Takes over which sites there are.</summary>
     /// <param name="sites">All that may be linked when they are needed.</param>
     /// <param name="hasLink">Whether a site has a lasting link, and needs no other.</param>

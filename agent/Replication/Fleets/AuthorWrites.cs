@@ -6,6 +6,7 @@ using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Execution.Senders;
 using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Copies;
 using Cheops.Agent.Replication.Instance.Credentials;
 using Cheops.Agent.Replication.Instance.Reading;
 using Cheops.Agent.Replication.Instance.Sending;
@@ -88,7 +89,7 @@ internal sealed class AuthorWrites(
     }
 
     /// <inheritdoc cref="IFleetResources.SettleAsync"/>
-    /// <remarks>No credential is stored. After a start, a write that had one is looked for with the site's own.</remarks>
+    /// <remarks>No credential is stored. After a start, a write that had one is looked for with the site's own, or its stand-in.</remarks>
     public async Task<StepResult> SettleAsync(Author author, ReadOnlyMemory<byte> intent)
     {
         if (ReadIntent(intent) is not var (stored, actor))
@@ -96,7 +97,11 @@ internal sealed class AuthorWrites(
         var (write, outcome) = _unsettled.GetValueOrDefault(author.Head.Name) is { } live && live.Write.Id == stored.Id
             ? live
             : new(stored, null);
-        var result = await SettleAsync(author, write, actor, outcome);
+        var lacksCredential = ReferenceEquals(write, stored) && IsNamed(actor) && !HasSiteCredential(stored)
+            && instance.StandIns.For(stored) is not { Withheld: null };
+        var result = lacksCredential
+            ? new(StepState.Failed, $"the agent has ended during it, and has no credential of {actor.Name} to look for its result")
+            : await SettleAsync(author, write, actor, outcome);
         if (result.State != StepState.Waiting) End(author, write);
         return result.State == StepState.Failed ? result with { Detail = $"{result.Detail}. Write {write.Replicant} again" } : result;
     }
@@ -169,9 +174,7 @@ internal sealed class AuthorWrites(
         // A service may hide a resource from a user by a 404.
         if (outcome?.Kind != OutcomeKind.Done && record is not null)
         {
-            var read = await instance.Contents.ReadAsync(
-                new(ReaderFor(write, record), record.LocalIds[context.Site], ReadOptions.WithFallback | ReadOptions.ForAgent),
-                    context.Closing);
+            var read = await ReadAsync(write, record);
             if (read.Content is null && !read.IsGone) return outcome is null ? FollowerRequests.ResultOf(read.Reply) : StepResult.Done;
             if (read.Content is not null && !context.IsTerminating(write, read.Reply.Response!)) return StepResult.Done;
         }
@@ -182,17 +185,42 @@ internal sealed class AuthorWrites(
 
         var isInFleet = author.Draft.IsChangedBy(DraftChange.Of(DraftChangeKind.Delete, address));
         var isLasting = write.ResourceProfile is { IsContainer: true } or { Copy.HoldsData: true };
+        if (await RecordCascadeAsync(author, write, address, [address]) is { State: not StepState.Done } unread) return unread;
         author.Delete(address);
         return outcome?.Kind != OutcomeKind.Done || (isInFleet && !isLasting) ? StepResult.Done
             : new(StepState.Shared, $"{write.Replicant.MetaId} is deleted at {context.Site} alone: "
-                + (isInFleet ? "a fleet leaves what holds data or other resources to each site" : $"it is not in the fleet "
-                + $"{author.Head.Name}"));
+                + (isInFleet ? "a fleet leaves what holds data or other resources to each site" : $"it is not in the fleet {author.Head.Name}"));
     }
 
-    private DecodedOperation ReaderFor(DecodedOperation write, ReplicantRecord record) =>
-        Principal.HasOperators(write.Profile) || instance.Client.HasSiteCredential(record.Key.Service)
+    // Only a read shows what else the service has deleted. The cause is recorded last, so that a start can go on with this.
+    private async Task<StepResult> RecordCascadeAsync(Author author, DecodedOperation write, string address, HashSet<string> seen)
+    {
+        foreach (var dependent in author.Draft.DependentsOf(address).Where(one => seen.Add(one.Address)))
+        {
+            if (author.Fleet.Holdings.Find(dependent.Id) is not { Exists: true } held) continue;
+            var read = await ReadAsync(write, HeldReplica.Of(held).Record);
+            var result = read.IsGone ? await RecordCascadeAsync(author, write, dependent.Address, seen)
+                : read.Content is null ? FollowerRequests.ResultOf(read.Reply)
+                : StepResult.Done;
+            if (result.State == StepState.Waiting) return result;
+            if (read.IsGone) author.Delete(dependent.Address);
+        }
+
+        return StepResult.Done;
+    }
+
+    private Task<ContentRead> ReadAsync(DecodedOperation write, ReplicantRecord record)
+    {
+        var reader = Principal.HasOperators(write.Profile) || HasSiteCredential(write)
             ? instance.Operations.Read(Principal.OperatorOf(record, write.Profile), record)
-            : write with { Replicant = record.Key };
+            : write with { Replicant = record.Key, Resource = record.Resource };
+        return instance.Contents.ReadAsync(
+            new(reader, record.LocalIds[context.Site], ReadOptions.WithFallback | ReadOptions.ForAgent), context.Closing);
+    }
+
+    private static bool IsNamed(Actor actor) => actor is { User: "", Name: not "" };
+
+    private bool HasSiteCredential(Operation request) => instance.Client.HasSiteCredential(request.Replicant.Service);
 
     private static ReadOnlyMemory<byte> IntentOf(DecodedOperation write)
     {
@@ -206,7 +234,7 @@ internal sealed class AuthorWrites(
         var (id, at, actor, request) = (reader.Id(), reader.Number(), Actor.Read(ref reader), FleetContent.Read(ref reader));
         if (!reader.IsWhole) return null;
         var site = Principal.Operator(request.Replicant.Service, context.ProfileOf(request.Replicant));
-        var reading = actor is { User: "", Name: not "" } ? new Actor(context.Site, site.User, site.Groups, site.Headers) : actor;
+        var reading = IsNamed(actor) && HasSiteCredential(request) ? new Actor(context.Site, site.User, site.Groups, site.Headers) : actor;
         return (context.Decode(reading.Make(request, id) with { AtUnixMs = at }), actor);
     }
 }

@@ -36,9 +36,7 @@ internal sealed class FleetGuard(FleetSite site, ResourceIndex index, IWriteGuar
         return plan is not FleetPlan && next.MayApply(request, plan) ? await next.CheckAsync(request, plan) : (plan, null);
     }
 
-    private static bool IsIn(Entry entry, string address) => entry.Containers.Contains(Entry.NameOf(address))
-        || (entry.Address.Length > address.Length && entry.Address[address.Length] == '/'
-        && entry.Address.StartsWith(address, StringComparison.Ordinal));
+    private static bool IsIn(Entry entry, string address) => entry.Containers.Contains(Entry.NameOf(address)) || entry.IsBelow(address);
 
     private bool Concerns(in PlannedRequest request, Plan plan) =>
         request.Exchange.Request.Method == Proto.Http.HttpMethod.Delete && site.Any && plan is not SitePlan { IsLocal: false }

@@ -45,7 +45,11 @@ internal sealed class FleetRecords(ReplicationContext context, ResourceIndex ind
     /// <summary>The record of a resource that a request has made, or has found.</summary>
     public ReplicantRecord NewRecord(string fleet, Operation request, string localId, string identity, bool isMade)
     {
-        var record = AdoptedRecord.Of(request, HeldReplica.GroupOf(fleet), context.ResourceOf(request), context.Site, localId);
+        var kind = context.ResourceOf(request);
+        var record = AdoptedRecord.Of(request, HeldReplica.GroupOf(fleet), kind, context.Site, localId);
+
+        // What a user may choose, such as a key, a later write may replace.
+        if (kind is { Sameness.IsEmpty: false } && kind.Sameness.All(kind.HandedOn.Contains)) identity = "";
         return record with
         {
             Operator = Operation.OfFleet,

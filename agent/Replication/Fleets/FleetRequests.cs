@@ -60,6 +60,13 @@ internal sealed class FleetRequests(ReplicationContext context, FleetSite site, 
 
         if (fleet is not null)
             return WhyUnfit(request.Service, named.Labels, fleet) is { } unfit ? FleetProblems.Refused(409, unfit) : null;
+        if (site.IsUnproven(named.Name))
+        {
+            return FleetProblems.Refused(
+                503, $"other sites have a fleet {named.Name} whose author was removed. Run 'cheops fleets take {named.Name}' "
+                    + "while an admin site that knows it is up, or choose another name");
+        }
+
         return !named.Labels.IsEmpty ? null : FleetProblems.Refused(
             422,
             $"there is no fleet {named.Name}{Proto.NearestName.Hint(named.Name, [.. site.All.Select(static one => one.Name)])}. "

@@ -2,6 +2,7 @@ using Cheops.Agent.Fleets;
 using Cheops.Agent.Fleets.State;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Execution.Senders;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
@@ -19,7 +20,7 @@ namespace Cheops.Agent.Replication.Fleets;
 /// <summary>This site's services for its fleets. Creates, repairs and deletions are the executor's, as for any other replica.</summary>
 internal sealed class FleetResources(
     ReplicationContext context, LocalInstance instance, OperationExecutor executor, ReplicaRepairer repairer, DirectSender sender,
-    FleetRecords records, AuthorWrites writes) : IFleetResources
+    FleetRecords records, AuthorWrites writes, Adoption adoption) : IFleetResources
 {
     private const ReadOptions Reading = ReadOptions.WithFallback | ReadOptions.ForAgent;
 
@@ -58,11 +59,14 @@ internal sealed class FleetResources(
 
         var execution = FleetExecution.Following(context.Site, HeldReplica.GroupOf(head.Name), create, null, mayBeExecuted: true);
         var outcome = await executor.FindOutcomeAsync(execution);
-        if (outcome is { Kind: Execution.Jobs.OutcomeKind.Done, Result: var made })
-            return Made(head, begun, copy, made.LocalId, made.Identity);
-        if (outcome is { Kind: Execution.Jobs.OutcomeKind.InDoubt })
+        if (outcome is { Kind: OutcomeKind.Done, Result: var made }) return Made(head, begun, copy, made.LocalId, made.Identity);
+        if (outcome is { Kind: OutcomeKind.InDoubt })
+        {
+            if (await AdoptAnyAsync(head, begun, copy, overwrites: false) is { State: not StepState.Failed } equal) return equal;
             context.Events.Publish(
                 new DataDamaged($"{create.Replicant} of the fleet {head.Name} may be at {context.Site} twice: {outcome.Result.Excerpt}"));
+        }
+
         records.Forget(create.Id);
         return new(StepState.Missing);
     });
@@ -137,11 +141,16 @@ internal sealed class FleetResources(
 
         var read = await ReadAsync(deletion, replica.Record);
         if (WhyUnread(deletion, replica.Record, read) is { } unread) return unread.State == StepState.Missing ? StepResult.Done : unread;
-        if (deletion.Rules.Writes.DeletionWithDependents() is { } options)
+        if (deletion.ResourceProfile!.Owners is not null && deletion.Rules.Writes.DeletionWithDependents() is { } options)
             deletion = deletion.WithHeader("Content-Type", "application/json").WithBody(options) with { HasBody = true };
 
         var (result, outcome) = await _requests.AttemptAsync(head.Name, deletion, replica.Record);
-        return outcome is null ? result : outcome.IsTerminating ? new(StepState.Waiting, "it is being deleted") : StepResult.Done;
+        if (outcome is null) return result;
+
+        // Some services go on showing for days what they have deleted. That is in nobody's way unless it keeps a name, or is busy.
+        var kind = deletion.ResourceProfile!;
+        var isAwaited = outcome.IsTerminating && (kind.Rest is not null || AdoptedRecord.IsNamedByClients(kind, replica.Record.Key.MetaId));
+        return isAwaited ? new(StepState.Waiting, "it is being deleted") : StepResult.Done;
     });
 
     /// <inheritdoc/>
@@ -178,7 +187,10 @@ internal sealed class FleetResources(
         {
             await Support.DocumentShare.CoverAsync(content);
             var copy = FleetContent.Decode(content);
-            return WhyUnfit(head, copy) is { } reason ? new(unfit, reason) : await step(copy!);
+            if (WhyUnfit(head, copy) is { } reason) return new(unfit, reason);
+            var result = await step(copy!);
+            var isNamed = AdoptedRecord.IsNamedByClients(context.ResourceOf(copy!.Create), copy.Create.Replicant.MetaId);
+            return result with { MayClash = result.State == StepState.Failed && !isNamed };
         });
 
     // The author is allowed to write this one service.
@@ -222,25 +234,9 @@ internal sealed class FleetResources(
         return new(begun.Entry.Is(EntryMarks.Brought) ? StepState.Shared : StepState.Done) { Local = replica.Encode() };
     }
 
-    // Null when nothing has the name. A service that chooses ids may take a second resource of a name without an error.
-    private async Task<StepResult?> AdoptAnyAsync(Head head, Holding begun, FleetContent copy, bool overwrites)
-    {
-        var create = CreateOf(copy, begun);
-        if (AdoptedRecord.IsNamedByClients(create.ResourceProfile, create.Replicant.MetaId))
-            return await AdoptAsync(head, begun, copy, create.Replicant.MetaId, overwrites);
-        if (instance.Ids.NaturalKeyOf(create) is not { } search) return null;
-
-        var namesakes = await instance.Reader.FindByKeyAsync(
-            create, search, Reading, context.Closing, id => instance.Ids.IsOfOtherReplicant(create.Replicant, create.Resource, id));
-        if (namesakes.LastReply.Response is not { } listed || ServiceStatus.IsBusy(listed.Status))
-            return new(StepState.Waiting, namesakes.LastReply.Describe());
-        foreach (var id in namesakes.Ids)
-        {
-            if (await AdoptAsync(head, begun, copy, id, overwrites: false) is { State: not StepState.Failed } equal) return equal;
-        }
-
-        return namesakes.Ids is [var first, ..] ? await AdoptAsync(head, begun, copy, first, overwrites) : null;
-    }
+    private Task<StepResult?> AdoptAnyAsync(Head head, Holding begun, FleetContent copy, bool overwrites) =>
+        adoption.TryAsync(
+            head.Name, CreateOf(copy, begun), RepairOf(copy), (id, replaces) => AdoptAsync(head, begun, copy, id, replaces), overwrites);
 
     private async Task<StepResult?> AdoptAsync(Head head, Holding begun, FleetContent copy, string localId, bool overwrites)
     {
@@ -254,13 +250,18 @@ internal sealed class FleetResources(
 
         var fields = repairer.DifferencesOf(repair, record, read.Content!);
         if (repair.ResourceProfile!.IsContainer && (begun.Entry.Is(EntryMarks.Brought) || !fields.IsEmpty)) return new(StepState.Shared);
-        return fields.IsEmpty || overwrites
+        return fields.IsEmpty || overwrites || IsBlank(repair, read)
             ? Made(head, begun, copy, localId, read.Identity)
             : new(
                 StepState.Failed,
                 $"{context.Site} has one of its own, which differs in {string.Join(", ", fields)}. "
                 + $"To overwrite it, run 'cheops replicants repair --site {context.Site}'");
     }
+
+    // Nobody has written a field of it, as of the account that each new namespace gets.
+    private static bool IsBlank(DecodedOperation reader, ContentRead read) => reader.ResourceProfile!.Traits.RecordsWriters
+        && reader.Rules.Resources is var rules && read.Reply.Response!.Body is var body
+        && rules.HasWritersOf(null, body) && !rules.IsOfControllers(body);
 
     private static bool HasPins(FleetContent copy, ContentRead read) =>
         copy.Pins.IsEmpty || PinnedFields.AreIn(JsonTree.TryParse(copy.Pins.Span), read.Content!.Item);
@@ -294,12 +295,16 @@ internal sealed class FleetResources(
                 return FollowerRequests.ResultOf(reply) with { Detail = $"it differs in {NamesOfPins(copy)}: {reply.Describe()}" };
         }
 
-        var managers = AreWritersDue(copy, repair, read)
-            ? repair.Rules.Resources.PatchOfWriters(JsonTree.TryParse(copy.Create.Body.Span), read.Reply.Response!.Body)
-            : null;
-        return managers is not null
-            && await sender.PatchAsync(repair, path, managers, context.Closing) is { Response: null or { Status: 409 } } busy
-            ? new(StepState.Waiting, busy.Describe())
-            : StepResult.Done;
+        // The service takes a patch that also changes a field for one more writer's, which a second patch undoes.
+        for (var left = 2; left > 0 && AreWritersDue(copy, repair, read); left--)
+        {
+            var writers = repair.Rules.Resources.PatchOfWriters(JsonTree.TryParse(copy.Create.Body.Span), read.Reply.Response!.Body);
+            if (writers is null) break;
+            if (await sender.PatchAsync(repair, path, writers, context.Closing) is { Response: null or { Status: 409 } } busy)
+                return new(StepState.Waiting, busy.Describe());
+            if (WhyUnread(repair, record, read = await ReadAsync(repair, record)) is { } lost) return lost;
+        }
+
+        return StepResult.Done;
     }
 }

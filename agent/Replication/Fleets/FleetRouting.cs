@@ -24,10 +24,8 @@ internal sealed class FleetRouting(string site, FleetRecords records) : IWriteSt
     }
 
     /// <summary>A dry run is the author's alone, since no other site is needed.</summary>
-    public sealed class DryRun(FleetRouting routing) : IWriteStep
+    public sealed class DryRun(string site) : IWriteStep
     {
-        public ValueTask<WriteOutcome?> RunAsync(WriteContext write) => new(new WriteOutcome.Forward(routing.Site));
+        public ValueTask<WriteOutcome?> RunAsync(WriteContext write) => new(new WriteOutcome.Forward(site));
     }
-
-    private string Site => site;
 }

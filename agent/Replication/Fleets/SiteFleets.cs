@@ -28,7 +28,8 @@ internal sealed class SiteFleets
         {
             Trust = around.Trust,
             Links = new MeshFleetLinks(context.Mesh, context.Deadlines, around.IsMetered),
-            Resources = new FleetResources(context, instance, shared.Executor, repairer, sender, _records, _writes),
+            Resources = new FleetResources(
+                context, instance, shared.Executor, repairer, sender, _records, _writes, new(context, instance, warn)),
             Labels = around.Labels,
             Files = around.Files,
             Time = context.Time,
@@ -51,7 +52,7 @@ internal sealed class SiteFleets
 
     public OperatorPolicy PolicyBeside(IReplicationProtocol protocol) =>
         new FleetPolicy(
-            protocol, new(_shared.Context.Site, _records), new(_shared.Instance.Naming), new(_shared.Context, _records, _writes));
+            _shared.Context.Site, protocol, new(_shared.Context.Site, _records), new(_shared.Instance.Naming), new(_shared.Context, _records, _writes));
 
     /// <summary>Takes the sweep's look at a fleet's resource.</summary>
     public void Notice(ReplicantRecord record, bool isSuspect)

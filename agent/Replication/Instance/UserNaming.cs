@@ -52,7 +52,7 @@ internal sealed class UserNaming(
         if (request.User is not null || ReceivedWith(request) is not null || !own.AreAny) return null;
         var problem = own.WhyNotWithheld() is { } unclear ? UserProblems.NotTaken(unclear) : (await whoami.AskAsync(request)).Problem;
         return problem is { Status: 403 }
-            ? problem with { Status = 422, Detail = $"a fleet holds no credential, and {problem.Detail}" }
+            ? problem with { Status = 422, Detail = request.Profile.Whoami is null ? NoWhoami(request.Service) : problem.Detail }
             : problem;
     }
 
@@ -113,6 +113,10 @@ internal sealed class UserNaming(
 
     private static NamedUser? ReceivedWith(in PlannedRequest request) =>
         request.Exchange.Origin.Link is { StandIn: not null } link ? NamedUser.Parse(link.Opening.Named) : null;
+
+    private static string NoWhoami(string service) =>
+        $"a fleet passes on its user's name and no credential, and the profile of {service} has no 'whoami' to ask for that name. "
+        + $"Add one, and give the fleet's sites a line for the user in {StandIn.Variable}";
 
     private static Problem NoSetting(string site, NamedUser user) => UserProblems.NotTaken(
         $"{site} has no {StandIn.Variable}, and the credential of {user.Who} has not come along; set it there too");

@@ -1,6 +1,8 @@
 using System.Collections.Immutable;
 using System.Text;
+using System.Text.Json.Nodes;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Translation.Ids;
 using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Text;
 
@@ -27,6 +29,20 @@ public sealed class NaturalKey
         var reader = new ElementReader(resource.NaturalKey.Length, root);
         reader.Feed(request);
         return reader.IsWhole && reader.Values.Any(value => value is not null) ? new NaturalKey(resource, reader.Values) : null;
+    }
+
+    /// <summary>A key for a kind that has none: the texts, numbers and booleans at the top of a create's body.</summary>
+    /// <param name="resource">The kind.</param>
+    /// <param name="request">The body.</param>
+    /// <param name="names">The members that count. With none, every resource has the key.</param>
+    public static NaturalKey OfValues(ResourceProfile resource, ReadOnlySpan<byte> request, IReadOnlyCollection<string> names)
+    {
+        var (wrapper, body) = (BodyFields.WrapperOf(resource), JsonTree.TryParse(request) as JsonObject);
+        var members = (wrapper is null ? body : body?[wrapper] as JsonObject) ?? [];
+        var fields = members.Where(member => member.Value is JsonValue && names.Contains(member.Key))
+            .Select(member => new FieldPath(member.Key, wrapper is null ? [member.Key] : [wrapper, member.Key]));
+        resource = resource with { Lookup = null, NaturalKey = [] };
+        return Of(resource with { NaturalKey = [.. fields] }, request) ?? new(resource, []);
     }
 
     /// <summary>Whether the request has all fields of the key. The service may fill an omitted field with any value.</summary>

@@ -64,6 +64,63 @@ public sealed class FleetTests : Chain
     }
 
     [Fact]
+    public async Task WithoutANaturalKeyEqualResourcesAreAdoptedAndDoubtsAreAnIncident()
+    {
+        var line = await InviteShopsAsync();
+        var (kept, older) = (await JoinAsync("shop-1", line), await JoinAsync("shop-2", line));
+        foreach (var (site, count) in new[] { (kept, 2), (older, 1) })
+        {
+            await ExpectAsync(201, site, "POST", "/v1/orders", null, $$"""{"key":"b","count":{{count}}}""");
+            await ExpectAsync(201, site, "POST", "/v1/orders", null, """{"key":"a","count":1}""");
+        }
+
+        await ExpectAsync(201, Office, "POST", "/v1/orders", Founding, """{"key":"a","count":1}""");
+        await ExpectAsync(201, Office, "POST", "/v1/orders", Till, """{"key":"b","count":2}""");
+        await ExpectAsync(201, Office, "POST", "/v1/orders", Till, """{"key":"a","count":1}""");
+        await UntilAsync("both shops have all", () => At(kept).Things.Count > 2 && At(older).Things.Count > 3);
+        await RunAsync(Office, "fleets", "till", "--wait");
+        Assert.Equal(["a", "a", "b"], At(kept).Things.Values.Select(thing => $"{thing["key"]}").Order());
+        Assert.Contains("look for duplicates", (await older.CheopsAsync("incidents")).Output, StringComparison.Ordinal);
+        Assert.DoesNotContain("look for duplicates", (await kept.CheopsAsync("incidents")).Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task ANameThatTheAuthorHasFreedIsFreedAtAShopThatHasSlept()
+    {
+        var shop = await JoinAsync("shop-1", await InviteShopsAsync());
+        foreach (var code in (string[])["a", "b", "c"])
+            await ExpectAsync(201, Office, "POST", "/v1/orders", Founding, $$"""{"code":"{{code}}","count":1}""");
+        await RunAsync(Office, "fleets", "till", "--wait");
+
+        await shop.KillAsync();
+        await ExpectAsync(200, Office, "DELETE", "/v1/orders/3", Till);
+        await ExpectAsync(201, Office, "POST", "/v1/orders", Till, """{"code":"c","count":2}""");
+        await ExpectAsync(200, Office, "PATCH", "/v1/orders/1", Till, """{"code":"x"}""");
+        await ExpectAsync(200, Office, "PATCH", "/v1/orders/2", Till, """{"code":"a"}""");
+        await ExpectAsync(200, Office, "PATCH", "/v1/orders/1", Till, """{"code":"y"}""");
+        await shop.StartAsync();
+        await UntilAsync(
+            "the shop has the same",
+            () => At(shop).Things.Values.Select(thing => $"{thing["code"]}{thing["count"]}").Order().SequenceEqual(["a1", "c2", "y1"]));
+        await RunAsync(Office, "fleets", "till", "--wait");
+    }
+
+    [Fact]
+    public async Task WhatTheAuthorsServiceDeletesAlongLeavesTheFleet()
+    {
+        var line = await InviteShopsAsync();
+        await ExpectAsync(201, Office, "POST", "/v1/items", Founding, """{"name":"tea"}""");
+        await ExpectAsync(201, Office, "POST", $"{Tea}/sorts", Till, """{"name":"green"}""");
+        Assert.Contains(
+            "without this request's query", await ExpectAsync(200, Office, "DELETE", $"{Tea}?all=1", Till), StringComparison.Ordinal);
+        await ExpectAsync(201, Office, "POST", "/v1/items", Till, """{"name":"tea"}""");
+        var shop = await JoinAsync("shop-1", line);
+        await UntilAsync("the shop has the new item", () => At(shop).Things.ContainsKey(Tea));
+        await RunAsync(Office, "fleets", "till", "--wait");
+        Assert.Equal([Tea], At(shop).Things.Keys);
+    }
+
+    [Fact]
     public async Task EachOtherWayToAFleetsResourceIsRefusedOrIsTheSitesOwn()
     {
         var shop = await JoinAsync("shop-1", await InviteShopsAsync());
@@ -158,6 +215,29 @@ public sealed class FleetTests : Chain
     }
 
     [Fact]
+    public async Task AnAuthorThatIsInvitedAgainFoundsNoSecondFleetAndTakesItsOwn()
+    {
+        var shop = await JoinAsync("shop-1", await InviteShopsAsync());
+        var spare = await JoinAsync("spare", await RunAsync(Office, "invite", "spare"));
+        await ExpectAsync(201, Office, "POST", "/v1/items", Founding, """{"name":"tea","price":1}""");
+        await RunAsync(spare, "fleets", "till", "--wait");
+
+        await Office.KillAsync();
+        Directory.Delete(Path.Combine(Office.Directory, "data"), recursive: true);
+        await RunAsync(spare, "sites", "remove", "office", "--force");
+        Office.Settings["CHEOPS_JOIN"] = await RunAsync(spare, "invite", "office");
+        await Office.StartAsync();
+        await Office.SeesAsync("shop-1", "up");
+        Assert.Contains(
+            "cheops fleets take till", await ExpectAsync(503, Office, "PATCH", Tea, Founding, """{"price":9}"""),
+            StringComparison.Ordinal);
+
+        Assert.Contains("goes on from edition 1", await RunAsync(Office, "fleets", "take", "till"), StringComparison.Ordinal);
+        await ExpectAsync(200, Office, "PATCH", Tea, Founding, """{"price":2}""");
+        await UntilAsync("the shop follows", () => At(shop)[Tea, "price"] == "2");
+    }
+
+    [Fact]
     public async Task AFollowerActsByItsOwnLineForTheUserAndATakeKeepsLostWrites()
     {
         var profile = Path.Combine(Office.Directory, "shop.json");
@@ -185,11 +265,20 @@ public sealed class FleetTests : Chain
         Assert.Equal("POST /v1/items ci", At(shop).Writes.Single());
         Assert.False(UsersFile.IsInClearAt(shop, "token-of-office"));
 
+        // The author dies before it hears the result of a write, and finds that with the user's line.
+        At(Office).AfterCreate = Office.KillAsync;
+        await Assert.ThrowsAsync<HttpRequestException>(
+            () => SendAsync(Office, "POST", "/v1/items", Till, """{"name":"rice"}""", "token-of-office"));
+        At(Office).AfterCreate = static () => Task.CompletedTask;
+        await Office.StartAsync();
+        await UntilAsync("the shop gets that write", () => At(shop).Things.ContainsKey("/v1/items/rice"));
+        await UntilFleetAsync(spare, "its edition is stable", fleet => (int?)fleet["stable"] == 2);
+
         // The author acknowledges a write, and is lost before it signs an edition.
         await ExpectAsync(201, Office, "POST", "/v1/items", Till, """{"name":"milk"}""", "token-of-office");
         await Office.KillAsync();
         await spare.SeesAsync("office", "down");
-        Assert.Contains("goes on from edition 1", await RunAsync(spare, "fleets", "take", "till"), StringComparison.Ordinal);
+        Assert.Contains("goes on from edition 2", await RunAsync(spare, "fleets", "take", "till"), StringComparison.Ordinal);
         await ExpectAsync(200, spare, "PATCH", Tea, Till, """{"price":2}""", "token-of-spare");
         await UntilAsync("the shop follows the new author", () => At(shop)[Tea, "price"] == "2");
 

@@ -124,7 +124,30 @@ public sealed class HelmFleetTests(KubernetesChain sites) : IClassFixture<Kubern
         await CheopsAsync(Office, "fleets", "till", "--wait");
         await CheopsAsync(Late, "replicants", "reset", Web);
         Assert.Equal(4, (int)(await _at[Late].ReadAsync(Web))!["spec"]!["replicas"]!);
+        var orphaning = await sites.RunAsync(Office, "admin", Scope, "-n", "till", "delete", "deployment", "web", "--cascade=orphan");
+        Assert.Contains("would delete its dependents too", orphaning.Error, StringComparison.Ordinal);
         await KubectlAsync("delete", "deployment", "web");
+
+        // An apply after a take must know what the last one has set.
+        foreach (var tea in (string[])["green", "black"])
+        {
+            var manifest = Path.Combine(sites.Mesh[Office].Directory, "menu.yaml");
+            await File.WriteAllTextAsync(manifest, $"apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: menu\ndata:\n  {tea}: x\n");
+            await KubectlAsync("apply", "-f", manifest);
+            await CheopsAsync(Office, "fleets", "till", "--wait");
+            Assert.Contains(
+                tea, $"{(await _at[Late].ReadAsync($"{Space}/configmaps/menu"))!["metadata"]!["annotations"]}", StringComparison.Ordinal);
+        }
+
+        await KubectlAsync("delete", "configmap", "menu");
+
+        // Each cluster makes such an account for itself.
+        foreach (var site in (int[])[Office, Late])
+            Require(await sites.RunAsync(site, "admin", "direct", "-n", "till", "create", "serviceaccount", "blank"), 0);
+        await KubectlAsync("patch", "serviceaccount", "blank", "-p", """{"imagePullSecrets":[{"name":"registry"}]}""");
+        await CheopsAsync(Office, "fleets", "till", "--wait");
+        Assert.NotNull((await _at[Late].ReadAsync($"{Space}/serviceaccounts/blank"))!["imagePullSecrets"]);
+        await KubectlAsync("delete", "serviceaccount", "blank");
         await CheopsAsync(Office, "fleets", "till", "--wait");
 
         async Task KubectlAsync(params string[] words) =>

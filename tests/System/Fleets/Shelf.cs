@@ -5,7 +5,7 @@ using Cheops.Tests.System.Harness;
 
 namespace Cheops.Tests.System.Fleets;
 
-/// <summary>A plain REST service. An item has the name that it is posted with, and an order gets a number.</summary>
+/// <summary>A plain REST service. An item has the name that it is posted with, and an order gets a number. A code is unique.</summary>
 internal sealed class Shelf : IAsyncDisposable
 {
     private readonly RestService _service;
@@ -26,6 +26,9 @@ internal sealed class Shelf : IAsyncDisposable
 
     public int PriceMax { get; set; } = int.MaxValue;
 
+    /// <summary>Runs between a create and its response.</summary>
+    public Func<Task> AfterCreate { get; set; } = static () => Task.CompletedTask;
+
     public string? this[string path, string field] => Things.GetValueOrDefault(path)?[field]?.ToString();
 
     public ValueTask DisposeAsync() => _service.DisposeAsync();
@@ -42,11 +45,15 @@ internal sealed class Shelf : IAsyncDisposable
             : path == "/whoami" ? (200, new JsonObject { ["name"] = user })
             : (int?)body?["price"] > PriceMax ? (422, new JsonObject { ["message"] = "too expensive" })
             : Do(call.Method, path, body);
+        if (call.Method == "POST") await AfterCreate();
         await call.AnswerJsonAsync(status, answer?.ToJsonString() ?? "{}");
     }
 
     private (int, JsonNode?) Do(string method, string path, JsonObject? body)
     {
+        if (method == "DELETE" && body is not null) return (400, null);
+        if (body?["code"] is { } code && Things.Any(one => one.Key != path && JsonNode.DeepEquals(one.Value["code"], code)))
+            return (400, new JsonObject { ["message"] = "the code is in use" });
         if (method == "POST")
         {
             body!["id"] = body["name"]?.DeepClone() ?? Interlocked.Increment(ref _number);
@@ -60,7 +67,8 @@ internal sealed class Shelf : IAsyncDisposable
             return method == "GET" && path.Count('/') == 2 ? (200, new JsonArray([.. listed])) : (404, null);
         }
 
-        if (method == "DELETE") Things.TryRemove(path, out _);
+        foreach (var gone in Things.Keys.Where(one => method == "DELETE" && $"{one}/".StartsWith(path + "/", StringComparison.Ordinal)))
+            Things.TryRemove(gone, out _);
         if (method is not ("PUT" or "PATCH")) return (200, thing);
 
         var changed = method == "PUT" ? [] : thing.DeepClone().AsObject();

@@ -136,7 +136,7 @@ public sealed class AdoptionTests : TwoClusters
     {
         var answer = await AskAsync("Site1", "POST", Maps, Both + Json, ConfigMaps.Object("web", "one", ""","ownerReferences":[{"uid":"u","controller":true}]"""));
         Assert.Contains(" 201 ", answer.FirstLine, StringComparison.Ordinal);
-        Assert.Contains("this is made at Site1 alone", answer.Field("Warning"), StringComparison.Ordinal);
+        Assert.Contains("web is made at Site1 alone", answer.Field("Warning"), StringComparison.Ordinal);
     }
 
     [Fact]

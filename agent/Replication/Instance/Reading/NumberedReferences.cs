@@ -135,7 +135,9 @@ internal sealed class NumberedReferences(ReplicationContext context, ReplicaRead
     private string Reason(DecodedOperation operation, Referent referent, string found)
     {
         var (path, place) = (referent.Key.DisplayPath(), referent.Field == None ? "the path" : $"'{referent.Field}'");
-        var advice = $"say {referent.Key.Advice("add-site", context.Site)} at {operation.Origin} first";
+        var advice = operation.Operator == Operation.OfFleet
+            ? "write that one with the fleet's scope, and then this one again"
+            : $"say {referent.Key.Advice("add-site", context.Site)} at {operation.Origin} first";
         return $"{place} names {path} of {operation.Origin}, and {context.Site} has {found}; "
             + context.AdviseCopy(referent.Key, referent.Resource, advice);
     }

@@ -76,8 +76,13 @@ internal sealed class ReplicaIds(ReplicationContext context, IdTranslation trans
     /// <summary>The natural key of what a create makes, and the target that lists its candidates here; null when there is no key.</summary>
     public (NaturalKey Key, string Target)? NaturalKeyOf(DecodedOperation create)
     {
-        if (create.ResourceProfile is not { } resource || NaturalKey.Of(resource, ToLocal(create, create.Body).Span) is not { } key)
-            return null;
+        var key = create.ResourceProfile is { } resource ? NaturalKey.Of(resource, ToLocal(create, create.Body).Span) : null;
+        return key is null ? null : SearchFor(create, key);
+    }
+
+    /// <summary>A key, and the target that lists its candidates in the collection of a create.</summary>
+    public (NaturalKey Key, string Target) SearchFor(DecodedOperation create, NaturalKey key)
+    {
         var path = Encoding.ASCII.GetBytes(LocalPath(create));
         return (key, key.Target(create.MatchedPath.MatchOf(path), path));
     }

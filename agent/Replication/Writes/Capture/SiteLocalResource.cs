@@ -26,7 +26,8 @@ internal sealed class SiteLocalResource(ReplicationContext context, ReplicaReade
                     $"it belongs where its owner is. That is not at {_site}, which would delete it at once: name the owner's site alone");
             }
 
-            write.Warn(_site, $"this is made at {_site} alone: it belongs to its site, as what has a controlling owner does");
+            var what = operation.Replicant.MetaId is { Length: > 0 } name ? name : "this";
+            write.Warn(_site, $"{what} is made at {_site} alone: it belongs to its site, as what has a controlling owner does");
         }
 
         return new WriteOutcome.RunLocally(write.Replicant);

@@ -3,13 +3,15 @@ using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Translation.Changes;
+using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Replication.Writes.Enter;
 
 /// <summary>Refuses a write that the profile's <c>refuses</c> names, since it would not do the same at each site.</summary>
 internal sealed class RefuseByProfile : IWriteStep
 {
-    public bool AppliesTo(WriteContext write) => write.Operation.ResourceProfile is { Refuses.IsEmpty: false } && write.Sites.Length > 1;
+    public bool AppliesTo(WriteContext write) => write.Operation.ResourceProfile is { Refuses.IsEmpty: false }
+        && (write.Sites.Length > 1 || write.Plan.Operator == ReplicationOperator.Fleet);
 
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
