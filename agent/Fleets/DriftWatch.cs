@@ -50,14 +50,15 @@ internal sealed class DriftWatch(FleetParts parts, Fleet fleet)
 
         foreach (var held in isNewEdition ? Comparable : suspects.Select(fleet.Holdings.At).OfType<Holding>())
         {
-            if (held.IsStale || fleet.Editions.Read(held.Entry.Content) is not { } content) continue;
+            if (held.IsStale || fleet.Holdings.Find(held.Id) is null || fleet.Editions.Read(held.Entry.Content) is not { } content)
+                continue;
             var result = await parts.Resources.CompareAsync(fleet.Head, held, content);
             if (result.State == StepState.Waiting) continue;
 
             var finding = result.State == StepState.Missing ? "is missing" : Report.Shorten(result.Detail);
             var mends = finding.Length > 0 && (isNewEdition || MayMend(held.Entry, finding));
             if (mends || finding != held.Finding) fleet.Holdings.Put(held with { Finding = finding, IsStale = mends });
-            if (mends && result.State == StepState.Missing) BringContainers(held.Entry);
+            if (mends && result.State == StepState.Missing) await BringContainersAsync(held.Entry);
         }
     }
 
@@ -70,12 +71,16 @@ internal sealed class DriftWatch(FleetParts parts, Fleet fleet)
         return true;
     }
 
-    // The sweep does not look at a container that is only brought along.
-    private void BringContainers(Entry entry)
+    // The sweep does not look at a container that is only brought along, and may come to another one later than to its contents.
+    private async Task BringContainersAsync(Entry entry)
     {
-        foreach (var held in fleet.Holdings.All.Where(static one => one is { State: HoldingState.Passed, IsStale: false }))
+        foreach (var held in fleet.Holdings.All.Where(one => entry.Containers.Contains(Entry.NameOf(one.Entry.Address))))
         {
-            if (entry.Containers.Contains(Entry.NameOf(held.Entry.Address))) fleet.Holdings.Put(held with { IsStale = true });
+            if (held is { State: HoldingState.Passed, IsStale: false })
+                fleet.Holdings.Put(held with { IsStale = true });
+            else if (held.Exists && fleet.Editions.Read(held.Entry.Content) is { } content
+                && (await parts.Resources.CompareAsync(fleet.Head, held, content)).State == StepState.Missing)
+                fleet.Holdings.Release(held);
         }
     }
 }

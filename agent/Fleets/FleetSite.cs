@@ -87,7 +87,8 @@ internal sealed class FleetSite
             if (Find(head.Name) is { } known) return !head.Supersedes(known.Head);
             lock (_gate)
             {
-                if (_parts.Trust.NameOf(head.Statement!.Signer) is null && _unproven.Count < FleetsMax) _unproven = _unproven.Add(head.Name);
+                if (_parts.Trust.NameOf(head.Statement!.Signer) is null && _unproven.Count < FleetsMax)
+                    _unproven = _unproven.Add(head.Name);
             }
 
             return false;

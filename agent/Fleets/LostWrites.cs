@@ -36,13 +36,18 @@ internal sealed class LostWrites
     public void Compare(ObjectHash root, Edition newest)
     {
         if (Seen is [var only] && only == root) return;
+        List<Edition> seen = [.. Seen.Select(_fleet.Editions.Outline).OfType<Edition>()];
         List<LostWrite> found =
         [
-            .. Seen.SelectMany(seen => _fleet.Editions.Outline(seen)?.LostIn(newest) ?? [])
+            .. seen.SelectMany(one => one.LostIn(newest))
                 .Select(one => new LostWrite(one.Entry, one.At, one.IsDeletion, _parts.NowUnixMs))
                 .ExceptBy(All.Select(static one => one.Id), static one => one.Id),
         ];
-        Keep([root], [.. All, .. found]);
+
+        // A further take may go on from an edition that still has what these have deleted.
+        var moot = seen.SelectMany(one => one.DeletionsMootIn(newest)).Distinct().TakeLast(Edition.DeletionsMax).ToImmutableArray();
+        ImmutableArray<ObjectHash> roots = moot.IsEmpty ? [root] : [_fleet.Editions.Put(Edition.Empty with { Deletions = moot }), root];
+        if (found.Count > 0 || !roots.SequenceEqual(Seen)) Keep(roots, [.. All, .. found]);
         if (found.Count > 0)
             _parts.Warn($"the fleet {_fleet.Name} goes on without {found.Count} writes of a former author: see 'cheops conflicts'");
     }

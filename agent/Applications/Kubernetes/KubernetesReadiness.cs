@@ -11,7 +11,7 @@ internal static class KubernetesReadiness
     public static (string Why, bool HasFailed)? LagOf(JsonObject resource)
     {
         var (kind, status) = (JsonTree.TextOf(resource["kind"]), StatusOf(resource) ?? []);
-        var isWorkload = kind is "Deployment" or "StatefulSet" or "DaemonSet" or "ReplicationController";
+        var isWorkload = kind is "Deployment" or "StatefulSet" or "DaemonSet" or "ReplicaSet" or "ReplicationController";
         if (IsOutdated(resource) || (isWorkload && status["observedGeneration"] is null))
             return ("its controller has yet to observe the latest change", false);
 
@@ -19,23 +19,32 @@ internal static class KubernetesReadiness
         var hasFailed = KubernetesConditions.Holds(status, "Stalled") || Text(status, "phase") == "Failed"
             || (kind is "Deployment" or "Job" && KubernetesConditions.HasFailure(status));
         if (hasFailed) return (fault ?? "its controller has given up", true);
-        return (isWorkload ? LackOfPods(resource, status) : LagOfOther(kind, status)) is { } lag
+        return (isWorkload ? LackOfPods(kind, resource, status) : LagOfOther(kind, status)) is { } lag
             ? (fault is null ? lag : $"{lag}; {fault}", false)
             : null;
     }
 
-    private static string? LackOfPods(JsonObject resource, JsonObject status)
+    private static string? LackOfPods(string kind, JsonObject resource, JsonObject status)
     {
         var strategy = SpecOf(resource)?["updateStrategy"] as JsonObject;
-        if (Text(strategy, "type") == "OnDelete") return null;
+        if (Text(strategy, "type") == "OnDelete" || SpecOf(resource)?["paused"]?.ToString() == "true") return null;
         var wanted = WantedOf(resource) ?? 0;
         var held = Number(strategy?["rollingUpdate"] as JsonObject, "partition") ?? 0;
-        var lacking = PodCountsOf(resource, null)
+        var lacking = CountsOf(kind)
             .FirstOrDefault(count => (Number(status, count) ?? 0) < wanted - (count == "updatedReplicas" ? held : 0));
         return lacking is not null ? $"it has {lacking} {Number(status, lacking) ?? 0} of {wanted}"
             : Number(status, "replicas") > wanted ? "its new pods are not ready, or its old ones have not ended"
             : null;
     }
+
+    // A status omits the numbers that are 0, so only its kind tells which ones count.
+    private static string[] CountsOf(string kind) => kind switch
+    {
+        "Deployment" => ["updatedReplicas", "readyReplicas", "availableReplicas"],
+        "StatefulSet" => ["updatedReplicas", "readyReplicas"],
+        "DaemonSet" => ["updatedNumberScheduled", "numberReady", "numberAvailable"],
+        _ => ["readyReplicas"],
+    };
 
     private static string? LagOfOther(string kind, JsonObject status) => kind switch
     {

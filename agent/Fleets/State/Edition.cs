@@ -36,19 +36,30 @@ internal sealed record Edition(ImmutableArray<Entry> Entries, ImmutableArray<Del
     /// <summary>The writes of this edition that a later one does not build on. A deletion has the later one's entry.</summary>
     public IEnumerable<(Entry Entry, WritePlace At, bool IsDeletion)> LostIn(Edition later)
     {
-        var known = later.Ancestry.ToDictionary(static one => one.Start, static one => one.Place);
-        var forgotten = later.Ancestry.Length < AncestryMax ? 0 : later.Ancestry[0].Place;
+        var isLost = later.Lacks();
         var (contents, ids) = (later.Entries.Select(static one => one.Content).ToHashSet(), later.Entries.ToLookup(static one => one.Id));
         foreach (var entry in Entries.Where(one => !one.Is(EntryMarks.Brought) && !contents.Contains(one.Content)))
         {
-            if (new WritePlace(entry.Start, entry.Changed) is var at && IsLost(at)) yield return (entry, at, false);
+            if (new WritePlace(entry.Start, entry.Changed) is var at && isLost(at)) yield return (entry, at, false);
         }
 
-        foreach (var deletion in Deletions.Where(one => IsLost(one.At)))
+        foreach (var deletion in Deletions.Where(one => isLost(one.At)))
         {
             foreach (var entry in ids[deletion.Id]) yield return (entry, deletion.At, true);
         }
+    }
 
-        bool IsLost(WritePlace write) => write.Place > known.GetValueOrDefault(write.Start, forgotten);
+    /// <summary>The deletions of this edition that a later one does not build on, and has no resource for.</summary>
+    public IEnumerable<Deletion> DeletionsMootIn(Edition later)
+    {
+        var (isLost, ids) = (later.Lacks(), later.Entries.Select(static one => one.Id).ToHashSet());
+        return Deletions.Where(one => isLost(one.At) && !ids.Contains(one.Id));
+    }
+
+    private Predicate<WritePlace> Lacks()
+    {
+        var known = Ancestry.ToDictionary(static one => one.Start, static one => one.Place);
+        var forgotten = Ancestry.Length < AncestryMax ? 0 : Ancestry[0].Place;
+        return write => write.Place > known.GetValueOrDefault(write.Start, forgotten);
     }
 }

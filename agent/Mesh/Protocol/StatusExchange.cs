@@ -89,7 +89,7 @@ internal sealed class StatusExchange
         if (++_roundTripsAge >= RoundTripsToldAgeMax || measured.Count != _roundTrips.Count) return true;
 
         // Among many links, one has nearly always changed. So the longer the table is, the more rarely it is told.
-        var mayTell = _roundTripsAge >= Math.Min(isMetered ? int.MaxValue : measured.Count, RoundTripsToldAgeMax / 4);
+        var mayTell = _roundTripsAge >= Math.Min(isMetered ? int.MaxValue : measured.Count / 2, RoundTripsToldAgeMax / 4);
         foreach (var (site, us) in measured)
         {
             if (!_roundTrips.TryGetValue(site, out var toldUs)) return true;

@@ -189,7 +189,8 @@ internal sealed class AuthorWrites(
         author.Delete(address);
         return outcome?.Kind != OutcomeKind.Done || (isInFleet && !isLasting) ? StepResult.Done
             : new(StepState.Shared, $"{write.Replicant.MetaId} is deleted at {context.Site} alone: "
-                + (isInFleet ? "a fleet leaves what holds data or other resources to each site" : $"it is not in the fleet {author.Head.Name}"));
+                + (isInFleet ? "a fleet leaves what holds data or other resources to each site" : $"it is not in the fleet "
+                + $"{author.Head.Name}"));
     }
 
     // Only a read shows what else the service has deleted. The cause is recorded last, so that a start can go on with this.

@@ -15,7 +15,8 @@ internal sealed class FleetAdmission(UserNaming naming) : IWriteStep
     private static string? WhyNotHeld(WriteContext write)
     {
         var (shape, kind) = (write.Shape, write.Shape.Resource);
-        return IsAction(write) ? "a fleet keeps the state of resources, and this request is an action. Change the resource with PUT or PATCH, "
+        return IsAction(write)
+            ? "a fleet keeps the state of resources, and this request is an action. Change the resource with PUT or PATCH, "
                 + "or delete it and create it again"
             : shape is { Kind: OperationKind.Delete, MetaId: "" } ? "a fleet's resources are deleted one by one"
             : shape.Kind == OperationKind.Delete ? null

@@ -77,6 +77,7 @@ internal sealed class FleetResources(
         var (replica, repair) = (HeldReplica.Of(held) with { Actor = copy.Actor }, RepairOf(copy));
         var read = await ReadAsync(repair, replica.Record);
         if (WhyUnread(repair, replica.Record, read) is { } unread) return unread;
+        if (IsAnother(head, held, read, copy)) return new(StepState.Missing);
 
         // A repair also tells the fields that are this site's own their common values, which a reset brings back.
         if (read.Content!.OwnPaths.Any() || !repairer.DifferencesOf(repair, replica.Record, read.Content).IsEmpty)
@@ -98,6 +99,7 @@ internal sealed class FleetResources(
         var (record, repair) = (HeldReplica.Of(held).Record, RepairOf(copy));
         var read = await ReadAsync(repair, record);
         if (WhyUnread(repair, record, read) is { } unread) return unread.State == StepState.Missing ? unread : new(StepState.Waiting);
+        if (IsAnother(head, held, read, copy)) return new(StepState.Missing);
         var fields = repairer.DifferencesOf(repair, record, read.Content!);
         return fields.IsEmpty && HasPins(copy, read) ? StepResult.Done
             : new(StepState.Failed, $"differs in {(fields.IsEmpty ? NamesOfPins(copy) : string.Join(", ", fields))}");
@@ -141,6 +143,7 @@ internal sealed class FleetResources(
 
         var read = await ReadAsync(deletion, replica.Record);
         if (WhyUnread(deletion, replica.Record, read) is { } unread) return unread.State == StepState.Missing ? StepResult.Done : unread;
+        if (IsAnother(head, held, read, null)) return StepResult.Done;
         if (deletion.ResourceProfile!.Owners is not null && deletion.Rules.Writes.DeletionWithDependents() is { } options)
             deletion = deletion.WithHeader("Content-Type", "application/json").WithBody(options) with { HasBody = true };
 
@@ -225,6 +228,20 @@ internal sealed class FleetResources(
         : read.Content is null ? FollowerRequests.ResultOf(read.Reply)
         : context.IsTerminating(reader, read.Reply.Response!) ? new(StepState.Waiting, "it is being deleted")
         : null;
+
+    // A service that is restored from a backup gives its ids out again. Without an identity, only the natural key shows that.
+    private bool IsAnother(Head head, Holding held, ContentRead read, FleetContent? wanted)
+    {
+        var record = HeldReplica.Of(held).Record;
+        var kind = context.ResourceOf(record)!;
+        var isKnown = AdoptedRecord.IsNamedByClients(kind, record.Key.MetaId) || read.Content!.OwnPaths.Any()
+            || ResourceIdentity.AreSame(record.Identities.GetValueOrDefault(context.Site, ""), read.Identity) is not null;
+        if (isKnown || NaturalKey.Of(kind, read.Reply.Response!.Body.Span) is not { } own) return false;
+        var former = FleetContent.Decode(records.Site.Find(head.Name)?.Editions.Read(held.Entry.Content));
+        return former is not null && !HasKeyOf(former) && (wanted is null || !HasKeyOf(wanted));
+
+        bool HasKeyOf(FleetContent content) => instance.Ids.NaturalKeyOf(context.Decode(content.Create))?.Key.IsIn(own) != false;
+    }
 
     private StepResult Made(Head head, Holding begun, FleetContent copy, string localId, string identity)
     {

@@ -52,7 +52,8 @@ internal sealed class SiteFleets
 
     public OperatorPolicy PolicyBeside(IReplicationProtocol protocol) =>
         new FleetPolicy(
-            _shared.Context.Site, protocol, new(_shared.Context.Site, _records), new(_shared.Instance.Naming), new(_shared.Context, _records, _writes));
+            _shared.Context.Site, protocol, new(_shared.Context.Site, _records), new(_shared.Instance.Naming),
+                new(_shared.Context, _records, _writes));
 
     /// <summary>Takes the sweep's look at a fleet's resource.</summary>
     public void Notice(ReplicantRecord record, bool isSuspect)

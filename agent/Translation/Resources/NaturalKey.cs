@@ -51,6 +51,9 @@ public sealed class NaturalKey
     /// <summary>The key's values, one a line.</summary>
     public string Text => string.Concat(_values.Select(static value => value + "\n"));
 
+    /// <summary>Whether a resource's key has all values of this one.</summary>
+    public bool IsIn(NaturalKey other) => _values.Zip(other._values).All(static both => both.First is null || both.First == both.Second);
+
     /// <summary>
     /// The target that lists the resources which may have the key. <paramref name="path"/> is the create's path as it was sent, and
     /// <paramref name="match"/> is its match.

@@ -42,7 +42,7 @@ public sealed class FleetTests : Chain
     }
 
     [Fact]
-    public async Task ABoxWhoseServiceHasKeptItsDataGetsNoSecondResourceOfAName()
+    public async Task TheNaturalKeyTellsAShopsOwnResourcesFromTheFleets()
     {
         var profile = Path.Combine(Office.Directory, "orders.json");
         await File.WriteAllTextAsync(profile, """
@@ -53,6 +53,7 @@ public sealed class FleetTests : Chain
         await Office.EndAsync();
         await Office.StartAsync();
         await JoinAsync(shop);
+        At(Office).HasTimes = At(shop).HasTimes = false;
         await ExpectAsync(201, shop, "POST", "/v1/orders", null, """{"key":"a","count":1}""");
         await ExpectAsync(201, Office, "POST", "/v1/orders", Founding, """{"key":"a","count":1}""");
         await ExpectAsync(201, Office, "POST", "/v1/orders", Till, """{"key":"b","count":1}""");
@@ -61,6 +62,13 @@ public sealed class FleetTests : Chain
 
         await ExpectAsync(200, Office, "PATCH", "/v1/orders/1", Till, """{"count":2}""");
         await UntilAsync("the adopted one is changed", () => At(shop)["/v1/orders/101", "count"] == "2");
+
+        // The service is restored from a backup, and gives both ids to the shop's own orders.
+        (At(shop).Things["/v1/orders/101"]["key"], At(shop).Things["/v1/orders/102"]["key"]) = ("own1", "own2");
+        await ExpectAsync(200, Office, "PATCH", "/v1/orders/1", Till, """{"key":"c"}""");
+        await ExpectAsync(200, Office, "DELETE", "/v1/orders/2", Till);
+        await RunAsync(Office, "fleets", "till", "--wait");
+        Assert.Equal(["c", "own1", "own2"], At(shop).Things.Values.Select(thing => $"{thing["key"]}").Order());
     }
 
     [Fact]

@@ -26,6 +26,9 @@ internal sealed class Shelf : IAsyncDisposable
 
     public int PriceMax { get; set; } = int.MaxValue;
 
+    /// <summary>Whether a resource says when it was created, which tells it from a later one with its id.</summary>
+    public bool HasTimes { get; set; } = true;
+
     /// <summary>Runs between a create and its response.</summary>
     public Func<Task> AfterCreate { get; set; } = static () => Task.CompletedTask;
 
@@ -57,7 +60,7 @@ internal sealed class Shelf : IAsyncDisposable
         if (method == "POST")
         {
             body!["id"] = body["name"]?.DeepClone() ?? Interlocked.Increment(ref _number);
-            body["created_at"] = DateTimeOffset.UtcNow.ToString("O");
+            body["created_at"] = HasTimes ? DateTimeOffset.UtcNow.ToString("O") : null;
             return Things.TryAdd($"{path}/{body["id"]}", body) ? (201, body) : (409, null);
         }
 

@@ -13,9 +13,10 @@ internal sealed class FleetWorld(int seed)
     public const string FleetName = "till";
 
     /// <summary>
-    /// What a call costs a line beside its bodies, and what one costs that tells a new digest. Both are from real agents.
+    /// What a line carries for a call beside its bodies, and for a heartbeat with a new digest. Real agents send 370 and 66 bytes of
+    /// frames for them. The rest is for NATS, TLS, and the packets with their acknowledgements.
     /// </summary>
-    private const int CallOverhead = 1_200, DigestOverhead = 100;
+    private const int CallOverhead = 800, DigestOverhead = 250;
 
     private readonly List<(WorldSite From, WorldSite To, FleetCall Call, ReadOnlyMemory<byte> Request)> _calls = [];
     private readonly List<ReadOnlyMemory<byte>> _news = [];

@@ -13,6 +13,8 @@ public sealed class FleetWorldTests
     {
         var broken = Enumerable.Range(first, count).Select(seed => new FleetStory(seed).Live()).Where(story => story.Length > 0).ToList();
         Assert.True(
-            broken.Count == 0, $"{broken.Count} of {count} worlds have broken a promise. The first has the {broken.FirstOrDefault()}");
+            broken.Count == 0,
+            $"{broken.FirstOrDefault()}\n{broken.Count} of {count} worlds have broken a promise:\n"
+                + string.Join('\n', broken.Take(20).Select(story => $"{story.Split('\n')[0]} {story.Split('\n')[^1]}")));
     }
 }

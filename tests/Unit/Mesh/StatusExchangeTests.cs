@@ -7,9 +7,9 @@ namespace Cheops.Tests.Unit.Mesh;
 public sealed class StatusExchangeTests
 {
     [Theory]
-    [InlineData(1, 300)]
-    [InlineData(10, 30)]
-    [InlineData(60, 10)]
+    [InlineData(3, 300)]
+    [InlineData(20, 30)]
+    [InlineData(64, 10)]
     public void Jitter_on_one_link_is_told_the_more_rarely_the_more_links_a_site_has(int links, int expected)
     {
         var (exchange, whole) = (new StatusExchange(), 0);
