@@ -41,7 +41,10 @@ internal static class SiteInfos
             roundTrips[to] = MillisecondsOf(site.RoundTripsFromThere[to]);
         info.RoundTripsMs = Omitted.IfEmpty(roundTrips);
         info.Unreachable = Omitted.IfEmpty([.. site.AwayFromThere]);
-        if (site.EntryVersion > 0 && site is not { IsOccasional: true, Incarnation: "" }) info.Allows = LevelsOf(site.Grant);
+
+        // The version of a site that was never heard is from its entry, which lacks this.
+        var isHeard = site.Incarnation.Length > 0 || site is { IsOccasional: false, State: SiteState.Up };
+        if (site.EntryVersion > 0 && isHeard) info.Allows = LevelsOf(site.Grant);
         info.AllowedHere = LevelsOf(site.Granted);
     }
 

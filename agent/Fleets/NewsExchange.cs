@@ -107,9 +107,8 @@ internal sealed class NewsExchange
     {
         var (labels, known) = (request.Number(), Numbers.Read(ref request, FleetSite.FleetsMax));
         var heads = _site.All.Select(static fleet => fleet.Head.Statement!).Where(head => !known.Contains(head.Digest));
-        return Numbers.Write(
-            Statement.WriteAll(new EntryWriter(), [.. heads]), labels == _parts.Labels.Digest ? [] : _parts.Labels.DigestsOfParts())
-            .Written;
+        var parts = labels == _parts.Labels.Digest ? [] : _parts.Labels.DigestsOfParts();
+        return Numbers.Write(Statement.WriteAll(new EntryWriter(), [.. heads]), parts).Written;
     }
 
     /// <summary>Responds to <see cref="FleetCall.Labels"/> with the parts that are told whole, and their statements.</summary>

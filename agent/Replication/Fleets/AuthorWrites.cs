@@ -187,10 +187,11 @@ internal sealed class AuthorWrites(
         var isLasting = write.ResourceProfile is { IsContainer: true } or { Copy.HoldsData: true };
         if (await RecordCascadeAsync(author, write, address, [address]) is { State: not StepState.Done } unread) return unread;
         author.Delete(address);
+        var why = isInFleet
+            ? "a fleet leaves what holds data or other resources to each site"
+            : $"it is not in the fleet {author.Head.Name}";
         return outcome?.Kind != OutcomeKind.Done || (isInFleet && !isLasting) ? StepResult.Done
-            : new(StepState.Shared, $"{write.Replicant.MetaId} is deleted at {context.Site} alone: "
-                + (isInFleet ? "a fleet leaves what holds data or other resources to each site" : $"it is not in the fleet "
-                + $"{author.Head.Name}"));
+            : new(StepState.Shared, $"{write.Replicant.MetaId} is deleted at {context.Site} alone: {why}");
     }
 
     // Only a read shows what else the service has deleted. The cause is recorded last, so that a start can go on with this.

@@ -21,8 +21,7 @@ internal sealed class SyncRoutes(ReplicationContext context, RecordStore store, 
 
     /// <summary>How a site gets what this one does not send it.</summary>
     /// <param name="Through">The neighbour that passes it on; empty while links are coming up.</param>
-    /// <param name="IsKnown">Whether standing links are known to lead there. Otherwise the neighbour opens a link, if any site
-    /// does.</param>
+    /// <param name="IsKnown">Whether standing links are known to lead there. Otherwise the neighbour may open a link.</param>
     public sealed record Route(string Through, bool IsKnown);
 
     /// <summary>Whether a site mostly gets each delta from one neighbour.</summary>

@@ -59,9 +59,8 @@ internal sealed class TransferService(
         for (var at = 0; ; at += Bounds.MergePartSize)
         {
             var end = Math.Min(bytes.Length, at + Bounds.MergePartSize);
-            var part = new EntryWriter(256 + end - at).Byte(isPacked ? Packed : Version).Texts(sites).Number(hash).Small(bytes.Length)
-                .Small(at)
-                .Bytes(bytes.Span[at..end]);
+            var part = new EntryWriter(256 + end - at).Byte(isPacked ? Packed : Version).Texts(sites).Number(hash)
+                .Small(bytes.Length).Small(at).Bytes(bytes.Span[at..end]);
             var response = await client.PostAsync(to, "/", part.Written);
             if (response.Status != 200) throw new IOException($"{to} answers {response.Status}: {Excerpts.Of(response)}");
             if (end < bytes.Length) continue;
