@@ -2,12 +2,10 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Cheops.Agent.Mesh.Protocol;
 using Cheops.Agent.Mesh.Relaying;
-using Cheops.Agent.Support;
 using Cheops.Agent.Transport;
 using Cheops.Agent.Transport.Compression;
 using Cheops.Proto;
 using Cheops.Proto.Links;
-using Cheops.Proto.Operations;
 using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Mesh.Node;

@@ -3,6 +3,7 @@ using Cheops.Agent.Fleets;
 using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Resources;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Fleets;
@@ -49,7 +50,7 @@ internal sealed class FleetRecords(ReplicationContext context, ResourceIndex ind
         var record = AdoptedRecord.Of(request, HeldReplica.GroupOf(fleet), kind, context.Site, localId);
 
         // What a user may choose, such as a key, a later write may replace.
-        if (kind is { Sameness.IsEmpty: false } && kind.Sameness.All(kind.HandedOn.Contains)) identity = "";
+        if (kind is { Sameness.IsEmpty: false } && kind.Sameness.All(kind.HandedOn.Contains)) identity = ResourceIdentity.ByName;
         return record with
         {
             Operator = Operation.OfFleet,
