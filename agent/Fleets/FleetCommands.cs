@@ -75,6 +75,13 @@ internal sealed class FleetCommands(FleetSite site)
         await site.News.AskAllAsync(int.MaxValue);
         await site.News.AskAdminsAsync();
 
+        // The link to the admin that can confirm the fleet may still be coming up.
+        for (var left = NeighbourWaitBeats; left > 0 && site.IsUnproven(name); left--)
+        {
+            await Task.Delay(TimeSpan.FromMilliseconds(Bounds.HeartbeatMs), Parts.Time, Parts.Closing);
+            await site.News.AskAdminsAsync();
+        }
+
         var fleet = Require(name);
         RequireAdmin(fleet);
         var (former, isAuthor) = (fleet.Head, fleet.Author is not null);

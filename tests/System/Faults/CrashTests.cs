@@ -85,7 +85,9 @@ public sealed class CrashTests
         await using var sites = await ApiSites.StartAsync(2, async (_, call) =>
         {
             await call.SkipBodyAsync();
-            Interlocked.Increment(ref seen);
+
+            // The agent sends a HEAD if its look at the service meets a request under way.
+            if (call.Method != "HEAD") Interlocked.Increment(ref seen);
             call.Reset();
         });
         (await Client.PostAsync(sites.At1, "/", "{}", scope)).Problem(502, "respond", false);

@@ -235,7 +235,8 @@ public sealed class FleetTests : Chain
         await RunAsync(spare, "sites", "remove", "office", "--force");
         Office.Settings["CHEOPS_JOIN"] = await RunAsync(spare, "invite", "office");
         await Office.StartAsync();
-        await Office.SeesAsync("shop-1", "up");
+        await Wait.UntilAsync(
+            "the office hears of the fleet", async () => (await SendAsync(Office, "GET", Tea, Till)).Status == 503, more: Logs);
         Assert.Contains(
             "cheops fleets take till", await ExpectAsync(503, Office, "PATCH", Tea, Founding, """{"price":9}"""),
             StringComparison.Ordinal);
