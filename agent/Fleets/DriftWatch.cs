@@ -9,6 +9,9 @@ namespace Cheops.Agent.Fleets;
 /// </summary>
 internal sealed class DriftWatch(FleetParts parts, Fleet fleet)
 {
+    /// <summary>The finding of a resource that is gone.</summary>
+    public const string Missing = "is missing";
+
     /// <summary>Most repairs of one resource in a day. Something that undoes more needs a person.</summary>
     private const int RepairsMax = 3;
 
@@ -55,7 +58,7 @@ internal sealed class DriftWatch(FleetParts parts, Fleet fleet)
             var result = await parts.Resources.CompareAsync(fleet.Head, held, content);
             if (result.State == StepState.Waiting) continue;
 
-            var finding = result.State == StepState.Missing ? "is missing" : Report.Shorten(result.Detail);
+            var finding = result.State == StepState.Missing ? Missing : Report.Shorten(result.Detail);
             var mends = finding.Length > 0 && (isNewEdition || MayMend(held.Entry, finding));
             if (mends || finding != held.Finding) fleet.Holdings.Put(held with { Finding = finding, IsStale = mends });
             if (mends && result.State == StepState.Missing) await BringContainersAsync(held.Entry);

@@ -197,9 +197,12 @@ internal sealed class AuthorWrites(
     // Only a read shows what else the service has deleted. The cause is recorded last, so that a start can go on with this.
     private async Task<StepResult> RecordCascadeAsync(Author author, DecodedOperation write, string address, HashSet<string> seen)
     {
+        // A service that records owners deletes only what is owned, and that is in no fleet.
+        if (write.ResourceProfile?.Owners is not null) return StepResult.Done;
         foreach (var dependent in author.Draft.DependentsOf(address).Where(one => seen.Add(one.Address)))
         {
-            if (author.Fleet.Holdings.Find(dependent.Id) is not { Exists: true } held) continue;
+            // No user has deleted one that was missing before.
+            if (author.Fleet.Holdings.Find(dependent.Id) is not { Exists: true, Finding: not DriftWatch.Missing } held) continue;
             var read = await ReadAsync(write, HeldReplica.Of(held).Record);
             var result = read.IsGone ? await RecordCascadeAsync(author, write, dependent.Address, seen)
                 : read.Content is null ? FollowerRequests.ResultOf(read.Reply)

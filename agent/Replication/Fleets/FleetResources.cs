@@ -77,7 +77,7 @@ internal sealed class FleetResources(
         var (replica, repair) = (HeldReplica.Of(held) with { Actor = copy.Actor }, RepairOf(copy));
         var read = await ReadAsync(repair, replica.Record);
         if (WhyUnread(repair, replica.Record, read) is { } unread) return unread;
-        if (IsAnother(head, held, read, copy)) return new(StepState.Missing);
+        if (IsAnother(head, held, read, copy)) return LeaveToSite(head, held, StepState.Missing);
 
         // A repair also tells the fields that are this site's own their common values, which a reset brings back.
         if (read.Content!.OwnPaths.Any() || !repairer.DifferencesOf(repair, replica.Record, read.Content).IsEmpty)
@@ -143,7 +143,7 @@ internal sealed class FleetResources(
 
         var read = await ReadAsync(deletion, replica.Record);
         if (WhyUnread(deletion, replica.Record, read) is { } unread) return unread.State == StepState.Missing ? StepResult.Done : unread;
-        if (IsAnother(head, held, read, null)) return StepResult.Done;
+        if (IsAnother(head, held, read, null)) return LeaveToSite(head, held, StepState.Done);
         if (deletion.ResourceProfile!.Owners is not null && deletion.Rules.Writes.DeletionWithDependents() is { } options)
             deletion = deletion.WithHeader("Content-Type", "application/json").WithBody(options) with { HasBody = true };
 
@@ -241,6 +241,15 @@ internal sealed class FleetResources(
         return former is not null && !HasKeyOf(former) && (wanted is null || !HasKeyOf(wanted));
 
         bool HasKeyOf(FleetContent content) => instance.Ids.NaturalKeyOf(context.Decode(content.Create))?.Key.IsIn(own) != false;
+    }
+
+    // Nothing tells a reused id from a resource that was renamed past the agent, so a person must look.
+    private StepResult LeaveToSite(Head head, Holding held, StepState state)
+    {
+        context.Events.Publish(new DataDamaged(
+            $"{held.Entry.Address} of the fleet {head.Name} has another natural key at {context.Site}, and is left to that site. "
+            + "If it was only renamed, delete it there"));
+        return new(state);
     }
 
     private StepResult Made(Head head, Holding begun, FleetContent copy, string localId, string identity)

@@ -69,6 +69,7 @@ public sealed class FleetTests : Chain
         await ExpectAsync(200, Office, "DELETE", "/v1/orders/2", Till);
         await RunAsync(Office, "fleets", "till", "--wait");
         Assert.Equal(["c", "own1", "own2"], At(shop).Things.Values.Select(thing => $"{thing["key"]}").Order());
+        Assert.Contains("has another natural key", (await shop.CheopsAsync("incidents")).Output, StringComparison.Ordinal);
     }
 
     [Fact]
