@@ -31,6 +31,13 @@ internal sealed class DriftWatch(FleetParts parts, Fleet fleet)
         if (fleet.Follower.Chore.IsIdle) fleet.Follower.Chore.Request();
     }
 
+    /// <summary>Stores that a read has not shown a resource, until the next pass compares it. The caller has the fleet's turn.</summary>
+    public void NoteMissing(Holding held)
+    {
+        fleet.Holdings.Put(held with { Finding = Missing });
+        Notice(held.Entry.Address, isSuspect: true);
+    }
+
     /// <summary>Has the next pass compare every resource.</summary>
     public void SuspectAll()
     {

@@ -222,12 +222,12 @@ internal sealed class Fleet
     private List<EditionName> WantedOf(Head head) =>
         [.. new[] { head.EditionFor(Head.WaveOf(_parts.Labels.Of(_parts.Site))), head.Newest, head.Stable }.Distinct()];
 
+    // A site that has stopped matching keeps the contents of its holdings. Its service has them anyway, and they identify its resources.
     private void DropUnneeded(Head head)
     {
-        var mayKeep = MayHaveContents(_parts.Site);
-        ObjectHash[] editions = mayKeep ? [head.Newest.Root, head.Stable.Root, Follower.Progress.Edition.Root] : [];
+        ObjectHash[] editions = MayHaveContents(_parts.Site) ? [head.Newest.Root, head.Stable.Root, Follower.Progress.Edition.Root] : [];
         var entries = LostWrites.All.Select(static lost => lost.Entry).Concat(_author?.Snapshot().Entries ?? [])
-            .Concat(mayKeep ? Holdings.All.Select(static held => held.Entry) : []);
+            .Concat(Holdings.All.Select(static held => held.Entry));
         Editions.KeepOnly([.. editions, .. LostWrites.Seen], entries.Select(static entry => entry.Content));
     }
 }

@@ -35,9 +35,7 @@ internal sealed class FollowSteps(FleetParts parts, Fleet fleet)
         foreach (var begun in Holdings.All.Where(static holding => holding.State == HoldingState.Begun))
         {
             if (begun == _creating && edition.Entries.Any(entry => entry.Id == begun.Id && entry.Content == begun.Entry.Content)) continue;
-            var found = fleet.Editions.Read(begun.Entry.Content) is { } content
-                ? await Resources.FindAsync(fleet.Head, begun, content)
-                : new(StepState.Missing);
+            var found = await FindAsync(begun);
             if (found.State == StepState.Waiting) return About(begun.Entry, found);
             if (found.State == StepState.Done) Keep(begun with { State = HoldingState.Written, Local = found.Local, IsStale = true });
             else Holdings.Forget(begun);
@@ -96,6 +94,15 @@ internal sealed class FollowSteps(FleetParts parts, Fleet fleet)
     private static StepResult About(Entry entry, StepResult result) =>
         result.State == StepState.Done ? result : result with { Detail = $"{entry.Address}: {result.Detail}" };
 
+    private async Task<StepResult> FindAsync(Holding begun)
+    {
+        if (fleet.Editions.Read(begun.Entry.Content) is { } content) return await Resources.FindAsync(fleet.Head, begun, content);
+        parts.RaiseIncident(
+            $"{begun.Entry.Address} of the fleet {fleet.Name} may be at {parts.Site} twice, since the file of its interrupted create "
+            + "is damaged. Look for a duplicate there, and delete the older one");
+        return new(StepState.Missing);
+    }
+
     private async Task<StepResult> WriteAsync(Entry entry, Holding? held)
     {
         if (fleet.Editions.Read(entry.Content) is not { } content) return Unread;
@@ -138,9 +145,9 @@ internal sealed class FollowSteps(FleetParts parts, Fleet fleet)
             ? held
             : Holdings.Put(Begin(parts, entry));
         var result = await Resources.CreateAsync(fleet.Head, begun, content, Overwrites);
+        if (result.State != StepState.Waiting || result.IsSent) _creating = null;
         if (result.State == StepState.Waiting) return result;
 
-        _creating = null;
         if (result.State == StepState.Shared)
         {
             var made = result.Local.IsEmpty && held is { State: HoldingState.Passed } ? held.Local : result.Local;

@@ -28,6 +28,9 @@ internal readonly record struct StepResult(StepState State, string Detail = "")
     /// <summary>Of a create: <see cref="Holding.Local"/>. A shared container has it only if the step has made it.</summary>
     public ReadOnlyMemory<byte> Local { get; init; }
 
+    /// <summary>Of a create that waits: whether it is executed, so that <see cref="IFleetResources.FindAsync"/> goes on.</summary>
+    public bool IsSent { get; init; }
+
     /// <summary>Of a refused write: whether another resource may still have a unique value that it needs, such as a name.</summary>
     public bool MayClash { get; init; }
 }

@@ -70,6 +70,7 @@ internal sealed class LabelBook
     }
 
     /// <summary>Takes in what a neighbour tells. False when some of it is refused, which a later look may accept.</summary>
+    /// <exception cref="IOException">This site's own labels cannot be stored.</exception>
     public bool Learn(IEnumerable<Statement> statements)
     {
         var (isAllAccepted, latest) = (true, _time.GetUtcNow().ToUnixTimeSeconds() + AheadMaxSeconds);
@@ -81,7 +82,11 @@ internal sealed class LabelBook
             lock (_gate)
             {
                 var known = _all.GetValueOrDefault(labels.Site);
-                if (isAccepted && labels.Supersedes(known) && (known is not null || _all.Count < NamesMax)) Put(labels);
+                if (!isAccepted || !labels.Supersedes(known) || (known is null && _all.Count >= NamesMax)) continue;
+
+                // A site acts on its own labels. After a crash, older ones would have it leave a fleet, or begin in another wave.
+                if (labels.Site == _trust.Site) Keep([labels]);
+                else Put(labels);
             }
         }
 

@@ -21,6 +21,9 @@ internal sealed class KubernetesWrites(IWriteRules others) : IWriteRules
     // The options of a DELETE's query. The API server ignores the query once there is a body, so they are copied into it.
     private static readonly ImmutableArray<string> DeleteOptions = ["gracePeriodSeconds", "orphanDependents", "propagationPolicy"];
 
+    private static readonly ImmutableArray<FieldValue> Orphaning =
+        [FieldValue.Parse("propagationPolicy=Orphan")!, FieldValue.Parse("orphanDependents=true")!];
+
     /// <inheritdoc/>
     public bool Covers(string mediaType, JsonElement resource, JsonElement sent) =>
         MergesElements(mediaType) ? StrategicMerge.Covers(resource, sent) : others.Covers(mediaType, resource, sent);
@@ -69,9 +72,13 @@ internal sealed class KubernetesWrites(IWriteRules others) : IWriteRules
         """{"kind":"DeleteOptions","apiVersion":"v1","propagationPolicy":"Background"}"""u8.ToArray();
 
     /// <inheritdoc/>
-    public bool KeepsDependents(string query, ReadOnlySpan<byte> body) => JsonTree.TryParse(body) is JsonObject options
-        ? options["propagationPolicy"]?.ToString() == "Orphan" || options["orphanDependents"]?.ToString() == "true"
-        : query.TrimStart('?').Split('&').Any(static one => one is "propagationPolicy=Orphan" or "orphanDependents=true");
+    public bool KeepsDependents(string query, ReadOnlySpan<byte> body)
+    {
+        if (body.StartsWith(KubernetesObject.Magic)) return new ProtobufSearch(WantedValues.TreeOf(Orphaning)).Feed(body);
+        return JsonTree.TryParse(body) is JsonObject options
+            ? Orphaning.Any(one => options[one.Field.Text]?.ToString() == one.Value)
+            : Orphaning.Any(one => query.TrimStart('?').Split('&').Contains($"{one.Field.Text}={one.Value}"));
+    }
 
     /// <inheritdoc/>
     public bool IsAlreadyExists(string errorBody) =>

@@ -33,7 +33,8 @@ internal sealed class ProtobufFields(params ProtobufFields.Field[] fields)
             new(3, "clusterIP"), new(12, "healthCheckNodePort"), new(18, "clusterIPs")),
         ["Job"] = WithSpec(
             new(4, "selector", new ProtobufFields(new Field(1, "matchLabels", IsMap: true))), new(6, "template", Any)),
-        ["DeleteOptions"] = new(new(2, "preconditions"), new(5, "dryRun")),
+        ["DeleteOptions"] = new(
+            new(2, "preconditions"), new(3, "orphanDependents", IsFlag: true), new(4, "propagationPolicy"), new(5, "dryRun")),
     }.ToFrozenDictionary();
 
     private static ProtobufFields WithSpec(params Field[] spec) => new(Metadata, new Field(2, "spec", new ProtobufFields(spec)));

@@ -37,6 +37,7 @@ internal sealed class AuthorWrites(
         var (fleet, key) = (author.Head.Name, write.Replicant);
         RequireOwnPath(fleet, write);
         var isNew = write.Kind != OperationKind.Delete && (key.MetaId.Length == 0 || author.Draft.Find(records.AddressOf(key)) is null);
+        if (write.Kind == OperationKind.Delete) await NoteMissingDependentsAsync(author, write);
         await author.IntendAsync(IntentOf(write), mayAdd: isNew);
         _unsettled[fleet] = new(write, null);
         return await RecordAsync(author, write, await SendAsync(fleet, write));
@@ -194,21 +195,39 @@ internal sealed class AuthorWrites(
             : new(StepState.Shared, $"{write.Replicant.MetaId} is deleted at {context.Site} alone: {why}");
     }
 
+    // A service that records owners deletes only what is owned, and that is in no fleet. No user deletes what was missing before.
+    private static IEnumerable<Holding> DependentsOf(Author author, DecodedOperation deletion, string address, HashSet<string> seen) =>
+        deletion.ResourceProfile?.Owners is not null ? [] : author.Draft.DependentsOf(address).Where(one => seen.Add(one.Address))
+            .Select(one => author.Fleet.Holdings.Find(one.Id)).OfType<Holding>()
+            .Where(static held => held is { Exists: true, Finding: not DriftWatch.Missing });
+
+    // Afterwards, nothing tells what the service has deleted from what it had lost, or hides from this user.
+    private async Task NoteMissingDependentsAsync(Author author, DecodedOperation deletion)
+    {
+        using var documents = context.Documents.OpenUnlessWithin();
+        var first = records.AddressOf(deletion.Replicant);
+        var (seen, open) = (new HashSet<string> { first }, new Queue<string>([first]));
+        while (open.TryDequeue(out var address))
+        {
+            foreach (var held in DependentsOf(author, deletion, address, seen))
+            {
+                if ((await ReadAsync(deletion, HeldReplica.Of(held).Record)).IsGone) author.Fleet.Follower.Drift.NoteMissing(held);
+                else open.Enqueue(held.Entry.Address);
+            }
+        }
+    }
+
     // Only a read shows what else the service has deleted. The cause is recorded last, so that a start can go on with this.
     private async Task<StepResult> RecordCascadeAsync(Author author, DecodedOperation write, string address, HashSet<string> seen)
     {
-        // A service that records owners deletes only what is owned, and that is in no fleet.
-        if (write.ResourceProfile?.Owners is not null) return StepResult.Done;
-        foreach (var dependent in author.Draft.DependentsOf(address).Where(one => seen.Add(one.Address)))
+        foreach (var held in DependentsOf(author, write, address, seen))
         {
-            // No user has deleted one that was missing before.
-            if (author.Fleet.Holdings.Find(dependent.Id) is not { Exists: true, Finding: not DriftWatch.Missing } held) continue;
             var read = await ReadAsync(write, HeldReplica.Of(held).Record);
-            var result = read.IsGone ? await RecordCascadeAsync(author, write, dependent.Address, seen)
+            var result = read.IsGone ? await RecordCascadeAsync(author, write, held.Entry.Address, seen)
                 : read.Content is null ? FollowerRequests.ResultOf(read.Reply)
                 : StepResult.Done;
             if (result.State == StepState.Waiting) return result;
-            if (read.IsGone) author.Delete(dependent.Address);
+            if (read.IsGone) author.Delete(held.Entry.Address);
         }
 
         return StepResult.Done;

@@ -13,6 +13,7 @@ using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Resources;
+using Cheops.Agent.Translation.Text;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Fleets;
@@ -45,7 +46,7 @@ internal sealed class FleetResources(
             var policy = overwrites ? NameConflictPolicy.Replace : NameConflictPolicy.AdoptIfEqual;
             var (result, outcome) = await _requests.AttemptAsync(head.Name, create.With(policy), null);
             if (result.State == StepState.Failed) records.Forget(create.Id);
-            return result.State == StepState.Done ? Made(head, begun, copy, outcome!.Result.LocalId, outcome.Result.Identity) : result;
+            return result.State == StepState.Done ? Created(head, begun, copy, outcome!.Result) : result;
         });
 
     /// <inheritdoc/>
@@ -59,7 +60,7 @@ internal sealed class FleetResources(
 
         var execution = FleetExecution.Following(context.Site, HeldReplica.GroupOf(head.Name), create, null, mayBeExecuted: true);
         var outcome = await executor.FindOutcomeAsync(execution);
-        if (outcome is { Kind: OutcomeKind.Done, Result: var made }) return Made(head, begun, copy, made.LocalId, made.Identity);
+        if (outcome is { Kind: OutcomeKind.Done, Result: var made }) return Created(head, begun, copy, made);
         if (outcome is { Kind: OutcomeKind.InDoubt })
         {
             if (await AdoptAnyAsync(head, begun, copy, overwrites: false) is { State: not StepState.Failed } equal) return equal;
@@ -90,7 +91,7 @@ internal sealed class FleetResources(
             return StepResult.Done with { Local = replica.Encode() };
         }
 
-        return await CompleteAsync(copy, repair, replica.Record) with { Local = replica.Encode() };
+        return await CompleteAsync(head, copy, repair, replica.Record) with { Local = replica.Encode() };
     });
 
     /// <inheritdoc/>
@@ -252,6 +253,12 @@ internal sealed class FleetResources(
         return new(state);
     }
 
+    // No copy is read at a guessed path. The create stays begun, and each look for its result checks the guess again.
+    private StepResult Created(Head head, Holding begun, FleetContent copy, ServiceResult made) =>
+        ReplicaAddress.Parse(made.LocalId).Kind == AddressKind.Unconfirmed
+            ? new(StepState.Waiting, made.Excerpt.Length > 0 ? made.Excerpt : "it is created, and no read shows it yet") { IsSent = true }
+            : Made(head, begun, copy, made.LocalId, made.Identity);
+
     private StepResult Made(Head head, Holding begun, FleetContent copy, string localId, string identity)
     {
         var create = CreateOf(copy, begun);
@@ -301,7 +308,7 @@ internal sealed class FleetResources(
             && !repair.Rules.Resources.HasWritersOf(JsonTree.TryParse(copy.Create.Body.Span), read.Reply.Response!.Body);
 
     // What a repair leaves out. A controller may change the resource in between, and the next attempt reads again.
-    private async Task<StepResult> CompleteAsync(FleetContent copy, DecodedOperation repair, ReplicantRecord record)
+    private async Task<StepResult> CompleteAsync(Head head, FleetContent copy, DecodedOperation repair, ReplicantRecord record)
     {
         var read = await ReadAsync(repair, record);
         if (WhyUnread(repair, record, read) is { } unread) return unread;
@@ -326,8 +333,13 @@ internal sealed class FleetResources(
         {
             var writers = repair.Rules.Resources.PatchOfWriters(JsonTree.TryParse(copy.Create.Body.Span), read.Reply.Response!.Body);
             if (writers is null) break;
-            if (await sender.PatchAsync(repair, path, writers, context.Closing) is { Response: null or { Status: 409 } } busy)
-                return new(StepState.Waiting, busy.Describe());
+            var reply = await sender.PatchAsync(repair, path, writers, context.Closing);
+            if (reply.Response?.Status is not { } status || status == 409 || ServiceStatus.IsBusy(status))
+                return new(StepState.Waiting, reply.Describe());
+
+            // Only the author's service takes applies, and a take writes each resource again.
+            if (ServiceStatus.IsRefusal(status) && head.Author == context.Site)
+                return new(StepState.Failed, $"its field managers cannot be recorded, which an apply needs: {reply.Describe()}");
             if (WhyUnread(repair, record, read = await ReadAsync(repair, record)) is { } lost) return lost;
         }
 

@@ -130,6 +130,24 @@ public sealed class FleetTests : Chain
     }
 
     [Fact]
+    public async Task WhatTheAuthorHadLostBeforeADeletionIsNotDeletedAlong()
+    {
+        await JoinAsync("spare", await RunAsync(Office, "invite", "spare"));
+        await ExpectAsync(201, Office, "POST", "/v1/items", Founding, """{"name":"tea"}""");
+        foreach (var sort in (string[])["green", "black"])
+            await ExpectAsync(201, Office, "POST", $"{Tea}/sorts", Till, $$"""{"name":"{{sort}}"}""");
+        await RunAsync(Office, "fleets", "till", "--wait");
+
+        At(Office).Things.TryRemove($"{Tea}/sorts/green", out _);
+        await ExpectAsync(200, Office, "DELETE", Tea, Till);
+        await UntilFleetAsync(
+            Office, "the author reports the loss", fleet => $"{fleet["here"]}".Contains("green is missing", StringComparison.Ordinal));
+        await RunAsync(Office, "fleets", "till", "--wait");
+        Assert.Contains("is signed, with 1 resource",
+            Office.Log.Split('\n').Last(line => line.Contains("is signed", StringComparison.Ordinal)), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task EachOtherWayToAFleetsResourceIsRefusedOrIsTheSitesOwn()
     {
         var shop = await JoinAsync("shop-1", await InviteShopsAsync());
@@ -276,10 +294,10 @@ public sealed class FleetTests : Chain
         Assert.False(UsersFile.IsInClearAt(shop, "token-of-office"));
 
         // The author dies before it hears the result of a write, and finds that with the user's line.
-        At(Office).AfterCreate = Office.KillAsync;
+        At(Office).BeforeResponse = request => request == "POST /v1/items" ? Office.KillAsync() : Task.CompletedTask;
         await Assert.ThrowsAsync<HttpRequestException>(
             () => SendAsync(Office, "POST", "/v1/items", Till, """{"name":"rice"}""", "token-of-office"));
-        At(Office).AfterCreate = static () => Task.CompletedTask;
+        At(Office).BeforeResponse = null;
         await Office.StartAsync();
         await UntilAsync("the shop gets that write", () => At(shop).Things.ContainsKey("/v1/items/rice"));
         await UntilFleetAsync(spare, "its edition is stable", fleet => (int?)fleet["stable"] == 2);

@@ -139,8 +139,6 @@ public sealed class HelmFleetTests(KubernetesChain sites) : IClassFixture<Kubern
                 tea, $"{(await _at[Late].ReadAsync($"{Space}/configmaps/menu"))!["metadata"]!["annotations"]}", StringComparison.Ordinal);
         }
 
-        await KubectlAsync("delete", "configmap", "menu");
-
         // Each cluster makes such an account for itself.
         foreach (var site in (int[])[Office, Late])
             Require(await sites.RunAsync(site, "admin", "direct", "-n", "till", "create", "serviceaccount", "blank"), 0);
@@ -158,7 +156,7 @@ public sealed class HelmFleetTests(KubernetesChain sites) : IClassFixture<Kubern
     {
         await sites.Mesh[Office].KillAsync();
         await sites.Mesh[Spare].SeesAsync("Site1", "down");
-        await CheopsAsync(Spare, "fleets", "take", "till");
+        await TakeAgainstAPolicyAsync();
         await AssertHasAsync(Spare, "till:1", nodePort: 30100);
         Assert.DoesNotContain("migrate till:1", _at[Spare].Done);
 
@@ -194,6 +192,42 @@ public sealed class HelmFleetTests(KubernetesChain sites) : IClassFixture<Kubern
                 "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/prices.till.example"])
                 Assert.Null((await _at[shop].ReadAsync(path))!["metadata"]!["deletionTimestamp"]);
         }
+    }
+
+    // An apply at the new author would keep fields that it should remove, if the managers of the last one's were not recorded.
+    private async Task TakeAgainstAPolicyAsync()
+    {
+        var policy = Path.Combine(sites.Mesh[Spare].Directory, "policy.yaml");
+        await File.WriteAllTextAsync(policy, """
+            apiVersion: admissionregistration.k8s.io/v1
+            kind: ValidatingAdmissionPolicy
+            metadata: {name: frozen}
+            spec:
+              matchConstraints:
+                resourceRules: [{apiGroups: [""], apiVersions: [v1], operations: [UPDATE], resources: [configmaps]}]
+              validations: [{expression: "false", message: config maps are frozen}]
+            ---
+            apiVersion: admissionregistration.k8s.io/v1
+            kind: ValidatingAdmissionPolicyBinding
+            metadata: {name: frozen}
+            spec: {policyName: frozen, validationActions: [Deny]}
+            ---
+            apiVersion: v1
+            kind: ConfigMap
+            metadata: {name: probe, namespace: default}
+            """);
+        Require(await DirectAsync("create", "-f", policy), 0);
+        await Wait.UntilAsync("the policy holds", async () => (await ProbeAsync()).ExitCode != 0);
+        var taken = await sites.Mesh[Spare].CheopsAsync("fleets", "take", "till");
+        Assert.Matches("configmaps/menu: its field managers cannot be recorded.*config maps are frozen", taken.All);
+
+        Require(await DirectAsync("delete", "validatingadmissionpolicybinding", "frozen"), 0);
+        await Wait.UntilAsync("the policy has ended", async () => (await ProbeAsync()).ExitCode == 0);
+        await CheopsAsync(Spare, "fleets", "take", "till");
+
+        Task<Ran> DirectAsync(params string[] words) => sites.RunAsync(Spare, "admin", "direct", words);
+
+        Task<Ran> ProbeAsync() => DirectAsync("-n", "default", "label", "configmap", "probe", "a=b", "--dry-run=server");
     }
 
     private async Task AssertHasAsync(int site, string image, int nodePort)

@@ -26,11 +26,14 @@ internal sealed class Shelf : IAsyncDisposable
 
     public int PriceMax { get; set; } = int.MaxValue;
 
+    /// <summary>Whether every request gets 503.</summary>
+    public bool IsBusy { get; set; }
+
     /// <summary>Whether a resource says when it was created, which tells it from a later one with its id.</summary>
     public bool HasTimes { get; set; } = true;
 
-    /// <summary>Runs between a create and its response.</summary>
-    public Func<Task> AfterCreate { get; set; } = static () => Task.CompletedTask;
+    /// <summary>Runs between the effect of a request, given as <c>METHOD PATH</c>, and its response.</summary>
+    public Func<string, Task>? BeforeResponse { get; set; }
 
     public string? this[string path, string field] => Things.GetValueOrDefault(path)?[field]?.ToString();
 
@@ -44,11 +47,12 @@ internal sealed class Shelf : IAsyncDisposable
             : Tokens.GetValueOrDefault(call.Head["Authorization"]?.Replace("Bearer ", "", StringComparison.Ordinal) ?? "");
         var body = text.Length > 0 ? JsonNode.Parse(text) as JsonObject : null;
         if (user is not null && call.Method is not ("GET" or "HEAD")) Writes.Enqueue($"{call.Method} {path} {user}".Trim());
-        var (status, answer) = user is null ? (401, null)
+        var (status, answer) = IsBusy ? (503, null)
+            : user is null ? (401, null)
             : path == "/whoami" ? (200, new JsonObject { ["name"] = user })
             : (int?)body?["price"] > PriceMax ? (422, new JsonObject { ["message"] = "too expensive" })
             : Do(call.Method, path, body);
-        if (call.Method == "POST") await AfterCreate();
+        if (BeforeResponse is { } hook) await hook($"{call.Method} {path}");
         await call.AnswerJsonAsync(status, answer?.ToJsonString() ?? "{}");
     }
 

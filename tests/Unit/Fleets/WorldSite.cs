@@ -17,6 +17,7 @@ internal sealed class WorldSite(FleetWorld world, string name, bool isAdmin, boo
     private (int Topology, WorldSite[] Sites) _linked = (-1, []);
     private Neighbour[]? _neighbours;
     private long _digest;
+    private (int Disk, string Text) _ownLabels = (-1, "");
 
     public string Name => name;
 
@@ -72,12 +73,14 @@ internal sealed class WorldSite(FleetWorld world, string name, bool isAdmin, boo
         if (IsOn) return;
         (_agent, _digest) = (new(world, this, _disk), 0);
         world.Topology++;
+        world.Require(_ownLabels.Disk != Disk || _ownLabels.Text == $"{Labels.Of(name)}", $"{name} starts with the labels that it had");
         _agent.Commands.Site.Start();
     }
 
     /// <summary>Cuts the power. What the agent still does reaches neither the disk nor the service.</summary>
     public void Kill()
     {
+        if (IsOn) _ownLabels = (Disk, $"{Labels.Of(name)}");
         _disk = Copy(_disk);
         _agent?.Closing.Cancel();
         _agent = null;

@@ -232,6 +232,17 @@ public sealed class RequestBodiesTests
     }
 
     [Fact]
+    public void A_deletion_in_protobuf_says_whether_dependents_stay()
+    {
+        Assert.True(Keeps("", [0x08, 30, .. KubernetesBodies.Field(4, "Orphan")]));
+        Assert.True(Keeps("", [0x18, 1]));
+        Assert.False(Keeps("", [0x08, 1, 0x18, 0]));
+        Assert.False(Keeps("?propagationPolicy=Orphan", KubernetesBodies.Field(4, "Foreground")));
+
+        static bool Keeps(string query, byte[] raw) => Pods.Rules.Writes.KeepsDependents(query, Options(raw));
+    }
+
+    [Fact]
     public void How_something_is_deleted_is_the_same_everywhere_and_which_one_is_not() =>
         Assert.Equal(Options([0x08, 30]), RequestBodies.WithoutSiteSpecific(Pods, "", Options([0x08, 30, .. KubernetesBodies.Field(2, KubernetesBodies.Field(1, "uid"))])).ToArray());
 

@@ -1,0 +1,65 @@
+using Cheops.Tests.System.Harness;
+
+namespace Cheops.Tests.System.Fleets;
+
+/// <summary>A shop's create is interrupted, at a service that chooses ids and has no profile.</summary>
+[Trait("Tier", "full")]
+public sealed class InterruptedCreateTests : Chain
+{
+    private const string Till = "fleet(till, kind=shop)";
+
+    [Theory]
+    [InlineData("POST /v1/orders")]
+    [InlineData("GET /v1/orders/101")]
+    public async Task TheCreateMakesOneResourceThoughTheAuthorChangesItAndTheShopLeavesAndReturns(string lastRequest)
+    {
+        var shop = await JoinAsync("shop-1", await InviteShopsAsync());
+        var killed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        At(shop).BeforeResponse = async request =>
+        {
+            if (request != lastRequest) return;
+            At(shop).BeforeResponse = null;
+            await shop.KillAsync();
+            killed.SetResult();
+        };
+        await ExpectAsync(201, Office, "POST", "/v1/orders", Till, """{"count":1}""");
+        await UntilAsync("the shop is off", () => killed.Task.IsCompleted);
+        await ExpectAsync(200, Office, "PATCH", "/v1/orders/1", Till, """{"count":5}""");
+        await RunAsync(Office, "sites", "label", "shop-1", "kind=depot");
+        await UntilFleetAsync(Office, "the change is signed", fleet => (int?)fleet["edition"] == 2);
+
+        // The service does not respond yet, so the shop cannot look for the order before it stops matching.
+        At(shop).IsBusy = true;
+        await shop.StartAsync();
+        await UntilFleetAsync(shop, "the shop has left", fleet => (int?)fleet["edition"] == 2 && fleet["here"] is null);
+        await Wait.UntilAsync("the shop has dropped its editions", () => ObjectsAt(shop) <= 1, more: Logs);
+        At(shop).IsBusy = false;
+        await RunAsync(Office, "sites", "label", "shop-1", "kind=shop");
+
+        await UntilFleetAsync(
+            shop, "the shop has the change", fleet => fleet["here"] is { } here && $"{here["state"]} {here["edition"]}" == "ready 2");
+        Assert.Equal("5", At(shop)["/v1/orders/101", "count"]);
+        Assert.Equal(["/v1/orders/101"], At(shop).Things.Keys);
+    }
+
+    [Fact]
+    public async Task AServiceThatFailsForLongAfterACreateGetsNoSecondOne()
+    {
+        var shop = await JoinAsync("shop-1", await InviteShopsAsync());
+        At(shop).BeforeResponse = request =>
+        {
+            At(shop).IsBusy |= request == "POST /v1/orders";
+            return Task.CompletedTask;
+        };
+        await ExpectAsync(201, Office, "POST", "/v1/orders", Till, """{"count":1}""");
+        await UntilAsync("the shop has sent the create", () => At(shop).IsBusy);
+        await UntilFleetAsync(shop, "the shop waits", fleet => $"{fleet["here"]}".Contains("no read shows it", StringComparison.Ordinal));
+        (At(shop).BeforeResponse, At(shop).IsBusy) = (null, false);
+
+        await UntilFleetAsync(shop, "the shop is ready", fleet => (string?)fleet["here"]?["state"] == "ready");
+        Assert.Equal(["POST /v1/orders"], At(shop).Writes);
+    }
+
+    private static int ObjectsAt(Site site) =>
+        Directory.GetFiles(Path.Combine(site.Directory, "data", "fleets"), "o*", SearchOption.AllDirectories).Length;
+}
