@@ -58,7 +58,7 @@ def wrk(port, path, connections, seconds, threads=1):
     return requests, ms(re.search(r'^ +50%\s+(\S+)$', out, re.M)[1]), ms(re.search(r'^ +99%\s+(\S+)$', out, re.M)[1])
 
 
-def start(directory, cheops, yarp):
+def start(processes, directory, cheops, yarp):
     nginx_main = 'daemon off; worker_processes 1; error_log stderr crit; pid {d}/{n}.pid; events {{ worker_connections 4096; }}\n'
     http = 'http {{ access_log off; client_body_temp_path {d}/b; proxy_temp_path {d}/p; fastcgi_temp_path {d}/f; uwsgi_temp_path {d}/u; scgi_temp_path {d}/s; keepalive_requests 100000000; sendfile on;\n'
     small = 'x' * 128
@@ -84,18 +84,15 @@ backend b
   server s {HOST}:{BACKEND}
 ''')
     quiet = {'stdout': subprocess.DEVNULL, 'stderr': subprocess.DEVNULL}
-    processes = {
-        'backend': subprocess.Popen(['nginx', '-c', str(directory / 'backend.conf'), '-e', 'stderr'], **quiet),
-        'haproxy': subprocess.Popen(['haproxy', '-f', str(directory / 'haproxy.cfg'), '-db'], **quiet),
-        'nginx': subprocess.Popen(['nginx', '-c', str(directory / 'nginx.conf'), '-e', 'stderr'], **quiet),
-        'cheops': subprocess.Popen([cheops, 'agent'], env={**os.environ, 'CHEOPS_SITE': 'Bench', 'CHEOPS_DATA': str(directory / 'data'),
-            'CHEOPS_SERVICES': f'web@{HOST}:{PORTS["cheops"]}=http://{HOST}:{BACKEND}', 'CHEOPS_LOG': 'error'}, **quiet),
-    }
+    processes['backend'] = subprocess.Popen(['nginx', '-c', str(directory / 'backend.conf'), '-e', 'stderr'], **quiet)
+    processes['haproxy'] = subprocess.Popen(['haproxy', '-f', str(directory / 'haproxy.cfg'), '-db'], **quiet)
+    processes['nginx'] = subprocess.Popen(['nginx', '-c', str(directory / 'nginx.conf'), '-e', 'stderr'], **quiet)
+    processes['cheops'] = subprocess.Popen([cheops, 'agent'], env={**os.environ, 'CHEOPS_SITE': 'Bench', 'CHEOPS_DATA': str(directory / 'data'),
+        'CHEOPS_SERVICES': f'web@{HOST}:{PORTS["cheops"]}=http://{HOST}:{BACKEND}', 'CHEOPS_LOG': 'error'}, **quiet)
     if yarp:
         processes['yarp'] = subprocess.Popen([yarp, f'http://{HOST}:{PORTS["yarp"]}', f'http://{HOST}:{BACKEND}'], **quiet)
     for name in processes:
         wait(BACKEND if name == 'backend' else PORTS[name])
-    return processes
 
 
 def measure(processes, rounds, seconds):
@@ -149,8 +146,9 @@ def main():
     args = parser.parse_args()
     directory = pathlib.Path(tempfile.mkdtemp(prefix='cheops-bench-'))
     directory.chmod(0o755)
-    processes = start(directory, args.cheops, args.yarp)
+    processes = {}
     try:
+        start(processes, directory, args.cheops, args.yarp)
         start_rss = rss(processes['cheops'])
         sizes = memory(processes)
         results = measure(processes, args.rounds, args.seconds)
