@@ -1,10 +1,13 @@
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Mesh.Node;
+using Cheops.Tests.Integration.Support;
 using Cheops.Tests.Twins;
 
 namespace Cheops.Tests.Integration.Mesh;
 
 /// <summary>The contract on the twin in memory, in real time.</summary>
+/// <remarks>Runs alone: its network is the process's thread pool, where other tests can delay a heartbeat until the link is lost.</remarks>
+[Collection(Alone.Name)]
 public sealed class MemoryMeshTests : MeshContract
 {
     private readonly MemoryLinks _links = new(TimeProvider.System, new Random(1));
