@@ -325,7 +325,10 @@ internal sealed class FleetResources(
 
             if (WhyUnread(repair, record, read = await ReadAsync(repair, record)) is { } lost) return lost;
             if (!HasPins(copy, read))
-                return FollowerRequests.ResultOf(reply) with { Detail = $"it differs in {NamesOfPins(copy)}: {reply.Describe()}" };
+            {
+                var detail = $"it differs in {NamesOfPins(copy)}: {FollowerRequests.Describe(reply)}";
+                return FollowerRequests.ResultOf(reply) with { Detail = detail };
+            }
         }
 
         // The service takes a patch that also changes a field for one more writer's, which a second patch undoes.
@@ -339,7 +342,7 @@ internal sealed class FleetResources(
 
             // Only the author's service takes applies, and a take writes each resource again.
             if (ServiceStatus.IsRefusal(status) && head.Author == context.Site)
-                return new(StepState.Failed, $"its field managers cannot be recorded, which an apply needs: {reply.Describe()}");
+                return new(StepState.Failed, $"its field managers cannot be recorded for an apply: {FollowerRequests.Describe(reply)}");
             if (WhyUnread(repair, record, read = await ReadAsync(repair, record)) is { } lost) return lost;
         }
 

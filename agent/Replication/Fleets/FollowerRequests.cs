@@ -23,6 +23,11 @@ internal sealed class FollowerRequests(ReplicationContext context, LocalInstance
         ? new(StepState.Failed, reply.IsOfAgent ? reply.Detail : $"it cannot be read: {reply.Describe()}")
         : new(StepState.Waiting, reply.Describe());
 
+    /// <summary>Describes the reply to a write, with the service's own words if it refuses.</summary>
+    public static string Describe(ServiceReply reply) => reply is { Response: { Status: >= 400 } refusal, IsOfAgent: false }
+        ? $"{reply.Describe()}: {ResponseText.MessageIn(Excerpts.Of(refusal))}"
+        : reply.Describe();
+
     /// <summary>Why this site does not act for a request's user, with the setting that decides it; null when it does.</summary>
     public string? WhyNotActing(DecodedOperation request) =>
         instance.Client.WhyNotAllowed(request) ?? instance.StandIns.For(request)?.Withheld;

@@ -219,7 +219,9 @@ public sealed class HelmFleetTests(KubernetesChain sites) : IClassFixture<Kubern
         Require(await DirectAsync("create", "-f", policy), 0);
         await Wait.UntilAsync("the policy holds", async () => (await ProbeAsync()).ExitCode != 0);
         var taken = await sites.Mesh[Spare].CheopsAsync("fleets", "take", "till");
-        Assert.Matches("configmaps/menu: its field managers cannot be recorded.*config maps are frozen", taken.All);
+        Assert.True(
+            Require(taken, 1).Contains("configmaps/menu: its field managers cannot be recorded", StringComparison.Ordinal), taken.All);
+        Assert.True(taken.All.Contains("frozen", StringComparison.Ordinal), taken.All);
 
         Require(await DirectAsync("delete", "validatingadmissionpolicybinding", "frozen"), 0);
         await Wait.UntilAsync("the policy has ended", async () => (await ProbeAsync()).ExitCode == 0);
