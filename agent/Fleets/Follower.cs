@@ -134,13 +134,13 @@ internal sealed class Follower
     {
         _steps.Overwrites = _isRepairing;
         if (await _steps.SettleBegunAsync(edition) is { State: not StepState.Done } unsettled) return unsettled;
-        if (_isRepairing && await RunAllAsync(EndsOfFailedRuns()) is { State: not StepState.Done } left) return left;
+        if (_isRepairing && await RunAllAsync(EndsOfFailedRuns(), null) is { State: not StepState.Done } left) return left;
         await Drift.LookAsync(_isNewEdition && _fleet.Author is null);
         _isNewEdition = false;
 
         var plan = new FollowPlan(edition, _steps.Settled, isAuthor: _fleet.Author is not null);
         if (_isRepairing) plan.Steps.AddRange(plan.Beyond.Select(FollowPlan.EndOf));
-        if (await RunAllAsync(plan.Steps) is { State: not StepState.Done } stopped) return stopped;
+        if (await RunAllAsync(plan.Steps, plan) is { State: not StepState.Done } stopped) return stopped;
         if (_fleet.Author is null && await ObserveAsync(edition, EntryMarks.RollsOut | EntryMarks.Run) is { State: not StepState.Done } lag)
             return lag;
 
@@ -154,7 +154,7 @@ internal sealed class Follower
     private List<FollowStep> EndsOfFailedRuns() =>
         [.. _fleet.Holdings.All.Where(static held => held is { State: HoldingState.Failed, IsStale: true }).Select(FollowPlan.EndOf)];
 
-    private async Task<StepResult> RunAllAsync(List<FollowStep> steps)
+    private async Task<StepResult> RunAllAsync(List<FollowStep> steps, FollowPlan? plan)
     {
         var (head, begun) = (_fleet.Head, Progress.Edition);
         foreach (var step in steps)
@@ -167,24 +167,39 @@ internal sealed class Follower
                 && _fleet.Holdings.Find(step.Entry.Id) is null;
             if (startsRun && _fleet.Author is null && await WhyNotStartedAsync(step.Entry) is { } why) return new(StepState.Waiting, why);
             if (await _steps.RunAsync(step) is { State: not StepState.Done } stopped)
-                return stopped.MayClash && await MakeWayAsync(step, steps) ? stopped with { State = StepState.Waiting } : stopped;
+                return stopped.MayClash && plan is not null ? await MakeWayAsync(step, stopped, plan) : stopped;
         }
 
         return StepResult.Done;
     }
 
     // An edition has no earlier states, so a later deletion or change may be what has freed a name at the author.
-    private async Task<bool> MakeWayAsync(FollowStep refused, List<FollowStep> steps)
+    private async Task<StepResult> MakeWayAsync(FollowStep refused, StepResult refusal, FollowPlan plan)
     {
-        var (collection, hasMoved) = (refused.Entry.Collection, false);
-        foreach (var step in steps.SkipWhile(one => one != refused).Skip(1))
+        var (collection, hasMoved, advice) = (refused.Entry.Collection, false, "");
+        foreach (var step in plan.Steps.SkipWhile(one => one != refused).Skip(1))
         {
-            var changesSibling = step.Kind == FollowStepKind.Write && step.Entry.Collection == collection
-                && _fleet.Holdings.Find(step.Entry.Id) is { Exists: true };
-            if (changesSibling || step.Kind == FollowStepKind.Delete) hasMoved |= (await _steps.RunAsync(step)).State != StepState.Failed;
+            var isSibling = step.Entry.Collection == collection;
+            if (step.Kind == FollowStepKind.Delete)
+            {
+                if (plan.EndangeredBy(step.Entry, _fleet.Holdings.All) is { } kept)
+                {
+                    if (isSibling) advice = $". {kept.Address} still needs a deleted one: use another name until this site is ready";
+                    continue;
+                }
+
+                // No profile need name every reference that the service follows.
+                Drift.SuspectAll();
+            }
+            else if (!isSibling || step.Kind != FollowStepKind.Write || _fleet.Holdings.Find(step.Entry.Id) is not { Exists: true })
+            {
+                continue;
+            }
+
+            hasMoved |= (await _steps.RunAsync(step)).State != StepState.Failed;
         }
 
-        return hasMoved;
+        return hasMoved ? refusal with { State = StepState.Waiting } : refusal with { Detail = refusal.Detail + advice };
     }
 
     private async Task<string?> WhyNotStartedAsync(Entry run)

@@ -46,8 +46,8 @@ internal sealed class Draft
     public List<Entry> DependentsOf(string address)
     {
         var name = Entry.NameOf(address);
-        var dependents = _entries.Values.Where(one => one.Removed == 0 && (one.IsBelow(address) || one.Needs.Contains(name)));
-        return [.. dependents.Where(one => !one.Containers.Contains(name)).OrderByDescending(static one => one.Created)];
+        var dependents = _entries.Values.Where(one => one.Removed == 0 && one.DependsOn(address, name));
+        return [.. dependents.OrderByDescending(static one => one.Created)];
     }
 
     public Edition ToEdition() => new([.. _entries.Values.OrderBy(static entry => entry.Created)], [.. _deletions], [.. _ancestry]);

@@ -28,6 +28,9 @@ internal enum EntryMarks : byte
 
     /// <summary>It is a release's own record of a revision.</summary>
     Record = 32,
+
+    /// <summary>Its service may delete with it whatever depends on it.</summary>
+    Cascades = 64,
 }
 
 /// <summary>One resource of an edition. Its numbers are places in the author's order of writes.</summary>
@@ -77,6 +80,11 @@ internal sealed record Entry(string Address, ObjectHash Content, EntryMarks Mark
     /// <summary>Whether its path continues another address.</summary>
     public bool IsBelow(string address) =>
         Address.Length > address.Length && Address[address.Length] == '/' && Address.StartsWith(address, StringComparison.Ordinal);
+
+    /// <summary>Whether it is below an address, or refers to it, other than as its container.</summary>
+    /// <param name="address">The address.</param>
+    /// <param name="name">Its <see cref="NameOf"/>.</param>
+    public bool DependsOn(string address, long name) => (IsBelow(address) || Needs.Contains(name)) && !Containers.Contains(name);
 
     public EntryWriter Write(EntryWriter writer)
     {

@@ -68,6 +68,27 @@ internal sealed class FollowPlan
     public static FollowStep EndOf(Holding holding) =>
         new(holding.Exists && !holding.Entry.Is(EntryMarks.Lasting) ? FollowStepKind.Delete : FollowStepKind.Release, holding.Entry);
 
+    /// <summary>
+    /// A resource that no user has deleted, and that the service might delete with another; null for none. The author had changed it before
+    /// that deletion, so the deletion must not go before its turn.
+    /// </summary>
+    public Entry? EndangeredBy(Entry deleted, IEnumerable<Holding> holdings)
+    {
+        var others = holdings.Where(held => held.Exists && held.Id != deleted.Id).Select(static held => held.Entry).ToList();
+        for (var open = new Queue<Entry>([deleted]); open.TryDequeue(out var gone);)
+        {
+            var name = Entry.NameOf(gone.Address);
+            foreach (var dependent in gone.Is(EntryMarks.Cascades) ? others.FindAll(one => one.DependsOn(gone.Address, name)) : [])
+            {
+                if (!_deleted.Contains(dependent.Id)) return dependent;
+                others.Remove(dependent);
+                open.Enqueue(dependent);
+            }
+        }
+
+        return null;
+    }
+
     private static bool IsPassing(Entry entry) => entry.Removed != 0 || (entry.Is(EntryMarks.Hook) && entry.Is(EntryMarks.Run));
 
     private IEnumerable<Placed> StepsOf(Entry entry, bool isAuthor)
@@ -111,7 +132,8 @@ internal sealed class FollowPlan
     {
         if (_others.Find(other => other.Exists && other.Entry.Address == entry.Address) is not { } former) return;
         _others.Remove(former);
-        var isReplaced = _deleted.Contains(former.Id) && !former.Entry.Is(EntryMarks.Lasting);
+        var isReplaced = _deleted.Contains(former.Id) && !former.Entry.Is(EntryMarks.Lasting)
+            && EndangeredBy(former.Entry, _held.Values) is null;
         Steps.Add(isReplaced ? EndOf(former) : new(FollowStepKind.Inherit, entry, former));
     }
 

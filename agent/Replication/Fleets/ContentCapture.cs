@@ -93,7 +93,8 @@ internal sealed class ContentCapture(
         var rollsOut = !isRun && (kind.Rest is not null || kind.Rules.Status?.MayRollOut(original.Content.Item) == true);
         return (kind.IsContainer || kind.Copy.HoldsData == true ? EntryMarks.Lasting : 0)
             | (isRun ? EntryMarks.Run : 0) | (rollsOut ? EntryMarks.RollsOut : 0)
-            | (role.IsHook ? EntryMarks.Hook : 0) | (role.Release is null ? 0 : EntryMarks.Record);
+            | (role.IsHook ? EntryMarks.Hook : 0) | (role.Release is null ? 0 : EntryMarks.Record)
+            | (kind.Owners is null ? EntryMarks.Cascades : 0);
     }
 
     private ObjectHash Store(Author author, FleetContent content)

@@ -62,6 +62,7 @@ public sealed class FleetTests : Chain
 
         await ExpectAsync(200, Office, "PATCH", "/v1/orders/1", Till, """{"count":2}""");
         await UntilAsync("the adopted one is changed", () => At(shop)["/v1/orders/101", "count"] == "2");
+        await RunAsync(Office, "fleets", "till", "--wait");
 
         // The service is restored from a backup, and gives both ids to the shop's own orders.
         (At(shop).Things["/v1/orders/101"]["key"], At(shop).Things["/v1/orders/102"]["key"]) = ("own1", "own2");

@@ -6,6 +6,7 @@ using Cheops.Tests.System.Harness;
 namespace Cheops.Tests.System.Fleets;
 
 /// <summary>A plain REST service. An item has the name that it is posted with, and an order gets a number. A code is unique.</summary>
+/// <remarks>A deletion takes along what is below its resource, and what names that as its <c>order</c> or <c>item</c>.</remarks>
 internal sealed class Shelf : IAsyncDisposable
 {
     private readonly RestService _service;
@@ -56,6 +57,10 @@ internal sealed class Shelf : IAsyncDisposable
         await call.AnswerJsonAsync(status, answer?.ToJsonString() ?? "{}");
     }
 
+    private static bool GoesWith(string path, JsonObject thing, string deleted) =>
+        $"{path}/".StartsWith(deleted + "/", StringComparison.Ordinal)
+        || deleted == $"/v1/orders/{thing["order"]}" || deleted == $"/v1/items/{thing["item"]}";
+
     private (int, JsonNode?) Do(string method, string path, JsonObject? body)
     {
         if (method == "DELETE" && body is not null) return (400, null);
@@ -74,7 +79,7 @@ internal sealed class Shelf : IAsyncDisposable
             return method == "GET" && path.Count('/') == 2 ? (200, new JsonArray([.. listed])) : (404, null);
         }
 
-        foreach (var gone in Things.Keys.Where(one => method == "DELETE" && $"{one}/".StartsWith(path + "/", StringComparison.Ordinal)))
+        foreach (var (gone, _) in Things.Where(one => method == "DELETE" && GoesWith(one.Key, one.Value, path)))
             Things.TryRemove(gone, out _);
         if (method is not ("PUT" or "PATCH")) return (200, thing);
 
