@@ -72,6 +72,24 @@ internal sealed class DriftWatch(FleetParts parts, Fleet fleet)
         }
     }
 
+    /// <summary>Describes how resources differ in fields that no write has named; null when none does.</summary>
+    /// <remarks>It is no finding, since the service may make such a field for itself. Only a person can tell.</remarks>
+    public async Task<string?> DescribeUnwrittenAsync()
+    {
+        using var turn = await fleet.TakeTurnAsync();
+        var differing = new List<string>();
+        foreach (var held in Comparable)
+        {
+            if (fleet.Editions.Read(held.Entry.Content) is { } content
+                && await parts.Resources.CompareUnwrittenAsync(fleet.Head, held, content) is { State: StepState.Failed } result)
+                differing.Add($"{held.Entry.Address} {Report.Shorten(result.Detail)}");
+        }
+
+        return differing is not [var first, ..] ? null
+            : $"{first}{(differing.Count > 1 ? $", and {differing.Count - 1} more differ" : "")}. No write to the fleet {fleet.Name} "
+                + "has set those fields: PATCH or change them with its scope, or list them as 'siteSpecific' in the profile";
+    }
+
     private bool MayMend(Entry entry, string finding)
     {
         var repairs = _repairs.Find(entry.Address);

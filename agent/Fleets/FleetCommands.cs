@@ -130,8 +130,11 @@ internal sealed class FleetCommands(FleetSite site)
         {
             fleet.Follower.Drift.SuspectAll();
             await fleet.Follower.Chore.RunNowAsync();
-            if (fleet.Follower.Progress is { State: FollowState.Ready }) count += fleet.Follower.Drift.Comparable.Count();
-            else finding ??= $"{Parts.Site} does not have all of the fleet {fleet.Name}: see 'cheops fleets {fleet.Name}'";
+            var wrong = fleet.Follower.Progress.State == FollowState.Ready
+                ? await fleet.Follower.Drift.DescribeUnwrittenAsync()
+                : $"{Parts.Site} does not have all of the fleet {fleet.Name}: see 'cheops fleets {fleet.Name}'";
+            if (wrong is null) count += fleet.Follower.Drift.Comparable.Count();
+            finding ??= wrong;
         }
 
         return (count, finding);

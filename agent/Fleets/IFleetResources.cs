@@ -56,6 +56,9 @@ internal interface IFleetResources
     /// <summary>Compares a resource with a content.</summary>
     Task<StepResult> CompareAsync(Head head, Holding held, ReadOnlyMemory<byte> content);
 
+    /// <summary>Compares also the fields that followers leave alone, since no write has named them.</summary>
+    Task<StepResult> CompareUnwrittenAsync(Head head, Holding held, ReadOnlyMemory<byte> content);
+
     /// <summary>Whether a resource is rolled out, or its run has succeeded.</summary>
     Task<StepResult> ObserveAsync(Head head, Holding held);
 

@@ -149,7 +149,8 @@ internal sealed class SiteReplication : IAsyncDisposable
         var reporter = new LocalShareReporter(context, groups, Index, instance, divider);
         _current = new CurrentReplicas(context, Protocol, Index, Ids);
         Fleets = new SiteFleets(
-            shared, parts.Fleets, new(context, instance, requests, variants), sender, parts.DriftOf, line => parts.Warn("Fleet", line));
+            shared, parts.Fleets, new(context, instance, requests, variants), sender, viewer, parts.DriftOf,
+            line => parts.Warn("Fleet", line));
         Checking.Sweep.LookedAtFleet = Fleets.Notice;
         var policies = new OperatorPolicies(
             new OperatorPolicy(ReplicationOperator.Eventual, Protocol),

@@ -11,6 +11,7 @@ using Cheops.Agent.Replication.Instance.Credentials;
 using Cheops.Agent.Replication.Instance.Reading;
 using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Fleets;
@@ -104,7 +105,7 @@ internal sealed class AuthorWrites(
             ? new(StepState.Failed, $"the agent has ended during it, and has no credential of {actor.Name} to look for its result")
             : await SettleAsync(author, write, actor, outcome);
         if (result.State != StepState.Waiting) End(author, write);
-        return result.State == StepState.Failed ? result with { Detail = $"{result.Detail}. Write {write.Replicant} again" } : result;
+        return result.State == StepState.Failed ? result with { Detail = $"{result.Detail}. {AdviceOn(write)}" } : result;
     }
 
     /// <exception cref="FleetException">Another fleet or replicant has the write's path.</exception>
@@ -115,6 +116,15 @@ internal sealed class AuthorWrites(
             return;
         throw new FleetException(
             409, $"{owner.Key.DisplayPath()} belongs to {records.Describe(owner)} at {context.Site}, and a path has one owner");
+    }
+
+    // A second POST might make a second resource.
+    private string AdviceOn(DecodedOperation write)
+    {
+        if (write is not { Kind: OperationKind.Create, Method: "POST" }) return $"Write {write.Replicant} again";
+        var name = instance.Ids.NaturalKeyOf(write)?.Key.Text.Trim().Replace('\n', ' ') ?? write.Replicant.MetaId;
+        return $"Look for {(name.Length > 0 ? $"'{Printable.Line(name)}'" : "the new resource")} in {write.Path}. "
+            + "If it is there, change it with the fleet's scope. Else create it again";
     }
 
     private Author End(Author author, DecodedOperation write)

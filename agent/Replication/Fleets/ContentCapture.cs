@@ -13,6 +13,7 @@ using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Instance.Copies;
 using Cheops.Agent.Replication.Instance.Credentials;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Watching;
 using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Json;
@@ -23,7 +24,7 @@ namespace Cheops.Agent.Replication.Fleets;
 
 /// <summary>Reads a resource at the author as for a copy, and records it in the draft with the containers that it needs.</summary>
 internal sealed class ContentCapture(
-    ReplicationContext context, ResourceIndex index, LocalInstance instance, BlobStore blobs, FleetRecords records)
+    ReplicationContext context, ResourceIndex index, LocalInstance instance, BlobStore blobs, FleetRecords records, ReplicaViewer viewer)
 {
     // The kinds that have no definition, since the service has them built in. Each write would ask again.
     private readonly ExpiringMap<ReplicantKey, bool> _builtIn = new(256, TimeSpan.FromMinutes(1), context.Time);
@@ -152,7 +153,10 @@ internal sealed class ContentCapture(
 
         // What a service makes for itself differs at each site, and must not fail a follower.
         if (kind is { Traits.RecordsWriters: false, Copy.Fields.IsEmpty: true } && original.Content.IsJson && note.Has(NoteMarks.Written))
-            repair = repair.Repairing(note.Fields.Select(static field => field.Name).Union(before?.Repair.RepairedFields() ?? []).Order());
+        {
+            var named = note.Fields.Select(static field => field.Name).Union(PatchedBy(write, kind, original));
+            repair = repair.Repairing(named.Union(before?.Repair.RepairedFields() ?? []).Order());
+        }
 
         var earlier = JsonTree.TryParse((before?.Pins ?? default).Span) as JsonObject;
         if (write is not null && !kind.Choosable.IsEmpty && JsonTree.TryParse(create.Body.Span) is JsonObject copy)
@@ -174,6 +178,16 @@ internal sealed class ContentCapture(
             ContentComparison.FieldsOf(kind, AdoptedRecord.IsNamedByClients(kind, original.Record.Key.MetaId), [], content);
     }
 
+    // A baseline watches a field once a write has altered it. But a follower may have another value also where the author's has stayed.
+    // A PUT does not count, since it returns what its client has read, with the service's own values.
+    private IEnumerable<uint> PatchedBy(DecodedOperation? write, ResourceProfile kind, Original original)
+    {
+        if (write is not { Method: "PATCH" } || viewer.SightOf(original.Record, original.Read!).Fields is not { } after) return [];
+        var written = new WrittenFields(FieldSelection.SentIn(kind, write, write.Body), write.Body, after);
+        return written.Paths.Where(path => after[path] is { LooksOwn: false } && written.IsAsWritten(path))
+            .Take(Baseline.FieldsMax).Select(FieldNames.Of);
+    }
+
     private static Operation Bare(DecodedOperation request) =>
         request.AsRecorded() with { Headers = HeaderLines.Where(request.Headers.Span, name => !Actor.IsOfUser(name, request.Profile)) };
 
@@ -182,6 +196,7 @@ internal sealed class ContentCapture(
         before.Actor.IsSameAs(now.Actor) && before.Create.Target == now.Create.Target
             && before.Create.Body.Span.SequenceEqual(now.Create.Body.Span)
         && before.Pins.Span.SequenceEqual(now.Pins.Span)
+        && (before.Repair.RepairedFields() is not { } named || now.Repair.RepairedFields()?.IsSubsetOf(named) == true)
         && ResourceContent.Decode(before.Repair.Body.Span) is { } former && ResourceContent.Decode(now.Repair.Body.Span) is { } present
         && instance.Contents.Compare(kind, record.Key, null, [], former, present).Differences().IsEmpty;
 }

@@ -95,16 +95,16 @@ internal sealed class FleetResources(
     });
 
     /// <inheritdoc/>
-    public Task<StepResult> CompareAsync(Head head, Holding held, ReadOnlyMemory<byte> content) => WithAsync(head, content, async copy =>
-    {
-        var (record, repair) = (HeldReplica.Of(held).Record, RepairOf(copy));
-        var read = await ReadAsync(repair, record);
-        if (WhyUnread(repair, record, read) is { } unread) return unread.State == StepState.Missing ? unread : new(StepState.Waiting);
-        if (IsAnother(head, held, read, copy)) return new(StepState.Missing);
-        var fields = repairer.DifferencesOf(repair, record, read.Content!);
-        return fields.IsEmpty && HasPins(copy, read) ? StepResult.Done
-            : new(StepState.Failed, $"differs in {(fields.IsEmpty ? NamesOfPins(copy) : string.Join(", ", fields))}");
-    }, unfit: StepState.Waiting);
+    public Task<StepResult> CompareAsync(Head head, Holding held, ReadOnlyMemory<byte> content) =>
+        WithAsync(head, content, copy => CompareAsync(head, held, copy, RepairOf(copy)), unfit: StepState.Waiting);
+
+    /// <inheritdoc/>
+    public Task<StepResult> CompareUnwrittenAsync(Head head, Holding held, ReadOnlyMemory<byte> content) => WithAsync(
+        head,
+        content,
+        async copy =>
+            copy.Repair.RepairedFields() is null ? StepResult.Done : await CompareAsync(head, held, copy, RepairOf(copy).RepairingAll()),
+        unfit: StepState.Waiting);
 
     /// <inheritdoc/>
     public Task<StepResult> ObserveAsync(Head head, Holding held) => GuardedAsync(async () =>
@@ -196,6 +196,17 @@ internal sealed class FleetResources(
             var isNamed = AdoptedRecord.IsNamedByClients(context.ResourceOf(copy!.Create), copy.Create.Replicant.MetaId);
             return result with { MayClash = result.State == StepState.Failed && !isNamed };
         });
+
+    private async Task<StepResult> CompareAsync(Head head, Holding held, FleetContent copy, DecodedOperation repair)
+    {
+        var record = HeldReplica.Of(held).Record;
+        var read = await ReadAsync(repair, record);
+        if (WhyUnread(repair, record, read) is { } unread) return unread.State == StepState.Missing ? unread : new(StepState.Waiting);
+        if (IsAnother(head, held, read, copy)) return new(StepState.Missing);
+        var fields = repairer.DifferencesOf(repair, record, read.Content!);
+        return fields.IsEmpty && HasPins(copy, read) ? StepResult.Done
+            : new(StepState.Failed, $"differs in {(fields.IsEmpty ? NamesOfPins(copy) : string.Join(", ", fields))}");
+    }
 
     // The author is allowed to write this one service.
     private string? WhyUnfit(Head head, FleetContent? copy) =>

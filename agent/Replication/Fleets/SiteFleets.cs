@@ -4,6 +4,7 @@ using Cheops.Agent.Fleets;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Execution.Senders;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Replication.Watching;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Settings;
 using Cheops.Proto.Operations;
@@ -18,12 +19,13 @@ internal sealed class SiteFleets
     private readonly AuthorWrites _writes;
 
     public SiteFleets(
-        ProtocolParts shared, FleetSurroundings around, ReplicaRepairer repairer, DirectSender sender, Func<string, DriftMode> driftOf,
-        Action<string> warn)
+        ProtocolParts shared, FleetSurroundings around, ReplicaRepairer repairer, DirectSender sender, ReplicaViewer viewer,
+        Func<string, DriftMode> driftOf, Action<string> warn)
     {
         var (context, instance) = (shared.Context, shared.Instance);
         (_shared, _records) = (shared, new(context, shared.Index, shared.Journal));
-        _writes = new(context, instance, shared.Executor, sender, _records, new(context, shared.Index, instance, shared.Blobs, _records));
+        var capture = new ContentCapture(context, shared.Index, instance, shared.Blobs, _records, viewer);
+        _writes = new(context, instance, shared.Executor, sender, _records, capture);
         Site = _records.Site = new(new()
         {
             Trust = around.Trust,

@@ -183,6 +183,9 @@ internal static class OperationHeaders
     public static T Repairing<T>(this T repair, IEnumerable<uint> names) where T : Operation =>
         repair.WithHeader(Fields, "," + string.Join(',', names.Select(static name => name.ToString("x", CultureInfo.InvariantCulture))));
 
+    /// <summary>Undoes <see cref="Repairing"/>.</summary>
+    public static T RepairingAll<T>(this T repair) where T : Operation => repair.WithHeader(Fields, "");
+
     /// <summary>The names of <see cref="Repairing"/>; null for a repair of all fields.</summary>
     public static HashSet<uint>? RepairedFields(this Operation repair) => repair.Header(Fields) is not { Length: > 0 } listed ? null
         : [.. listed.Split(',').Select(

@@ -2,7 +2,7 @@ using Cheops.Tests.System.Harness;
 
 namespace Cheops.Tests.System.Fleets;
 
-/// <summary>A shop's create is interrupted, at a service that chooses ids and has no profile.</summary>
+/// <summary>A create is interrupted, at a service that chooses ids and has no profile.</summary>
 [Trait("Tier", "full")]
 public sealed class InterruptedCreateTests : Chain
 {
@@ -58,6 +58,23 @@ public sealed class InterruptedCreateTests : Chain
 
         await UntilFleetAsync(shop, "the shop is ready", fleet => (string?)fleet["here"]?["state"] == "ready");
         Assert.Equal(["POST /v1/orders"], At(shop).Writes);
+    }
+
+    [Fact]
+    public async Task AnAuthorThatCannotFindItsCreateSaysWhereToLook()
+    {
+        var shop = await JoinAsync("shop-1", await InviteShopsAsync());
+        await ExpectAsync(201, Office, "POST", "/v1/items", Till, """{"name":"tea"}""");
+        At(Office).BeforeResponse = request => request == "POST /v1/orders" ? Office.KillAsync() : Task.CompletedTask;
+        await Assert.ThrowsAsync<HttpRequestException>(() => SendAsync(Office, "POST", "/v1/orders", Till, """{"count":1}"""));
+        await Office.StartAsync();
+        await Wait.UntilAsync(
+            "the office has an incident",
+            async () => (await Office.CheopsAsync("incidents")).Output.Contains("new resource in /v1/orders", StringComparison.Ordinal),
+            more: Logs);
+
+        await ExpectAsync(200, Office, "PATCH", "/v1/orders/1", Till, """{"count":1}""");
+        await UntilAsync("the shop gets it", () => At(shop)["/v1/orders/101", "count"] == "1");
     }
 
     private static int ObjectsAt(Site site) =>

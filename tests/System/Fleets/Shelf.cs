@@ -27,6 +27,9 @@ internal sealed class Shelf : IAsyncDisposable
 
     public int PriceMax { get; set; } = int.MaxValue;
 
+    /// <summary>The price of a resource that is created without one; null for none.</summary>
+    public int? DefaultPrice { get; set; }
+
     /// <summary>Whether every request gets 503.</summary>
     public bool IsBusy { get; set; }
 
@@ -70,6 +73,7 @@ internal sealed class Shelf : IAsyncDisposable
         {
             body!["id"] = body["name"]?.DeepClone() ?? Interlocked.Increment(ref _number);
             body["created_at"] = HasTimes ? DateTimeOffset.UtcNow.ToString("O") : null;
+            if (DefaultPrice is { } price) body["price"] ??= price;
             return Things.TryAdd($"{path}/{body["id"]}", body) ? (201, body) : (409, null);
         }
 
