@@ -72,17 +72,20 @@ internal sealed class DriftWatch(FleetParts parts, Fleet fleet)
         }
     }
 
-    /// <summary>Describes how resources differ in fields that no write has named; null when none does.</summary>
-    /// <remarks>It is no finding, since the service may make such a field for itself. Only a person can tell.</remarks>
-    public async Task<string?> DescribeUnwrittenAsync()
+    /// <summary>Reads all resources for a person's check, after a pass without findings. Returns what is wrong; null for nothing.</summary>
+    /// <remarks>A field that no write has set is no finding, since the service may make it for itself. Only a person can tell.</remarks>
+    public async Task<string?> CheckWholeAsync()
     {
         using var turn = await fleet.TakeTurnAsync();
         var differing = new List<string>();
         foreach (var held in Comparable)
         {
-            if (fleet.Editions.Read(held.Entry.Content) is { } content
-                && await parts.Resources.CompareUnwrittenAsync(fleet.Head, held, content) is { State: StepState.Failed } result)
-                differing.Add($"{held.Entry.Address} {Report.Shorten(result.Detail)}");
+            var result = fleet.Editions.Read(held.Entry.Content) is { } content
+                ? await parts.Resources.CompareWholeAsync(fleet.Head, held, content)
+                : new(StepState.Waiting, "its content is being fetched");
+            if (result.State == StepState.Failed) differing.Add($"{held.Entry.Address} {Report.Shorten(result.Detail)}");
+            else if (result.State == StepState.Missing) return $"{held.Entry.Address} {Missing}";
+            else if (result.State != StepState.Done) return $"{held.Entry.Address} cannot be checked: {Report.Shorten(result.Detail)}";
         }
 
         return differing is not [var first, ..] ? null

@@ -131,7 +131,7 @@ internal sealed class FleetCommands(FleetSite site)
             fleet.Follower.Drift.SuspectAll();
             await fleet.Follower.Chore.RunNowAsync();
             var wrong = fleet.Follower.Progress.State == FollowState.Ready
-                ? await fleet.Follower.Drift.DescribeUnwrittenAsync()
+                ? await fleet.Follower.Drift.CheckWholeAsync()
                 : $"{Parts.Site} does not have all of the fleet {fleet.Name}: see 'cheops fleets {fleet.Name}'";
             if (wrong is null) count += fleet.Follower.Drift.Comparable.Count();
             finding ??= wrong;

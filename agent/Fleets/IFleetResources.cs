@@ -57,7 +57,7 @@ internal interface IFleetResources
     Task<StepResult> CompareAsync(Head head, Holding held, ReadOnlyMemory<byte> content);
 
     /// <summary>Compares also the fields that followers leave alone, since no write has named them.</summary>
-    Task<StepResult> CompareUnwrittenAsync(Head head, Holding held, ReadOnlyMemory<byte> content);
+    Task<StepResult> CompareWholeAsync(Head head, Holding held, ReadOnlyMemory<byte> content);
 
     /// <summary>Whether a resource is rolled out, or its run has succeeded.</summary>
     Task<StepResult> ObserveAsync(Head head, Holding held);

@@ -99,12 +99,8 @@ internal sealed class FleetResources(
         WithAsync(head, content, copy => CompareAsync(head, held, copy, RepairOf(copy)), unfit: StepState.Waiting);
 
     /// <inheritdoc/>
-    public Task<StepResult> CompareUnwrittenAsync(Head head, Holding held, ReadOnlyMemory<byte> content) => WithAsync(
-        head,
-        content,
-        async copy =>
-            copy.Repair.RepairedFields() is null ? StepResult.Done : await CompareAsync(head, held, copy, RepairOf(copy).RepairingAll()),
-        unfit: StepState.Waiting);
+    public Task<StepResult> CompareWholeAsync(Head head, Holding held, ReadOnlyMemory<byte> content) =>
+        WithAsync(head, content, copy => CompareAsync(head, held, copy, RepairOf(copy).RepairingAll()), unfit: StepState.Waiting);
 
     /// <inheritdoc/>
     public Task<StepResult> ObserveAsync(Head head, Holding held) => GuardedAsync(async () =>
@@ -201,7 +197,8 @@ internal sealed class FleetResources(
     {
         var record = HeldReplica.Of(held).Record;
         var read = await ReadAsync(repair, record);
-        if (WhyUnread(repair, record, read) is { } unread) return unread.State == StepState.Missing ? unread : new(StepState.Waiting);
+        if (WhyUnread(repair, record, read) is { } unread)
+            return unread.State == StepState.Missing ? unread : unread with { State = StepState.Waiting };
         if (IsAnother(head, held, read, copy)) return new(StepState.Missing);
         var fields = repairer.DifferencesOf(repair, record, read.Content!);
         return fields.IsEmpty && HasPins(copy, read) ? StepResult.Done

@@ -21,5 +21,9 @@ public sealed class UnwrittenFieldTests : Chain
         await RunAsync(Office, "fleets", "till", "--wait");
         Assert.Equal("0", At(shop)[Tea, "price"]);
         Assert.Equal("1 checked, all as they should be", await RunAsync(shop, "replicants", "check"));
+
+        At(shop).IsBusy = true;
+        check = await shop.CheopsAsync("replicants", "check");
+        Assert.True(check.ExitCode == 1 && check.All.Contains($"{Tea} cannot be checked", StringComparison.Ordinal), check.All);
     }
 }

@@ -51,7 +51,7 @@ internal sealed class WorldService(FleetWorld world, WorldSite site, Cancellatio
             : new(StepState.Failed, "differs");
     }
 
-    public Task<StepResult> CompareUnwrittenAsync(Head head, Holding held, ReadOnlyMemory<byte> content) =>
+    public Task<StepResult> CompareWholeAsync(Head head, Holding held, ReadOnlyMemory<byte> content) =>
         CompareAsync(head, held, content);
 
     public Task<StepResult> ObserveAsync(Head head, Holding held) => Task.FromResult(StepResult.Done);
