@@ -54,7 +54,9 @@ internal sealed class FollowSteps(FleetParts parts, Fleet fleet)
             case FollowStepKind.AwaitRun:
                 return await ObserveAsync(held!);
             case FollowStepKind.Inherit:
-                Holdings.Put(step.Former! with { Entry = step.Entry, IsStale = true });
+                // Until the write that follows, the content says which fields the site has from the former resource.
+                var content = step.Entry.Is(EntryMarks.Run) ? step.Entry.Content : step.Former!.Entry.Content;
+                Holdings.Put(step.Former! with { Entry = step.Entry with { Content = content }, IsStale = true });
                 Holdings.Forget(step.Former!);
                 return StepResult.Done;
             case FollowStepKind.Release:

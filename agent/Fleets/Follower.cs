@@ -184,7 +184,8 @@ internal sealed class Follower
             {
                 if (plan.EndangeredBy(step.Entry, _fleet.Holdings.All) is { } kept)
                 {
-                    if (isSibling) advice = $". {kept.Address} still needs a deleted one: use another name until this site is ready";
+                    if (isSibling)
+                        advice = $". {kept.Address} still depends on a deleted resource. Use another name until this site is ready";
                     continue;
                 }
 

@@ -76,6 +76,10 @@ internal sealed class FleetResources(
     public Task<StepResult> ChangeAsync(Head head, Holding held, ReadOnlyMemory<byte> content) => WithAsync(head, content, async copy =>
     {
         var (replica, repair) = (HeldReplica.Of(held) with { Actor = copy.Actor }, RepairOf(copy));
+
+        // A replica that is taken over from a former resource must lose what users had set only in that one.
+        if (repair.RepairedFields() is { } named && ContentOf(head, held)?.Repair.RepairedFields() is { } former)
+            repair = repair.Repairing(named.Union(former).Order());
         var read = await ReadAsync(repair, replica.Record);
         if (WhyUnread(repair, replica.Record, read) is { } unread) return unread;
         if (IsAnother(head, held, read, copy)) return LeaveToSite(head, held, StepState.Missing);
@@ -214,6 +218,9 @@ internal sealed class FleetResources(
         : context.ResourceOf(copy.Create) is null ? $"the profile at {context.Site} does not name its kind, {copy.Create.Resource}"
         : _requests.WhyNotActing(context.Decode(copy.Actor.Make(copy.Repair, instance.Operations.NewId())));
 
+    private FleetContent? ContentOf(Head head, Holding held) =>
+        FleetContent.Decode(records.Site.Find(head.Name)?.Editions.Read(held.Entry.Content));
+
     private DecodedOperation CreateOf(FleetContent copy, Holding begun)
     {
         var attempt = new EntryReader(begun.Local);
@@ -246,7 +253,7 @@ internal sealed class FleetResources(
         var isKnown = AdoptedRecord.IsNamedByClients(kind, record.Key.MetaId) || read.Content!.OwnPaths.Any()
             || ResourceIdentity.AreSame(record.Identities.GetValueOrDefault(context.Site, ""), read.Identity) is not null;
         if (isKnown || NaturalKey.Of(kind, read.Reply.Response!.Body.Span) is not { } own) return false;
-        var former = FleetContent.Decode(records.Site.Find(head.Name)?.Editions.Read(held.Entry.Content));
+        var former = ContentOf(head, held);
         return former is not null && !HasKeyOf(former) && (wanted is null || !HasKeyOf(wanted));
 
         bool HasKeyOf(FleetContent content) => instance.Ids.NaturalKeyOf(context.Decode(content.Create))?.Key.IsIn(own) != false;

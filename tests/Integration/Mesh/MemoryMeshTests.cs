@@ -6,7 +6,7 @@ using Cheops.Tests.Twins;
 namespace Cheops.Tests.Integration.Mesh;
 
 /// <summary>The contract on the twin in memory, in real time.</summary>
-/// <remarks>Runs alone: its network is the process's thread pool, where other tests can delay a heartbeat until the link is lost.</remarks>
+/// <remarks>Runs alone: its heartbeats need the process's thread pool in real time.</remarks>
 [Collection(Alone.Name)]
 public sealed class MemoryMeshTests : MeshContract
 {

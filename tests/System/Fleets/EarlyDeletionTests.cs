@@ -12,7 +12,7 @@ public sealed class EarlyDeletionTests : Chain
     [Fact]
     public async Task AParentThatIsCreatedAgainIsChangedInPlace()
     {
-        var shop = await SleeperAsync("/v1/items", """{"name":"tea","price":1}""", """{"name":"n","item":"tea"}""");
+        var shop = await SleeperAsync("/v1/items", """{"name":"tea","price":1,"discount":50}""", """{"name":"n","item":"tea"}""");
         await ExpectAsync(200, Office, "PATCH", Note, Till, """{"item":null}""");
         await ExpectAsync(200, Office, "DELETE", "/v1/items/tea", Till);
         await ExpectAsync(201, Office, "POST", "/v1/items", Till, """{"name":"tea","price":2}""");
@@ -20,6 +20,7 @@ public sealed class EarlyDeletionTests : Chain
         await WakeAsync(shop, "ready");
 
         Assert.Equal(("2", "tea"), (At(shop)["/v1/items/tea", "price"], At(shop)[Note, "item"]));
+        Assert.Null(At(shop)["/v1/items/tea", "discount"]);
         Assert.DoesNotContain("DELETE /v1/items/tea", At(shop).Writes);
     }
 
@@ -31,7 +32,7 @@ public sealed class EarlyDeletionTests : Chain
         await ExpectAsync(200, Office, "PATCH", Note, Till, $$"""{"order":{{second}}}""");
         await ExpectAsync(200, Office, "DELETE", "/v1/orders/1", Till);
         await ExpectAsync(200, Office, "PATCH", "/v1/orders/2", Till, """{"code":"a"}""");
-        Assert.Contains($"{Note} still needs a deleted one", await WakeAsync(shop, "failed"), StringComparison.Ordinal);
+        Assert.Contains($"{Note} still depends on a deleted resource", await WakeAsync(shop, "failed"), StringComparison.Ordinal);
 
         foreach (var code in (string[])["b", "a"])
         {
