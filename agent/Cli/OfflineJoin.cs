@@ -31,7 +31,10 @@ internal static class OfflineJoin
             state ??= Joining.Found(settings.Site, SiteMesh.MembersListen(settings, null));
             state = state with { GivenAddresses = GivenIn(addresses, state) };
             data.Keep(KeptMembership.FileName, state.Write());
-            state = (await Joining.EnterAsync(state, line, context.Time, warn, cancellation, progress))(state, settings.Policy);
+
+            // The sealing key is left to the agent, which may get it as a systemd credential.
+            var enter = await Joining.EnterAsync(state, GroupFacts.WithoutKey, line, context.Time, warn, cancellation, progress);
+            state = enter(state, settings.Policy);
             data.Keep(KeptMembership.FileName, state.Write());
             return state;
         }

@@ -132,7 +132,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
             Spans = _tracing is null ? null : new ServerSpans(_tracing.Tracer, _profiles),
         };
         _mesh.Node.StreamHandler = _listeners.ServeLinkAsync;
-        _membership = new AgentMembership(context, () => _settings, _mesh, _named, _deadlines, OpenReplicationAsync, _log, Warn)
+        _membership = new AgentMembership(context, () => _settings, _mesh, _named, _deadlines, _secrets, OpenReplicationAsync, _log, Warn)
         {
             RaiseIncident = summary => _replication!.Incidents.Raise(summary, summary),
         };

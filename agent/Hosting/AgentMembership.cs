@@ -1,4 +1,5 @@
 using Cheops.Agent.Fleets;
+using Cheops.Agent.Identity;
 using Cheops.Agent.Membership;
 using Cheops.Agent.Membership.State;
 using Cheops.Agent.Mesh;
@@ -33,6 +34,7 @@ internal sealed partial class AgentMembership : IDisposable
         NatsMesh mesh,
         NamedPeers named,
         Deadlines deadlines,
+        SiteSecrets secrets,
         Func<Task> openReplication,
         ILogger log,
         Action<string> warn)
@@ -44,6 +46,7 @@ internal sealed partial class AgentMembership : IDisposable
             Data = context.Data,
             Mesh = mesh.Node,
             Listen = before => SiteMesh.MembersListen(settings(), before),
+            SealingKey = () => secrets.Seal.PublicKey,
             Named = () => [.. settings().Mesh.Peers.Select(peer => peer.Site)],
             IsUnproven = named.IsUnproven,
             EndUnproven = () => ChangeMeshAsync(EndUnprovenAsync),

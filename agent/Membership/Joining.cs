@@ -77,6 +77,7 @@ internal static class Joining
 
     /// <summary>Enters with a line. What it needs of this site was kept before: who asks again is known by its key.</summary>
     /// <param name="state">This site's membership.</param>
+    /// <param name="forGroups">Told in the first entry already, since the machine may be switched off before it tells another.</param>
     /// <param name="line">The line.</param>
     /// <param name="time">The clock.</param>
     /// <param name="warn">Told what a person should know of, though it works.</param>
@@ -85,22 +86,23 @@ internal static class Joining
     /// <returns>Gives a membership all that is known there, by a policy. The result is to be kept.</returns>
     /// <exception cref="JoinException">It was not let in.</exception>
     public static async Task<Func<MemberState, SitePolicy, MemberState>> EnterAsync(
-        MemberState state, JoinLine line, TimeProvider time, Action<string> warn, CancellationToken cancellation,
+        MemberState state, GroupFacts forGroups, JoinLine line, TimeProvider time, Action<string> warn, CancellationToken cancellation,
         CommandProgress? progress = null)
     {
         try
         {
-            return await EnterAtAsync(state, line, time, warn, progress, cancellation);
+            return await EnterAtAsync(state, forGroups, line, time, warn, progress, cancellation);
         }
         catch (JoinException e) when (!e.IsFinal && line.Else is not null && !cancellation.IsCancellationRequested)
         {
             warn($"{e.Message}. {line.Else.Inviter} is asked");
-            return await EnterAsync(state, line.Else, time, warn, cancellation, progress);
+            return await EnterAsync(state, forGroups, line.Else, time, warn, cancellation, progress);
         }
     }
 
     private static async Task<Func<MemberState, SitePolicy, MemberState>> EnterAtAsync(
-        MemberState state, JoinLine line, TimeProvider time, Action<string> warn, CommandProgress? progress, CancellationToken cancellation)
+        MemberState state, GroupFacts forGroups, JoinLine line, TimeProvider time, Action<string> warn, CommandProgress? progress,
+        CancellationToken cancellation)
     {
         using var certificate = Certificate(line);
 
@@ -111,7 +113,7 @@ internal static class Joining
             using var both = CancellationTokenSource.CreateLinkedTokenSource(bound.Token, cancellation);
             try
             {
-                return await TalkAsync(state, line, certificate, time, warn, progress, both.Token);
+                return await TalkAsync(state, forGroups, line, certificate, time, warn, progress, both.Token);
             }
             catch (LeafException e) when (left == 0 || cancellation.IsCancellationRequested)
             {
@@ -125,8 +127,8 @@ internal static class Joining
     }
 
     private static async Task<Func<MemberState, SitePolicy, MemberState>> TalkAsync(
-        MemberState state, JoinLine line, X509Certificate2 certificate, TimeProvider time, Action<string> warn, CommandProgress? progress,
-        CancellationToken cancellation)
+        MemberState state, GroupFacts forGroups, JoinLine line, X509Certificate2 certificate, TimeProvider time, Action<string> warn,
+        CommandProgress? progress, CancellationToken cancellation)
     {
         progress?.Enter(Phase.Connecting, [line.Inviter]);
         await using var call = await ConnectAsync(line, certificate, time, cancellation);
@@ -135,7 +137,16 @@ internal static class Joining
         CheckClock(greeting.Time, line, time, warn);
         using var authority = SiteAuthority.Open(state);
         var own = SiteEntry.Make(
-            state.Own.Facts with { Number = state.Own.Facts.Number + 1, Joined = greeting.Joined, Since = state.EnteredBy.Length > 0 ? state.Own.Facts.Since : greeting.Time, AdmittedBy = line.Inviter, InvitedBy = line.AskedBy, Addresses = OwnAddresses.Of(IPEndPoint.Parse(state.Listen), state.GivenAddresses) },
+            state.Own.Facts with
+            {
+                Number = state.Own.Facts.Number + 1,
+                Joined = greeting.Joined,
+                Since = state.EnteredBy.Length > 0 ? state.Own.Facts.Since : greeting.Time,
+                AdmittedBy = line.Inviter,
+                InvitedBy = line.AskedBy,
+                Addresses = OwnAddresses.Of(IPEndPoint.Parse(state.Listen), state.GivenAddresses),
+                ForGroups = forGroups,
+            },
             authority.Sign);
         var answer = SiteEntry.Read(greeting.Entry) is { } inviter && inviter.Key == line.InviterKey
             ? await call.AskAsync(JoinTalk.Exchange, JoinTalk.AskExchange(own, authority.IssueFor(inviter, time.GetUtcNow())), cancellation)

@@ -218,11 +218,10 @@ internal sealed class MemberLinks(MembersParts parts, KeptMembership kept) : IDi
     /// <summary>Has this site show another certificate from the next step on.</summary>
     public void ShowAnew() => (_shownAt, _done) = (default, null);
 
-    // A key without its site's setting would have credentials sealed for that site. So both are told, or neither.
     private GroupFacts ForGroups(SiteFacts told, string start) =>
-        start != _start.Number || parts.Mesh.Sites.First(static site => site.IsSelf) is not { SealingKey.Length: > 0 } own ? told.ForGroups
-        : parts.Mesh.Policy.UserServices is { Length: <= GroupFacts.TextLengthMax } users ? new(own.EntryVersion, own.SealingKey, users)
-        : GroupFacts.None;
+        start == _start.Number && parts.Mesh.Sites.First(static site => site.IsSelf) is { SealingKey.Length: > 0 } own
+            ? GroupFacts.Of(own.SealingKey, parts.Mesh.Policy.UserServices)
+            : told.ForGroups;
 
     // Told at most every few seconds. A version that is not known now is the one that was.
     private ImmutableDictionary<string, string> Offered(ImmutableDictionary<string, string> told)

@@ -227,7 +227,8 @@ internal sealed class Members : IAsyncDisposable
         await _links.Turn.WaitAsync(cancellation);
         try
         {
-            var enter = await Joining.EnterAsync(_kept.State ?? state, line, _parts.Time, _parts.Warn, cancellation, progress);
+            var forGroups = GroupFacts.Of(_parts.SealingKey(), _parts.Mesh.Policy.UserServices);
+            var enter = await Joining.EnterAsync(_kept.State ?? state, forGroups, line, _parts.Time, _parts.Warn, cancellation, progress);
             _kept.Change(now => enter(now, _parts.Mesh.Policy));
         }
         finally

@@ -22,6 +22,9 @@ internal sealed class MembersParts
     /// <summary>Where links of invited sites are to arrive, told where they do so far; null for nowhere yet.</summary>
     public required Func<IPEndPoint?, IPEndPoint> Listen { get; init; }
 
+    /// <summary>The public key for which credentials are sealed to this site. The first call may make it.</summary>
+    public required Func<string> SealingKey { get; init; }
+
     /// <summary>The sites that settings name.</summary>
     public required Func<IReadOnlyCollection<string>> Named { get; init; }
 

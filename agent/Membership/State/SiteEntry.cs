@@ -78,6 +78,14 @@ internal sealed record GroupFacts(byte EntryVersion, string SealingKey, string U
 
     /// <summary>Of a site that tells none.</summary>
     public static GroupFacts None { get; } = new(0, "", "");
+
+    /// <summary>Of a site with this agent, whose key is not known. Changes with <c>&amp;~</c> are sealed for it once it is heard.</summary>
+    public static GroupFacts WithoutKey { get; } = new(GroupEntry.Newest, "", "");
+
+    /// <summary>Of a site with this agent.</summary>
+    /// <remarks>A key without its site's setting would have credentials sealed for that site. So both are told, or neither.</remarks>
+    public static GroupFacts Of(string sealingKey, string userServices) =>
+        userServices.Length <= TextLengthMax ? new(GroupEntry.Newest, sealingKey, userServices) : WithoutKey;
 }
 
 /// <summary>Who has signed what a site tells: the key of the authority (<see cref="SiteEntry.Key"/>), null when it was not that authority.</summary>

@@ -13,7 +13,7 @@ public sealed class NewcomerTests : Chain
         await Open(Office).StartAsync();
         var sleeper = await JoinAsync(Open(NewSite("shop-1", await RunAsync(Office, "invite", "shop-1"))));
         await ExpectAsync(201, sleeper, "POST", "/v1/items", "office &~ shop-1", """{"name":"milk"}""");
-        await UntilAsync("the office has the change, and the site's entry", () => At(Office).Things.Count == 1 && HasEntryOf("shop-1"));
+        await UntilAsync("the office has the change", () => At(Office).Things.Count == 1);
         await sleeper.EndAsync();
 
         var newcomer = await JoinAsync(Open(NewSite("shop-2", await RunAsync(Office, "invite", "shop-2"))));
@@ -22,9 +22,32 @@ public sealed class NewcomerTests : Chain
         await UntilAsync("the sleeper gets it", () => At(sleeper).Things.ContainsKey("/v1/items/tea"));
     }
 
-    // A site says what it can do a few seconds after it has joined.
-    private bool HasEntryOf(string site) => MemberState.Read(File.ReadAllText(Path.Combine(Office.Directory, "data", "members")))
-        ?.Other(site)?.Facts.ForGroups.EntryVersion > 0;
+    [Fact]
+    public async Task ASiteThatHasJoinedAndNeverRunGetsAChangeWithItsUsersToken()
+    {
+        await Office.EndAsync();
+        await Open(Office).StartAsync();
+        var boxed = Open(NewSite("shop-1"));
+        At(boxed).Tokens = new() { ["secret"] = "ann" };
+        await RunAsync(boxed, "join", await RunAsync(Office, "invite", "shop-1"));
+
+        await ExpectAsync(201, Office, "POST", "/v1/items", "each(here &~ everywhere)", """{"name":"tea"}""", "secret");
+        await boxed.StartAsync();
+        await UntilAsync("the box gets it", () => At(boxed).Things.ContainsKey("/v1/items/tea"));
+        Assert.Equal(["POST /v1/items ann"], At(boxed).Writes);
+    }
+
+    [Fact]
+    public async Task ASiteThatIsSwitchedOffAsSoonAsItHasJoinedHasToldItsKey()
+    {
+        var box = NewSite("shop-1");
+        await box.StartAsync();
+        await RunAsync(box, "join", await RunAsync(Office, "invite", "shop-1"));
+        await box.KillAsync();
+
+        var members = MemberState.Read(await File.ReadAllTextAsync(Path.Combine(Office.Directory, "data", "members")));
+        Assert.NotEmpty(members!.Other("shop-1")!.Facts.ForGroups.SealingKey);
+    }
 
     private static Site Open(Site site)
     {

@@ -129,6 +129,7 @@ internal sealed class FewMembers : IAsyncDisposable
                 Mesh = this,
                 Listen = _ => IPEndPoint.Parse(state.Listen),
                 Named = () => Named,
+                SealingKey = () => "",
                 IsUnproven = Unproven.Contains,
                 EndUnproven = () => Task.CompletedTask,
                 Listed = () => null,
