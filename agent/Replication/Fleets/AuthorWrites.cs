@@ -221,10 +221,18 @@ internal sealed class AuthorWrites(
         {
             foreach (var held in DependentsOf(author, deletion, address, seen))
             {
-                if ((await ReadAsync(deletion, HeldReplica.Of(held).Record)).IsGone) author.Fleet.Follower.Drift.NoteMissing(held);
+                var read = await ReadAsync(deletion, HeldReplica.Of(held).Record);
+                if (read.IsGone) author.Fleet.Follower.Drift.NoteMissing(held);
+                else if (read.Content is null && FollowerRequests.ResultOf(read.Reply) is { State: StepState.Waiting } unread)
+                    throw Unread(held, unread.Detail);
                 else open.Enqueue(held.Entry.Address);
             }
         }
+
+        FleetException Unread(Holding dependent, string reason) => new(
+            503,
+            $"{deletion.Replicant.DisplayPath()} is not deleted, since its dependent {dependent.Entry.Address} cannot be read at "
+            + $"{context.Site}: {reason}. Try again when its service responds");
     }
 
     // Only a read shows what else the service has deleted. The cause is recorded last, so that a start can go on with this.

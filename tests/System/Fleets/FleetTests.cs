@@ -140,6 +140,11 @@ public sealed class FleetTests : Chain
         await RunAsync(Office, "fleets", "till", "--wait");
 
         At(Office).Things.TryRemove($"{Tea}/sorts/green", out _);
+        At(Office).BusyFor = $"GET {Tea}/sorts/green";
+        Assert.Contains("green cannot be read at office", await ExpectAsync(503, Office, "DELETE", Tea, Till), StringComparison.Ordinal);
+        Assert.DoesNotContain($"DELETE {Tea}", At(Office).Writes);
+
+        At(Office).BusyFor = null;
         await ExpectAsync(200, Office, "DELETE", Tea, Till);
         await UntilFleetAsync(
             Office, "the author reports the loss", fleet => $"{fleet["here"]}".Contains("green is missing", StringComparison.Ordinal));

@@ -13,17 +13,7 @@ public sealed class InterruptedCreateTests : Chain
     [InlineData("GET /v1/orders/101")]
     public async Task TheCreateMakesOneResourceThoughTheAuthorChangesItAndTheShopLeavesAndReturns(string lastRequest)
     {
-        var shop = await JoinAsync("shop-1", await InviteShopsAsync());
-        var killed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        At(shop).BeforeResponse = async request =>
-        {
-            if (request != lastRequest) return;
-            At(shop).BeforeResponse = null;
-            await shop.KillAsync();
-            killed.SetResult();
-        };
-        await ExpectAsync(201, Office, "POST", "/v1/orders", Till, """{"count":1}""");
-        await UntilAsync("the shop is off", () => killed.Task.IsCompleted);
+        var shop = await KilledAtAsync(lastRequest);
         await ExpectAsync(200, Office, "PATCH", "/v1/orders/1", Till, """{"count":5}""");
         await RunAsync(Office, "sites", "label", "shop-1", "kind=depot");
         await UntilFleetAsync(Office, "the change is signed", fleet => (int?)fleet["edition"] == 2);
@@ -32,7 +22,7 @@ public sealed class InterruptedCreateTests : Chain
         At(shop).IsBusy = true;
         await shop.StartAsync();
         await UntilFleetAsync(shop, "the shop has left", fleet => (int?)fleet["edition"] == 2 && fleet["here"] is null);
-        await Wait.UntilAsync("the shop has dropped its editions", () => ObjectsAt(shop) <= 1, more: Logs);
+        await Wait.UntilAsync("the shop has dropped its editions", () => ObjectsAt(shop).Length <= 1, more: Logs);
         At(shop).IsBusy = false;
         await RunAsync(Office, "sites", "label", "shop-1", "kind=shop");
 
@@ -40,6 +30,21 @@ public sealed class InterruptedCreateTests : Chain
             shop, "the shop has the change", fleet => fleet["here"] is { } here && $"{here["state"]} {here["edition"]}" == "ready 2");
         Assert.Equal("5", At(shop)["/v1/orders/101", "count"]);
         Assert.Equal(["/v1/orders/101"], At(shop).Things.Keys);
+    }
+
+    [Fact]
+    public async Task AShopThatHasLostTheFileOfItsCreateWarnsOfADuplicate()
+    {
+        var shop = await KilledAtAsync("POST /v1/orders");
+        await ExpectAsync(200, Office, "PATCH", "/v1/orders/1", Till, """{"count":5}""");
+        await UntilFleetAsync(Office, "the change is signed", fleet => (int?)fleet["edition"] == 2);
+        foreach (var file in ObjectsAt(shop)) await File.WriteAllTextAsync(file, "damaged");
+        await shop.StartAsync();
+
+        await Wait.UntilAsync(
+            "the shop has an incident",
+            async () => (await shop.CheopsAsync("incidents")).Output.Contains("may be at shop-1 twice", StringComparison.Ordinal),
+            more: Logs);
     }
 
     [Fact]
@@ -77,6 +82,23 @@ public sealed class InterruptedCreateTests : Chain
         await UntilAsync("the shop gets it", () => At(shop)["/v1/orders/101", "count"] == "1");
     }
 
-    private static int ObjectsAt(Site site) =>
-        Directory.GetFiles(Path.Combine(site.Directory, "data", "fleets"), "o*", SearchOption.AllDirectories).Length;
+    // Returns a shop whose agent was killed between the effect of a request for a new order and its response.
+    private async Task<Site> KilledAtAsync(string lastRequest)
+    {
+        var shop = await JoinAsync("shop-1", await InviteShopsAsync());
+        var killed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        At(shop).BeforeResponse = async request =>
+        {
+            if (request != lastRequest) return;
+            At(shop).BeforeResponse = null;
+            await shop.KillAsync();
+            killed.SetResult();
+        };
+        await ExpectAsync(201, Office, "POST", "/v1/orders", Till, """{"count":1}""");
+        await UntilAsync("the shop is off", () => killed.Task.IsCompleted);
+        return shop;
+    }
+
+    private static string[] ObjectsAt(Site site) =>
+        Directory.GetFiles(Path.Combine(site.Directory, "data", "fleets"), "o*", SearchOption.AllDirectories);
 }

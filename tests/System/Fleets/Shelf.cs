@@ -33,6 +33,9 @@ internal sealed class Shelf : IAsyncDisposable
     /// <summary>Whether every request gets 503.</summary>
     public bool IsBusy { get; set; }
 
+    /// <summary>The one request, as <c>METHOD PATH</c>, that gets 503; null for none.</summary>
+    public string? BusyFor { get; set; }
+
     /// <summary>Whether a resource says when it was created, which tells it from a later one with its id.</summary>
     public bool HasTimes { get; set; } = true;
 
@@ -51,7 +54,7 @@ internal sealed class Shelf : IAsyncDisposable
             : Tokens.GetValueOrDefault(call.Head["Authorization"]?.Replace("Bearer ", "", StringComparison.Ordinal) ?? "");
         var body = text.Length > 0 ? JsonNode.Parse(text) as JsonObject : null;
         if (user is not null && call.Method is not ("GET" or "HEAD")) Writes.Enqueue($"{call.Method} {path} {user}".Trim());
-        var (status, answer) = IsBusy ? (503, null)
+        var (status, answer) = IsBusy || BusyFor == $"{call.Method} {path}" ? (503, null)
             : user is null ? (401, null)
             : path == "/whoami" ? (200, new JsonObject { ["name"] = user })
             : (int?)body?["price"] > PriceMax ? (422, new JsonObject { ["message"] = "too expensive" })
