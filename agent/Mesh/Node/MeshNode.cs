@@ -101,7 +101,13 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
     /// The same, made anew: <see cref="SiteStatus.HeardAt"/> by the time of day as it is now. In <see cref="Sites"/> it is as it was when
     /// something was heard last: after a jump of the time of day, ages counted from there would be wrong.
     /// </summary>
-    public ImmutableArray<SiteStatus> SitesNow => Snapshot();
+    public ImmutableArray<SiteStatus> SitesNow
+    {
+        get
+        {
+            lock (_gate) return Snapshot();
+        }
+    }
 
     /// <inheritdoc/>
     public Func<InboundStream, Task> StreamHandler
@@ -176,7 +182,7 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
 
     /// <summary>What each link carries now, for metrics.</summary>
     public IEnumerable<(string Site, int Streams, long BulkSent, long BulkReceived, long BulkWindow)> Traffic =>
-        Sessions.Select(_relayed.Best).Concat(_occasional.Statuses.Select(site => _relayed.Of(site.Name)).OfType<LinkSession>())
+        Sites.Select(site => DirectTo(site.Name) is { } direct ? _relayed.Best(direct) : _relayed.Of(site.Name)).OfType<LinkSession>()
             .Select(link => (link.Peer, link.StreamCount, link.Bulk.Sent, link.Bulk.Received, link.Bulk.Window));
 
     /// <summary>
@@ -235,10 +241,14 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
     {
         var gone = _links.Where(link => !peers.Contains(link.Key)).ToArray();
         var added = peers.Where(peer => !_links.ContainsKey(peer)).Select(peer => KeyValuePair.Create(peer, Connect(peer))).ToArray();
-        _links = _links.RemoveRange(gone.Select(link => link.Key)).AddRange(added);
+        lock (_gate)
+        {
+            _links = _links.RemoveRange(gone.Select(link => link.Key)).AddRange(added);
+            _occasional.SetLasting(_links.ContainsKey);
+        }
+
         foreach (var link in gone) link.Value.End("the site is no peer any more");
         _relayed.Forget(gone.Select(link => link.Key));
-        _occasional.SetLasting(_links.ContainsKey);
         foreach (var link in added) link.Value.Start();
         Pace();
         Publish();
@@ -249,7 +259,10 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
     /// </summary>
     public void SetOccasional(IEnumerable<OccasionalSite> sites)
     {
-        _relayed.Forget(_occasional.Set(sites, _links.ContainsKey).Where(site => !_links.ContainsKey(site)));
+        OccasionalSite[] all = [.. sites];
+        string[] gone;
+        lock (_gate) gone = _occasional.Set(all, _links.ContainsKey);
+        _relayed.Forget(gone.Where(site => !_links.ContainsKey(site)));
         Pace();
         Publish();
     }
@@ -447,6 +460,7 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
         lock (_gate) _sites = Snapshot();
     }
 
+    // The two lists of sites are read and changed under one lock: between two changes, a site would be in both or in neither.
     private ImmutableArray<SiteStatus> Snapshot() =>
     [
         _own.ToSite(Sessions.Select(static link => link.Beats.Twin).FirstOrDefault(static twin => twin is not null), _time.GetUtcNow()),

@@ -32,6 +32,27 @@ public sealed class PeersTests
     }
 
     [Fact]
+    public void A_site_is_listed_once_while_it_gains_or_loses_its_lasting_link()
+    {
+        var mesh = new SimulatedMesh(1, "Site1", "Site2") { AreLinked = static (_, _) => false };
+        var node = mesh.Start("Site1");
+        var lists = new HashSet<string>();
+        var changing = new Thread(() =>
+        {
+            for (var i = 0; i < 20_000; i++) node.SetPeers(i % 2 == 0 ? ["Site2"] : []);
+        });
+
+        changing.Start();
+        do
+        {
+            foreach (var sites in new[] { node.SitesNow, node.Sites }) lists.Add(string.Join(' ', sites.Select(site => site.Name)));
+        }
+        while (changing.IsAlive);
+
+        Assert.Equal(["Site1 Site2"], lists);
+    }
+
+    [Fact]
     public void Heartbeats_are_never_later_than_promised_and_those_of_many_links_fall_apart()
     {
         const int most = Bounds.HeartbeatMs / Bounds.LinkTickMs;
