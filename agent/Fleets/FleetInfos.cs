@@ -12,8 +12,11 @@ internal static class FleetInfos
     /// <summary>A fleet as this site knows it. Only its author knows the waves.</summary>
     public static FleetInfo Of(FleetParts parts, Fleet fleet)
     {
+        // The draft is read before the head. In the other order, an edition that is signed meanwhile would be missed in both.
+        var author = fleet.Author;
+        var hasUnsigned = author is { HasUnsigned: true };
         var info = Here(parts, fleet);
-        if (fleet.Author is not { Head: var head } author) return info;
+        if (author is not { Head: var head }) return info;
 
         var sites = author.Waves.Sites(head);
         info.Waves =
@@ -25,7 +28,7 @@ internal static class FleetInfos
                 .Select(static site => new FleetSiteInfo { Site = site.Name, State = WordFor(site.State), Detail = site.Detail }),
         ];
         if (author.WhyHeld is { } held) (info.State, info.Reason) = (FleetInfo.Held, held);
-        else if (author.HasUnsigned) (info.State, info.Reason) = (FleetInfo.Writing, "");
+        else if (hasUnsigned) (info.State, info.Reason) = (FleetInfo.Writing, "");
         else if (head is { IsStable: false, Halt: Halt.None } && author.Waves.StandsStill && author.Chore.IsIdle)
             (info.State, info.Reason) =
                 (FleetInfo.Still, $"too few sites of {NameOf(head.Wave)} are ready, and none is working. {Advice(head)}");

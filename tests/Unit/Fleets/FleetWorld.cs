@@ -37,6 +37,9 @@ internal sealed class FleetWorld(int seed)
     /// <summary>Whether calls are lost, and old responses come again.</summary>
     public bool HasFaults { get; set; }
 
+    /// <summary>Runs whenever a site reads who the members are.</summary>
+    public Action? BeforeMembers { get; set; }
+
     /// <summary>Changes with each cut, start and end.</summary>
     public int Topology { get; set; }
 

@@ -180,7 +180,14 @@ internal sealed class WorldSite(FleetWorld world, string name, bool isAdmin, boo
 
         public long Version => 1;
 
-        public IEnumerable<string> Members => _world.Sites.Keys;
+        public IEnumerable<string> Members
+        {
+            get
+            {
+                _world.BeforeMembers?.Invoke();
+                return _world.Sites.Keys;
+            }
+        }
 
         public IEnumerable<string> Dissenting => [];
 
