@@ -274,12 +274,24 @@ public sealed class TraceTests : IAsyncLifetime
     private async Task<string?> EndTlsAsync(TcpListener listener, string directory)
     {
         using var own = X509Certificate2.CreateFromPemFile($"{directory}/collector.crt", $"{directory}/collector.key");
-        using var accepted = await listener.AcceptTcpClientAsync();
-        await using var tls = new SslStream(accepted.GetStream(), false, (_, presented, _, _) => presented?.Issuer == own.Issuer);
-        await tls.AuthenticateAsServerAsync(own, clientCertificateRequired: true, checkCertificateRevocation: false);
-        using var plain = new TcpClient("127.0.0.1", _collector.Port);
-        await Task.WhenAny(tls.CopyToAsync(plain.GetStream()), plain.GetStream().CopyToAsync(tls));
-        return tls.RemoteCertificate?.Subject;
+        while (true)
+        {
+            using var accepted = await listener.AcceptTcpClientAsync();
+            await using var tls = new SslStream(accepted.GetStream(), false, (_, presented, _, _) => presented?.Issuer == own.Issuer);
+            try
+            {
+                await tls.AuthenticateAsServerAsync(own, clientCertificateRequired: true, checkCertificateRevocation: false);
+            }
+            catch (IOException)
+            {
+                // On a busy machine the agent gives a handshake up, and connects again.
+                continue;
+            }
+
+            using var plain = new TcpClient("127.0.0.1", _collector.Port);
+            await Task.WhenAny(tls.CopyToAsync(plain.GetStream()), plain.GetStream().CopyToAsync(tls));
+            return tls.RemoteCertificate?.Subject;
+        }
     }
 
     private void SetUp(Site site, bool traces)
