@@ -54,6 +54,9 @@ internal sealed class Chore
         _queue.Hasten(this);
     }
 
+    /// <summary>Has it run once more, also if it runs now, but no earlier than its pause ends.</summary>
+    public void Enqueue() => _queue.Add(this);
+
     public void Tick() => _queue.Tick();
 
     /// <summary>Runs an attempt that begins after the call.</summary>

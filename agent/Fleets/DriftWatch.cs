@@ -28,7 +28,7 @@ internal sealed class DriftWatch(FleetParts parts, Fleet fleet)
     {
         if (fleet.Holdings.At(address) is not { } held || held.Entry.Is(EntryMarks.Run) || (!isSuspect && held.Finding.Length == 0)) return;
         lock (_suspects) _suspects.Add(address);
-        if (fleet.Follower.Chore.IsIdle) fleet.Follower.Chore.Request();
+        fleet.Follower.Chore.Enqueue();
     }
 
     /// <summary>Stores that a read has not shown a resource, until the next pass compares it. The caller has the fleet's turn.</summary>

@@ -28,7 +28,6 @@ internal sealed class NewsExchange
     private readonly Lock _gate = new();
     private readonly Queue<long> _past = new();
     private readonly Dictionary<string, Asked> _asked = new(StringComparer.Ordinal);
-    private (long At, long Trust)? _refused;
 
     public NewsExchange(FleetParts parts, FleetSite site)
     {
@@ -40,8 +39,17 @@ internal sealed class NewsExchange
         });
     }
 
-    /// <summary>A neighbour's digest when it was asked. <paramref name="SilentAt"/> is null if it has responded.</summary>
-    private sealed record Asked(long Digest, long? SilentAt);
+    public enum Outcome
+    {
+        NoResponse,
+
+        /// <summary>Some of what the site has told does not count here now.</summary>
+        Refused,
+        Accepted,
+    }
+
+    /// <summary>A neighbour's digest and this site's trust before a question, and when and how that has ended.</summary>
+    private sealed record Asked(long Digest, long Trust, Outcome Outcome, long At);
 
     public Chore Chore { get; }
 
@@ -54,11 +62,6 @@ internal sealed class NewsExchange
         {
             if (_site.Digest is var digest && !_past.Contains(digest)) _past.Enqueue(digest);
             if (_past.Count > PastMax) _past.Dequeue();
-            if (_refused is var (at, trust) && (trust != _parts.Trust.Version || _parts.HasPassed(at, RefusedPauseMs)))
-            {
-                _asked.Clear();
-                _refused = null;
-            }
         }
 
         if (Chore.IsIdle && neighbours.Any(HasNews)) Chore.Request();
@@ -71,8 +74,11 @@ internal sealed class NewsExchange
         foreach (var neighbour in _parts.Links.Neighbours.Where(HasNews).Take(countMax))
         {
             _parts.Closing.ThrowIfCancellationRequested();
-            var hasResponded = await AskAsync(neighbour.Name);
-            lock (_gate) _asked[neighbour.Name] = new(neighbour.Digest, hasResponded ? null : _parts.Time.GetTimestamp());
+
+            // The signer of what is refused may become known before the question has ended.
+            var trust = _parts.Trust.Version;
+            var outcome = await AskAsync(neighbour.Name);
+            lock (_gate) _asked[neighbour.Name] = new(neighbour.Digest, trust, outcome, _parts.Time.GetTimestamp());
         }
     }
 
@@ -84,12 +90,12 @@ internal sealed class NewsExchange
         return Task.WhenAll(admins.GroupBy(linked.Contains).SelectMany(static some => some.Take(AdminsAskedMax)).Select(AskAsync));
     }
 
-    /// <summary>Learns all that a site knows. False when it does not respond.</summary>
-    public async Task<bool> AskAsync(string site)
+    /// <summary>Learns all that a site knows.</summary>
+    public async Task<Outcome> AskAsync(string site)
     {
         var known =
             Numbers.Write(new EntryWriter().Number(_parts.Labels.Digest), [.. _site.All.Select(static one => one.Head.Statement!.Digest)]);
-        if (await _parts.Links.CallAsync(site, FleetCall.News, known.Written) is not { } response) return false;
+        if (await _parts.Links.CallAsync(site, FleetCall.News, known.Written) is not { } response) return Outcome.NoResponse;
 
         var reader = new EntryReader(response);
         var (heads, theirs) = (Statement.ReadAll(ref reader, StatementKind.Head), Numbers.Read(ref reader, LabelBook.Parts));
@@ -97,9 +103,14 @@ internal sealed class NewsExchange
         for (var part = 0; part < theirs.Length; part++) parts |= theirs[part] != own[part] && theirs[part] != 0 ? 1L << part : 0;
 
         // A head must not meet outdated labels: they say which wave a site is in.
-        if (parts != 0 && !await AskForLabelsAsync(site, parts)) return false;
-        foreach (var head in heads) Note(_site.Offer(Head.Read(head), site));
-        return true;
+        var outcome = await AskForLabelsAsync(site, parts);
+        if (outcome == Outcome.NoResponse) return outcome;
+        foreach (var head in heads)
+        {
+            if (!_site.Offer(Head.Read(head), site)) outcome = Outcome.Refused;
+        }
+
+        return outcome;
     }
 
     /// <summary>Responds to <see cref="FleetCall.News"/>. A lower head is told too, since it may stop a restored author.</summary>
@@ -127,25 +138,21 @@ internal sealed class NewsExchange
         return Statement.WriteAll(new EntryWriter().Number(parts), statements).Written;
     }
 
-    private async Task<bool> AskForLabelsAsync(string site, long parts)
+    private async Task<Outcome> AskForLabelsAsync(string site, long parts)
     {
+        var outcome = Outcome.Accepted;
         while (parts != 0)
         {
             var request = Numbers.Write(new EntryWriter().Number(parts), [.. _parts.Labels.In(parts).Select(static one => one.Digest)]);
-            if (await _parts.Links.CallAsync(site, FleetCall.Labels, request.Written) is not { } response) return false;
+            if (await _parts.Links.CallAsync(site, FleetCall.Labels, request.Written) is not { } response) return Outcome.NoResponse;
             var reader = new EntryReader(response);
             var told = reader.Number() & parts;
-            Note(_parts.Labels.Learn(Statement.ReadAll(ref reader, StatementKind.Labels)));
-            if (told == 0) return false;
+            if (!_parts.Labels.Learn(Statement.ReadAll(ref reader, StatementKind.Labels))) outcome = Outcome.Refused;
+            if (told == 0) return Outcome.NoResponse;
             parts &= ~told;
         }
 
-        return true;
-    }
-
-    private void Note(bool isAccepted)
-    {
-        lock (_gate) _refused ??= isAccepted ? null : (_parts.Time.GetTimestamp(), _parts.Trust.Version);
+        return outcome;
     }
 
     private bool HasNews(Neighbour neighbour)
@@ -156,7 +163,9 @@ internal sealed class NewsExchange
             return !_past.Contains(neighbour.Digest) && _asked.GetValueOrDefault(neighbour.Name) switch
             {
                 null => true,
-                { SilentAt: { } at } => _parts.HasPassed(at, SilentPauseMs),
+                { Outcome: Outcome.NoResponse, At: var at } => _parts.HasPassed(at, SilentPauseMs),
+                { Outcome: Outcome.Refused } asked when asked.Trust != _parts.Trust.Version || _parts.HasPassed(asked.At, RefusedPauseMs) =>
+                    true,
                 var asked => asked.Digest != neighbour.Digest,
             };
         }

@@ -1,46 +1,86 @@
 using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Fleets;
+using Cheops.Proto.Scopes;
 
 namespace Cheops.Tests.Unit.Fleets;
 
-public sealed class FleetInfosTests
+/// <summary>Something changes in the middle of a step that reads it.</summary>
+public sealed class FleetRaceTests
 {
+    private readonly FleetWorld _world = new(seed: 1);
+    private readonly WorldSite _office, _shop;
+
+    public FleetRaceTests() => (_office, _shop) = (_world.Add("office", isAdmin: true, isReachable: true), _world.Add("shop"));
+
     [Fact]
-    public void A_fleet_is_not_shown_as_stable_by_its_former_edition_while_the_next_one_is_signed()
+    public void A_fleet_is_not_shown_as_stable_by_its_former_edition_while_the_next_one_is_signed() => _world.Simulator.Run(async () =>
     {
-        var world = new FleetWorld(seed: 1);
-        world.Simulator.Run(async () =>
+        await FoundAsync();
+        Assert.Equal((FleetInfo.IsStable, 1), Shown());
+        await _office.Service.WriteAsync("/a", "good 2"u8.ToArray());
+
+        // The reader is held up halfway, until the edition is signed.
+        using Barrier meeting = new(2);
+        var shown = ("", 0L);
+        var reader = new Thread(() => shown = Shown());
+        _world.BeforeMembers = () =>
         {
-            var office = world.Add("office", isAdmin: true, isReachable: true);
-            office.Start();
-            var fleet = office.Commands.Site.Found(FleetWorld.FleetName, "shop", FleetWorld.Shops);
-            await office.Service.WriteAsync("/a", "good 1"u8.ToArray());
-            await world.RunAsync(10);
-            Assert.Equal((FleetInfo.IsStable, 1), Shown());
-            await office.Service.WriteAsync("/a", "good 2"u8.ToArray());
+            for (var left = Thread.CurrentThread == reader ? 2 : 0; left > 0; left--) meeting.SignalAndWait();
+        };
+        reader.UnsafeStart();
+        Assert.True(meeting.SignalAndWait(TimeSpan.FromMinutes(1)));
+        await _world.RunAsync(10);
+        meeting.SignalAndWait();
+        reader.Join();
 
-            // The reader is held up halfway, until the edition is signed.
-            using Barrier meeting = new(2);
-            var shown = ("", 0L);
-            var reader = new Thread(() => shown = Shown());
-            world.BeforeMembers = () =>
-            {
-                for (var left = Thread.CurrentThread == reader ? 2 : 0; left > 0; left--) meeting.SignalAndWait();
-            };
-            reader.UnsafeStart();
-            Assert.True(meeting.SignalAndWait(TimeSpan.FromMinutes(1)));
-            await world.RunAsync(10);
-            meeting.SignalAndWait();
-            reader.Join();
+        Assert.Equal((FleetInfo.Writing, 1), shown);
+        Assert.Equal((FleetInfo.IsStable, 2), Shown());
 
-            Assert.Equal((FleetInfo.Writing, 1), shown);
-            Assert.Equal((FleetInfo.IsStable, 2), Shown());
+        (string, long) Shown()
+        {
+            var info = FleetInfos.Of(_office.Commands.Site.Parts, _office.Fleet!);
+            return (info.State, info.Edition);
+        }
+    });
 
-            (string, long) Shown()
-            {
-                var info = FleetInfos.Of(office.Commands.Site.Parts, fleet);
-                return (info.State, info.Edition);
-            }
-        });
+    [Fact]
+    public void A_refused_head_is_asked_for_again_when_its_signer_becomes_known_during_the_refusal() => _world.Simulator.Run(async () =>
+    {
+        await FoundAsync();
+        _world.NamesOfKeys.Remove(_office.Key);
+        _world.AfterUnknownSigner = () => (_world.NamesOfKeys[_office.Key], _world.TrustVersion) = (_office.Name, 2);
+        _shop.Start();
+        await _world.RunAsync(10);
+
+        Assert.Equal(2, _world.TrustVersion);
+        Assert.Equal(1, _shop.Fleet?.Head.Stable.Number);
+    });
+
+    [Fact]
+    public void A_drift_that_the_sweep_notices_during_a_comparison_is_compared_next() => _world.Simulator.Run(async () =>
+    {
+        await FoundAsync();
+        _office.Labels.Sign(new Dictionary<string, Labels> { [_shop.Name] = FleetWorld.Shops });
+        _shop.Start();
+        await _world.RunAsync(10);
+
+        foreach (var address in (string[])["/a", "/b"])
+        {
+            _shop.Things.Remove(address);
+            _shop.Fleet!.Follower.Drift.Notice(address, isSuspect: true);
+            _shop.Tick();
+            await _world.Simulator.Wait(TimeSpan.FromMilliseconds(1));
+        }
+
+        await _world.RunAsync(10);
+        Assert.Equal(["/a is missing", "/b is missing"], _shop.Fleet!.Follower.Drift.Findings.Order());
+    });
+
+    private async Task FoundAsync()
+    {
+        _office.Start();
+        _office.Commands.Site.Found(FleetWorld.FleetName, "shop", FleetWorld.Shops);
+        foreach (var address in (string[])["/a", "/b"]) await _office.Service.WriteAsync(address, "good 1"u8.ToArray());
+        await _world.RunAsync(10);
     }
 }

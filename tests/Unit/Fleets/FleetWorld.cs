@@ -40,6 +40,11 @@ internal sealed class FleetWorld(int seed)
     /// <summary>Runs whenever a site reads who the members are.</summary>
     public Action? BeforeMembers { get; set; }
 
+    /// <summary>Runs whenever a site has found that no member has signed a statement.</summary>
+    public Action? AfterUnknownSigner { get; set; }
+
+    public long TrustVersion { get; set; } = 1;
+
     /// <summary>Changes with each cut, start and end.</summary>
     public int Topology { get; set; }
 

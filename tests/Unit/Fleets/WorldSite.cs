@@ -178,7 +178,7 @@ internal sealed class WorldSite(FleetWorld world, string name, bool isAdmin, boo
 
         public string Key => _site.Key;
 
-        public long Version => 1;
+        public long Version => _world.TrustVersion;
 
         public IEnumerable<string> Members
         {
@@ -212,7 +212,12 @@ internal sealed class WorldSite(FleetWorld world, string name, bool isAdmin, boo
 
         public string? NameOf(string key) => _world.NamesOfKeys.GetValueOrDefault(key);
 
-        public string? SignerOf(Statement statement) => NameOf(statement.Signer);
+        public string? SignerOf(Statement statement)
+        {
+            var signer = NameOf(statement.Signer);
+            if (signer is null) _world.AfterUnknownSigner?.Invoke();
+            return signer;
+        }
 
         public bool IsProven(string site) => true;
 
