@@ -119,7 +119,8 @@ public sealed class MeshTests(ITestOutputHelper output) : IAsyncLifetime
             await _network.SetLinkAsync(1, up: true);
             await UntilAsync("after the heal", "up");
             output.WriteLine($"healed after {Stopwatch.GetElapsedTime(healedAt).TotalSeconds:0.00} s (polled)");
-            Assert.Equal(200, (await GetAsync(1_000_000)).Status);
+            (status, time) = await GetAsync(1_000_000);
+            Assert.True(status == 200, $"{status} after {time.TotalSeconds:0.0} s\n{_agents[0].Log}{_agents[1].Log}");
         }
     }
 
