@@ -460,7 +460,7 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
         lock (_gate) _sites = Snapshot();
     }
 
-    // The two lists of sites are read and changed under one lock: between two changes, a site would be in both or in neither.
+    // The caller holds the lock. Without it, a site that moves between the two lists could be in both or in neither.
     private ImmutableArray<SiteStatus> Snapshot() =>
     [
         _own.ToSite(Sessions.Select(static link => link.Beats.Twin).FirstOrDefault(static twin => twin is not null), _time.GetUtcNow()),
