@@ -32,7 +32,7 @@ internal sealed class Departures(MembersParts parts, KeptMembership kept, Member
         parts.Tell(
             key.Length == 0
                 ? $"{name} was removed"
-                : $"the machine with the key {gone[0][..8]} was removed, which had joined as {name}");
+                : $"the machine with the key {gone[0][..8]}, which had joined as {name}, was removed");
         return true;
     }
 
@@ -74,21 +74,21 @@ internal sealed class Departures(MembersParts parts, KeptMembership kept, Member
     /// <exception cref="JoinException">No site could be notified, or a group does not let it go.</exception>
     public async Task<string[]> LeaveAsync(Func<Task<string>> leaveGroups, bool evenIfAlone)
     {
-        if (kept.State is not { } state) throw new JoinException("this site is in no mesh of invited sites", isFinal: true);
+        if (kept.State is not { } state) throw new JoinException("this site is not in a mesh of invited sites", isFinal: true);
         var why = await leaveGroups();
         if (why.Length > 0 && !evenIfAlone)
             throw new JoinException(
-                $"groups of replicas still need this site ({why}): say it again later; --force leaves all the same", isFinal: false);
+                $"groups still need this site ({why}). Retry later, or add --force to leave anyway", isFinal: false);
 
         // All are told, since a released agent would pass the removal on without the signature.
         byte[] farewell = [.. kept.Sign(kept.State ?? state, DeedKind.Left, state.Own.Key, parts.Site).Written];
         var failures = await Task.WhenAll(kept.UpNow(state).Select(other => TellLeftAsync(other.Site, farewell)));
         var isTold = !state.Others.Any() || failures.Contains("");
-        why = failures.LastOrDefault("none of them is up");
+        why = failures.LastOrDefault("all are down");
         if (!isTold && !evenIfAlone)
             throw new JoinException(
-                $"no other site can be told ({why}): say it again later; or say --force here, "
-                    + $"and cheops sites remove {parts.Site} at one of them",
+                $"no other site can be notified ({why}). Retry later, or add --force "
+                    + $"and run 'cheops sites remove {parts.Site}' at another site",
                 isFinal: false);
         var away = parts.Mesh.Sites.Where(site => !site.IsSelf && site.State is not (SiteState.Up or SiteState.Draining))
             .Select(site => site.Name).Intersect(state.Others.Select(other => other.Site)).ToArray();
@@ -111,7 +111,7 @@ internal sealed class Departures(MembersParts parts, KeptMembership kept, Member
         try
         {
             var response = await parts.CallAsync(other, MemberCalls.LeavePath, farewell);
-            return response.Status == 200 && response.Body.IsEmpty ? "" : $"{other} answered {response.Status}";
+            return response.Status == 200 && response.Body.IsEmpty ? "" : $"{other} responded with {response.Status}";
         }
         catch (IOException e)
         {
@@ -143,7 +143,7 @@ internal sealed class Departures(MembersParts parts, KeptMembership kept, Member
             }
             catch (IOException e)
             {
-                parts.Warn($"{from} has left, and is still known here ({e.Message}): cheops sites remove {from}");
+                parts.Warn($"{from} has left, but could not be removed here ({e.Message}). Run 'cheops sites remove {from}'");
             }
         }
     }

@@ -34,9 +34,9 @@ internal sealed class Inviter(MembersParts parts, KeptMembership kept, MemberLin
         if (SiteNames.WhyUnlinkable(parts.Site) is { } reason) throw new JoinException($"CHEOPS_SITE: {reason}", isFinal: true);
         if (by is not null && !kept.Honours(by))
             throw new JoinException(
-                $"{parts.Site} does not honour the invitations of {by} ({Disagreements.SettingOf(parts.Mesh.Policy)})", isFinal: true);
+                $"{parts.Site} does not accept invitations by {by} ({Disagreements.SettingOf(parts.Mesh.Policy)})", isFinal: true);
         var known = again ? kept.State?.Other(name) : null;
-        if (again && known is null) throw new JoinException($"no invited site is called {name}: leave out --again", isFinal: true);
+        if (again && known is null) throw new JoinException($"no invited site is called {name}. Omit --again", isFinal: true);
         if (!again
             && SiteNames.Mistake(name, [parts.Site, .. kept.State?.Others.Select(one => one.Site) ?? []], parts.Named()) is { } mistake)
             throw new JoinException(mistake, isFinal: true);
@@ -71,9 +71,9 @@ internal sealed class Inviter(MembersParts parts, KeptMembership kept, MemberLin
         var (policy, site) = (parts.Mesh.Policy, parts.Site);
         var admins = policy.Admins?.Append(site).Distinct().Order(StringComparer.Ordinal).ToList() ?? [site];
         return SiteNames.WhyUnlinkable(site) is { } reason ? $"CHEOPS_SITE: {reason}"
-            : !SiteNames.IsPattern(pattern) ? "with --count, the name is a pattern that ends in '*', such as 'shop-*'"
+            : !SiteNames.IsPattern(pattern) ? "with --count, the name must be a pattern that ends in '*', such as 'shop-*'"
             : policy is not { Admins: not null, Narrows: true }
-                ? "whoever has an invitation for many sites can join, so the sites must first limit what members may do. "
+                ? "anyone who has an invitation for many sites can join, so first limit what members may do. "
                     + "Set these two lines here, reload the agent, and put them into the image too: "
                     + $"CHEOPS_ADMINS={string.Join(',', admins)} "
                     + $"CHEOPS_ALLOW={string.Join(',', admins.Select(static one => $"{one}=write"))}"
@@ -111,8 +111,8 @@ internal sealed class Inviter(MembersParts parts, KeptMembership kept, MemberLin
         }
 
         start();
-        var own = kept.State?.Own ?? throw new JoinException("this site was removed meanwhile", isFinal: true);
-        if (by is not null) parts.Tell($"{name} is invited to join here, by {by}, which others do not reach");
+        var own = kept.State?.Own ?? throw new JoinException("this site has just been removed from the mesh", isFinal: true);
+        if (by is not null) parts.Tell($"invited {name} on behalf of {by}, which other sites cannot connect to");
         var key = SiteAuthority.NewKey();
         return new JoinLine
         {
@@ -132,8 +132,8 @@ internal sealed class Inviter(MembersParts parts, KeptMembership kept, MemberLin
     }
 
     private static JoinException Unreached(MemberState state) => new(
-        (state.Unreached.IsEmpty ? "this machine has no address for other sites" : "others do not reach this machine (NAT, a firewall)")
-        + ": invite at a site that they reach, or name an address that leads here, with --address HOST:PORT",
+        (state.Unreached.IsEmpty ? "this machine has no address for other sites" : "other sites cannot connect here (NAT or a firewall)")
+        + ". Run 'cheops invite' at another site, or add --address HOST:PORT with an address that leads here",
         isFinal: true);
 
     // The nearest that others reach take it, each with an invitation of its own: whoever comes to one of them ends those of the others.
@@ -159,7 +159,7 @@ internal sealed class Inviter(MembersParts parts, KeptMembership kept, MemberLin
                 var reader = new EntryReader(response.Body);
                 var (isTaken, told) = (reader.Byte() == 1, reader.Text(Bounds.JoinLineLengthMax));
                 if (response.Status == 200 && isTaken && JoinLine.TryRead(told, out var line) is null) all = line! with { Else = all };
-                else why.Add($"{other}: {(response.Status == 200 ? told : $"answered {response.Status}")}");
+                else why.Add($"{other}: {(response.Status == 200 ? told : $"responded with {response.Status}")}");
             }
             catch (IOException e)
             {
@@ -168,11 +168,11 @@ internal sealed class Inviter(MembersParts parts, KeptMembership kept, MemberLin
         }
 
         if (all is not null) kept.Change(now => now with { Asked = AskedWith(now, all, life) });
-        var reason = why.Count == 0 ? "no site is up that they reach" : string.Join("; ", why);
+        var reason = why.Count == 0 ? "no site that accepts connections is up" : string.Join("; ", why);
         return all
             ?? throw new JoinException(
-                $"others do not reach this machine (NAT, a firewall), and no other site takes {name} in its place ({reason}): "
-                    + "say it again later, or name an address that leads here, with --address HOST:PORT",
+                $"other sites cannot connect here (NAT or a firewall), and no other site can admit {name} ({reason}). "
+                    + "Retry later, or add --address HOST:PORT with an address that leads here",
                 isFinal: false);
     }
 
@@ -206,7 +206,7 @@ internal sealed class Inviter(MembersParts parts, KeptMembership kept, MemberLin
         var told = all.Where(one => one.IsTold(now)).ToArray();
         if (told.Length < Bounds.InvitationsMax) return told;
         var over = told.Where(one => !one.IsOpen(now)).MinBy(one => one.Until)
-            ?? throw new JoinException($"{told.Length} invitations are open; withdraw some: cheops invites withdraw SITE", isFinal: true);
+            ?? throw new JoinException($"too many invitations are open ({told.Length}). Run 'cheops invites withdraw SITE'", isFinal: true);
         return told.Where(one => one != over);
     }
 
@@ -217,10 +217,10 @@ internal sealed class Inviter(MembersParts parts, KeptMembership kept, MemberLin
             var listen = kept.State?.Listen;
             if (parts.Port() is { } problem)
                 throw new IOException(
-                    $"nats-server does not listen at {listen} for other sites ({problem}); "
-                        + "CHEOPS_MESH_LISTEN=ADDRESS:PORT names another address");
+                    $"nats-server cannot listen at {listen} for other sites ({problem}). "
+                        + "Set CHEOPS_MESH_LISTEN=ADDRESS:PORT to use another address");
             if (parts.Time.GetElapsedTime(start) > TimeSpan.FromMilliseconds(Bounds.JoinConnectTimeMaxMs))
-                throw new IOException($"nats-server does not listen at {listen} yet; the agent's log has what it says");
+                throw new IOException($"nats-server does not listen at {listen} yet. See the agent's log");
         }
     }
 
@@ -244,9 +244,9 @@ internal sealed class Inviter(MembersParts parts, KeptMembership kept, MemberLin
             || until <= kept.NowMs) return null;
         if (state.Invitations.FirstOrDefault(one => one.Id == id) is { } own)
             return own.IsOpen(kept.NowMs)
-                ? $"its invitation is still open, so its disk can join again: cheops invites withdraw '{own.Site}'"
+                ? $"the invitation of {site} is still open, so the machine can join again. Run: cheops invites withdraw '{own.Site}'"
                 : null;
         var inviter = state.Heard.Of(deed.Signer)?.Site ?? "another site";
-        return $"it has joined with an invitation for many sites, which may still be open: see 'cheops invites' at {inviter}";
+        return $"{site} joined with an invitation for many sites, which may still be open. Run 'cheops invites' at {inviter}";
     }
 }

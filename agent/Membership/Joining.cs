@@ -66,11 +66,12 @@ internal static class Joining
         if (state is null || !state.Others.Any() || state.Others.Any(one => one.Key == line.InviterKey)) return null;
         var others = string.Join(", ", state.Others.Select(one => one.Site).Order(StringComparer.Ordinal));
         return new(
-            $"this site is in a mesh already, with {others}; to go to that of {line.Inviter}, leave first: cheops leave", isFinal: true);
+            $"this site is already in a mesh with {others}. To join the mesh of {line.Inviter}, run 'cheops leave' first", isFinal: true);
     }
 
     /// <summary>Tells that a site is not listed here, and what to do.</summary>
-    public static string Unlisted(string site) => $"CHEOPS_ADMIT does not list it here; add {site} there (listed:{site},...), then reload the agent";
+    public static string Unlisted(string site) =>
+        $"CHEOPS_ADMIT here does not list {site}. Add it (listed:{site},...) and reload the agent";
 
     /// <summary>Whether a site came by a line.</summary>
     public static bool HasEntered(MemberState? state, JoinLine line) => line.All.Any(one => state?.EnteredBy == one.Id);
@@ -95,7 +96,7 @@ internal static class Joining
         }
         catch (JoinException e) when (!e.IsFinal && line.Else is not null && !cancellation.IsCancellationRequested)
         {
-            warn($"{e.Message}. {line.Else.Inviter} is asked");
+            warn($"{e.Message}. Trying {line.Else.Inviter} instead");
             return await EnterAsync(state, forGroups, line.Else, time, warn, cancellation, progress);
         }
     }
@@ -117,7 +118,8 @@ internal static class Joining
             }
             catch (LeafException e) when (left == 0 || cancellation.IsCancellationRequested)
             {
-                throw new JoinException($"{line.Inviter} gave no answer ({e.Message}); say it again: the line stays good for this site", isFinal: false);
+                throw new JoinException(
+                    $"{line.Inviter} did not respond ({e.Message}). Retry: the invitation is still valid for this site", isFinal: false);
             }
             catch (LeafException)
             {
@@ -160,8 +162,8 @@ internal static class Joining
     }
 
     private static JoinException Refused(string why, JoinLine line) => why.Length > 0
-        ? new(why, isFinal: !JoinTalk.IsPostponed(line.Inviter, why))
-        : new($"{line.Inviter} answered what this Cheops does not understand: install the same version at both sites", isFinal: false);
+        ? new(JoinTalk.Worded(line.Inviter, why), isFinal: !JoinTalk.IsPostponed(line.Inviter, why))
+        : new($"the response of {line.Inviter} cannot be read. Install the same version at both sites", isFinal: false);
 
     private static X509Certificate2 Certificate(JoinLine line)
     {
@@ -171,7 +173,7 @@ internal static class Joining
         }
         catch (CryptographicException)
         {
-            throw new JoinException("the line is damaged; copy it anew", isFinal: true);
+            throw new JoinException("the invitation is damaged. Copy the whole line again", isFinal: true);
         }
     }
 
@@ -199,19 +201,24 @@ internal static class Joining
         throw worst.Failure switch
         {
             LeafFailure.NotReached or LeafFailure.BrokenOff => new JoinException(
-                $"{line.Inviter} is not reached ({all}): is its agent running, and does the network let TCP through to that port? Another address of it: cheops invite {line.Site} --address HOST:PORT, there", isFinal: false),
-            LeafFailure.WrongPort => new JoinException($"{line.Inviter} is not found ({all}); at {line.Inviter}, cheops invite {line.Site} --address HOST:PORT names the right one", isFinal: false),
+                $"cannot connect to {line.Inviter} ({all}). Check that its agent runs and that the network allows TCP to that port. "
+                + $"To use another address, run 'cheops invite {line.Site} --address HOST:PORT' at {line.Inviter}",
+                isFinal: false),
+            LeafFailure.WrongPort => new JoinException(
+                $"{line.Inviter} is not at the invitation's address ({all}). "
+                + $"Run 'cheops invite {line.Site} --address HOST:PORT' at {line.Inviter} with the right address",
+                isFinal: false),
 
             // Neither is the inviting agent's word. Its address may be another machine's for a while, and its server may lag behind it.
             LeafFailure.WrongSite => new JoinException(
-                $"{line.Inviter} is not found ({all}): it was set up anew since, or the address belongs to another site now. "
-                + $"If that lasts, ask for a new invitation: cheops invite {line.Site}",
+                $"{line.Inviter} is not at the invitation's address ({all}). It was reinstalled, or another site has the address now. "
+                + $"If this lasts, run 'cheops invite {line.Site}' at {line.Inviter} for a new invitation",
                 isFinal: false),
             LeafFailure.Refused => new JoinException(
-                $"the server of {line.Inviter} does not know the invitation ({all}): it is starting or busy, or the invitation has ended "
-                + $"long ago. If that lasts, ask for a new one: cheops invite {line.Site}",
+                $"{line.Inviter} does not know the invitation ({all}). Its agent is starting or busy, or the invitation expired "
+                + $"long ago. If this lasts, run 'cheops invite {line.Site}' at {line.Inviter} for a new one",
                 isFinal: false),
-            _ => new JoinException($"the agent of {line.Inviter} does not answer ({all}): is it running?", isFinal: false),
+            _ => new JoinException($"the agent of {line.Inviter} does not respond ({all}). Check that it runs", isFinal: false),
         };
 
         async Task<LeafCall?> TryAsync(string address, int turn, CancellationTokenSource found)
@@ -239,9 +246,11 @@ internal static class Joining
     {
         var now = time.GetUtcNow();
         var ahead = now - DateTimeOffset.FromUnixTimeMilliseconds(there);
-        var told = $"the clock here is {Math.Abs(ahead.TotalMinutes):0} minutes {(ahead > TimeSpan.Zero ? "ahead of" : "behind")} that of {line.Inviter} (here it is {Invitation.Time(now.ToUnixTimeMilliseconds())})";
+        var told = $"the clock here is {MemberClocks.Difference(ahead.TotalMinutes)} the clock of {line.Inviter} "
+            + $"(here it is {Invitation.Time(now.ToUnixTimeMilliseconds())})";
         if (Math.Abs(ahead.TotalMilliseconds) > Bounds.ClockWrongMaxMs)
-            throw new JoinException($"{told}: certificates between the sites would not hold. Set the clock that is wrong, then say it again", isFinal: false);
-        if (Math.Abs(ahead.TotalMinutes) > 1) warn($"{told}: set the one that is wrong");
+            throw new JoinException(
+                $"{told}, so the sites would refuse each other's certificates. Fix the wrong clock and retry", isFinal: false);
+        if (Math.Abs(ahead.TotalMinutes) > 1) warn($"{told}. Fix the wrong clock");
     }
 }

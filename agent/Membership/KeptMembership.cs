@@ -47,10 +47,12 @@ internal sealed class KeptMembership(MembersParts parts) : IDisposable
         if (text.Length == 0 && File.Exists(Path.Combine(data, ProvenNames.FileName)) && !Directory.Exists(Path.Combine(data, FolderName)))
             return null;
         var state = MemberState.Read(text) ?? throw new IOException(
-            $"{path} is {(text.Length == 0 ? "empty, and should have this site's keys" : "damaged, or of a newer Cheops")}: restore it "
-            + $"from a backup, or remove it; the others then remove this site (cheops sites remove {site}) and invite it again");
+            $"{path} is {(text.Length == 0 ? "empty, but should hold this site's keys" : "damaged, or from a newer version")}. Restore it "
+            + $"from a backup. Or delete it, run 'cheops sites remove {site}' at another site, and invite this site again");
         if (state.Own.Site == site) return state;
-        throw new IOException($"{path} says that this site is {state.Own.Site}, CHEOPS_SITE that it is {site}: set CHEOPS_SITE={state.Own.Site}, or give the other site a CHEOPS_DATA of its own");
+        throw new IOException(
+            $"{path} belongs to {state.Own.Site}, but CHEOPS_SITE is {site}. "
+            + $"Set CHEOPS_SITE={state.Own.Site}, or give {site} its own CHEOPS_DATA");
     }
 
     /// <summary>The membership; null for none.</summary>
@@ -58,7 +60,7 @@ internal sealed class KeptMembership(MembersParts parts) : IDisposable
 
     /// <summary>Signs what this site tells.</summary>
     /// <exception cref="IOException">The links were not looked at yet, or the site has left while something was under way.</exception>
-    public SiteAuthority Authority => _authority ?? throw new IOException($"{parts.Site} is in no mesh now");
+    public SiteAuthority Authority => _authority ?? throw new IOException($"{parts.Site} is not in a mesh");
 
     /// <summary>How far the clocks of other members are from the one here.</summary>
     public MemberClocks Clocks { get; } = new(parts.Warn);
@@ -158,7 +160,7 @@ internal sealed class KeptMembership(MembersParts parts) : IDisposable
     {
         lock (_gate)
         {
-            var (before, policy) = (_state ?? throw new IOException($"{parts.Site} is in no mesh any more"), parts.Mesh.Policy);
+            var (before, policy) = (_state ?? throw new IOException($"{parts.Site} has left the mesh"), parts.Mesh.Policy);
             var after = before.Learn(news, policy);
             if (ReferenceEquals(after, before)) return before;
 
@@ -203,7 +205,7 @@ internal sealed class KeptMembership(MembersParts parts) : IDisposable
         catch (IOException e) when (LinuxFile.IsFull(e))
         {
             if (!_isFull)
-                parts.Warn($"the disk is full: links go on, but no site joins or is removed here until there is room ({e.Message})");
+                parts.Warn($"the disk is full ({e.Message}). Links still work, but no site can join or be removed here. Free some space");
             (_keptAt, _isBehind, _isFull) = (NowMs, true, true);
         }
     }
@@ -217,7 +219,7 @@ internal sealed class KeptMembership(MembersParts parts) : IDisposable
     {
         lock (_gate)
         {
-            var after = change(_state ?? throw new IOException($"{parts.Site} is in no mesh any more"));
+            var after = change(_state ?? throw new IOException($"{parts.Site} has left the mesh"));
             if (!ReferenceEquals(after, _state)) KeepIfRoom(after);
             return _state = after;
         }
@@ -231,7 +233,7 @@ internal sealed class KeptMembership(MembersParts parts) : IDisposable
     {
         lock (_gate)
         {
-            var before = _state ?? (founds ? Joining.Found(parts.Site, parts.Listen(null)) : throw new IOException($"{parts.Site} is in no mesh any more"));
+            var before = _state ?? (founds ? Joining.Found(parts.Site, parts.Listen(null)) : throw new IOException($"{parts.Site} has left the mesh"));
             var after = change(before);
             if (!ReferenceEquals(after, _state)) Keep(after);
             return _state = after;
@@ -264,7 +266,7 @@ internal sealed class KeptMembership(MembersParts parts) : IDisposable
     public string? Bar(MemberState state, SiteEntry other) => BarHere(state, other) ?? _removedAt.GetValueOrDefault(other.Key) ?? (
         !IsShutOut(state, other) ? null
         : other.Refuses(state.Own) ? Disagreements.OfRefusal(state.Own.Site, other.Site)
-        : $"it links with listed sites only: to be linked, CHEOPS_ADMIT at {other.Site} must list {state.Own.Site}");
+        : $"CHEOPS_ADMIT at {other.Site} does not list {state.Own.Site}. Add it there and reload that agent");
 
     /// <summary>Whether another site does not link with this one, as far as is known.</summary>
     public bool IsShutOut(MemberState state, SiteEntry other) =>
@@ -273,8 +275,8 @@ internal sealed class KeptMembership(MembersParts parts) : IDisposable
     /// <summary>Another site says itself that it has removed this one, which stays a member: it is not dialed any more.</summary>
     public void NoteRemoval(SiteEntry other)
     {
-        _removedAt[other.Key] = $"it has honoured a removal of {parts.Site} that is not honoured here (CHEOPS_ADMINS). "
-            + $"To be linked with it again, {parts.Site} must leave and get a new invitation";
+        _removedAt[other.Key] = $"{other.Site} accepted a removal of {parts.Site} that this site does not accept (CHEOPS_ADMINS). "
+            + $"To link them again, run 'cheops leave' here and join with a new invitation";
         Wake();
     }
 

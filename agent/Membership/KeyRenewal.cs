@@ -46,7 +46,7 @@ internal sealed class KeyRenewal(MembersParts parts, KeptMembership kept, Member
             var given = (await Task.WhenAll(kept.UpNow(state).Select(other => talk.SucceedAsync(other, own)))).OfType<GivenCertificates>()
                 .ToDictionary(one => one.By);
             if (given.Count == 0)
-                throw new JoinException("no other site is up, and none would know the new keys: say it again when one is", isFinal: false);
+                throw new JoinException("the keys cannot be renewed: all other sites are down. Retry when one is up", isFinal: false);
 
             // Kept before anybody gives up the former ones: a full disk or a crash must not leave this site with keys that are removed.
             var former = state.Own.Key;
@@ -62,13 +62,13 @@ internal sealed class KeyRenewal(MembersParts parts, KeptMembership kept, Member
                     [.. now.Invitations.Select(one => one.IsOpen(kept.NowMs) ? one with { EndedAt = kept.NowMs, UsedBy = "" } : one)],
             });
             links.ShowAnew();
-            parts.Tell("this site has new keys; the former ones were removed");
+            parts.Tell("this site has new keys, and the old ones were removed");
             var told = await Task.WhenAll(
                 state.Others.Where(other => given.ContainsKey(other.Key)).Select(other => TellSucceededAsync(other, own)));
             if (!told.Contains(true))
                 throw new JoinException(
-                    "this site has new keys, but no other site has confirmed them. If its links do not come back: "
-                        + $"cheops invite {own.Site} --again, at one of them; then join here with that line",
+                    "this site has new keys, but no other site has confirmed them. If its links stay down, "
+                        + $"run 'cheops invite {own.Site} --again' at another site and join here with that line",
                     isFinal: false);
             var unasked = state.Others.Where(other => !given.ContainsKey(other.Key));
             return [.. unasked.Select(other => other.Site).Order(StringComparer.Ordinal)];
@@ -81,7 +81,7 @@ internal sealed class KeyRenewal(MembersParts parts, KeptMembership kept, Member
     }
 
     private MemberState Linked() => kept.State is { } state && state.Others.Any() ? state : throw new JoinException(
-        "no site is linked by invitation. Certificates of CHEOPS_MESH_CERT are replaced in place, then: systemctl reload cheops",
+        "no site is linked by invitation. To renew CHEOPS_MESH_CERT, replace its files and run 'systemctl reload cheops'",
         isFinal: true);
 
     private async Task<bool> TellSucceededAsync(SiteEntry other, SiteEntry own)
@@ -127,7 +127,7 @@ internal sealed class KeyRenewal(MembersParts parts, KeptMembership kept, Member
             }
             catch (IOException e)
             {
-                parts.Warn($"the new keys of {from} could not be kept: {e.Message}");
+                parts.Warn($"the new keys of {from} could not be saved: {e.Message}");
             }
         }
     }

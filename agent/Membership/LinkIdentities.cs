@@ -26,10 +26,10 @@ internal sealed class LinkIdentities(MembersParts parts, KeptMembership kept, Me
     /// <summary>What a link is secured with.</summary>
     /// <param name="site">The site at its other end.</param>
     /// <param name="calls">Whether this site makes it.</param>
-    /// <exception cref="IOException">It may not be linked, or gives no certificate now.</exception>
+    /// <exception cref="IOException">It may not be linked, or did not issue a certificate.</exception>
     public async ValueTask<LinkIdentity> OfAsync(string site, bool calls)
     {
-        if (kept.State is not { } state || state.Other(site) is not { } other || !kept.MayLink(state, other)) throw new IOException($"{site} is not to be linked");
+        if (kept.State is not { } state || state.Other(site) is not { } other || !kept.MayLink(state, other)) throw new IOException($"{site} may not be linked");
         try
         {
             var own = SiteAuthority.Pair(calls ? await GivenByAsync(state, other) : links.Shown, state.LinkKey);
@@ -74,7 +74,7 @@ internal sealed class LinkIdentities(MembersParts parts, KeptMembership kept, Me
             return answer.Control;
         }
 
-        throw new IOException($"{other.Site} gives no certificate now");
+        throw new IOException($"{other.Site} did not issue a certificate");
     }
 
     private bool IsGood(GivenCertificates given)

@@ -40,7 +40,7 @@ internal sealed class MemberAnswers(
         }
         catch (IOException e)
         {
-            parts.Warn($"what {from} told of the sites could not be kept: {e.Message}");
+            parts.Warn($"the list of sites from {from} could not be saved: {e.Message}");
             return null;
         }
     }

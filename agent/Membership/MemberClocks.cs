@@ -48,8 +48,16 @@ internal sealed class MemberClocks(Action<string> warn)
         }
 
         var isNew = !_wrong.ContainsKey(site);
-        _wrong[site] = string.Create(CultureInfo.InvariantCulture, $"its clock is {Math.Abs(minutes)} minutes {(minutes > 0 ? "ahead of" : "behind")} the one here: set the one that is wrong");
-        if (isNew) warn($"{site}: {_wrong[site]}; certificates of the links are dated by both");
+        _wrong[site] = $"its clock is {Difference(minutes)} the clock here. Fix the wrong clock";
+        if (isNew) warn($"{site}: {_wrong[site]}: the links' certificates depend on both");
+    }
+
+    /// <summary>Such as "1 minute ahead of" and "5 minutes behind".</summary>
+    public static string Difference(double minutesAhead)
+    {
+        var minutes = Math.Round(Math.Abs(minutesAhead), MidpointRounding.AwayFromZero);
+        return string.Create(
+            CultureInfo.InvariantCulture, $"{minutes} {(minutes > 1 ? "minutes" : "minute")} {(minutesAhead > 0 ? "ahead of" : "behind")}");
     }
 
     /// <summary>What is wrong with a member's clock, for a person; null for nothing.</summary>

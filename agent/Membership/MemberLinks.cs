@@ -35,7 +35,8 @@ internal sealed class MemberLinks(MembersParts parts, KeptMembership kept) : IDi
 
     /// <summary>Another machine that runs with a copy of this site's data, and what to do, for a person; null for none.</summary>
     public string? Twin => _start.Twin is { } twin
-        ? $"another machine runs with a copy of this site's data ({string.Join(", ", twin.Facts.Addresses)}): end one of them and remove its CHEOPS_DATA, then restart the other"
+        ? $"another machine runs with a copy of this site's data ({string.Join(", ", twin.Facts.Addresses)}). "
+            + "Stop one of the two and delete its CHEOPS_DATA, then restart the other"
         : null;
 
     /// <summary>The certificate that this site shows, in DER; empty until the links are first made.</summary>
@@ -53,7 +54,9 @@ internal sealed class MemberLinks(MembersParts parts, KeptMembership kept) : IDi
             if (kept.State is not { IsUsed: true } state) return;
             if (state.Removal is { } removal)
             {
-                parts.Warn($"this site was removed from the mesh by {removal.By} at {Invitation.Time(removal.At)}, and is alone now; to come back it needs a new invitation (cheops invite {parts.Site}, at one of the others)");
+                parts.Warn(
+                    $"this site was removed from the mesh by {removal.By} at {Invitation.Time(removal.At)}, and is alone now. "
+                    + $"To rejoin, run 'cheops invite {parts.Site}' at another site and join with that line");
                 TellIfRestored(removal);
                 await ForgetAsync();
                 return;
@@ -104,9 +107,9 @@ internal sealed class MemberLinks(MembersParts parts, KeptMembership kept) : IDi
         var invite = $"'cheops invite {parts.Site}' at another site, join with that line, "
             + $"and run 'cheops replicants repair --site {parts.Site} --wait' before clients write here";
         parts.RaiseIncident(removal.By == parts.Site
-            ? $"the keys of this site are from before it got new ones or left, so it is removed and alone: run 'cheops sites remove "
+            ? $"this site was restored with keys that it had replaced or given up, and is alone now. Run 'cheops sites remove "
                 + $"{parts.Site}' and {invite}"
-            : $"this site was removed by {removal.By} before it got its data back, and is alone: run {invite}");
+            : $"this site was removed by {removal.By} before it was restored, and is alone now. Run {invite}");
     }
 
     // Taking an account away costs a restart, and with it all links for a moment. That is not done to a member that only has other neighbours now.

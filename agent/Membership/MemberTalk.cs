@@ -67,7 +67,7 @@ internal sealed class MemberTalk(MembersParts parts, KeptMembership kept, Cancel
         }
         catch (Exception e) when (e is IOException or CryptographicException)
         {
-            parts.Warn($"what other sites told could not be kept: {e.Message}");
+            parts.Warn($"updates from other sites could not be saved: {e.Message}");
         }
     }
 
@@ -106,7 +106,9 @@ internal sealed class MemberTalk(MembersParts parts, KeptMembership kept, Cancel
         catch (LeafException e) when (e.Failure == LeafFailure.Refused)
         {
             if (!kept.IsShutOut(state, other) && _refused.TryAdd(other.Key, true))
-                parts.Warn($"{other.Site} refuses this site's certificate ({e.Message}): 'cheops sites' there tells whether {parts.Site} is to be listed. If it was away for long: cheops invite {parts.Site} --again, there; then join here with that line");
+                parts.Warn(
+                    $"{other.Site} refuses this site's certificate ({e.Message}). Run 'cheops sites' there to see why. If {parts.Site} "
+                    + $"was down for long, run 'cheops invite {parts.Site} --again' there and join here with that line");
         }
         catch (LeafException)
         {

@@ -178,7 +178,7 @@ internal sealed class Members : IAsyncDisposable
     /// <exception cref="IOException">This site is in no mesh.</exception>
     public byte[] Sign(byte[] content)
     {
-        using var authority = SiteAuthority.Open(_kept.State ?? throw new IOException($"{_parts.Site} is in no mesh now"));
+        using var authority = SiteAuthority.Open(_kept.State ?? throw new IOException($"{_parts.Site} is not in a mesh"));
         return authority.Sign(content);
     }
 
@@ -281,7 +281,7 @@ internal sealed class Members : IAsyncDisposable
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException)
             {
-                if (!hasFailed) _parts.Warn($"the links to invited sites are as they were: {e.Message}");
+                if (!hasFailed) _parts.Warn($"the links to invited sites could not be updated: {e.Message}");
                 hasFailed = true;
             }
 
@@ -308,7 +308,7 @@ internal sealed class Members : IAsyncDisposable
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            _parts.Warn($"the last news of invited sites are not kept, and will be told again: {e.Message}");
+            _parts.Warn($"the list of sites could not be saved ({e.Message}). Other sites will send the changes again");
         }
 
         _closing.Dispose();

@@ -53,8 +53,8 @@ internal sealed class MembersApi(string site, Members members, LongCommands comm
     {
         if (request.Path == InvitationsPath && request.Method is HttpMethod.Get or HttpMethod.Head)
             return List(request.Query.GetValueOrDefault("site", ""));
-        if (request.Method != HttpMethod.Post) return Failure(405, "method-not-allowed", "It is changed by POST", $"{request.Path} takes POST");
-        if (!request.MayChange) return Failure(403, "not-local", "Only from this machine", "who is a member is changed at this machine only: log in there");
+        if (request.Method != HttpMethod.Post) return Failure(405, "method-not-allowed", "Method not allowed", $"{request.Path} takes POST");
+        if (!request.MayChange) return Failure(403, "not-local", "Only from this machine", "membership can be changed only from the agent's machine. Log in there");
         return await (request.Path == JoinedPath
             ? commands.RunAsync(request, "join", site, progress => ChangeAsync(request, progress))
             : ChangeAsync(request, null));
@@ -73,16 +73,16 @@ internal sealed class MembersApi(string site, Members members, LongCommands comm
                 JoinedPath => await JoinAsync(request, progress),
                 LeftPath => await LeaveAsync(request.Query.GetValueOrDefault("force", "") is "1" or "true"),
                 RenewedPath => await RenewAsync(request.Query.GetValueOrDefault("key", "") is "1" or "true"),
-                _ => Failure(404, "not-found", "There is nothing here", string.Join(", ", Paths)),
+                _ => Failure(404, "not-found", "Not found", string.Join(", ", Paths)),
             };
         }
         catch (JoinException e)
         {
-            return Failure(e.IsFinal ? 422 : 409, "not-done", "It is not done", e.Message);
+            return Failure(e.IsFinal ? 422 : 409, "not-done", "The command failed", e.Message);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return Failure(500, "not-done", "It is not done", e.Message);
+            return Failure(500, "not-done", "The command failed", e.Message);
         }
     }
 
@@ -90,7 +90,7 @@ internal sealed class MembersApi(string site, Members members, LongCommands comm
     {
         var name = query.GetValueOrDefault("site", "");
         if (!int.TryParse(query.GetValueOrDefault("seconds", $"{InvitationTimeMs / 1000}"), NumberStyles.None, CultureInfo.InvariantCulture, out var seconds) || seconds is 0 or > 31 * 86_400)
-            return Failure(422, "bad-query", "The time is none", "seconds is a number from 1 to 2678400 (31 days)");
+            return Failure(422, "bad-query", "Invalid duration", "seconds must be a number from 1 to 2678400 (31 days)");
         if (Addresses(query, out var addresses) is { } wrong) return wrong;
         var line = await InviteAsync(name, TimeSpan.FromSeconds(seconds), addresses, query);
         var isInviter = line.Inviter == site;
@@ -102,7 +102,7 @@ internal sealed class MembersApi(string site, Members members, LongCommands comm
             Until = time.GetUtcNow().AddSeconds(seconds),
             Note = hasOwnServer && isInviter
                 ? "the server of CHEOPS_NATS_URL needs no change: the agent runs another one for invited sites. "
-                    + $"Let TCP through to it, at {string.Join(", ", line.Addresses)}"
+                    + $"Allow TCP to it at {string.Join(", ", line.Addresses)}"
                 : null,
             Addresses = [.. line.Addresses],
             NotHonouredBy = Omitted.IfEmpty([.. members.NotHonouredBy]),
@@ -118,7 +118,7 @@ internal sealed class MembersApi(string site, Members members, LongCommands comm
         if (!query.TryGetValue("count", out var number))
         {
             if (SiteNames.IsPattern(name))
-                throw new JoinException($"{name} is a pattern: say how many sites may join, with --count N", isFinal: true);
+                throw new JoinException($"{name} is a pattern. Add --count N for the number of sites that may join", isFinal: true);
             var line = await members.InviteAsync(name, life, addresses, again);
             if (said is not null) members.Label(name, labels);
             return line;
@@ -128,14 +128,14 @@ internal sealed class MembersApi(string site, Members members, LongCommands comm
             && count is > 0 and < Bounds.MembersMax
             ? await members.InviteManyAsync(name, count, labels, life, addresses)
             : throw new JoinException(
-                $"--count takes a number from 1 to {Bounds.MembersMax - 1}, and does not go with --again", isFinal: true);
+                $"--count takes a number from 1 to {Bounds.MembersMax - 1}, and cannot be combined with --again", isFinal: true);
     }
 
     private ApiAnswer? Addresses(ImmutableDictionary<string, string> query, out ImmutableArray<string> addresses)
     {
         addresses = [.. query.GetValueOrDefault("address", "").Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)];
         return addresses.Select(address => HostPort.TryParse(address, out _)).FirstOrDefault(wrong => wrong is not null) is { } mistake
-            ? Failure(422, "bad-query", "An address is none", mistake)
+            ? Failure(422, "bad-query", "Invalid address", mistake)
             : null;
     }
 
@@ -163,11 +163,13 @@ internal sealed class MembersApi(string site, Members members, LongCommands comm
 
     private ApiAnswer Withdraw(string name) => members.Withdraw(name)
         ? ApiAnswer.Json(200, new WithdrawResponse { Site = name })
-        : Failure(422, "not-done", "It is not done", $"{site} has no open invitation for '{Shown.Of(name)}'; cheops invites lists them. One that another site took over is withdrawn there");
+        : Failure(422, "not-done", "The command failed",
+            $"{site} has no open invitation for '{Shown.Of(name)}'. Run 'cheops invites' to list them. "
+            + "If another site issued the invitation, withdraw it there");
 
     private async Task<ApiAnswer> JoinAsync(ApiRequest request, CommandProgress? progress)
     {
-        if (JoinLine.TryRead(Encoding.UTF8.GetString(request.Body.Span), out var line) is { } mistake) return Failure(422, "not-done", "It is not done", mistake);
+        if (JoinLine.TryRead(Encoding.UTF8.GetString(request.Body.Span), out var line) is { } mistake) return Failure(422, "not-done", "The command failed", mistake);
         if (Addresses(request.Query, out var addresses) is { } wrong) return wrong;
         var isNew = await members.JoinAsync(line!, addresses, CancellationToken.None, progress);
         string[] others = [.. (members.State?.Others ?? []).Select(other => other.Site).Order(StringComparer.Ordinal)];

@@ -56,7 +56,7 @@ internal sealed class Newcomers(MembersParts parts, KeptMembership kept, MemberL
         }
         catch (IOException e)
         {
-            parts.Warn($"{entry.Site} could not be let in: {e.Message}");
+            parts.Warn($"{entry.Site} could not be admitted: {e.Message}");
             return JoinTalk.Postpone(parts.Site, e.Message);
         }
     }
@@ -71,7 +71,7 @@ internal sealed class Newcomers(MembersParts parts, KeptMembership kept, MemberL
         }
         catch (IOException e)
         {
-            parts.Warn($"what {entry.Site} has told could not be kept: {e.Message}");
+            parts.Warn($"an update from {entry.Site} could not be saved: {e.Message}");
         }
     }
 
@@ -104,8 +104,8 @@ internal sealed class Newcomers(MembersParts parts, KeptMembership kept, MemberL
         var isGiven = parts.Mesh.Policy.Named.Concat(parts.Named()).Contains(name, StringComparer.OrdinalIgnoreCase)
             || state.Others.Any(other => other.Facts.Admins is { IsEmpty: false } admins && Admission.Takes(admins.Span, name));
         return state.Catalog.Called(name).Any()
-            ? $"a site is called {name} already. If this machine replaces it, run: cheops sites remove {name}"
-            : isGiven ? $"the settings of an admin site name {name}, so it needs an invitation of its own: cheops invite {name}"
+            ? $"a site called {name} already exists. If this machine replaces it, run 'cheops sites remove {name}' at {parts.Site}"
+            : isGiven ? $"{name} appears in an admin site's settings, so it needs its own invitation. Run 'cheops invite {name}' there"
             : parts.Listed() is { } listed && !listed.Contains(name) ? Joining.Unlisted(name)
             : null;
     }
@@ -136,10 +136,10 @@ internal sealed class Newcomers(MembersParts parts, KeptMembership kept, MemberL
         if (invitation.Refusal(KnownKeyOf(state, entry), kept.NowMs, parts.Site) is { } refusal) return refusal;
         if (invitation is { EndedAt: 0, AskedBy: { Length: > 0 } asker } && !Honouring.IsOpen(parts.Mesh.Policy)
             && (state.Other(asker) is null || !kept.Honours(asker)))
-            return $"the invitation is {asker}'s, which {parts.Site} does not honour any more (CHEOPS_ADMINS); ask another site for one";
+            return $"{parts.Site} no longer accepts invitations by {asker} (CHEOPS_ADMINS). Get an invitation from another site";
         if (state.Catalog.RemovalOf(entry.Key) is { } removal)
-            return $"this machine was removed from the mesh as {removal.Site} by {removal.By}; say cheops leave at it, "
-                + "so that it begins anew, then join with a new invitation";
+            return $"this machine was removed from the mesh as {removal.Site} by {removal.By}. Run 'cheops leave' on it, "
+                + "then join with a new invitation";
         if (state.Catalog.Of(KnownKeyOf(state, entry)) is not null) return null;
         return invitation.IsForMany && WhyNameIsTaken(state, entry.Site) is { } taken
             ? JoinTalk.Postponement(parts.Site, taken)

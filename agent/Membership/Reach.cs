@@ -97,7 +97,7 @@ internal sealed class Reach(MembersParts parts, KeptMembership kept, Cancellatio
             _answerLifeMs = 0;
             parts.Tell(unreached.IsEmpty
                 ? $"other sites reach this machine at {string.Join(", ", all)}"
-                : $"other sites do not reach this machine at {string.Join(", ", unreached)} (NAT, a firewall): it dials them");
+                : $"other sites cannot connect to {string.Join(", ", unreached)} (NAT or a firewall), so this site dials them");
         }
 
         // A probe also fails when packets are lost or this site's server restarts, so a failure counts longer only as it is confirmed.

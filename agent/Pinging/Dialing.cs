@@ -31,8 +31,8 @@ internal sealed record Dialing(ImmutableArray<string> Addresses, bool Dials, str
     public async Task<PingFailure> WhyNotAsync(string self, string site, string seen)
     {
         if (Trouble is not null) return new(PingStep.Connection, Trouble);
-        var there = string.IsNullOrEmpty(DialedAt) ? "" : $". {site} is the one that dials: 'cheops ping {self}' there tries that way";
-        if (Addresses.IsEmpty) return new(PingStep.Connection, $"{site} has no address that could be tried from here ({seen}){there}");
+        var there = string.IsNullOrEmpty(DialedAt) ? "" : $". {site} dials this site, so also run 'cheops ping {self}' there";
+        if (Addresses.IsEmpty) return new(PingStep.Connection, $"{site} has no address that this site can dial ({seen}){there}");
         try
         {
             var tls = Tls?.Invoke();
@@ -40,10 +40,10 @@ internal sealed record Dialing(ImmutableArray<string> Addresses, bool Dials, str
             if (await new LeafProbe(tls, Dials && !hasNone).TryAsync(Addresses) is { } failure)
                 return failure with { Detail = failure.Detail + there };
             if (Dials && hasNone)
-                return new(PingStep.Tls, $"{site} has given no certificate yet; if that stays: cheops invite {self} --again, there");
+                return new(PingStep.Tls, $"{site} has issued no certificate yet. If this lasts, run 'cheops invite {self} --again' there");
             return Dials
-                ? new(PingStep.Agent, $"its nats-server answers, its agent does not ({seen}): see 'cheops health' and the log there")
-                : new(PingStep.Agent, $"its nats-server answers, but its agent is not heard ({seen}){there}");
+                ? new(PingStep.Agent, $"its nats-server responds, but its agent does not ({seen}). See 'cheops health' and the log there")
+                : new(PingStep.Agent, $"its nats-server responds, but its agent does not ({seen}){there}");
         }
         catch (Exception e) when (e is IOException or CryptographicException)
         {

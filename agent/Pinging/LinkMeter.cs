@@ -68,11 +68,11 @@ internal sealed class LinkMeter(IMesh mesh, Deadlines deadlines, TimeProvider ti
             {
                 await _echoes.PostAsync(site, $"/0?{RandomNumberGenerator.GetHexString(Padding)}", default);
                 figures.Bytes += Padding;
-                figures.Note = $"{site} runs an earlier release: no rate is measured, nor whether large packets come from there";
+                figures.Note = $"the rate and large packets from {site} are not tested: its version is too old. Upgrade {site}";
             }
             else if (!await EchoAsync(site, figures, PingPacketsSize, PingPacketsSize))
             {
-                figures.Note = $"{site} allows this site nothing: no rate is measured, nor whether large packets come from there";
+                figures.Note = $"the rate and large packets from {site} are not tested: CHEOPS_ALLOW there gives this site no access";
             }
             else if (withRates)
             {
@@ -85,8 +85,8 @@ internal sealed class LinkMeter(IMesh mesh, Deadlines deadlines, TimeProvider ti
         {
             figures.Failure = new PingFailure(step, step switch
             {
-                PingStep.PacketSize => $"small messages pass, a large one does not ({e.Message}). If it stays so: {PingFailure.MtuRemedy}",
-                PingStep.Connection => $"it answers, but a large body breaks off: {e.Message}",
+                PingStep.PacketSize => $"small messages pass, but large ones fail ({e.Message}). If this lasts, {PingFailure.MtuRemedy}",
+                PingStep.Connection => $"{site} responds, but a large body breaks off: {e.Message}",
                 _ => e.Message,
             });
         }
@@ -115,7 +115,7 @@ internal sealed class LinkMeter(IMesh mesh, Deadlines deadlines, TimeProvider ti
             async Task PassAsync()
             {
                 var begun = time.GetTimestamp();
-                if (!await EchoAsync(site, figures, sends ? size : 0, sends ? 0 : size)) throw new IOException($"{site} refuses it");
+                if (!await EchoAsync(site, figures, sends ? size : 0, sends ? 0 : size)) throw new IOException($"{site} refuses the test");
                 took = time.GetElapsedTime(begun);
             }
         }
@@ -145,6 +145,8 @@ internal sealed class LinkMeter(IMesh mesh, Deadlines deadlines, TimeProvider ti
         var answer = await _echoes.PostAsync(site, $"/{wanted}", RandomNumberGenerator.GetBytes(sent));
         figures.Bytes += answer.Body.Length;
         if (answer.Status == 403) return false;
-        return answer.Status == 200 && answer.Body.Length == wanted ? true : throw new IOException($"{site} answers {answer.Status}");
+        return answer.Status == 200 && answer.Body.Length == wanted
+            ? true
+            : throw new IOException($"{site} responded with {answer.Status}");
     }
 }

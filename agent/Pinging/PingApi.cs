@@ -27,16 +27,16 @@ internal sealed class PingApi(IAgentStatus agent, LinkMeter meter, Func<string, 
     public async ValueTask<ApiAnswer> AnswerAsync(ApiRequest request)
     {
         // It costs bytes on a line that may be paid for, so it is guarded as a change is.
-        if (request.Path != Path) return ApiAnswer.Failure(agent.Site, 404, "not-found", "There is nothing here", Path);
+        if (request.Path != Path) return ApiAnswer.Failure(agent.Site, 404, "not-found", "Not found", Path);
         if (request.Method != HttpMethod.Post)
-            return ApiAnswer.Failure(agent.Site, 405, "method-not-allowed", "It is asked by POST", $"{Path} takes POST");
+            return ApiAnswer.Failure(agent.Site, 405, "method-not-allowed", "Method not allowed", $"{Path} takes POST");
         var name = request.Query.GetValueOrDefault("site", "");
         if (Find(name) is not { IsSelf: false } site)
         {
             var detail = name == agent.Site
                 ? $"{name} is this site: name another one"
                 : $"no site is called '{Shown.Of(name)}'{NearestName.Hint(name, [.. agent.Sites.Select(one => one.Name)])}";
-            return ApiAnswer.Failure(agent.Site, 422, "bad-query", "It is no other site", detail);
+            return ApiAnswer.Failure(agent.Site, 422, "bad-query", "Invalid site", detail);
         }
 
         var withRates = request.Query.GetValueOrDefault("rate", "") is not ("0" or "false");

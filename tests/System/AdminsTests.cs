@@ -39,15 +39,15 @@ public sealed class AdminsTests() : HostsTest(4)
         var invited = (await CheopsAsync(3, "invite", "Site4")).Succeeded();
         Assert.Contains("Site4 will not be linked with Site1, Site2", invited.Error, StringComparison.Ordinal);
         Assert.Contains("CHEOPS_ADMINS at Site1", (await CheopsAsync(4, "join", invited.Output.Trim())).Output, StringComparison.Ordinal);
-        await SaysOfAsync(1, "Site4", "Site3 has invited it, whose invitations do not count");
+        await SaysOfAsync(1, "Site4", "invited by Site3, whose invitations are not accepted");
         Assert.Contains("CHEOPS_ADMINS", await WhoAsync(4, "Site1"), StringComparison.Ordinal);
         Assert.NotEqual("Site4", await WhoAsync(1, "Site4"));
 
         var removed = await CheopsAsync(3, "sites", "remove", "Site2", "--force");
         Assert.Equal(1, removed.ExitCode);
         Assert.Contains("Site2 stays a member at Site1", removed.Error, StringComparison.Ordinal);
-        await SaysOfAsync(1, "Site2", "its removal by Site3 was not honoured here");
-        await SaysOfAsync(2, "Site2", "its removal by Site3 was not honoured here");
+        await SaysOfAsync(1, "Site2", "its removal by Site3 is not accepted here");
+        await SaysOfAsync(2, "Site2", "its removal by Site3 is not accepted here");
 
         // A widening links the newcomer, and carries no old removal out.
         await SetAdminsAsync(1, "Site1,Site3");
@@ -64,7 +64,7 @@ public sealed class AdminsTests() : HostsTest(4)
         await Task.WhenAll(StartAsync(1), SetAdminsAsync(2, "Site2"));
         await JoinAsync(2, 1);
         (await CheopsAsync(1, "sites", "remove", "Site2", "--force")).Succeeded();
-        await SaysOfAsync(2, "Site1", "it has honoured a removal of Site2 that is not honoured here");
+        await SaysOfAsync(2, "Site1", "Site1 accepted a removal of Site2 that this site does not accept");
     }
 
     [Fact]
@@ -86,7 +86,7 @@ public sealed class AdminsTests() : HostsTest(4)
 
         // It signs nothing, so its invitations count under the defaults only. Those of others reach it.
         await JoinAsync(4, 3);
-        await SaysOfAsync(1, "Site4", "no site has signed its invitation");
+        await SaysOfAsync(1, "Site4", "its invitation is unsigned");
         await ReachesAsync(2, "Site4");
         (await CheopsAsync(4, "join", await InviteAsync(2, "Site4", "--again"))).Succeeded();
         await AllLinkedAsync(4);

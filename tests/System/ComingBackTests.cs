@@ -56,7 +56,7 @@ public sealed class ComingBackTests() : HostsTest(2)
             await File.WriteAllTextAsync(Path.Combine(data, "members"), "");
             var start = await CheopsAsync(1, "agent");
             Assert.Equal(1, start.ExitCode);
-            Assert.Matches("members is empty.*restore it from a backup", start.Error);
+            Assert.Matches("members is empty.*Restore it from a backup", start.Error);
         }
         finally
         {

@@ -22,12 +22,12 @@ public sealed class MembersAtWorkTests() : HostsTest(3)
         var line = await InviteAsync(2, "Site3");
         await StartAsync(3, ahead("7"));
         var refused = await CheopsAsync(3, "join", line);
-        Assert.Contains("the clock here is 420 minutes ahead of that of Site2", refused.Error, StringComparison.Ordinal);
+        Assert.Contains("the clock here is 420 minutes ahead of the clock of Site2", refused.Error, StringComparison.Ordinal);
         Assert.Equal(1, refused.ExitCode);
         await StopAsync(3);
         await StartAsync(3, ahead("3"));
         (await CheopsAsync(3, "join", line)).Succeeded();
-        Assert.Contains("the clock here is 180 minutes ahead of that of Site2", _agents[3]!.Log, StringComparison.Ordinal);
+        Assert.Contains("the clock here is 180 minutes ahead of the clock of Site2", _agents[3]!.Log, StringComparison.Ordinal);
         await AllLinkedAsync(3);
 
         var isOver = false;

@@ -77,8 +77,8 @@ public sealed class MembersTests() : HostsTest(4)
     {
         await Task.WhenAll(StartAsync(1), StartAsync(2));
         var line = await InviteAsync(1, "Site2");
-        await FailsAsync(2, line[..^9], "not whole");
-        await FailsAsync(3, line, "is for Site2, and this site is called Site3");
+        await FailsAsync(2, line[..^9], "incomplete or damaged");
+        await FailsAsync(3, line, "is for Site2, but this site is called Site3");
         (await CheopsAsync(1, "invites", "withdraw", "Site2")).Succeeded();
         await FailsAsync(2, line, "withdrawn");
 
@@ -90,7 +90,7 @@ public sealed class MembersTests() : HostsTest(4)
         await _network.SetLinkAsync(1, up: false);
         var cut = await CheopsAsync(2, "join", line);
         Assert.Equal(1, cut.ExitCode);
-        Assert.Contains("Site1 is not reached", cut.Error, StringComparison.Ordinal);
+        Assert.Contains("cannot connect to Site1", cut.Error, StringComparison.Ordinal);
         await _network.SetLinkAsync(1, up: true);
         (await CheopsAsync(2, "join", line)).Succeeded();
         Assert.Contains("joined already", (await CheopsAsync(2, "join", line)).Succeeded().Output, StringComparison.Ordinal);
@@ -99,7 +99,7 @@ public sealed class MembersTests() : HostsTest(4)
         await StopAsync(2);
         await StartAsync(2, ("CHEOPS_DATA", Path.Combine(_directory, "other")));
         await FailsAsync(2, line, "was used at");
-        Assert.Contains("known already", (await CheopsAsync(1, "invite", "Site2")).Error, StringComparison.Ordinal);
+        Assert.Contains("already exists", (await CheopsAsync(1, "invite", "Site2")).Error, StringComparison.Ordinal);
     }
 
     private async Task<string> NumbersAsync(int host, string scope, params string[] more) =>
@@ -220,7 +220,7 @@ public sealed class MembersTests() : HostsTest(4)
         _agents[1] = Daemon.Start([Places.Cheops, "agent", "--env-file", file], new Dictionary<string, string>(), _network.Of(1));
         await Task.WhenAll(StartAsync(2), StartAsync(3));
         await Wait.UntilAsync("Site1 is ready", async () => (await CheopsAsync(1, "health")).ExitCode == 0, more: () => _agents[1]!.Log);
-        Assert.Contains("CHEOPS_ADMIT does not list it here; add Site2", (await CheopsAsync(1, "invite", "Site2")).Error, StringComparison.Ordinal);
+        Assert.Contains("CHEOPS_ADMIT here does not list Site2", (await CheopsAsync(1, "invite", "Site2")).Error, StringComparison.Ordinal);
         await ListAsync("listed:Site2");
         _agents[1]!.Signal(Daemon.SigHup);
         await Wait.UntilAsync("Site1 lists Site2", async () => (await CheopsAsync(1, "invite", "Site2")).ExitCode == 0, more: () => _agents[1]!.Log);
@@ -228,8 +228,8 @@ public sealed class MembersTests() : HostsTest(4)
 
         // Whom another member invites is known, and not linked.
         await CheopsAsync(3, "join", await InviteAsync(2, "Site3"));
-        await SaysOfAsync(1, "Site3", "CHEOPS_ADMIT does not list it here; add Site3");
-        await SaysOfAsync(3, "Site1", "CHEOPS_ADMIT at Site1 must list Site3");
+        await SaysOfAsync(1, "Site3", "CHEOPS_ADMIT here does not list Site3");
+        await SaysOfAsync(3, "Site1", "CHEOPS_ADMIT at Site1 does not list Site3");
         await SeesAsync(2, "Site1 up Site3 up");
         Assert.NotEqual("Site1", await WhoAsync(3, "Site1"));
 
@@ -241,7 +241,7 @@ public sealed class MembersTests() : HostsTest(4)
         // Who is struck off loses its link.
         await ListAsync("listed:Site3");
         _agents[1]!.Signal(Daemon.SigHup);
-        await SaysOfAsync(2, "Site1", "CHEOPS_ADMIT at Site1 must list Site2");
+        await SaysOfAsync(2, "Site1", "CHEOPS_ADMIT at Site1 does not list Site2");
         await SeesAsync(1, "Site2 down Site3 up");
     }
 
@@ -260,7 +260,7 @@ public sealed class MembersTests() : HostsTest(4)
 
         await ListAsync("listed:Site9");
         _agents[2]!.Signal(Daemon.SigHup);
-        await SaysOfAsync(1, "Site2", "CHEOPS_ADMIT at Site2 must list Site1");
+        await SaysOfAsync(1, "Site2", "CHEOPS_ADMIT at Site2 does not list Site1");
         await SeesAsync(1, "Site2 down");
         await ListAsync("invited");
         _agents[2]!.Signal(Daemon.SigHup);
@@ -296,7 +296,7 @@ public sealed class MembersTests() : HostsTest(4)
             await Wait.UntilAsync("it is told", () => Task.FromResult(agent.Log.Contains("two machines run as Site2", StringComparison.Ordinal)), more: () => $"{_agents[1]!.Log}\n----\n{_agents[2]!.Log}\n----\n{_agents[4]!.Log}");
 
         // The first one keeps its links, and the copy gets none.
-        await SaysOfAsync(4, "Site1", "was there first");
+        await SaysOfAsync(4, "Site1", "it is linked with another machine");
         for (var until = DateTime.UtcNow.AddSeconds(3); DateTime.UtcNow < until;)
             Assert.Equal(("Site2", "Site1"), (await WhoAsync(1, "Site2"), await WhoAsync(2, "Site1")));
         await SeesAsync(2, "Site1 up");

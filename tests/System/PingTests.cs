@@ -28,7 +28,7 @@ public sealed class PingTests() : HostsTest(3)
         await SeesAsync(3, "Site1 up Site2 through Site1");
         await SaysAsync(2, "Site1", 0, @"direct: this site dials 10.77.0.1:7422\nround trip .* ms\nsending .*bit/s\nreceiving .*bit/s\n");
         await SaysAsync(1, "Site2", 0, "direct: Site2 dials this site at 10.77.0.1:7422.*receiving");
-        await SaysAsync(3, "Site2", 0, "through Site1\nnot direct  connection: 10.77.0.2:7422 does not answer.*receiving");
+        await SaysAsync(3, "Site2", 0, "through Site1\nnot direct  connection: 10.77.0.2:7422 does not respond.*receiving");
         await SaysAsync(1, "Site1", 2, "is this site");
         await SaysAsync(1, "site2", 2, "no site is called 'site2'.*Site2");
 
@@ -41,7 +41,7 @@ public sealed class PingTests() : HostsTest(3)
         await SaysAsync(3, "Site1", 1, "round trip.*fails at    packet size");
 
         _agents[1]!.Signal(Daemon.SigStop);
-        await SaysAsync(2, "Site1", 1, "fails at    agent: its nats-server answers");
+        await SaysAsync(2, "Site1", 1, "fails at    agent: its nats-server responds");
         _agents[1]!.Signal(Daemon.SigCont);
         await StopAsync(2);
         await SaysAsync(1, "Site2", 1, "fails at    connection: nothing listens at 10.77.0.2:7422.*'cheops ping Site1' there");
@@ -60,16 +60,16 @@ public sealed class PingTests() : HostsTest(3)
             StartWithAsync(3, others, "Site1@10.77.0.1:7422"));
         await SaysAsync(2, "Nameless", 1, "fails at    name: nowhere.invalid");
         await SaysAsync(2, "Other", 1, "fails at    TLS: .* no valid certificate for other.cheops.internal");
-        await SaysAsync(2, "Site1", 1, "fails at    agent: .* takes the certificate, but not this site");
+        await SaysAsync(2, "Site1", 1, "fails at    agent: .* accepts the certificate, but not this site");
         await SaysAsync(1, "Site3", 1, "fails at    connection: .*'cheops ping Site1' there");
         await SaysAsync(3, "Site1", 1, "fails at    TLS: .* no valid certificate for site1.cheops.internal");
         await File.AppendAllTextAsync($"{_directory}/others/ca.crt", await File.ReadAllTextAsync($"{_directory}/ca.crt"));
-        await SaysAsync(3, "Site1", 1, "fails at    TLS: .* refuses this site's certificate");
+        await SaysAsync(3, "Site1", 1, "fails at    TLS: .* may be refusing this site's certificate");
 
         // Else the kernel hands several small packets over as one.
         (await _network.RunAsync(2, "ip", "link", "set", "eth0", "gso_max_segs", "1")).Succeeded();
         await LoseLargePacketsAsync(1);
-        await SaysAsync(2, "Site1", 1, "fails at    packet size: .* full ones vanish");
+        await SaysAsync(2, "Site1", 1, "fails at    packet size: .* full-size ones are lost");
 
         Task StartWithAsync(int host, MeshCertificates certificates, string peers)
         {

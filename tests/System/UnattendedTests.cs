@@ -37,7 +37,7 @@ public sealed class UnattendedTests() : HostsTest(2)
         Assert.Equal("Site1", await CurlAsync("10.77.0.51:8080/who"));
         Assert.Equal("Site1", await CurlAsync("[fd77::51]:8080/who"));
         Assert.Equal("Site2", await CurlAsync("10.77.0.51:8082/who"));
-        Assert.DoesNotContain("nats-server ended", _agents[1]!.Log, StringComparison.Ordinal);
+        Assert.DoesNotContain("nats-server exited", _agents[1]!.Log, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -122,7 +122,7 @@ public sealed class UnattendedTests() : HostsTest(2)
         await Wait.UntilAsync("Site1 has the new keys", async () => await File.ReadAllTextAsync(members) != known);
         await AllLinkedAsync(2);
         await RestoreAsync();
-        await StatusAsync(2, "from before it got new ones");
+        await StatusAsync(2, "keys that it had replaced");
 
         (await CheopsAsync(1, "sites", "remove", "Site2", "--force")).Succeeded();
         (await CheopsAsync(2, "join", await InviteAsync(1, "Site2"))).Succeeded();

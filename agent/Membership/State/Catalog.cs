@@ -129,8 +129,9 @@ internal sealed class Catalog
         if (all.Length < 2) return null;
         var machines = all.Select(one => one.Facts).Select((facts, at) => $"{all[at].Key[..8]} ({string.Join(", ", [.. facts.Addresses.Take(1), $"invited by {facts.AdmittedBy}"])})");
         var first = Array.Find(all, one => !IsContested(one));
-        return $"several machines joined as {all[0].Site}, at sites that did not hear each other: {string.Join(" and ", machines)}; "
-            + (first is null ? "none of them is linked until one is left" : $"{first.Key[..8]} was the first, and keeps the name") + $". To remove one: cheops sites remove {all[0].Site} --key KEY";
+        return $"several machines joined as {all[0].Site}, at sites that were not linked then: {string.Join(" and ", machines)}. "
+            + (first is null ? "None is linked until only one is left" : $"{first.Key[..8]} was the first, and keeps the name")
+            + $". To remove one, run 'cheops sites remove {all[0].Site} --key KEY'";
     }
 
     /// <summary>Names of sites that others have removed, and that nobody has now. Who has new keys removes its former ones itself, and is no such site.</summary>

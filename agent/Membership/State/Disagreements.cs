@@ -15,26 +15,26 @@ internal static class Disagreements
     {
         var (name, key) = (stranger.Site, stranger.Key[..8]);
         var deed = state.DeedsAbout(stranger.Key, DeedKind.Invited).FirstOrDefault();
-        var why = deed is null ? "no site has signed its invitation, which an older agent does not do"
-            : state.Catalog.Of(deed.Signer) is { } inviter ? $"{inviter.Site} has invited it, whose invitations do not count"
-            : $"a key that is no member's has invited it, under the name {state.Heard.Of(deed.Signer)!.Site}";
+        var why = deed is null ? "its invitation is unsigned, as those of version 0.1.0 are"
+            : state.Catalog.Of(deed.Signer) is { } inviter ? $"it was invited by {inviter.Site}, whose invitations are not accepted"
+            : $"it was invited by a non-member that calls itself {state.Heard.Of(deed.Signer)!.Site}";
         return state.Catalog.Called(name).Any()
             ? $"another machine ({key}) has joined elsewhere as {name}, and is not linked here ({SettingOf(policy)}). "
-                + $"To remove it: cheops sites remove {name} --key {key}"
+                + $"To remove it, run 'cheops sites remove {name} --key {key}'"
             : $"not linked here: {why} ({SettingOf(policy)}). To link it, add its inviter to CHEOPS_ADMINS and reload, or invite it at "
-                + $"an admin site. To remove it: cheops sites remove {name} --key {key}";
+                + $"an admin site. To remove it, run 'cheops sites remove {name} --key {key}'";
     }
 
     /// <summary>Why another site does not link with this one, which it has heard of.</summary>
     public static string OfRefusal(string site, string other) =>
-        $"it does not honour the invitation of {site}: add the inviter to CHEOPS_ADMINS at {other}, "
-            + $"or run cheops invite {site} at one of its admin sites and join with that line";
+        $"{other} does not accept the invitation of {site}. Add the inviter to CHEOPS_ADMINS at {other}, "
+            + $"or run 'cheops invite {site}' at one of its admin sites and join with that line";
 
     /// <summary>That a member counts as removed elsewhere; null when it does not.</summary>
     public static string? OfRemoval(MemberState state, SiteEntry member) => state.Heard.RemovalOf(member.Key) is not { } mark
         ? null
-        : $"its removal by {Shown.Of(mark.By)} was not honoured here (CHEOPS_ADMINS); sites that honoured it do not link it. To agree: "
-            + (member.Key == state.Own.Key ? "cheops leave" : $"cheops sites remove {member.Site}");
+        : $"its removal by {Shown.Of(mark.By)} is not accepted here (CHEOPS_ADMINS), but other sites may have unlinked it. "
+            + $"To accept the removal, run '{(member.Key == state.Own.Key ? "cheops leave" : $"cheops sites remove {member.Site}")}'";
 
     /// <summary>The lines for the log after a change of the membership.</summary>
     public static void Report(MemberState before, MemberState after, SitePolicy policy, Action<string> warn, Action<string> tell)
@@ -48,7 +48,7 @@ internal static class Disagreements
             }
             else if (before.Catalog.Of(entry.Key) is null && before.Heard.Of(entry.Key) is not null)
             {
-                tell($"the invitation of {member.Site} is honoured now");
+                tell($"the invitation of {member.Site} is now accepted");
             }
             else if (OfRemoval(after, member) is { } removal && before.Heard.RemovalOf(entry.Key) is null)
             {

@@ -58,21 +58,22 @@ internal sealed record Invitation
     public string? Refusal(string key, long now, string inviter)
     {
         if (IsForMany) return RefusalOfMany(key, now, inviter);
-        var remedy = $"at {inviter}, or any other site of the mesh, ask for a new one: cheops invite {Site}";
+        var remedy = $"For a new one, run 'cheops invite {Site}' at {inviter} or another site";
         if (IsForKnown && key.Length > 0 && key != UsedBy)
-            return $"the invitation is for the machine that is {Site} already, and this is another one; to let it take that place: cheops sites remove {Site}, then cheops invite {Site}";
-        if (UsedBy.Length > 0 && !IsForKnown) return key == UsedBy || key.Length == 0 ? null : $"the invitation was used at {Time(EndedAt)}, and is good once; {remedy}";
-        if (IsWithdrawn) return $"the invitation was withdrawn at {Time(EndedAt)}; {remedy}";
-        return now < Until ? null : $"the invitation has expired at {Time(Until)}; {remedy}";
+            return $"the invitation is for the existing {Site}, and this is another machine. "
+                + $"To replace {Site}, run 'cheops sites remove {Site}' and 'cheops invite {Site}' at {inviter}";
+        if (UsedBy.Length > 0 && !IsForKnown) return key == UsedBy || key.Length == 0 ? null : $"the invitation was used at {Time(EndedAt)}, and works only once. {remedy}";
+        if (IsWithdrawn) return $"the invitation was withdrawn at {Time(EndedAt)}. {remedy}";
+        return now < Until ? null : $"the invitation expired at {Time(Until)}. {remedy}";
     }
 
     private string? RefusalOfMany(string key, long now, string inviter)
     {
         if (IsOpen(now) || (key.Length == 0 ? !Users.IsEmpty : Users.Contains(MarkOf(key)))) return null;
         var end = IsWithdrawn ? $"was withdrawn at {Time(EndedAt)}"
-            : now < Until ? $"is used up by {Count} sites"
-            : $"has expired at {Time(Until)}";
-        return $"the invitation for {Site} {end}; ask for a new one at {inviter}: cheops invite '{Site}' --count N";
+            : now < Until ? $"has reached its limit (--count {Count})"
+            : $"expired at {Time(Until)}";
+        return $"the invitation for {Site} {end}. For a new one, run at {inviter}: cheops invite '{Site}' --count N";
     }
 
     internal static string Time(long at) => $"{DateTimeOffset.FromUnixTimeMilliseconds(at):yyyy-MM-dd HH:mm} UTC";

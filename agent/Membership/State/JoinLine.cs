@@ -52,9 +52,9 @@ internal sealed record JoinLine
     /// <summary>Why a site of this name cannot join with the line; null when it can.</summary>
     public string? MistakeFor(string site) => SiteNames.Fits(site, Site) ? null
         : SiteNames.IsPattern(Site)
-            ? $"the invitation is for names like {Site}, and this site is called {site}: change its host name, or set CHEOPS_SITE"
-        : $"the invitation is for {Site}, and this site is called {site} (CHEOPS_SITE): "
-            + $"ask {Inviter} for another one (cheops invite {site}), or call this site {Site}";
+            ? $"the invitation is for names like {Site}, but this site is called {site}. Change its host name, or set CHEOPS_SITE"
+        : $"the invitation is for {Site}, but this site is called {site} (CHEOPS_SITE). "
+            + $"Run 'cheops invite {site}' at {Inviter}, or set CHEOPS_SITE={Site}";
 
     /// <summary>Never the line itself, so that it gets into no log.</summary>
     public override string ToString() => $"an invitation for {Site} from {Inviter}";
@@ -76,10 +76,11 @@ internal sealed record JoinLine
     public static string? TryRead(string text, out JoinLine? line)
     {
         line = null;
-        if (text.Length > Bounds.JoinLineLengthMax) return "it is too long for an invitation's line";
+        if (text.Length > Bounds.JoinLineLengthMax) return "the text is too long to be an invitation";
         var whole = string.Concat(text.Where(c => !char.IsWhiteSpace(c) && c is not ('\'' or '"')));
-        if (whole.Length == 0) return "it is empty; cheops invite prints the line at a site that is there already";
-        if (!whole.StartsWith(Prefix, StringComparison.Ordinal)) return $"it is no invitation's line: that begins with {Prefix}; cheops invite prints it at a site that is there already";
+        if (whole.Length == 0) return "the invitation is empty. To get one, run 'cheops invite SITE' at a site of the mesh";
+        if (!whole.StartsWith(Prefix, StringComparison.Ordinal))
+            return $"this is not an invitation, which begins with {Prefix} (run 'cheops invite SITE' at a site of the mesh to get one)";
         foreach (var part in whole[Prefix.Length..].Split(Separator).Reverse())
         {
             if (TryDecode(part, line, out line) is { } mistake) return mistake;
@@ -91,7 +92,7 @@ internal sealed record JoinLine
     private static string? TryDecode(string text, JoinLine? next, out JoinLine? line)
     {
         line = null;
-        const string Damaged = "the line is not whole; copy all of it, from its first to its last character";
+        const string Damaged = "the invitation is incomplete or damaged. Copy the whole line again";
         if (!Base64Url.IsValid(text)) return Damaged;
         var bytes = Base64Url.DecodeFromChars(text).AsMemory();
         if (bytes.Length <= CheckSize || !SHA256.HashData(bytes.Span[CheckSize..]).AsSpan(0, CheckSize).SequenceEqual(bytes.Span[..CheckSize])) return Damaged;
@@ -110,7 +111,7 @@ internal sealed record JoinLine
         };
         if (!reader.IsWhole || !(ScopeParser.IsName(read.Site) || SiteNames.IsPattern(read.Site))
             || read.Addresses.IsEmpty || read.Addresses.Any(address => HostPort.TryParse(address, out _) is not null))
-            return "the line is of a Cheops that this one does not understand; install the same version at both sites";
+            return "the invitation is from an incompatible version of Cheops. Install the same version at both sites";
         if ((SiteNames.WhyUnlinkable(read.Site) ?? SiteNames.WhyUnlinkable(read.Inviter)) is { } reason)
             return ScopeParser.IsName(read.Inviter) ? $"{reason}, and invite again" : Damaged;
         line = read;

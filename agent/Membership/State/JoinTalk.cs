@@ -52,6 +52,10 @@ internal static class JoinTalk
     /// <summary>Whether a refusal is one of <see cref="Postpone"/>.</summary>
     public static bool IsPostponed(string site, string refusal) => refusal.StartsWith(site + NotNow, StringComparison.Ordinal);
 
+    /// <summary>A refusal as the newcomer shows it.</summary>
+    public static string Worded(string site, string refusal) =>
+        IsPostponed(site, refusal) ? $"{site} cannot admit this site now: {refusal[(site.Length + NotNow.Length)..]}" : refusal;
+
     public static ReadOnlyMemory<byte> Refuse(string why) => new EntryWriter().Byte(0).Text(why).Written;
 
     public static ReadOnlyMemory<byte> Answer(Greeting greeting) =>

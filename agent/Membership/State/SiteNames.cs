@@ -14,13 +14,15 @@ internal static class SiteNames
     /// <param name="named">Those that <c>CHEOPS_PEERS</c> names: each may be invited, to prove its name.</param>
     public static string? Mistake(string name, IEnumerable<string> others, IReadOnlyCollection<string> named)
     {
-        if (!ScopeParser.IsName(name)) return $"a site's name is a letter, then letters, digits, '_', '.' or '-', at most {Bounds.SiteNameLengthMax} in all";
+        if (!ScopeParser.IsName(name)) return $"a site name is a letter followed by letters, digits, '_', '.' or '-', at most {Bounds.SiteNameLengthMax} characters";
         if (WhyUnlinkable(name) is { } reason) return reason;
-        if (Words.Contains(name, StringComparer.OrdinalIgnoreCase)) return $"'{name}' is a word of scopes; call the site something else";
+        if (Words.Contains(name, StringComparer.OrdinalIgnoreCase)) return $"'{name}' is a keyword in scopes. Choose another name";
         foreach (var other in others.Concat(named.Where(one => one != name)))
         {
-            if (name == other) return $"a site {name} is known already; if it is the same machine: cheops invite {name} --again; to let another one take its place: cheops sites remove {name}, then invite it";
-            if (AreMistaken(name, other)) return $"'{name}' is easily taken for the site {other}; call the site something else";
+            if (name == other)
+                return $"a site called {name} already exists. For the same machine, run 'cheops invite {name} --again'. "
+                    + $"To replace the machine, run 'cheops sites remove {name}' first";
+            if (AreMistaken(name, other)) return $"'{name}' is too similar to the site {other}. Choose another name";
         }
 
         return null;
@@ -29,8 +31,8 @@ internal static class SiteNames
     /// <summary>Why no site can link with one of this well-formed name; null when they can.</summary>
     /// <remarks>The name ends the subject on which the site receives, and nats-server delivers none with an empty part.</remarks>
     public static string? WhyUnlinkable(string name) => name.EndsWith('.') || name.Contains("..", StringComparison.Ordinal)
-        ? $"a site called '{name}' cannot be linked, because each dot needs a character on both sides; "
-            + $"call it {string.Join('.', name.Split('.', StringSplitOptions.RemoveEmptyEntries))}, or something else"
+        ? $"a site called '{name}' cannot be linked, because each dot needs a character on both sides. "
+            + $"Call it {string.Join('.', name.Split('.', StringSplitOptions.RemoveEmptyEntries))}, or something else"
         : null;
 
     /// <summary>Whether a text is the beginning of a name with a <c>*</c> behind it, or that alone.</summary>

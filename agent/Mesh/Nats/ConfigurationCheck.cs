@@ -21,9 +21,9 @@ internal static class ConfigurationCheck
     {
         var (code, output) = Run(program, "-t", "-c", file);
         if (code == 0) return null;
-        if (code is null) return $"it has not answered within {TimeMaxMs / 1000} s";
+        if (code is null) return $"it did not finish the check within {TimeMaxMs / 1000} s";
         var lines = output.Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
-        return lines.Length == 0 ? $"it ended with code {code}" : string.Join("; ", lines);
+        return lines.Length == 0 ? $"it exited with code {code}" : string.Join("; ", lines);
     }
 
     /// <summary>The version that a server reports; null when it reports none.</summary>

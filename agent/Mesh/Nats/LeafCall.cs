@@ -87,7 +87,7 @@ internal sealed class LeafCall : IAsyncDisposable
         {
             socket.Dispose();
             if (e is LeafException) throw;
-            if (e is OperationCanceledException or SocketException or IOException) throw new LeafException(LeafFailure.NotReached, $"{address}: {(e is OperationCanceledException ? "no answer in time" : e.Message)}", e);
+            if (e is OperationCanceledException or SocketException or IOException) throw new LeafException(LeafFailure.NotReached, $"{address}: {(e is OperationCanceledException ? "timed out" : e.Message)}", e);
             throw;
         }
     }
@@ -96,7 +96,7 @@ internal sealed class LeafCall : IAsyncDisposable
     {
         var info = await ReadLineAsync(cancellation);
         if (!info.StartsWith("INFO ", StringComparison.Ordinal) || !info.Contains("\"leafnode_urls\"", StringComparison.Ordinal) || !info.Contains("\"tls_required\":true", StringComparison.Ordinal))
-            throw new LeafException(LeafFailure.WrongPort, $"{_address}: what answers is no port for links between sites");
+            throw new LeafException(LeafFailure.WrongPort, $"{_address}: this is not a mesh port");
         var isOther = false;
         var tls = new SslStream(_stream, leaveInnerStreamOpen: false);
         _stream = tls;
@@ -118,7 +118,7 @@ internal sealed class LeafCall : IAsyncDisposable
         catch (AuthenticationException e)
         {
             throw isOther
-                ? new LeafException(LeafFailure.WrongSite, $"{_address}: another site answers there", e)
+                ? new LeafException(LeafFailure.WrongSite, $"{_address}: another site listens there", e)
                 : new LeafException(LeafFailure.Refused, $"{_address}: {e.Message}", e);
         }
 
@@ -133,7 +133,7 @@ internal sealed class LeafCall : IAsyncDisposable
                 if (line.StartsWith("-ERR", StringComparison.Ordinal)) throw new LeafException(LeafFailure.Refused, $"{_address}: {line[4..].Trim()}");
                 if (line != "PONG") continue;
                 if (isHeard) return;
-                throw new LeafException(LeafFailure.NoAgent, $"{_address}: the server there answers, the agent does not");
+                throw new LeafException(LeafFailure.NoAgent, $"{_address}: nats-server responds, but the agent does not");
             }
         }
         catch (IOException e) when (e is not LeafException)
@@ -183,14 +183,14 @@ internal sealed class LeafCall : IAsyncDisposable
                 if (line.StartsWith("-ERR", StringComparison.Ordinal)) throw new LeafException(LeafFailure.Refused, $"{_address}: {line[4..].Trim()}");
                 if (!line.StartsWith("LMSG ", StringComparison.Ordinal)) continue;
                 var words = line.Split(' ');
-                if (!int.TryParse(words[^1], NumberStyles.None, CultureInfo.InvariantCulture, out var size) || size > 2 * 1024 * 1024) throw new IOException("what it sends is no message");
+                if (!int.TryParse(words[^1], NumberStyles.None, CultureInfo.InvariantCulture, out var size) || size > 2 * 1024 * 1024) throw new IOException("the response is not a NATS message");
                 var payload = await ReadAsync(size, silence);
                 if (words[1] == answer) return payload;
             }
         }
         catch (Exception e) when (e is OperationCanceledException or IOException and not LeafException)
         {
-            throw new LeafException(LeafFailure.NoAgent, $"{_address}: {(e is OperationCanceledException ? "no answer in time" : e.Message)}", e);
+            throw new LeafException(LeafFailure.NoAgent, $"{_address}: {(e is OperationCanceledException ? "timed out" : e.Message)}", e);
         }
     }
 
@@ -211,7 +211,7 @@ internal sealed class LeafCall : IAsyncDisposable
             var length = _buffer.AsSpan(_start, _end - _start).IndexOf("\r\n"u8);
             if (length < 0)
             {
-                if (_end - _start > LineLengthMax) throw new IOException("what answers sends no lines");
+                if (_end - _start > LineLengthMax) throw new IOException("the response is not in the NATS protocol");
                 await FillAsync(cancellation);
                 continue;
             }

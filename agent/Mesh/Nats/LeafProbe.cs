@@ -46,7 +46,7 @@ internal sealed class LeafProbe(SslClientAuthenticationOptions? tls, bool signsI
         }
         catch (Exception e) when (e is SocketException or OperationCanceledException or ArgumentException)
         {
-            return new(PingStep.Name, $"{at.Host} has no address: {(end.IsCancellationRequested ? "no name server answers" : e.Message)}");
+            return new(PingStep.Name, $"{at.Host} has no address: {(end.IsCancellationRequested ? "no name server responds" : e.Message)}");
         }
 
         if (found.Length == 0) return new(PingStep.Name, $"{at.Host} has no address");
@@ -61,14 +61,14 @@ internal sealed class LeafProbe(SslClientAuthenticationOptions? tls, bool signsI
             return failure;
         failure = await DialAsync(at, isSmall: false);
         return failure is { IsStall: true }
-            ? new(PingStep.PacketSize, $"{at} answers in packets of {SmallSegment} bytes, and full ones vanish: {PingFailure.MtuRemedy}")
+            ? new(PingStep.PacketSize, $"packets of {SmallSegment} bytes reach {at}, but full-size ones are lost: {PingFailure.MtuRemedy}")
             : failure;
     }
 
     private async Task<PingFailure?> DialAsync(IPEndPoint at, bool isSmall, bool isFirst = false)
     {
         using var end = new CancellationTokenSource(Bounds.PingStepTimeMaxMs);
-        var silence = "does not answer: the machine is off or has another address, or a firewall drops TCP to that port";
+        var silence = "does not respond: the machine is off or has another address, or a firewall drops TCP to that port";
         try
         {
             using var socket = new Socket(at.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
@@ -76,15 +76,15 @@ internal sealed class LeafProbe(SslClientAuthenticationOptions? tls, bool signsI
             await using var stream = await OffloadingStream.ConnectAsync(socket, at.Address.ToString(), at.Port, end.Token);
             var roundTrip = TcpRoundTrip.Of(socket) ?? TimeSpan.Zero;
             if (roundTrip > ServerWaits)
-                return new(PingStep.Connection, $"{at} answers after {roundTrip.TotalMilliseconds:0} ms, and nats-server waits for 1 s");
+                return new(PingStep.Connection, $"{at} responds after {roundTrip.TotalMilliseconds:0} ms, but nats-server waits only 1 s");
 
             // Beside a stalled handshake, nats-server 2.10 may greet nobody until that has timed out.
             var step = TimeSpan.FromMilliseconds(Bounds.PingStepTimeMaxMs) + (8 * roundTrip);
             end.CancelAfter(isFirst ? step : step + TimeSpan.FromSeconds(Bounds.NatsPatienceS));
-            silence = "takes the connection and says nothing: it is no port for links between sites, or its nats-server stands still";
+            silence = "accepts the connection but sends nothing: it is not a mesh port, or its nats-server hangs";
             var info = await ReadUntilAsync(stream, "\n", end.Token);
             if (!info.StartsWith("INFO ", StringComparison.Ordinal) || !info.Contains("\"leafnode_urls\"", StringComparison.Ordinal))
-                return new(PingStep.Connection, $"what answers at {at} is no port for links between sites");
+                return new(PingStep.Connection, $"{at} is not a mesh port");
             if (info.Contains("\"tls_required\":true", StringComparison.Ordinal) != tls is not null)
                 return new(PingStep.Tls, $"only {(tls is null ? $"{at}" : "this site")} has certificates: set CHEOPS_MESH_CERT at both");
             end.CancelAfter(step);
@@ -114,7 +114,7 @@ internal sealed class LeafProbe(SslClientAuthenticationOptions? tls, bool signsI
             var hello = $"CONNECT {{{new string(' ', Padding)}\"name\":\"cheops-asks-{Guid.NewGuid():N}\"}}\r\nPING\r\n";
             await secured.WriteAsync(Encoding.ASCII.GetBytes(hello), cancellation);
             return (await ReadUntilAsync(secured, "PONG\r\n", cancellation)).Contains("-ERR '", StringComparison.Ordinal)
-                ? new(PingStep.Agent, $"{at} takes the certificate, but not this site: see CHEOPS_PEERS, 'cheops sites' and the log there")
+                ? new(PingStep.Agent, $"{at} accepts the certificate, but not this site. See CHEOPS_PEERS, 'cheops sites' and the log there")
                 : null;
         }
         catch (OperationCanceledException)
@@ -125,8 +125,8 @@ internal sealed class LeafProbe(SslClientAuthenticationOptions? tls, bool signsI
         {
             var what = e is AuthenticationException { InnerException: null }
                 ? $"shows no valid certificate for {options.TargetHost}"
-                : "ends the handshake, as it does when it refuses this site's certificate";
-            return new(PingStep.Tls, $"{at} {what} ({e.GetBaseException().Message}): see 'cheops check' and the clock at both sites");
+                : "aborts the handshake, and may be refusing this site's certificate";
+            return new(PingStep.Tls, $"{at} {what} ({e.GetBaseException().Message}). Run 'cheops check' and check the clock at both sites");
         }
     }
 
@@ -137,7 +137,7 @@ internal sealed class LeafProbe(SslClientAuthenticationOptions? tls, bool signsI
         while (!text.Contains(last, StringComparison.Ordinal) && !text.Contains("-ERR '", StringComparison.Ordinal))
         {
             var read = await stream.ReadAsync(buffer, cancellation);
-            if (read == 0 || text.Length > ReadMax) throw new IOException(read == 0 ? "the connection was closed" : "it sends no answer");
+            if (read == 0 || text.Length > ReadMax) throw new IOException(read == 0 ? "the connection was closed" : "overlong response");
             text += Encoding.ASCII.GetString(buffer, 0, read);
         }
 

@@ -74,13 +74,15 @@ internal static class NatsConfiguration
         if (options.Tls is not null)
         {
             var names = options.Peers.Select(peer => peer.Site).Append(options.Site).Select(site => CertificateNames(site)).SelectMany(pair => pair).ToArray();
-            return names.Distinct().Count() == names.Length ? null : "two sites' names differ only in case, or by '-bulk': their certificates would be mistaken";
+            return names.Distinct().Count() == names.Length
+                ? null
+                : "two site names differ only in case or by '-bulk', so certificates cannot tell them apart. Rename one site";
         }
 
         if (options.Listen is { } listen && !IPAddress.IsLoopback(listen.Address))
-            return $"without certificates the mesh listens on loopback only, not on {listen}: give CHEOPS_MESH_CERT, _KEY and _CA";
+            return $"without certificates the mesh listens on loopback only, not on {listen}. Set CHEOPS_MESH_CERT, _KEY and _CA";
         var far = options.Peers.FirstOrDefault(peer => peer.IsDialable && !IsLoopback(peer.Host!));
-        return far is null ? null : $"without certificates the mesh dials loopback addresses only, not {far.Site} at {far.Host}: give CHEOPS_MESH_CERT, _KEY and _CA";
+        return far is null ? null : $"without certificates the mesh dials loopback addresses only, not {far.Site} at {far.Host}. Set CHEOPS_MESH_CERT, _KEY and _CA";
     }
 
     private static string[] CertificateNames(string site) => [MeshTls.NameOf(site, bulk: false), MeshTls.NameOf(site, bulk: true)];

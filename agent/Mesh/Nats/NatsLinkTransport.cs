@@ -219,7 +219,7 @@ internal sealed class NatsLinkTransport : ILinkTransport, IAsyncDisposable
         }
         catch (Exception e) when (e is NatsException or TimeoutException or ObjectDisposedException or OperationCanceledException)
         {
-            throw new IOException($"the local nats-server did not take a message: {e.Message}", e);
+            throw new IOException($"the local nats-server did not accept a message: {e.Message}", e);
         }
     }
 

@@ -73,8 +73,8 @@ public sealed class NatsMesh : IAsyncDisposable
     private void MakeAnew(string peer)
     {
         var server = IsMember(peer) ? _membersServer : _server;
-        var remedy = server is null ? "restart the server of CHEOPS_NATS_URL" : "nats-server is restarted";
-        _log($"{peer} is heard, but messages to it reach nobody, as can happen with a nats-server before 2.9.22: {remedy}", true);
+        var remedy = server is null ? "restart the server of CHEOPS_NATS_URL" : "restarting nats-server";
+        _log($"messages from {peer} arrive, but messages to it are lost (a fault of nats-server before 2.9.22): {remedy}", true);
         server?.Restart();
     }
 
@@ -112,7 +112,7 @@ public sealed class NatsMesh : IAsyncDisposable
     private async Task StartServerAsync(NatsServerProcess server, MeshOptions options)
     {
         if (NatsConfiguration.Mistake(options) is { } mistake) throw new IOException(mistake);
-        if (options.SharesBulk) _log($"no {MeshTls.BulkPath(options.Tls!.Certificate)}: bulk and control share each link", false);
+        if (options.SharesBulk) _log($"no {MeshTls.BulkPath(options.Tls!.Certificate)}: large transfers share one connection with other traffic", false);
         await server.StartAsync();
     }
 
@@ -166,7 +166,7 @@ public sealed class NatsMesh : IAsyncDisposable
     public string? TroubleOf(string peer) => (_options.Peers.Any(one => one.Site == peer) ? _server : _membersServer) switch
     {
         { LeafPort: { Length: > 0 } problem } => $"nats-server does not run at this site: {problem}",
-        { ProcessId: null } => "nats-server does not run at this site; the agent's log says why",
+        { ProcessId: null } => "nats-server does not run at this site. The agent's log says why",
         _ => null,
     };
 
@@ -234,7 +234,7 @@ public sealed class NatsMesh : IAsyncDisposable
 
     private NatsSignIn SignInAsDoorkeeper(string door)
     {
-        var access = _membersServer?.Access ?? throw new IOException("nats-server has ended");
+        var access = _membersServer?.Access ?? throw new IOException("nats-server has stopped");
         return new NatsSignIn($"nats://127.0.0.1:{access.Port}", NatsAccess.Doorkeeper(door), access.Password);
     }
 
@@ -263,13 +263,14 @@ public sealed class NatsMesh : IAsyncDisposable
     /// <param name="text">The configuration; or, when there can be none, why.</param>
     public static bool TryConfigure(MeshOptions options, out string text)
     {
-        const string Wanted = "give the address at which your server is to listen for the agent, and a password: CHEOPS_NATS_URL=nats://cheops:PASSWORD@127.0.0.1:4222";
+        const string Wanted = "Set it to the address at which your server listens for the agent, with a password: "
+            + "CHEOPS_NATS_URL=nats://cheops:PASSWORD@127.0.0.1:4222";
         text = options switch
         {
             { Peers.IsEmpty: true } => "CHEOPS_PEERS names no other site: no NATS server is needed",
-            { NatsUrl: null } => $"CHEOPS_NATS_URL is not set; {Wanted}",
-            { NatsUrl.Scheme: not "nats" } => "the configuration has no TLS between agent and server: write it for a nats:// URL, and add a tls block to it",
-            _ when PasswordOf(options.NatsUrl).Length == 0 => $"CHEOPS_NATS_URL has no password; {Wanted}",
+            { NatsUrl: null } => $"CHEOPS_NATS_URL is not set. {Wanted}",
+            { NatsUrl.Scheme: not "nats" } => "this command writes no TLS settings for the agent. Run it with a nats:// URL, then add a tls block to its output",
+            _ when PasswordOf(options.NatsUrl).Length == 0 => $"CHEOPS_NATS_URL has no password. {Wanted}",
             _ => NatsConfiguration.Mistake(options) ?? "",
         };
         if (text.Length > 0) return false;

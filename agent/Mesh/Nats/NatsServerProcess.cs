@@ -119,7 +119,7 @@ internal sealed partial class NatsServerProcess : IDisposable
             var wanted = _pace.Next(_options, Links(), Now, out var restarts);
             if (restarts)
             {
-                _log("no link is up: nats-server is restarted, so that it dials anew", false);
+                _log("no link is up: restarting nats-server so that it dials again", false);
                 KeepQuiet(Quiet);
                 Restart();
             }
@@ -205,8 +205,8 @@ internal sealed partial class NatsServerProcess : IDisposable
     private bool AwaitAddress()
     {
         if (_options.Listen is not { } listen || !LocalAddress.IsAbsent(listen.Address)) return false;
-        _leafPort = $"{listen.Address} is no address of this machine";
-        _log($"{_leafPort}: the links at {listen} come up as soon as it is", true);
+        _leafPort = $"{listen.Address} is not an address of this machine";
+        _log($"{_leafPort}. The links at {listen} come up when the machine has that address", true);
         _firstStart.TrySetResult();
         while (listen.Equals(_options.Listen) && LocalAddress.IsAbsent(listen.Address))
         {
@@ -277,8 +277,8 @@ internal sealed partial class NatsServerProcess : IDisposable
         _process = null;
         ProcessId = null;
         _reloaded?.TrySetResult();
-        if (_restarting) _log("nats-server is started again with its new configuration", false);
-        else if (!_stopping.IsSet) _log($"nats-server ended with code {process.ExitCode}, and is started again", true);
+        if (_restarting) _log("restarting nats-server with its new configuration", false);
+        else if (!_stopping.IsSet) _log($"nats-server exited with code {process.ExitCode}, and is restarted", true);
     }
 
     private void Forward(string line)
@@ -401,7 +401,7 @@ internal sealed partial class NatsServerProcess : IDisposable
         if (_process is null || ProcessId is not { } process) return;
         try
         {
-            if (Kill(process, Hangup) != 0) _log("nats-server could not be told to read its configuration again", true);
+            if (Kill(process, Hangup) != 0) _log("nats-server could not be signalled to reload its configuration", true);
             else await reloaded.Task.WaitAsync(TimeSpan.FromMilliseconds(ReloadTimeMaxMs));
         }
         catch (TimeoutException)

@@ -102,14 +102,17 @@ internal sealed class ServerLines
         {
             var known = options.Peers.FirstOrDefault(peer => peer.Member is { } member && (name == MemberLink.NameOf(member.Key, bulk: false) || name == MemberLink.NameOf(member.Key, bulk: true)));
             return known is null
-                ? $"{name} wants to link and is refused: no invited site that is known here has that key; 'cheops invite SITE --again' lets one in that was lost"
-                : $"{known.Site} wants to link and is refused: 'cheops sites' tells why";
+                ? $"a link from {name} is refused: no site known here has that key. "
+                    + "If it is one of your sites, run 'cheops invite SITE --again'"
+                : $"a link from {known.Site} is refused. Run 'cheops sites' to see why";
         }
 
         var peer = options.Peers.FirstOrDefault(peer => IsNameOf(name, peer.Site));
         return peer is null
-            ? $"{OfBothLanes(name)} wants to link and is refused: CHEOPS_PEERS does not name that site here, or it has to prove its name ('cheops sites' tells)"
-            : $"{peer.Site} dials this site and is refused, since this site dials it: name it without an address in CHEOPS_PEERS here, or let it listen (CHEOPS_MESH_LISTEN)";
+            ? $"a link from {OfBothLanes(name)} is refused: CHEOPS_PEERS here does not name that site, or the site must prove its name. "
+                + "Run 'cheops sites' to see which"
+            : $"a link from {peer.Site} is refused, because this site is set to dial {peer.Site}. "
+                + $"Remove its address from CHEOPS_PEERS here, or set CHEOPS_MESH_LISTEN at {peer.Site}";
     }
 
     // One line for a site, whichever of its lanes comes first.
@@ -132,7 +135,10 @@ internal sealed class ServerLines
         if ((SiteIn(line) ?? _dialedBy.FirstOrDefault(one => one.Value == connection).Key) is not { } peer) return null;
         var again = _closed.TryGetValue(peer, out var last) && now - last < RefusedWithin;
         _closed[peer] = now;
-        return again ? $"{peer} ends each connection at once: it may refuse this site's certificate; 'cheops check' here and the log there tell why" : null;
+        return again
+            ? $"{peer} closes each connection at once, and may be refusing this site's certificate. "
+                + $"Run 'cheops check' here, and read the log at {peer}"
+            : null;
     }
 
     private string? Complaint(string line, MeshOptions options)
@@ -154,13 +160,15 @@ internal sealed class ServerLines
             if (dialed is not null && what.Contains("Authorization Violation", StringComparison.Ordinal))
             {
                 return $"{dialed.Site} refuses this site: " + (options.IsOfMembers
-                    ? $"'cheops sites' there tells why; if it does not know {options.Site}, 'cheops invite {options.Site} --again' there lets it in"
-                    : $"CHEOPS_PEERS there does not name {options.Site}, or names it with an address that it dials itself, or it wants proof of the name ('cheops sites' there tells)");
+                    ? $"run 'cheops sites' there to see why. If that lists {options.Site}, run 'cheops invite {options.Site} --again' there"
+                    : $"CHEOPS_PEERS there does not name {options.Site} or gives it an address to dial, "
+                        + $"or {options.Site} must prove its name. Run 'cheops sites' there to see which");
             }
 
             // Who has dialed it since with the same name and certificate is no earlier process of this one: that would not hear of it.
             if (dialed is not null && what.Contains("Duplicate Remote LeafNode Connection", StringComparison.Ordinal))
-                return $"two machines run as {options.Site} with the same key, and take the link with {dialed.Site} from each other: end one of them, and remove its data (CHEOPS_DATA)";
+                return $"two machines run as {options.Site} with the same key, and compete for the link to {dialed.Site}. "
+                    + "Stop one of them and delete its data (CHEOPS_DATA)";
 
             // Members measure their distance by a connection on which they say nothing.
             if (dialed is null && options.IsOfMembers && HangUps.Any(words => what.EndsWith(words, StringComparison.Ordinal))) return null;

@@ -25,9 +25,9 @@ internal static class SignInCheck
             catch (Exception e) when (e is NatsException or TimeoutException or IOException)
             {
                 return e.GetBaseException() is NatsServerException { IsAuthError: true }
-                    ? $"{signIn.Url} refuses the user {signIn.User} with this password; correct the password, "
+                    ? $"{signIn.Url} refuses the user {signIn.User} with this password. Correct the password, "
                         + "or give the server the output of 'cheops mesh config' and reload it"
-                    : $"{signIn.Url} is not reached ({e.GetBaseException().Message}), so the password is not checked; start that server";
+                    : $"cannot connect to {signIn.Url} ({e.GetBaseException().Message}), so the password is not checked. Start that server";
             }
         }
 

@@ -247,7 +247,7 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
             _occasional.SetLasting(_links.ContainsKey);
         }
 
-        foreach (var link in gone) link.Value.End("the site is no peer any more");
+        foreach (var link in gone) link.Value.End("the site is no longer in the mesh");
         _relayed.Forget(gone.Select(link => link.Key));
         foreach (var link in added) link.Value.Start();
         Pace();
@@ -416,7 +416,7 @@ public sealed class MeshNode : IMesh, ILinkOwner, IDisposable
     private LinkSession LinkTo(string site)
     {
         if (_links.TryGetValue(site, out var link)) return _relayed.Best(link);
-        if (_occasional.KeyOf(site) is null) throw new LinkException(site, LinkError.UnknownSite, $"no site {site} is configured");
+        if (_occasional.KeyOf(site) is null) throw new LinkException(site, LinkError.UnknownSite, $"no site is called {site}");
         return _relayed.Of(site) ?? throw new LinkException(site, LinkError.SiteDown, $"the link to {site} has ended");
     }
 

@@ -1,6 +1,6 @@
 namespace Cheops.Agent.Mesh.Node;
 
-/// <summary>Reports once that a neighbour is unreachable, and once that it is back.</summary>
+/// <summary>Reports once that a neighbour is down, and once that it is up again.</summary>
 internal sealed class Neighbours
 {
     private readonly HashSet<string> _away = new(StringComparer.Ordinal);
@@ -12,9 +12,9 @@ internal sealed class Neighbours
         {
             return site.State switch
             {
-                SiteState.Down when _away.Add(site.Name) => $"{site.Name} is away: {site.Reason}",
+                SiteState.Down when _away.Add(site.Name) => $"{site.Name} is down: {site.Reason}",
                 SiteState.Up when _away.Remove(site.Name) =>
-                    $"{site.Name} is back{(site.Through.Length > 0 ? $", through {site.Through}" : "")}",
+                    $"{site.Name} is up again{(site.Through.Length > 0 ? $", through {site.Through}" : "")}",
                 _ => null,
             };
         }

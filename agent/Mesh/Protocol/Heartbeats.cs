@@ -59,8 +59,8 @@ internal sealed class Heartbeats(
                 var isSecond = liveness.IsTwin(NowUs);
                 return !isSecond && !(PeerStatus.HearsTwo && liveness.IsUp) ? null
                     : $"two machines run as {self}, and {Peer} "
-                        + (isSecond ? "keeps its link with the other one, which was there first" : "keeps its link with this one")
-                        + ": end one of them and remove its data (CHEOPS_DATA), or give it a name of its own (CHEOPS_SITE)";
+                        + (isSecond ? "stays linked with the other one, which came first" : "stays linked with this one")
+                        + ". Stop one of them and delete its data (CHEOPS_DATA), or rename it (CHEOPS_SITE)";
             }
         }
     }
@@ -80,7 +80,7 @@ internal sealed class Heartbeats(
                     Name = Peer,
                     State = liveness.State,
                     Reason = liveness.HasTwin(NowUs)
-                        ? $"two machines run as {Peer}, and the link stays with the one that was there first: end one of them"
+                        ? $"two machines run as {Peer}, and only the first is linked. Stop one of them"
                         : liveness.Reason,
                     IsDuplicated = liveness.HasTwin(NowUs),
                     ClockOffset = _clocks.Offset,
@@ -271,7 +271,7 @@ internal sealed class Heartbeats(
             if (_warnedTwin == (there || here is not null)) return;
             _warnedTwin = !_warnedTwin;
             if (there)
-                here ??= $"two machines run as {Peer}, and its link with {self} stays with the one that was there first: end one of them";
+                here ??= $"two machines run as {Peer}, and only the first is linked with {self}. Stop one of them";
         }
 
         if (here is not null) owner.Warn(here);

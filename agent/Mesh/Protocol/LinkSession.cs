@@ -183,7 +183,7 @@ internal sealed class LinkSession
             var (now, window) = (NowUs, Queues.Window);
             var stalledUs = Math.Max(window.StalledUs(LinkLane.Control, now), window.StalledUs(LinkLane.Bulk, now));
             isLost = stalledUs > (Bounds.LaneSilenceMaxMs * 1000L) + (Bounds.LinkSetupRoundTrips * _liveness.DelayUs);
-            if (isLost) Lose("a lane stands still");
+            if (isLost) Lose("a connection stalled");
             window.Age(now);
             _transport.Delay = TimeSpan.FromMicroseconds(_liveness.DelayUs);
             if (PeerPaces && Queues.WaitedUs(now) / 1000 is >= Bounds.LinkTickMs and var waitedMs)
@@ -206,7 +206,7 @@ internal sealed class LinkSession
             if (!PeerFeatures.Includes(PeerStatus.EntriesRead, PeerFeature.WideUsers) && head.HasWideUser)
                 throw new LinkException(Peer, LinkError.TooOld, UserNames.UpgradeFirst(Peer));
             if (_streams.Count >= LinkStreamsMax)
-                throw new LinkException(Peer, LinkError.TooManyStreams, $"{LinkStreamsMax} streams to {Peer} are open");
+                throw new LinkException(Peer, LinkError.TooManyStreams, $"too many requests to {Peer} are open ({LinkStreamsMax})");
             _streams.Add(stream);
             return new BufferedChannel(stream);
         }
@@ -259,14 +259,14 @@ internal sealed class LinkSession
         lock (Gate)
         {
             if (_liveness.State != SiteState.Draining) ThrowUnlessUp();
-            if (Queues.IsFull) throw new IOException($"too many messages wait for the line to {Peer}");
+            if (Queues.IsFull) throw new IOException($"too many messages are queued for {Peer}");
             Queues.Add(outgoing, NowUs);
             if (!outgoing.IsOver) outgoing.Sent = new(TaskCreationOptions.RunContinuationsAsynchronously);
         }
 
         Flush();
         if (outgoing.Sent is { } sent && !await sent.Task)
-            throw new LinkException(Peer, LinkError.LinkLost, $"the link to {Peer} was lost meanwhile");
+            throw new LinkException(Peer, LinkError.LinkLost, $"the link to {Peer} was lost");
     }
 
     /// <summary>Sends a heartbeat, ahead of all that waits for the window.</summary>
@@ -385,7 +385,7 @@ internal sealed class LinkSession
         {
             if (_liveness.State == SiteState.Incompatible) return;
             _liveness.OnIncompatible(major);
-            Lose("the peer speaks another version");
+            Lose("the sites use different versions of the link protocol");
         }
 
         if (!_warnedVersion) _owner.Warn($"{Peer} is refused: {_liveness.Reason}");
@@ -406,11 +406,11 @@ internal sealed class LinkSession
             else
             {
                 // An opening that nobody received: surely nothing was executed. The next heartbeat tells of the site itself.
-                _streams.FailOpenedBy(token, $"{Peer} is not there: nobody received the request");
+                _streams.FailOpenedBy(token, $"{Peer} is down and did not receive the request");
                 beat = wasUp;
             }
 
-            if (wasUp) Lose("its agent, or the link to it, is not there");
+            if (wasUp) Lose("no connection to its agent");
         }
 
         if (beat) Beats.SendBeat();
@@ -426,7 +426,7 @@ internal sealed class LinkSession
         {
             _streams.RenewPeer();
             PeerPaces = heartbeat.Minor >= Frame.PacingMinor;
-            BeginEpoch((ushort)(heartbeat.Epoch + 1), "the peer's agent was started anew");
+            BeginEpoch((ushort)(heartbeat.Epoch + 1), "its agent has restarted");
         }
         else if (change == LivenessChange.WentDown)
         {
@@ -527,7 +527,7 @@ internal sealed class LinkSession
             case FrameKind.Data when stream is not null:
                 return Explain(stream.OnData(lane, offset, payload, frame.Flags.HasFlag(FrameFlags.End), now), stream);
             case FrameKind.Data when _streams.WasOpened(frame.Stream):
-                return (LinkError.Reset, "no such stream");
+                return (LinkError.Reset, "the request is no longer open");
             default:
                 return null;
         }
@@ -538,11 +538,11 @@ internal sealed class LinkSession
         switch (verdict)
         {
             case PieceVerdict.Breach:
-                stream.Fail(LinkError.Reset, $"{Peer} broke the stream's window or order");
-                return (LinkError.Reset, "a piece broke the stream's window or order");
+                stream.Fail(LinkError.Reset, $"{Peer} sent too much data, or data out of order");
+                return (LinkError.Reset, "too much data arrived, or data out of order");
             case PieceVerdict.Full:
-                stream.Fail(LinkError.Reset, "this site holds all the bytes it may hold for readers");
-                return (LinkError.Reset, "the site holds all the bytes it may hold for readers");
+                stream.Fail(LinkError.Reset, "this site's receive buffers are full");
+                return (LinkError.Reset, "the site's receive buffers are full");
             default:
                 return null;
         }
@@ -554,15 +554,15 @@ internal sealed class LinkSession
         refusal = null;
         if (lane != LinkLane.Control || !_streams.TryTake(frame.Stream)) return null;
         refusal = lateMs > frame.TimeToLiveMs ? (LinkError.Late, $"the request arrived {lateMs} ms late, and was dropped")
-            : _streams.OpenedCount >= LinkStreamsMax ? (LinkError.TooManyStreams, $"{LinkStreamsMax} streams are open")
-            : Budget.Held > Bounds.LinkReceivedHeldMax / 2 ? (LinkError.TooManyStreams, "too many received bytes wait to be read")
+            : _streams.OpenedCount >= LinkStreamsMax ? (LinkError.TooManyStreams, $"too many requests are open ({LinkStreamsMax})")
+            : Budget.Held > Bounds.LinkReceivedHeldMax / 2 ? (LinkError.TooManyStreams, "the site's receive buffers are full")
             : _owner.IsDraining ? (LinkError.Draining, "the site is draining")
             : null;
         if (refusal is not null) return null;
         var length = payload.Length >= 4 ? BinaryPrimitives.ReadInt32LittleEndian(payload) : -1;
         if (length < 0 || length > payload.Length - 4 || StreamHead.Decode(payload.Slice(4, length)) is not { } head)
         {
-            refusal = (LinkError.ServiceRefused, "the opening is malformed");
+            refusal = (LinkError.ServiceRefused, "the request is malformed");
             return null;
         }
 

@@ -246,8 +246,8 @@ internal sealed class LinkStream : ByteTransport, ILine
         {
             if (_failure is null && !IsOver)
             {
-                if (Id != 0) _link.WriteReset(Id, LinkError.Reset, "the other side aborted the stream");
-                Fail(LinkError.Reset, "the stream was aborted here");
+                if (Id != 0) _link.WriteReset(Id, LinkError.Reset, "the other site aborted the request");
+                Fail(LinkError.Reset, "this site aborted the request");
             }
 
             _received.Clear();

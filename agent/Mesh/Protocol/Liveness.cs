@@ -48,7 +48,7 @@ internal sealed class Liveness(uint session, BeatSchedule beats)
     // For how long a sign of life spares a request the question, however slow or long the way is.
     private const long FreshUs = ((Bounds.HeartbeatsMissedMax * Bounds.HeartbeatMs) - Bounds.LinkTickMs) * 1000L;
 
-    private const string Nobody = "its agent, or the link to it, is not there";
+    private const string Nobody = "no connection to its agent";
 
     // Looks come every LinkTickMs. When one comes so much later, this process has stood still, and could hear nobody.
     private const long StoodStillUs = 2 * Bounds.HeartbeatMs * 1000L;
@@ -98,7 +98,7 @@ internal sealed class Liveness(uint session, BeatSchedule beats)
     public SiteState State { get; private set; }
 
     /// <summary>Why, in words for a person.</summary>
-    public string Reason { get; private set; } = "not heard from yet";
+    public string Reason { get; private set; } = "no heartbeat yet";
 
     /// <summary>The peer's session; 0 while it is not known.</summary>
     public uint PeerSession { get; private set; }
@@ -278,9 +278,9 @@ internal sealed class Liveness(uint session, BeatSchedule beats)
     {
         if (!hearsUs || IsSilent(_echoedUs, now, beats.Longest))
         {
-            if (IsUp) return Down("it does not hear this site: the link is cut in one direction, or its agent was started anew");
+            if (IsUp) return Down("the link works in one direction only, or its agent has restarted");
             if (State == SiteState.Incompatible) State = SiteState.Down;
-            Reason = IsTwin(now) ? "it keeps its link with another machine that runs as this site, and was there first" : "it is heard, but does not hear this site";
+            Reason = IsTwin(now) ? "it is linked with another machine that has this site's name" : "it gets no heartbeats from here";
             return LivenessChange.Heard;
         }
 
@@ -300,12 +300,12 @@ internal sealed class Liveness(uint session, BeatSchedule beats)
         Quicken(isNeeded, now);
         if (!IsUp) return LivenessChange.Heard;
         _upUs = now;
-        if (IsSilent(SignUs, now, _peerRest)) return Down($"nothing heard for {(now - SignUs) / 1_000_000.0:0.0} s");
+        if (IsSilent(SignUs, now, _peerRest)) return Down($"no heartbeat for {(now - SignUs) / 1_000_000.0:0.0} s");
 
         // Its echoes wait behind the frames that still arrive. If it does not hear this site, it soon sends none any more.
         if (_frameUs > HeardUs) return LivenessChange.Heard;
         return IsSilent(_echoedUs, now - (EveryMs(Math.Min(_peerRest, beats.Longest)) * 1000L), Math.Max(_peerRest, beats.Longest))
-            ? Down("it does not hear this site: the link is cut in one direction")
+            ? Down("the link works in one direction only")
             : LivenessChange.Heard;
     }
 
@@ -320,7 +320,7 @@ internal sealed class Liveness(uint session, BeatSchedule beats)
     public void OnIncompatible(byte major)
     {
         State = SiteState.Incompatible;
-        Reason = $"it speaks version {major} of the link protocol, this agent speaks {Frame.Major}: upgrade this agent";
+        Reason = $"it uses version {major} of the link protocol, and this site uses version {Frame.Major}. Upgrade this site";
     }
 
     private LivenessChange Down(string reason)

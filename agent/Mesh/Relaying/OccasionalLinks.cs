@@ -152,11 +152,11 @@ internal sealed class OccasionalLinks(RelayedLinks relayed, IMesh mesh, Action a
         }
         catch (TimeoutException)
         {
-            throw Away(name, $"it did not answer within {atMost.TotalSeconds:0.#} s");
+            throw Away(name, $"no response within {atMost.TotalSeconds:0.#} s");
         }
     }
 
-    private static LinkException Away(string name, string why) => new(name, LinkError.SiteDown, $"{name} is not reached: {why}");
+    private static LinkException Away(string name, string why) => new(name, LinkError.SiteDown, $"{name} is down: {why}");
 
     private async Task<string?> MakeAsync(string name, Known known)
     {
@@ -198,7 +198,7 @@ internal sealed class OccasionalLinks(RelayedLinks relayed, IMesh mesh, Action a
             if (asked.Count == 0) await Task.Delay(TimeSpan.FromMilliseconds(Bounds.LinkTickMs), time);
         }
 
-        return asked.Count == 0 ? "no site that is up here is linked with it" : $"it does not answer through {string.Join(" or ", asked)}";
+        return asked.Count == 0 ? "no site that is up has a link to it" : $"no response through {string.Join(" or ", asked)}";
     }
 
     private async Task<bool> TryAsync(string name, Known known, string through)

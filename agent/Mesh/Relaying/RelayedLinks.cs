@@ -140,7 +140,7 @@ internal sealed class RelayedLinks(RelayedParts parts)
         foreach (var peer in peers)
         {
             _searches.TryRemove(peer, out _);
-            foreach (var link in All.Where(one => one.Session.Peer == peer)) End(link, "the site is no peer any more");
+            foreach (var link in All.Where(one => one.Session.Peer == peer)) End(link, "the site is no longer in the mesh");
         }
     }
 
@@ -178,8 +178,8 @@ internal sealed class RelayedLinks(RelayedParts parts)
                 && link.SpareMs - RelayKeptMs + Bounds.HeartbeatMs >= 2 * link.Session.Status.Delay.TotalMilliseconds;
         }
 
-        if (link.LeftMs < 0) End(link, $"nothing is heard through {link.Session.Through}");
-        else if (isOver) End(link, "nothing uses it any more");
+        if (link.LeftMs < 0) End(link, $"no heartbeat through {link.Session.Through}");
+        else if (isOver) End(link, "it was idle");
     }
 
     private bool IsSpare(Link link)
@@ -239,11 +239,11 @@ internal sealed class RelayedLinks(RelayedParts parts)
         }
         catch (OperationCanceledException e)
         {
-            throw new IOException($"{peer} does not answer through {through}", e);
+            throw new IOException($"{peer} does not respond through {through}", e);
         }
 
         Link? made = null;
-        var transport = new RelayedTransport(bytes, () => End(made!, $"{through}, through which it went, is gone"));
+        var transport = new RelayedTransport(bytes, () => End(made!, $"{through} no longer relays it"));
         made = new Link(parts.Connect(peer, through, transport), transport, calls)
         {
             Carrier = parts.Direct(through)?.Beats,
@@ -262,7 +262,7 @@ internal sealed class RelayedLinks(RelayedParts parts)
         made.Session.Start();
 
         // Meanwhile it may have been removed, and another site have its name.
-        if (!Equals(parts.Known(peer), known)) End(made, "the site is no peer any more");
+        if (!Equals(parts.Known(peer), known)) End(made, "the site is no longer in the mesh");
     }
 
     private void End(Link link, string why)

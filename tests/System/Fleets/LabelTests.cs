@@ -22,7 +22,7 @@ public sealed class LabelTests : Chain
         var (admin, twin) = (NewSite("spare", line), NewSite("shop-1", line));
         await Task.WhenAll(admin.StartAsync(), twin.StartAsync());
         await UntilAsync(
-            "an admin's name is refused", () => admin.Log.Contains("needs an invitation of its own", StringComparison.Ordinal));
+            "an admin's name is refused", () => admin.Log.Contains("needs its own invitation", StringComparison.Ordinal));
         await UntilAsync(
             "a member's name is refused", () => twin.Log.Contains("a site is called shop-1 already", StringComparison.Ordinal));
         await admin.EndAsync();
@@ -30,7 +30,7 @@ public sealed class LabelTests : Chain
         // The box that waits for the name gets it, with the invitation's labels alone.
         await first.EndAsync();
         var removed = (await Office.CheopsAsync("sites", "remove", "shop-1", "--force")).Succeeded();
-        Assert.Contains("still open, so its disk can join again: cheops invites withdraw 's*'", removed.Error, StringComparison.Ordinal);
+        Assert.Contains("still open, so the machine can join again. Run: cheops invites withdraw 's*'", removed.Error, StringComparison.Ordinal);
         await twin.SeesAsync("office", "up");
         Assert.Equal("kind=shop", (await Office.SitesAsync())["shop-1"].GetProperty("labels").GetString());
 
@@ -40,7 +40,7 @@ public sealed class LabelTests : Chain
         Assert.Contains("used, 3 of 3 joined, kind=shop", await RunAsync(Office, "invites"), StringComparison.Ordinal);
         var late = NewSite("shop-3", line);
         await late.StartAsync();
-        await UntilAsync("the fourth is refused", () => late.Log.Contains("is used up by 3 sites", StringComparison.Ordinal));
+        await UntilAsync("the fourth is refused", () => late.Log.Contains("reached its limit (--count 3)", StringComparison.Ordinal));
 
         late.Settings["CHEOPS_JOIN"] = await InviteShopsAsync();
         await RunAsync(Office, "invites", "withdraw", "shop-*");

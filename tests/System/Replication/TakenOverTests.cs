@@ -78,6 +78,6 @@ public sealed class TakenOverTests : IAsyncLifetime
         await _mesh[3].StartAsync();
         await HaveAsync("2 2 2");
         lock (_quantities[2]) Assert.Equal([2], _quantities[2].Distinct());
-        Assert.Contains("Site3 is back", _mesh[1].Log + _mesh[2].Log, StringComparison.Ordinal);
+        Assert.Contains("Site3 is up again", _mesh[1].Log + _mesh[2].Log, StringComparison.Ordinal);
     }
 }

@@ -44,7 +44,7 @@ public sealed class ServerCheckTests : IDisposable
         Assert.Equal((0, ""), await CheckAsync("nats-server", peers));
         var (code, error) = await CheckAsync("/bin/false", peers);
         Assert.Equal(2, code);
-        Assert.Matches("^CHEOPS_NATS_SERVER: /bin/false refuses .* CHEOPS_PEERS .it ended with code 1.*install nats-server", error);
+        Assert.Matches("^CHEOPS_NATS_SERVER: /bin/false refuses .* CHEOPS_PEERS .it exited with code 1.*install nats-server", error);
         Assert.Empty(Directory.GetFileSystemEntries(_directory));
     }
 

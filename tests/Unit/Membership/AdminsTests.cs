@@ -47,8 +47,8 @@ public sealed class AdminsTests : IAsyncLifetime
         Assert.Equal("Site2 Site3", _sites.Of("Site1").Peers);
         Assert.DoesNotContain(_sites.Of("Site1").Occasional, site => site.Name == "Site4");
         Assert.DoesNotContain(first.Key, newcomer.Certificates.Keys);
-        Assert.Contains("Site3 has invited it, whose invitations do not count", ReasonAt("Site1", "Site4"), StringComparison.Ordinal);
-        Assert.Contains("add the inviter to CHEOPS_ADMINS at Site1", ReasonAt("Site4", "Site1"), StringComparison.Ordinal);
+        Assert.Contains("invited by Site3, whose invitations are not accepted", ReasonAt("Site1", "Site4"), StringComparison.Ordinal);
+        Assert.Contains("Add the inviter to CHEOPS_ADMINS at Site1", ReasonAt("Site4", "Site1"), StringComparison.Ordinal);
         Assert.Single(_sites.Of("Site1").Log, line => line.StartsWith("Site4: not linked here", StringComparison.Ordinal));
         Assert.DoesNotContain("Site4", _sites.Of("Site1").Proven);
         await Assert.ThrowsAsync<IOException>(async () => await _sites["Site1"].Identities.OfAsync("Site4", calls: false));
@@ -65,7 +65,7 @@ public sealed class AdminsTests : IAsyncLifetime
         _sites.Of("Site1").Policy = Admins("Site2", "Site3");
         await _sites.UntilAsync("it has a certificate", () => _sites["Site4"].State!.Certificates.ContainsKey(first.Key));
         Assert.Equal(("Site2 Site3 Site4", ""), (_sites.Of("Site1").Peers, ReasonAt("Site4", "Site1")));
-        Assert.Contains("the invitation of Site4 is honoured now", _sites.Of("Site1").Log);
+        Assert.Contains("the invitation of Site4 is now accepted", _sites.Of("Site1").Log);
     }
 
     [Fact]
@@ -92,8 +92,8 @@ public sealed class AdminsTests : IAsyncLifetime
         Assert.Empty(_sites["Site1"].Gone);
         foreach (var site in (string[])["Site1", "Site2"])
         {
-            Assert.Contains("its removal by Site3 was not honoured here", ReasonAt(site, "Site2"), StringComparison.Ordinal);
-            Assert.Single(_sites.Of(site).Log, line => line.Contains("was not honoured", StringComparison.Ordinal));
+            Assert.Contains("its removal by Site3 is not accepted here", ReasonAt(site, "Site2"), StringComparison.Ordinal);
+            Assert.Single(_sites.Of(site).Log, line => line.Contains("is not accepted here", StringComparison.Ordinal));
         }
 
         // Neither a newcomer with the defaults nor a return to them carries it out.
@@ -173,18 +173,18 @@ public sealed class AdminsTests : IAsyncLifetime
         await StartAsync(hidden: "Site3");
         var request = new EntryWriter().Text("Site4").Number(60_000).Byte(0).Written;
         JoinTalk.ReadGreeting((await _sites.Of("Site3").CallAsync("Site1", MemberCalls.InvitePath, request)).Body, out var refusal);
-        Assert.Contains("Site1 does not honour the invitations of Site3", refusal, StringComparison.Ordinal);
+        Assert.Contains("Site1 does not accept invitations by Site3", refusal, StringComparison.Ordinal);
         var (line, late) = (await _sites["Site3"].InviteAsync("Site4", Hour, []), await _sites["Site3"].InviteAsync("Site5", Hour, []));
         Assert.Equal("Site2", Assert.Single(line.All).Inviter);
         await _sites.Of("Site2").RestartAsync();
         await _sites.JoinAsync(line);
         await _sites.PassAsync(Gossip);
         Assert.Equal("Site2 Site3", NamesAt("Site1"));
-        Assert.Contains("Site3 has invited it", ReasonAt("Site1", "Site4"), StringComparison.Ordinal);
+        Assert.Contains("invited by Site3", ReasonAt("Site1", "Site4"), StringComparison.Ordinal);
 
         _sites.Of("Site2").Policy = Admins("Site1");
         var refused = await Assert.ThrowsAsync<JoinException>(() => _sites.JoinAsync(late));
-        Assert.Contains("does not honour any more", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("no longer accepts invitations", refused.Message, StringComparison.Ordinal);
     }
 
     [Fact]

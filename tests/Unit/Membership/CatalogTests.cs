@@ -45,7 +45,7 @@ public sealed class CatalogTests
         var (first, second) = (Known.Entry(0, "Site1"), Known.Entry(1, "SITE1"));
         var both = Catalog.Empty.With(first).With(second).With(Known.Entry(2, "Site2"));
         Assert.Equal([true, true, false], both.Members.OrderBy(one => one.Site, StringComparer.OrdinalIgnoreCase).Select(both.IsContested));
-        Assert.Contains("none of them is linked", both.ContestFor("site1"), StringComparison.Ordinal);
+        Assert.Contains("None is linked", both.ContestFor("site1"), StringComparison.Ordinal);
         Assert.Null(both.ContestFor("Site2"));
         var chosen = both.Without(new RemovedKey(second.Key, second.Site, "Site2", 1));
         Assert.False(chosen.IsContested(first));

@@ -134,7 +134,7 @@ public sealed class HonouringTests
         var (removal, gone) = (Edge.Removes(Admin), Machine("Gone"));
         var state = Here.Learn(All(Edge.Invites(New), removal, Edge.Invites(gone), Edge.Removes(gone)), Narrow).Review(Wide);
         Assert.Equal("Admin Edge New Other", state.Names());
-        Assert.Contains("removal by Edge was not honoured", Disagreements.OfRemoval(state, Admin.Own), StringComparison.Ordinal);
+        Assert.Contains("removal by Edge is not accepted", Disagreements.OfRemoval(state, Admin.Own), StringComparison.Ordinal);
 
         // Anybody can make the other valid signature of the same content.
         var written = removal.Deeds[0].Written.ToArray();

@@ -22,8 +22,8 @@ public sealed class JoinLineTests
     [Fact]
     public void A_line_of_or_for_a_site_that_cannot_link_is_refused()
     {
-        Assert.Contains("call it a.b", Read((Line with { Site = "a..b" }).Text(), out _), StringComparison.Ordinal);
-        Assert.Contains("call it a,", Read((Line with { Inviter = "a." }).Text(), out _), StringComparison.Ordinal);
+        Assert.Contains("Call it a.b", Read((Line with { Site = "a..b" }).Text(), out _), StringComparison.Ordinal);
+        Assert.Contains("Call it a,", Read((Line with { Inviter = "a." }).Text(), out _), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -56,9 +56,9 @@ public sealed class JoinLineTests
     public void One_that_was_cut_or_changed_is_told_as_such()
     {
         var text = Line.Text();
-        Gen.Int[JoinLine.Prefix.Length, text.Length - 1].Sample(at => Assert.Contains("not whole", Read(text[..at], out _), StringComparison.Ordinal));
+        Gen.Int[JoinLine.Prefix.Length, text.Length - 1].Sample(at => Assert.Contains("incomplete", Read(text[..at], out _), StringComparison.Ordinal));
         Gen.Int[JoinLine.Prefix.Length, text.Length - 2].Sample(at =>
-            Assert.Contains("not whole", Read(text[..at] + (text[at] == 'A' ? 'B' : 'A') + text[(at + 1)..], out _), StringComparison.Ordinal));
+            Assert.Contains("incomplete", Read(text[..at] + (text[at] == 'A' ? 'B' : 'A') + text[(at + 1)..], out _), StringComparison.Ordinal));
         Assert.Contains("is empty", Read(" ", out _), StringComparison.Ordinal);
         Assert.Contains(JoinLine.Prefix, Read("K10abc::server:xyz", out _), StringComparison.Ordinal);
     }
@@ -67,5 +67,5 @@ public sealed class JoinLineTests
     public void No_text_is_too_strange_for_it() => Gen.OneOf(Gen.String, Gen.String.Select(text => JoinLine.Prefix + text)).Sample(text => Assert.NotNull(Read(text, out _)));
 
     [Fact]
-    public void It_is_for_one_name() => Assert.Contains("is for Site2, and this site is called Site3", Line.MistakeFor("Site3"), StringComparison.Ordinal);
+    public void It_is_for_one_name() => Assert.Contains("is for Site2, but this site is called Site3", Line.MistakeFor("Site3"), StringComparison.Ordinal);
 }

@@ -18,8 +18,8 @@ public sealed class CopiedSiteTests
             var (first, copy) = (mesh["Site2"], mesh.Start("Site2"));
             await mesh.Simulator.Wait(TimeSpan.FromSeconds(10));
 
-            Assert.Contains("keeps its link with this one", first.Sites.First(site => site.IsSelf).Reason, StringComparison.Ordinal);
-            Assert.Contains("was there first", copy.Sites.First(site => site.IsSelf).Reason, StringComparison.Ordinal);
+            Assert.Contains("stays linked with this one", first.Sites.First(site => site.IsSelf).Reason, StringComparison.Ordinal);
+            Assert.Contains("which came first", copy.Sites.First(site => site.IsSelf).Reason, StringComparison.Ordinal);
             Assert.True(mesh.Status("Site1", "Site2") is { State: SiteState.Up, IsDuplicated: true });
         });
     }

@@ -104,7 +104,7 @@ public sealed class OccasionalLinkTests
             var askedAt = mesh.Simulator.Now;
             var refused = await Assert.ThrowsAsync<LinkException>(() => mesh["Site1"].ReachAsync("Site2").AsTask());
             Assert.True(refused.NothingExecuted);
-            Assert.Contains("does not answer through Site", refused.Message, StringComparison.Ordinal);
+            Assert.Contains("no response through Site", refused.Message, StringComparison.Ordinal);
             Assert.InRange(mesh.Simulator.Now - askedAt, TimeSpan.Zero, TimeSpan.FromMilliseconds(50));
             Assert.Equal(SiteState.Down, mesh.Status("Site1", "Site2").State);
             await mesh.Simulator.Wait(TimeSpan.FromMilliseconds(Bounds.RelayPauseMaxMs + (2 * Bounds.HeartbeatMs)));

@@ -68,10 +68,10 @@ public sealed class ServerLinesTests
         Assert.Null(NewsOf(hidden));
         const string named = "[DBG] 10.0.0.9:54668 - lid:42 - User in cert [\"CN=site9.cheops.internal\"], not found";
         Assert.True(ServerLines.TellsName(named));
-        Assert.Contains("site9.cheops.internal wants to link and is refused: CHEOPS_PEERS does not name", NewsOf(named), StringComparison.Ordinal);
-        Assert.StartsWith("site8.cheops.internal wants to link", NewsOf(named.Replace("site9", "site8-bulk", StringComparison.Ordinal)), StringComparison.Ordinal);
-        Assert.Contains("Site1 dials this site", NewsOf(named.Replace("site9", "site1-bulk", StringComparison.Ordinal)), StringComparison.Ordinal);
-        Assert.Contains("Site4 dials this site", NewsOf(named.Replace("site9.cheops.internal", "Site4", StringComparison.Ordinal)), StringComparison.Ordinal);
+        Assert.Contains("from site9.cheops.internal is refused: CHEOPS_PEERS here does not name", NewsOf(named), StringComparison.Ordinal);
+        Assert.StartsWith("a link from site8.cheops.internal is", NewsOf(named.Replace("site9", "site8-bulk", StringComparison.Ordinal)), StringComparison.Ordinal);
+        Assert.Contains("is set to dial Site1", NewsOf(named.Replace("site9", "site1-bulk", StringComparison.Ordinal)), StringComparison.Ordinal);
+        Assert.Contains("is set to dial Site4", NewsOf(named.Replace("site9.cheops.internal", "Site4", StringComparison.Ordinal)), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -80,12 +80,12 @@ public sealed class ServerLinesTests
         var key = new string('a', 64);
         var members = Options with { IsOfMembers = true, Peers = [new MeshPeer("Site1", null, 0) { Member = new MemberLink(key, "site1.example:7422,10.0.0.1:7422", new MeshTls("a.crt", "a.key", "ca.crt")) }] };
         Assert.Contains(
-            "Site1 refuses this site: 'cheops sites' there tells why; if it does not know Site3, 'cheops invite Site3 --again' there",
+            "Site1 refuses this site: run 'cheops sites' there to see why. If that lists Site3, run 'cheops invite Site3 --again' there",
             _lines.NewsOf("[ERR] 10.0.0.1:7422 - lid:10 - Leafnode Error 'Authorization Violation'", members, TimeSpan.Zero),
             StringComparison.Ordinal);
         string? Refused(string its) => _lines.NewsOf($"[DBG] 10.0.0.9:54668 - lid:42 - User in cert [\"CN={MemberLink.NameOf(its, bulk: true)}\"], not found", members, TimeSpan.Zero);
-        Assert.Contains("no invited site that is known here has that key", Refused(new string('b', 64)), StringComparison.Ordinal);
-        Assert.Equal("Site1 wants to link and is refused: 'cheops sites' tells why", Refused(key));
+        Assert.Contains("no site known here has that key", Refused(new string('b', 64)), StringComparison.Ordinal);
+        Assert.Equal("a link from Site1 is refused. Run 'cheops sites' to see why", Refused(key));
     }
 
     [Fact]
@@ -94,7 +94,7 @@ public sealed class ServerLinesTests
         const string closed = "[INF] 10.0.0.1:7422 - lid:8 - Leafnode connection closed: Read Error account: LINK_Site1";
         Assert.Null(NewsOf(closed, 1));
         Assert.Null(NewsOf(closed, 3600));
-        Assert.StartsWith("Site1 ends each connection at once", NewsOf(closed, 3602), StringComparison.Ordinal);
+        Assert.StartsWith("Site1 closes each connection at once", NewsOf(closed, 3602), StringComparison.Ordinal);
         Assert.Null(NewsOf(closed, 3604));
     }
 
@@ -112,7 +112,7 @@ public sealed class ServerLinesTests
 
         Assert.Null(Ends(1, "LINK_Site1", ofControl));
         Assert.Null(Ends(2, "BULK_Site1", ofBulk));
-        Assert.StartsWith("Site1 ends each connection at once", Ends(3, "LINK_Site1", ofControl), StringComparison.Ordinal);
+        Assert.StartsWith("Site1 closes each connection at once", Ends(3, "LINK_Site1", ofControl), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -35,7 +35,7 @@ public sealed class SettingsReaderTests
 
     [Fact]
     public void A_peer_that_cannot_link_is_refused() =>
-        Assert.Contains("call it a.b", Assert.Single(Mistakes(("CHEOPS_PEERS", "a..b@127.0.0.1:7422"))).Message, StringComparison.Ordinal);
+        Assert.Contains("Call it a.b", Assert.Single(Mistakes(("CHEOPS_PEERS", "a..b@127.0.0.1:7422"))).Message, StringComparison.Ordinal);
 
     [Fact]
     public void The_least_that_is_needed_gives_the_documented_defaults()
@@ -153,7 +153,7 @@ public sealed class SettingsReaderTests
     [InlineData("CHEOPS_HEARTBEAT", "0s", "from 1s to 5m, such as 30s")]
     [InlineData("CHEOPS_HEARTBEAT", "6m", "from 1s to 5m, such as 30s")]
     [InlineData("CHEOPS_LINKS", "0", "is no number from 1 to")]
-    [InlineData("CHEOPS_JOIN", "hello", "no invitation's line")]
+    [InlineData("CHEOPS_JOIN", "hello", "not an invitation")]
     [InlineData("CHEOPS_PROOF", "yes", "is not optional or required")]
     [InlineData("CHEOPS_ADMIT", "Site2", "such as listed:Site2,Site3")]
     [InlineData("CHEOPS_ADMIT", "listed:Site2,", "'' is no site's name")]
