@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # mypy: allow-untyped-calls
-"""Measures round trips and bytes on slow lines, beside an earlier release. docs/benchmarks.md has the method."""
+"""Measures round trips and bytes on slow lines, beside an earlier release. METHOD.md has the method."""
 import argparse
 import concurrent.futures
 import contextlib

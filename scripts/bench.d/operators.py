@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # mypy: allow-untyped-calls
-"""Measures the operators &~ and && beside & and etcd. docs/benchmarks.md has the method."""
+"""Measures the operators &~ and && beside & and etcd. METHOD.md has the method."""
 import argparse
 import collections
 import contextlib

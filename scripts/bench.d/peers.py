@@ -1,4 +1,4 @@
-"""Compares Cheops with its peers over all parts of one run: the gaps for docs/benchmarks.md, and the figures for the README.
+"""Compares Cheops with its peers over all parts of one run: the gaps for docs/reference/benchmarks.md, and the figures for the README.
 
 Every ratio is a cost: Cheops' time, CPU or memory divided by the peer's. For a rate that is the peer's rate divided by Cheops'.
 """

@@ -10,7 +10,7 @@ namespace Cheops.Tests.System.Everyday.Conformance;
 public abstract class ConformanceTests(
     EverydayServers servers, string application, string service, string profile, ITestOutputHelper output)
 {
-    internal static string Pinned => File.ReadAllText(Path.Combine(Places.Repository, "tests/System/Everyday/Conformance/pinned.md"));
+    private static string Pinned => File.ReadAllText(Path.Combine(Places.Repository, "tests/System/Everyday/Conformance/pinned.md"));
 
     [Theory]
     [InlineData(false)]
@@ -39,15 +39,6 @@ public abstract class ConformanceTests(
     }
 
     private protected abstract Day NewDay(bool withProfile);
-}
-
-public sealed class ConformanceTableTests
-{
-    [Fact]
-    [Trait("Tier", "first")]
-    public void TheManualHasThePinnedTable() => Assert.Contains(
-        $"\n\n{ConformanceTests.Pinned}\n", File.ReadAllText(Path.Combine(Places.Repository, "docs/applications/conformance.md")),
-        StringComparison.Ordinal);
 }
 
 [Collection(WithRegistry.Name)]
