@@ -64,7 +64,7 @@ internal sealed class Applier
         {
             if (index <= _index) return Task.CompletedTask;
             if (_closing.IsCancellationRequested)
-                return Task.FromException(new GroupException(GroupError.Unknown, "the host of the groups is closing", false));
+                return Task.FromException(new GroupException(GroupError.Unknown, "the agent is stopping", false));
             var waiter = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             _waiters.Enqueue(waiter, index);
             return waiter.Task;
@@ -94,7 +94,7 @@ internal sealed class Applier
     {
         lock (_gate)
         {
-            var closed = new GroupException(GroupError.Unknown, "the host of the groups is closing", false);
+            var closed = new GroupException(GroupError.Unknown, "the agent is stopping", false);
             while (_waiters.TryDequeue(out var waiter, out _)) waiter.TrySetException(closed);
         }
     }
@@ -154,7 +154,7 @@ internal sealed class Applier
             catch (Exception e)
 #pragma warning restore CA1031
             {
-                Problem = $"the entry after {Index} is not applied: {e.Message}";
+                Problem = $"the log record after {Index} cannot be applied: {e.Message}";
                 await Task.Delay(pause, _time, _closing).Ended();
                 pause = pause < TimeSpan.FromSeconds(1) ? pause * 2 : pause;
                 if (_closing.IsCancellationRequested) return;

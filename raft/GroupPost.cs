@@ -94,7 +94,7 @@ internal sealed class GroupPost : IDisposable
     public async ValueTask SendAsync(string site, GroupFrame frame, ReadOnlyMemory<byte> body, TimeSpan timeToLive)
     {
         var size = GroupFrame.HeaderSize + body.Length;
-        if (size > Bounds.GroupMessageSizeMax) throw new IOException($"a message of {size} bytes is larger than one may be");
+        if (size > Bounds.GroupMessageSizeMax) throw new IOException($"a message of {size} bytes exceeds the size limit");
         var message = ArrayPool<byte>.Shared.Rent(size);
         try
         {
@@ -138,7 +138,7 @@ internal sealed class GroupPost : IDisposable
     {
         foreach (var question in _questions.Values)
         {
-            if (string.Equals(question.Site, site, StringComparison.Ordinal)) question.Answer.TrySetException(new TimeoutException($"{site} is not there any more"));
+            if (string.Equals(question.Site, site, StringComparison.Ordinal)) question.Answer.TrySetException(new TimeoutException($"{site} is down"));
         }
     }
 
@@ -146,7 +146,7 @@ internal sealed class GroupPost : IDisposable
     [SuppressMessage("Usage", "CA1816", Justification = "There is no finalizer.")]
     public void Dispose()
     {
-        foreach (var question in _questions.Values) question.Answer.TrySetException(new IOException("the host of the groups is closing"));
+        foreach (var question in _questions.Values) question.Answer.TrySetException(new IOException("the agent is stopping"));
     }
 
     private static bool TryRead(ReadOnlySpan<byte> message, out GroupFrame frame) =>

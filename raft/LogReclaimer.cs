@@ -121,7 +121,7 @@ internal sealed class LogReclaimer(GroupSite site, SiteGroups groups, SiteMeetin
         {
             var from = group.Applier.NeededFrom;
             if (group.Log.OldestNeeded(from) is { } position && position < oldest.Position)
-                oldest = ($"the group of {string.Join(", ", group.Founding.Sites)} (entries from {from} on, of {group.Log.LastIndex})", position);
+                oldest = ($"the group of {string.Join(", ", group.Founding.Sites)} (records {from} to {group.Log.LastIndex})", position);
         }
 
         return oldest;
@@ -130,7 +130,7 @@ internal sealed class LogReclaimer(GroupSite site, SiteGroups groups, SiteMeetin
     private string DescribeHeld()
     {
         var (who, position) = OldestNeeded();
-        return $"the disk is full, and nothing of the operation log ({_site.Log.DiskBytes >> 20} MiB) can be given back: "
+        return $"the disk is full, and no part of the operation log ({_site.Log.DiskBytes >> 20} MiB) can be freed: "
             + $"{who} needs all but the oldest {Math.Max(0, Math.Min(position, _site.Log.Tail) - _site.Log.Begin) >> 10} KiB";
     }
 

@@ -46,7 +46,7 @@ internal sealed class RemovalConsents(GroupSite site)
         var counts = voters.Length == 2 ? refusing.Length == 0 : answers.Count(answer => answer is "") > voters.Length / 2;
         var dispute = refusing.Length > 0 && asker != removed ? Describe(refusing, removed, asker) : "";
         if (!isLeader && asker != removed) members.Dispute = counts && asker.Length == 0 ? "" : dispute;
-        return counts ? null : dispute.Length > 0 ? dispute : $"group {members.Id} has no majority without {removed}";
+        return counts ? null : dispute.Length > 0 ? dispute : $"group {members.Id} has no quorum without {removed}";
     }
 
     /// <summary>Answers another member's poll. <paramref name="members"/> is null when this site does not know the group.</summary>
@@ -69,8 +69,8 @@ internal sealed class RemovalConsents(GroupSite site)
 
     /// <summary>Says that some sites do not honour a removal.</summary>
     public static string Describe(string refusing, string removed, string asker) => asker.Length == 0
-        ? $"the removal of {removed} is not honoured at {refusing}: see CHEOPS_ADMINS there"
-        : $"{asker}'s removal of {removed} is not honoured at {refusing}: CHEOPS_ADMINS there would need {asker}";
+        ? $"the removal of {removed} is refused at {refusing}: check CHEOPS_ADMINS there"
+        : $"{asker}'s removal of {removed} is refused at {refusing}: CHEOPS_ADMINS there does not list {asker}";
 
     private bool Consents(GroupFrame question, string removed, string asker, bool remembers)
     {

@@ -126,7 +126,8 @@ internal sealed class SiteGroups(GroupSite site, Func<GroupFounding, IGroupMachi
             {
                 throw new GroupException(
                     GroupError.NotFounded,
-                    $"the group of {string.Join(", ", founding.Voters)} is not founded: {stranger} {(MayBeAway(founding, stranger) ? "was never met" : "is not reached")}");
+                    $"the group of {string.Join(", ", founding.Voters)} cannot be formed: "
+                    + $"{stranger} {(MayBeAway(founding, stranger) ? "has never had a link to this site" : "is down")}");
             }
 
             var record = FoundingRules.Begin(members, founding.Witness is not null, _site.Name);

@@ -30,7 +30,8 @@ internal sealed class SiteRemovals(GroupSite site, SiteGroups groups, GroupFound
     /// <param name="cancellation">Ends the waiting.</param>
     public async ValueTask<ImmutableArray<SiteRemoval>> RemoveSiteAsync(string site, string? asker, CancellationToken cancellation)
     {
-        if (_site.IsHere(site)) throw new GroupException(GroupError.NotMember, "a site does not remove itself: the others decide that");
+        if (_site.IsHere(site))
+            throw new GroupException(GroupError.NotMember, "a site cannot remove itself. Run the command at another site");
         var removals = new ConcurrentQueue<SiteRemoval>();
         var groups = new ConcurrentQueue<ReplicaGroup>(_groups.Open.Where(g => g.Founding.Voters.Contains(site)));
         if (asker is null && !groups.IsEmpty) _site.Consents.Give(site);
@@ -56,25 +57,26 @@ internal sealed class SiteRemovals(GroupSite site, SiteGroups groups, GroupFound
         }
         catch (Exception e) when (e is TimeoutException or IOException)
         {
-            throw new GroupException(GroupError.Unknown, $"{at} did not answer: {e.Message}", false, e);
+            throw new GroupException(GroupError.Unknown, $"{at} did not respond: {e.Message}", false, e);
         }
 
         if (answer.Refuses(GroupRefusal.IsUp)) throw new GroupException(GroupError.NotMember, $"{at} refuses: {site} is up there");
         if (answer.Frame.Kind == GroupFrameKind.Refused) throw new GroupException(GroupError.NotMember, $"{at} refuses ({(GroupRefusal)answer.Frame.A})");
-        return RemovedGroups.Read(answer.Body.Span) ?? throw new GroupException(GroupError.Unknown, $"what {at} answers is not understood", false);
+        return RemovedGroups.Read(answer.Body.Span) ?? throw new GroupException(GroupError.Unknown, $"the response of {at} is not "
+            + "understood", false);
     }
 
     /// <inheritdoc cref="IGroupHost.ReadmitAsync"/>
     public async ValueTask ReadmitAsync(GroupId id, string site, CancellationToken cancellation)
     {
         if (_groups.Find(id) is not { } group || !group.Founding.Sites.Contains(site))
-            throw new GroupException(GroupError.NotMember, $"{site} is none of the sites of group {id}");
+            throw new GroupException(GroupError.NotMember, $"{site} is not a site of group {id}");
         if (group.Record.Voters.Contains(site)) return;
 
         // The site must know of its removal, so that it catches up before it executes anything. One that does not take this record has
         // gone on with a log of its own.
         var incarnation = _site.IncarnationOf(site);
-        var reason = incarnation.IsUnknown ? $"{site} is not reached" : await _founder.WhyNotSharedAsync(site, id, cancellation);
+        var reason = incarnation.IsUnknown ? $"{site} is down" : await _founder.WhyNotSharedAsync(site, id, cancellation);
         if (group.Record.Voters.Contains(site)) return;
         if (reason is not null) throw new GroupException(GroupError.NotMember, reason);
         await group.ReadmitAsync(site, incarnation, cancellation);
@@ -151,7 +153,7 @@ internal sealed class SiteRemovals(GroupSite site, SiteGroups groups, GroupFound
         }
         catch (OperationCanceledException)
         {
-            return new SiteRemoval(sites, "its members have not agreed in time; they may still");
+            return new SiteRemoval(sites, "the group's sites have not agreed in time, but still may");
         }
         catch (Exception e) when (e is IOException or TimeoutException or InvalidOperationException)
         {

@@ -56,7 +56,7 @@ internal sealed class KeySweep(
     private async Task SweepAsync()
     {
         await Scheduling.Yield();
-        var obstacle = "a group cannot be read, or does not get ready: see 'cheops groups'";
+        var obstacle = "a group cannot be read or is not ready. Run 'cheops groups' to see which";
         try
         {
             _hasSucceeded = !context.Unreadable.All.Any() && await keyring.SweepAsync(FindNeededAsync);

@@ -47,8 +47,18 @@ public sealed class GroupException(GroupError error, string detail, bool surelyN
     /// <param name="isOfExecuted">Whether a service may have executed the change already.</param>
     public static GroupException NotReadable(string? limit, bool isOfExecuted) => new(
         GroupError.TooLarge,
-        $"it is not recorded, since no site could read it: {limit ?? "an id, a path or a document exceeds the limit of its format"}",
+        "the change is not recorded, since no site could read it: "
+        + $"{limit ?? "an id, a path or a document exceeds the limit of its format"}",
         surelyNotCommitted: !isOfExecuted);
+
+    /// <summary>What has failed, without <see cref="Advice"/>.</summary>
+    public string Failure => base.Message;
+
+    /// <summary>What to do, where a caller may have something to say before it; otherwise empty.</summary>
+    public string Advice { get; init; } = "";
+
+    /// <inheritdoc/>
+    public override string Message => Advice.Length == 0 ? Failure : $"{Failure}. {Advice}";
 
     /// <summary>The kind of error.</summary>
     public GroupError Error { get; } = error;

@@ -129,12 +129,13 @@ public record Operation
         : TooLong(Target, Bounds.TargetSizeMax) || TooLong(Replicant.Collection, Bounds.TargetSizeMax) ? $"its target has more than {Bounds.TargetSizeMax} bytes"
         : Kind != OperationKind.Delete && Replicant.ExceededLimit() is { } ofKey ? ofKey
         : TooLong(Resource, ResourceSizeMax) ? $"the name of its kind in the profile has more than {ResourceSizeMax} bytes"
-        : Headers.Length > Bounds.HeadSizeMax ? $"its fields have more than {Bounds.HeadSizeMax} bytes"
+        : Headers.Length > Bounds.HeadSizeMax ? $"its headers have more than {Bounds.HeadSizeMax} bytes"
         : Body.Length > Bounds.BodyMemorySizeMax ? $"its body, with ids translated, has more than {Bounds.BodyMemorySizeMax} bytes"
         : UserNames.SizeOf(User, UserGroups) > Bounds.RecordedUserSizeMax
             ? $"the names of its user and of the user's {UserGroups.Length} groups have more than {Bounds.RecordedUserSizeMax} bytes"
         : Credentials.Any(static one => one.Sealed.Length > SealedSizeMax) ? $"its credential, sealed for a site, has more than {SealedSizeMax} bytes"
-        : SizeAtMost > Bounds.GroupEntrySizeMax && new ProposedEntry(this).Encode().Length > Bounds.GroupEntrySizeMax ? $"with its credential for {Credentials.Length} sites it makes an entry of more than {Bounds.GroupEntrySizeMax} bytes"
+        : SizeAtMost > Bounds.GroupEntrySizeMax && new ProposedEntry(this).Encode().Length > Bounds.GroupEntrySizeMax ? "with its "
+            + $"credential for {Credentials.Length} sites, the change has more than {Bounds.GroupEntrySizeMax} bytes"
         : null;
 
     // Told without writing the entry: a text has at most three bytes a character.

@@ -12,9 +12,9 @@ internal static class FoundingCheck
     {
         GroupSize.Require(sites.Length);
         if (!sites.Contains(self))
-            throw new GroupException(GroupError.NotMember, $"{self} is none of {string.Join(", ", sites)}");
+            throw new GroupException(GroupError.NotMember, $"{self} is not one of {string.Join(", ", sites)}");
         if (witness is not null && (sites.Length != 2 || sites.Contains(witness)))
-            throw new GroupException(GroupError.NotFounded, "a witness is for two sites, and none of them");
+            throw new GroupException(GroupError.NotFounded, "a witness must be a third site beside a group of two");
         for (var i = 1; i < sites.Length; i++)
         {
             if (string.CompareOrdinal(sites[i - 1], sites[i]) >= 0) throw new GroupException(GroupError.NotFounded, "the sites are not in order");

@@ -24,9 +24,10 @@ internal sealed class GroupFounder(GroupSite site, SiteGroups groups, Witnesses 
     {
         var (sites, witness) = (founding.Sites, founding.Witness);
         if (witness is not null && _groups.Own(founding.Id) is null && !await _witnesses.CanAsync(sites, witness, cancellation))
-            throw new GroupException(GroupError.NotFounded, $"the group of {string.Join(", ", sites)} is not founded: {witness} is not reached, and was not met by both");
+            throw new GroupException(GroupError.NotFounded, $"the group of {string.Join(", ", sites)} cannot be formed: "
+                + $"its witness {witness} is down, and has not had a link to both sites yet");
         if (await RenewAsync(founding.Id, cancellation) is { } reason)
-            throw new GroupException(GroupError.NotFounded, $"the group of {string.Join(", ", sites)} is not founded: {reason}");
+            throw new GroupException(GroupError.NotFounded, $"the group of {string.Join(", ", sites)} cannot be formed: {reason}");
         var own = await _groups.BeginAsync(founding, cancellation);
         if (own.IsOpen && founding.Voters.Length == 1) return _groups.Find(founding.Id)!;
 
@@ -38,7 +39,7 @@ internal sealed class GroupFounder(GroupSite site, SiteGroups groups, Witnesses 
         if (group is null || !group.BelongsHere || accepted.Count(a => a is null) < enough)
         {
             throw new GroupException(
-                GroupError.NotFounded, $"the group of {string.Join(", ", sites)} is not founded: {Reasons(group, accepted)}");
+                GroupError.NotFounded, $"the group of {string.Join(", ", sites)} cannot be formed: {Reasons(group, accepted)}");
         }
 
         if (group.Founding.Witness is { } chosen && !_site.IsHere(chosen)) _ = TellFoundingAsync(chosen, founding.Id, _site.Closing);
@@ -52,14 +53,15 @@ internal sealed class GroupFounder(GroupSite site, SiteGroups groups, Witnesses 
     /// <summary>Tells a member what this site has accepted; null when that has accepted it too, else why not.</summary>
     public async Task<string?> TellFoundingAsync(string site, GroupId id, CancellationToken cancellation)
     {
-        if (_groups.Own(id) is not { } record) return "nothing to tell";
-        if (!_site.Post.IsUp(site)) return $"{site} is not reached";
+        if (_groups.Own(id) is not { } record) return "this site has no data of the group";
+        if (!_site.Post.IsUp(site)) return $"{site} is down";
         try
         {
             var answer = await AskFoundingAsync(site, record, cancellation);
             if (answer.Frame.Kind == GroupFrameKind.Refused) return $"{site} refuses ({(GroupRefusal)answer.Frame.A})";
-            if (FoundingRecord.Read(answer.Body.Span) is not { } answered || answered.Founding.Id != id) return $"{site} answers with no record";
-            return await _groups.TakeAnswerAsync(answered, cancellation) ? null : $"{site} has accepted another record";
+            if (FoundingRecord.Read(answer.Body.Span) is not { } answered || answered.Founding.Id != id)
+                return $"{site} responds without the group's members";
+            return await _groups.TakeAnswerAsync(answered, cancellation) ? null : $"{site} has agreed to other members for this group";
         }
         catch (Exception e) when (e is TimeoutException or IOException)
         {
@@ -127,7 +129,8 @@ internal sealed class GroupFounder(GroupSite site, SiteGroups groups, Witnesses 
         foreach (var (site, _) in own.Members.Where(member => !_site.IsHere(member.Site) && !lost.Contains(member.Site)))
         {
             if (await WhyNotToldAsync(site, own, cancellation) is { } reason)
-                return $"{string.Join(" and ", lost)} lost its data while it was being founded, and {site} has to tell whether it was: {reason}";
+                return $"{string.Join(" and ", lost)} lost data while the group was being formed, and {site} must confirm the outcome: "
+                    + $"{reason}";
         }
 
         // :: Step 2
@@ -142,7 +145,8 @@ internal sealed class GroupFounder(GroupSite site, SiteGroups groups, Witnesses 
         {
             var answer = await AskFoundingAsync(site, own, cancellation);
             if (answer.Refuses(GroupRefusal.Incarnation)) return null;
-            if (FoundingRecord.Read(answer.Body.Span) is not { } told || told.Founding.Id != own.Founding.Id) return "it does not answer that";
+            if (FoundingRecord.Read(answer.Body.Span) is not { } told || told.Founding.Id != own.Founding.Id)
+                return "its response is not understood";
             if (told.IsOpen) await _groups.TakeAnswerAsync(told, cancellation);
             return null;
         }

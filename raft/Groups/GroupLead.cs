@@ -50,7 +50,8 @@ internal sealed class GroupLead(
     /// <inheritdoc cref="IReplicaGroup.LeadAsync"/>
     public async ValueTask LeadAsync(string site, CancellationToken cancellation)
     {
-        if (!_members.Founding.Sites.Contains(site)) throw new GroupException(GroupError.NotMember, $"{site} is none of the sites of group {_members.Id}");
+        if (!_members.Founding.Sites.Contains(site))
+            throw new GroupException(GroupError.NotMember, $"{site} is not a site of group {_members.Id}");
         await _proposals.WithinBoundAsync(
             async _ =>
             {

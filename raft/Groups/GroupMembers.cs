@@ -104,7 +104,7 @@ internal sealed class GroupMembers
     /// <summary>Why this site's data are not the group's.</summary>
     public string ReasonNotToBelong() => IsRemoved
         ? $"{_site.Name} was removed from group {Id}"
-        : $"{_site.Name} has lost the data that belong to group {Id}, and the others have not let it in again yet";
+        : $"{_site.Name} has lost its data of group {Id}, and the other sites have not let it rejoin yet";
 
     /// <summary>Whether a question has to wait. Until it has met all, a site's acknowledgements are no better than its votes: except where the others have let it in.</summary>
     public bool MustMeetFirst(GroupFrameKind kind) => kind switch
@@ -169,9 +169,24 @@ internal sealed class GroupMembers
     public bool IsMajorityLeaving => !IsAlone
         && CountOthers(static (members, other) => !members.IsAway(other) && !members.IsDraining(other)) < (Others.Length + 1) / 2;
 
-    /// <summary>Who is not reached, or about to end.</summary>
-    public string Unreached => string.Join(", ", Others.Where(v => !IsReachable(v) || IsDraining(v))
-        .Select(v => IsShutOut(v) ? $"{v} (CHEOPS_ALLOW)" : IsDraining(v) ? $"{v} (draining)" : v));
+    /// <summary>A clause that names the members that are not reached, or about to end: "Site2 and Site3 are down".</summary>
+    public string Absence => Unreached() is [_, ..] sites
+        ? string.Join(" and ", sites.GroupBy(StateOf, static (state, same) =>
+            $"{string.Join(" and ", same)} {(same.Count() == 1 ? "is" : "are")} {state}"))
+        : "another site was down";
+
+    /// <summary>What to do about <see cref="Absence"/>.</summary>
+    public string AbsenceAdvice => Unreached() switch
+    {
+        [] => "Retry",
+        var sites when Array.Exists(sites, IsShutOut) => "Check CHEOPS_ALLOW at these sites, then retry",
+        [var site] => $"Retry when {site} is up",
+        _ => "Retry when enough of these sites are up",
+    };
+
+    private string[] Unreached() => [.. Others.Where(site => !IsReachable(site) || IsDraining(site))];
+
+    private string StateOf(string site) => IsShutOut(site) ? "excluded by CHEOPS_ALLOW" : IsDraining(site) ? "draining" : "down";
 
     private bool IsAway(string site) => _site.Post.IsAway(site) || IsUnheard(site);
 
@@ -218,9 +233,9 @@ internal sealed class GroupMembers
     public async Task<GroupFrame> AskAsync(
         string site, GroupFrame question, ReadOnlyMemory<byte> body, TimeSpan timeout, CancellationToken token)
     {
-        if (!IsReachable(site)) throw new IOException($"{site} is not reached");
+        if (!IsReachable(site)) throw new IOException($"{site} is down");
         if (question.Kind is GroupFrameKind.PreVote or GroupFrameKind.Vote && !Guard.Allows(question, Others))
-            throw new IOException($"{_site.Name} may lack entries that are committed");
+            throw new IOException($"{_site.Name} may lack committed changes");
         var answer = await AskAnyAsync(site, question, body, timeout, token);
         if (answer.Frame.Kind == GroupFrameKind.Refused) throw new IOException($"{site} refuses: {(GroupRefusal)answer.Frame.A}");
         return answer.Frame;

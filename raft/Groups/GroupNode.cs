@@ -64,7 +64,7 @@ internal sealed class GroupNode(GroupSite site, GroupMembers members, GroupLog l
     /// <remarks>A witness leads only where it alone has what was committed, until a site has that from it: sites go first.</remarks>
     public TimeSpan CampaignTime => _members.IsWitness ? 2 * ElectionTime : ElectionTime;
 
-    private string ReasonNotToCampaign => $"{_site.Name} has not applied a change of the members of group {_members.Id} yet; try again";
+    private string ReasonNotToCampaign => $"{_site.Name} has not applied a change of the members of group {_members.Id} yet. Retry later";
 
     public bool IsReachable(string site) => _members.IsReachable(site);
 
@@ -118,7 +118,7 @@ internal sealed class GroupNode(GroupSite site, GroupMembers members, GroupLog l
         try
         {
             if (_node is { } node) return node;
-            if (_site.IsClosing) throw new GroupException(GroupError.Closed, $"the host of group {_members.Id} is closing");
+            if (_site.IsClosing) throw new GroupException(GroupError.Closed, $"the agent of {_site.Name} is stopping");
             if (!_members.BelongsHere) throw new GroupException(GroupError.NotFounded, _members.ReasonNotToBelong());
             Touch();
             return await StartNodeAsync(campaigns, cancellation);

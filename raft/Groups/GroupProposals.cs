@@ -55,11 +55,11 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
             if (!_members.BelongsHere) return _members.ReasonNotToBelong();
             if (_members.Guard.Awaited(_members.Others) is [_, ..] unheard)
             {
-                return $"the data of {_site.Name} are a copy, perhaps a backup: it takes no part until {string.Join(", ", unheard)} "
-                    + "has told what it may lack";
+                return $"the data of {_site.Name} are a copy, perhaps a backup, "
+                    + $"so the site takes no part until it has heard from {string.Join(", ", unheard)}";
             }
 
-            if (!_members.ReachesMajority) return $"no majority: {_members.Unreached} not reached";
+            if (!_members.ReachesMajority) return $"no quorum: {_members.Absence}";
             return _node.Current is { Leader: null } && Count > 0 ? GroupStatus.Electing : "";
         }
     }
@@ -70,7 +70,7 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
         if (entry.Length > Bounds.GroupEntrySizeMax)
         {
             throw new GroupException(
-                GroupError.TooLarge, $"an entry has at most {Bounds.GroupEntrySizeMax} bytes, not {entry.Length}");
+                GroupError.TooLarge, $"the change has {entry.Length} bytes, and the limit is {Bounds.GroupEntrySizeMax}");
         }
 
         var carrying = GroupPeer.TimeToCarry(entry.Length);
@@ -96,7 +96,8 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
         if (Interlocked.Increment(ref _proposing) > GroupProposalsMax)
         {
             Interlocked.Decrement(ref _proposing);
-            throw new GroupException(GroupError.Busy, $"{GroupProposalsMax} proposals to group {_members.Id} are under way here");
+            throw new GroupException(GroupError.Busy, $"{GroupProposalsMax} changes of group {_members.Id} are in progress at "
+                + $"{_site.Name}. Retry later");
         }
 
         try
@@ -106,12 +107,12 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
                 _node.Touch();
                 if (await attempt(deadline) is > 0 and var index) return index;
                 cancellation.ThrowIfCancellationRequested();
-                if (_site.IsClosing) throw new GroupException(GroupError.Closed, $"the host of group {_members.Id} is closing");
+                if (_site.IsClosing) throw new GroupException(GroupError.Closed, $"the agent of {_site.Name} is stopping");
                 away = LacksMajority(kind) ? away ?? new Deadline(_site.Time, _site.Options.AwayTimeMax) : null;
-                if (away is { IsPast: true }) throw new GroupException(GroupError.NoMajority, WithoutMajority());
+                if (away is { IsPast: true }) throw WithoutMajority();
                 leaderless = _node.HasLeader ? null : leaderless ?? new Deadline(_site.Time, _node.ElectionTime);
                 if (leaderless is { IsPast: true }) TellLeaderless();
-                if (deadline.IsPast) throw new GroupException(GroupError.NoMajority, $"{string.Join(" & ", _members.Founding.Sites)} have no leader: {NoLeaderReason()}");
+                if (deadline.IsPast) throw WithoutLeader();
             }
         }
         finally
@@ -162,14 +163,17 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
     {
         if (!await IsAppliedInTimeAsync(_applier.WaitAsync(index), deadline, cancellation))
         {
-            throw new GroupException(
-                GroupError.Unknown, _members.IsMajorityAway ? $"not reached: {_members.Unreached}; it may still be done when they are back" : $"entry {index} of group {_members.Id} was not committed in time, but may still be", false);
+            var reason = _members.IsMajorityAway
+                ? $"{_members.Absence}. The change may still be executed when the group has a quorum again"
+                : $"group {_members.Id} has not committed the change in time, but still may";
+            throw new GroupException(GroupError.Unknown, reason, false);
         }
 
         var applied = _log.TermOf(index);
         if (applied == term) return index;
         return applied is not null ? 0 : throw new GroupException(
-            GroupError.Unknown, $"entry {index} of group {_members.Id} came here as part of a snapshot: whether it is the proposed one is not known", false);
+            GroupError.Unknown, $"{_site.Name} caught up with group {_members.Id} from a snapshot, "
+                + "and cannot tell whether the change was committed", false);
     }
 
     /// <summary>Another member proposes an entry, and this site leads; answered when it is committed, or could not be in time.</summary>
@@ -273,7 +277,7 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
         }
         catch (TimeoutException e)
         {
-            throw new GroupException(GroupError.Unknown, $"{leader}, which leads group {_members.Id}, did not answer", false, e);
+            throw new GroupException(GroupError.Unknown, $"{leader}, the leader of group {_members.Id}, did not respond", false, e);
         }
         catch (IOException e) when (e is not GroupException)
         {
@@ -284,12 +288,14 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
         switch (answer.Frame.Kind, (GroupRefusal)answer.Frame.A)
         {
             case (GroupFrameKind.Refused, GroupRefusal.Busy):
-                throw new GroupException(GroupError.Busy, $"{leader}, which leads group {_members.Id}, has too much to do");
+                throw new GroupException(GroupError.Busy, $"{leader}, the leader of group {_members.Id}, is overloaded. Retry later");
             case (GroupFrameKind.Refused, GroupRefusal.Full):
-                throw new GroupException(GroupError.Full, $"the disk of {leader}, which leads group {_members.Id}, is full; free some room there");
+                throw new GroupException(GroupError.Full, $"the disk of {leader}, the leader of group {_members.Id}, is full. "
+                    + "Free some space there");
             case (GroupFrameKind.Refused, GroupRefusal.Unable):
                 throw new GroupException(
-                    GroupError.Unknown, $"{leader}, which leads group {_members.Id}, failed or stopped after it got the entry", false);
+                    GroupError.Unknown, $"{leader}, the leader of group {_members.Id}, "
+                        + "failed or stopped after it received the change", false);
             case (GroupFrameKind.Refused, _):
                 return await _node.PauseAsync(cancellation);
         }
@@ -351,7 +357,12 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
 
     private string NoLeaderReason() => Problem is { Length: > 0 } problem ? problem : "an election takes too long";
 
-    private string WithoutMajority() =>
-        $"not reached: {_members.Unreached}; without a majority of {string.Join(", ", _members.Record.Voters)} nothing that is at {string.Join(" & ", _members.Founding.Sites)} "
-        + "can be changed, but it can be read; try again when they are back";
+    private GroupException WithoutLeader() =>
+        new(GroupError.NoMajority, $"{string.Join(" & ", _members.Founding.Sites)} has no leader ({NoLeaderReason()}). Retry later");
+
+    private GroupException WithoutMajority() =>
+        new(GroupError.NoMajority, $"{_members.Absence}, so {string.Join(" & ", _members.Founding.Sites)} has no quorum")
+        {
+            Advice = _members.AbsenceAdvice,
+        };
 }

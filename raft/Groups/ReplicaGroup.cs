@@ -206,7 +206,7 @@ internal sealed class ReplicaGroup : IReplicaGroup
         for (var deadline = new Deadline(_site.Time, _members.ProposeTime); !Record.Voters.Contains(site);)
         {
             if (deadline.IsPast)
-                throw new GroupException(GroupError.Unknown, $"group {Id} has not agreed in time to take {site} back", false);
+                throw new GroupException(GroupError.Unknown, $"group {Id} has not agreed in time to let {site} rejoin", false);
             await _lead.LeadAsync(_site.Name, cancellation);
             await _changes.ReadmitAsync(site, incarnation, cancellation);
         }

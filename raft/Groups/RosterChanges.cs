@@ -51,7 +51,7 @@ internal sealed class RosterChanges(GroupSite site, GroupMembers members, GroupN
     {
         var others = _members.Others.Count(o => _members.IsReachable(o) && !string.Equals(o, site, StringComparison.Ordinal));
         if (_members.Others.Length > 1 && others + 1 < ((_members.Others.Length + 1) / 2) + 1)
-            throw new GroupException(GroupError.NoMajority, $"group {_members.Id} has no majority without {site}");
+            throw new GroupException(GroupError.NoMajority, $"group {_members.Id} has no quorum without {site}");
         await _proposals.WithinBoundAsync(
             async deadline =>
             {

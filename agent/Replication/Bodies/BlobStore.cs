@@ -164,7 +164,7 @@ internal sealed class BlobStore(string site, IContentStore store, IMesh mesh, De
             }
         }
 
-        return store.Open(hash) ?? throw new IOException($"the body {hash} was fetched, and is gone again");
+        return store.Open(hash) ?? throw new IOException($"the body {hash} was fetched, and is missing again");
     }
 
     // Most blobs are sent right after they were hashed, and then cost no second hash.
@@ -178,7 +178,8 @@ internal sealed class BlobStore(string site, IContentStore store, IMesh mesh, De
 
         return new CheckedReader(reader, hash, () =>
         {
-            TellDamage?.Invoke($"the stored body {hash} was damaged. Its change fails at the sites that lack it, unless another has it");
+            TellDamage?.Invoke(
+                $"the stored body {hash} was damaged. Unless another site has the body, its change fails at the sites that lack it");
             store.Remove(hash);
         });
     }
@@ -213,17 +214,17 @@ internal sealed class BlobStore(string site, IContentStore store, IMesh mesh, De
         }
 
         var details = reasons.Count > 0 ? $" ({string.Join("; ", reasons)})" : "";
-        if (!isLost) throw new IOException($"the body {hash} is at no site that can be reached{details}");
+        if (!isLost) throw new IOException($"no site that is up has the body {hash}{details}");
         throw new BlobLostException(
-            $"no site that is left has its body {hash}{details}: it was at a site that was removed, or has lost its data");
+            $"no remaining site has the request's body {hash}{details}. The site that had it was removed, or has lost its data");
     }
 
     private async Task DownloadAsync(ContentHash hash, ContentWriter writer, string from, bool mayCompress, CancellationToken cancellation)
     {
         var client = new AgentClient(LinkService, new(0, Bounds.BodyStallTimeMaxMs), mesh, deadlines) { Compresses = mayCompress };
         var status = await client.DownloadAsync(from, $"/{hash}", writer.Length, piece => writer.AppendAsync(piece, cancellation));
-        if (status == 404) throw new BlobLostException($"{from} has it not");
-        if (status != 206) throw new IOException($"answered {status}");
+        if (status == 404) throw new BlobLostException($"{from} does not have it");
+        if (status != 206) throw new IOException($"responded {status}");
     }
 
     /// <summary>Sends a blob to another site's agent, from the offset that it asks for.</summary>

@@ -63,7 +63,8 @@ internal sealed class RaftAdministration(string site, ReplicaGroups groups, Move
     /// <remarks>After a barrier all sites know the same.</remarks>
     public string? StateOf(Handover handover)
     {
-        if (IsLeaving(handover.Source, handover.Key)) throw new CommandException(409, "its sites are being changed; look again");
+        if (IsLeaving(handover.Source, handover.Key))
+            throw new CommandException(409, "the replicant's sites are being changed. Retry later");
         foreach (var runner in groups) runner.ReleaseDrained();
         return groups.Find(handover.Source)!.Read(state => state.IsDrained(handover.Key, long.MaxValue, site)) ? "" : null;
     }

@@ -88,7 +88,7 @@ internal sealed class SiteRemover
             // A response may leave out a group that is done, so one response is enough. A member that is shut out cannot be asked.
             string[] members = [.. founding.Voters.Where(name => name != self && mesh.WhyNotAmong(null, name, [self]) is null)];
             return members.All(name => unreachable.ContainsKey(name) || !mesh.Sites.Any(site => site.Name == name))
-                ? string.Join(", ", members.Select(name => unreachable.GetValueOrDefault(name, $"{name} is gone")))
+                ? string.Join(", ", members.Select(name => unreachable.GetValueOrDefault(name, $"{name} is down")))
                 : "";
         }
     }
@@ -131,7 +131,7 @@ internal sealed class SiteRemover
         var results = await Task.WhenAll(asked.Select(async other =>
         {
             if (other.State is not (SiteState.Up or SiteState.Draining))
-                return (other.Name, Reason: $"{other.Name} is {other.State.ToString().ToLowerInvariant()}");
+                return (other.Name, Reason: $"{other.Name} is down");
             try
             {
                 var reported = await _groups.Host.Result.RemoveSiteAtAsync(other.Name, site, evenIfUp, _context.Closing);

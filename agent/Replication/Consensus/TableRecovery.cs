@@ -54,15 +54,15 @@ internal sealed class TableRecovery(ResourceIndex index, ReplicaGroups groups, R
             var goesOn = isRead && (!expected.HasAnotherId || index.Find(service, path.Span) is not null);
             return goesOn || reason is null
                 ? null
-                : $"what was created just before this agent started is not known as agreed on yet: {reason}";
+                : $"a create from just before this agent started is not confirmed yet: {reason}";
         }
         catch (TimeoutException)
         {
-            return "what was agreed on before this agent started is still being taken in";
+            return "this agent has just started, and is still applying earlier changes";
         }
         catch (OperationCanceledException)
         {
-            return "the agent ends";
+            return "the agent is stopping";
         }
     }
 
@@ -78,9 +78,10 @@ internal sealed class TableRecovery(ResourceIndex index, ReplicaGroups groups, R
         using var deadline = context.DeadlineIn(waitMs, context.Closing);
         await runner.WaitAsync(create, state => IsRecorded(state) || IsInDoubt(state), deadline.Token).IgnoringErrors();
         return runner.Read(state => !state.TryFind(create, out var found) || IsRecorded(found) ? null
-            : IsInDoubt(found) ? $"its create is in doubt: resolve operation {create}, or use the scope 'here' for this site's resource"
-            : $"operation {create} may have created it here, and is not {(expected.IsFollowed ? "recorded" : "decided")} yet: "
-                + "'cheops operations' tells why");
+            : IsInDoubt(found) ? $"the resource's create is in doubt. Resolve operation {create}, "
+                + "or use the scope 'here' for this site's resource"
+            : $"operation {create} may have created the resource here, and is not {(expected.IsFollowed ? "recorded" : "decided")} yet. "
+                + "Run 'cheops operations' to see why");
 
         bool IsRecorded(OperationState state) => UndecidedCreates.IsRecorded(state, context.Site, expected.IsFollowed);
 

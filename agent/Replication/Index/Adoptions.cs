@@ -34,6 +34,7 @@ internal static class Adoptions
     /// <summary>What the client of a create is told.</summary>
     public static string Describe(ReplicantKey key, string site, bool outlivesDeletion) => $"{site} had {key.MetaId} before, "
         + (outlivesDeletion
-            ? $"so changes reach it and a deletion leaves it there. After {key.Advice("confirm")} at {site}, a deletion destroys it too"
-            : "and that is the replica now: changes and a deletion reach it");
+            ? "so changes reach that resource, but a deletion leaves it there. To let a deletion destroy it too, "
+                + $"run {key.Advice("confirm")} at {site}"
+            : "and that resource is the replica now: changes and a deletion reach it");
 }

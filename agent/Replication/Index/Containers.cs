@@ -43,11 +43,11 @@ internal static class Containers
 
     /// <summary>What users and operators are told of a container that is unconfirmed at a site.</summary>
     public static string Describe(ReplicantKey key, string site) =>
-        $"{site} had {key.MetaId} before, so changes and deletions leave it there; what is put into it replicates. "
-        + $"{key.Advice("confirm")} at {site} makes it a replica";
+        $"{site} had {key.MetaId} before, so changes and deletions leave it alone there. Its contents are replicated. "
+        + $"Run {key.Advice("confirm")} at {site} to make it a replica";
 
     /// <summary>The warning for a site whose agent knows no unconfirmed containers.</summary>
     public static string DescribeTakenOver(ReplicantKey key, string site) =>
-        $"{site} had {key.MetaId} before, and its earlier release takes that for the replica: a deletion destroys all that it holds there. "
-        + $"{key.Advice("remove-site", site)} gives it back";
+        $"{site} had {key.MetaId} before, and its old agent treats that as the replica: a deletion destroys all its contents there. "
+        + $"Run {key.Advice("remove-site", site)} to make it that site's own again";
 }

@@ -110,7 +110,7 @@ internal sealed class DifferenceTable
     /// <summary>Why a replicant cannot get <c>&amp;&amp;</c>; null when none of the sites is known to have own fields.</summary>
     public string? WhyNotOneCopy(ReplicantRecord record, IEnumerable<string> sites) =>
         sites.FirstOrDefault(site => NamesAt(record, site) is not []) is { } own
-            ? $"{record.Key} differs at {own} on purpose, and && is one copy: say {record.Key.Advice("reset", "--site", own)} first"
+            ? $"{record.Key} has own fields at {own}, but && is one copy. Run {record.Key.Advice("reset", "--site", own)} first"
             : null;
 
     /// <exception cref="TableException">The table does not take it.</exception>
@@ -158,9 +158,9 @@ internal sealed class DifferenceTable
         var names = _lost.Where(key => _entries.GetValueOrDefault(key) is not { HasOwn: true }).ToList();
         var more = names.Count > LostNamesMax ? $" and {names.Count - LostNamesMax} more" : "";
         return names.Count == 0 ? null
-            : $"the 'only' values of {string.Join(", ", names.Take(LostNamesMax))}{more} cannot be read, since 'keyring' or 'sealing.key' "
-                + "is lost or is not of the same time as 'table': run 'cheops replicants repair PATH' at another site and then set them "
-                + "again, or move the data away and run 'cheops restore'";
+            : $"the 'only' values of {string.Join(", ", names.Take(LostNamesMax))}{more} cannot be read: 'keyring' or 'sealing.key' is "
+                + "lost, or is from another time than 'table'. Run 'cheops replicants repair PATH' at another site and set the values "
+                + "again, or move the data directory aside and run 'cheops restore'";
     }
 
     private ReadOnlyMemory<byte> Lock(DifferenceEntry entry)

@@ -98,10 +98,10 @@ internal sealed class HandoverGate
             if (Find(handover.Key) is { } open)
             {
                 return open.Handover.Id == handover.Id ? open
-                    : throw new CommandException(409, "another move of it came first; wait until it is over and look again");
+                    : throw new CommandException(409, "another move of the replicant came first. Retry when that move has finished");
             }
 
-            if (_open.Length == HandoversMax) throw new CommandException(503, $"{_open.Length} moves are under way; try again");
+            if (_open.Length == HandoversMax) throw new CommandException(503, $"{_open.Length} moves are in progress. Retry later");
             open = new OpenHandover(handover, HandoverPhase.Stopped) { IsBeginning = true };
             Store([.. _open, open], open, open.Phase);
             return open;

@@ -58,7 +58,7 @@ internal sealed class GroupRegistry(ReplicationContext context) : IGroupProgress
     public ISiteGroup Require(ReplicantRecord record) =>
         record.Operator == Operation.OfFleet ? throw new CommandException(409, $"{record.Key} belongs to a fleet: see 'cheops fleets'")
         : Unreadable.WhyRefused(record.Group) is { } reason ? throw new CommandException(503, reason)
-        : Find(record.Group) ?? throw new CommandException(503, $"the group of {record.Key} is not known here yet; try again");
+        : Find(record.Group) ?? throw new CommandException(503, $"the group of {record.Key} is not known here yet. Retry later");
 
     /// <inheritdoc cref="IReplicationProtocol.WaitForRecoveryAsync"/>
     public async Task<string?> WaitForRecoveryAsync(string service, ReadOnlyMemory<byte> path, bool isRead)

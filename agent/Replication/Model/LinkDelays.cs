@@ -48,7 +48,7 @@ internal static class LinkDelays
     public static string DescribeUnreachable(this ReplicationContext context, string[] sites) => string.Join(
         ", ",
         context.Mesh.Sites.Where(site => site is { IsSelf: false, IsIdle: false, State: not SiteState.Up } && sites.Contains(site.Name))
-            .Select(static site => $"{site.Name} is unreachable"));
+            .Select(static site => $"{site.Name} is down"));
 
     /// <summary>Whether no agent of some sites is known to be too old for verdicts.</summary>
     public static bool AreAllChecking(this ReplicationContext context, ImmutableArray<string> sites) =>

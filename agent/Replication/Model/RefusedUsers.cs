@@ -40,9 +40,10 @@ internal sealed class RefusedUsers(ReplicationContext context) : AgentService(Li
     public string? WhyWaiting(OperationView operation, ReplicantBacklog backlog, string site)
     {
         if (!_heard.MayHaveAny || operation.StepAt(site) != SiteStep.Pending) return null;
-        if (_heard.Find((operation.Id, site)) is { } reason) return $"not done there: {reason}";
+        if (_heard.Find((operation.Id, site)) is { } reason) return $"not applied there: {reason}";
         return backlog.Queue.Any(earlier => earlier.IsOpenAt(site) && _heard.TryGet((earlier.Id, site), out _))
-            ? $"waits there for an earlier change, whose user {site} has not accepted; see 'cheops operations' and {StandIn.Variable} there"
+            ? $"waits there for an earlier change, whose user {site} has not accepted. "
+                + $"Check 'cheops operations' and {StandIn.Variable} there"
             : null;
     }
 

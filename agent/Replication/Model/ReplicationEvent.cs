@@ -92,8 +92,8 @@ internal sealed record WritersConflict(ReplicantKey Key, ImmutableArray<string> 
 {
     /// <summary>The sentence that the writers' clients and the log both get.</summary>
     public string Summary =>
-        $"{Writers[0]} and {Writers[1]} overwrite each other's changes of {Key.Collection[(Key.Collection.LastIndexOf('/') + 1)..]}/"
-        + $"{Key.MetaId}, again and again: leave it to one of them";
+        $"{Writers[0]} and {Writers[1]} keep overwriting each other's changes of "
+        + $"{Key.Collection[(Key.Collection.LastIndexOf('/') + 1)..]}/{Key.MetaId}. Let only one of them write it";
 }
 
 /// <summary>A verdict has found replicas that are missing or differ. <paramref name="More"/> counts those since the last line.</summary>

@@ -12,7 +12,7 @@ namespace Cheops.Agent.Replication.Model;
 internal static class ReplicationProblems
 {
     /// <summary>Why no copy or repair is made of a resource whose service wraps what users write.</summary>
-    public const string OtherForm = "the service shows the resource in another form than it takes";
+    public const string OtherForm = "the service returns the resource in a form that it does not accept";
 
     public static Problem NotReplicable(string detail) => new()
     {
@@ -37,11 +37,11 @@ internal static class ReplicationProblems
             GroupError.Busy => "too-many-operations",
             _ => "group-unavailable",
         },
-        Title = !error.SurelyNotCommitted ? "What became of the operation is not known yet" : error.Error switch
+        Title = !error.SurelyNotCommitted ? "The outcome of the operation is not known yet" : error.Error switch
         {
-            GroupError.Full => "There is no room to record the operation",
-            GroupError.Busy => "Too many operations wait",
-            _ => "The replicas' sites cannot agree now",
+            GroupError.Full => "The disk is full",
+            GroupError.Busy => "Too many operations are waiting",
+            _ => "The resource's sites cannot agree on a change now",
         },
         Status = error.SurelyNotCommitted ? (error.Error == GroupError.TooLarge ? 413 : error.Error == GroupError.Full ? 507 : 503) : 504,
         Detail = error.Message,
@@ -56,22 +56,23 @@ internal static class ReplicationProblems
         Kind = "response-not-kept",
         Title = "The service's response cannot be passed on",
         Status = 502,
-        Detail = $"{service} at {site} has {(status < 400 ? "executed" : "refused")} the request ({status}), and its response of more "
-            + $"than {Bounds.OperationResponseSizeMax >> 20} MiB could not be kept: is the disk full? Read the resource instead",
+        Detail =
+            $"{service} at {site} has {(status < 400 ? "executed" : "refused")} the request ({status}), but its response of more than "
+            + $"{Bounds.OperationResponseSizeMax >> 20} MiB could not be stored. Check the free disk space, and read the resource instead",
         Stage = Stage.Apply,
         RetrySafe = false,
     };
 
     /// <summary>Says why a site that a scope or a command names gets nothing.</summary>
     public static string StaysRemoved(string site, IEnumerable<string> sites, string reason) =>
-        $"{site} was removed from the group of {string.Join(" & ", sites)}, and is not taken back: {reason}";
+        $"{site} was removed from the group of {string.Join(" & ", sites)}, and cannot rejoin now: {reason}";
 
     public static Problem Undecided(OperationId operation, string detail, int status) => new()
     {
         Kind = "operation-undecided",
         Title = "The operation is not decided yet",
         Status = status,
-        Detail = $"{detail}; GET /_cheops/v1/operations/{operation} at any site of the group's API tells what becomes of it",
+        Detail = $"{detail}. To see the outcome, GET /_cheops/v1/operations/{operation} from the API of any of the resource's sites",
         Stage = Stage.Apply,
         RetrySafe = false,
         Members = [("operation", operation.ToString())],
@@ -84,9 +85,9 @@ internal static class ReplicationProblems
     private static Problem RefusedByService(PreflightRefusal refusal) => new()
     {
         Kind = "refused-at-a-site",
-        Title = "One of the sites would refuse it, so that it was done at none",
+        Title = "A site would refuse the change, so no site executed it",
         Status = refusal.Status,
-        Detail = $"{refusal.Site} answers {refusal.Status}: {refusal.Message}",
+        Detail = $"{refusal.Site} responds {refusal.Status}: {refusal.Message}",
         QuotesService = true,
         AlreadyExists = refusal.AlreadyExists,
         Stage = Stage.Apply,
@@ -97,7 +98,7 @@ internal static class ReplicationProblems
     public static Problem OtherReferent(PreflightRefusal refusal) => new()
     {
         Kind = "reference-differs",
-        Title = "A number in the request does not name the same resource at all sites, so that nothing was done",
+        Title = "A number in the request does not name the same resource at all sites",
         Status = refusal.Status,
         Detail = refusal.Message,
         Stage = Stage.Replicate,
@@ -108,7 +109,7 @@ internal static class ReplicationProblems
     public static Problem NotAdopted(string detail, int status = 409) => new()
     {
         Kind = "not-taken-in",
-        Title = "It does not become a replicant",
+        Title = "The existing resource cannot be adopted",
         Status = status,
         Detail = detail,
         Stage = Stage.Replicate,
@@ -118,9 +119,9 @@ internal static class ReplicationProblems
     public static Problem NameConflict(ReplicantKey key, ReplicaObservation other, string advice, string where) => new()
     {
         Kind = "other-thing-there",
-        Title = "Another site has a different one of that name, so that nothing was done",
+        Title = "Another site has a different resource of that name",
         Status = 409,
-        Detail = $"{other.Site} has a different {key.MetaId} of its own ({other.Detail}). To have it taken over, say {advice} {where}",
+        Detail = $"{other.Site} has a different {key.MetaId} of its own ({other.Detail}). To adopt it, run {advice} {where}",
         AlreadyExists = true,
         Stage = Stage.Replicate,
         RetrySafe = false,
@@ -130,7 +131,7 @@ internal static class ReplicationProblems
     public static Problem NotExecuted(OperationId operation, ServiceResult result) => new()
     {
         Kind = "not-executed",
-        Title = "The operation was not executed, at any site",
+        Title = "No site executed the operation",
         Status = 503,
         Detail = result.Excerpt,
         Stage = Stage.Apply,
@@ -153,10 +154,11 @@ internal static class ReplicationProblems
     public static Problem Overloaded(string site, string service, int waiting) => new()
     {
         Kind = "too-many-operations",
-        Title = "Too many operations wait",
+        Title = "Too many operations are waiting",
         Status = 503,
-        Detail = $"more replicated changes of {service} arrive at {site} than it can carry: {waiting} wait there already. "
-            + "This one was not made; send it again later, or send fewer at a time",
+        Detail =
+            $"{site} is overloaded: {waiting} replicated changes of {service} are waiting already. This change was not executed. "
+            + "Retry later, or send fewer at a time",
         Stage = Stage.Replicate,
         RetrySafe = true,
         RetryAfter = 1,
@@ -178,7 +180,7 @@ internal static class ReplicationProblems
         Kind = "not-current",
         Title = "No replica is known to be current",
         Status = 503,
-        Detail = $"{reason}. '&&' needs a majority of the sites and a current replica; the scope 'here' reads what this site has",
+        Detail = $"{reason}. With '&&', a request needs a quorum and a current replica. Use the scope 'here' to read this site's replica",
         Stage = Stage.Replicate,
         RetrySafe = true,
     };
@@ -189,15 +191,15 @@ internal static class ReplicationProblems
         Kind = Problem.OutdatedKind,
         Title = "The resource was changed meanwhile",
         Status = status,
-        Detail = "it was changed since the version that the request names, so nothing was done: read it again",
+        Detail = "the resource has changed since the version that the request names. Nothing was done. Read the resource again, then retry",
         Stage = Stage.Replicate,
         RetrySafe = true,
     };
 
     /// <summary>Says why some sites get no replica under an operator.</summary>
     public static string LacksOperator(IEnumerable<string> sites, ReplicationOperator replication) =>
-        $"{string.Join(" and ", sites)} has not said that it knows '{ScopePrinter.PrintOperator(replication)}': upgrade it first, "
-        + "or link it if this site has never heard it";
+        $"'{ScopePrinter.PrintOperator(replication)}' cannot be used at {string.Join(" and ", sites)}, whose agent is too old or has never "
+        + $"had a link to this site. Upgrade {string.Join(" and ", sites)}, or check the link with 'cheops sites'";
 
     public static Problem UpgradeFirst(string detail) => new()
     {
@@ -212,7 +214,7 @@ internal static class ReplicationProblems
     public static Problem Unconfirmed(OperationId operation, ServiceResult result) => new()
     {
         Kind = "unconfirmed-replica",
-        Title = "It is not sure that this is the replica",
+        Title = "The resource at this site may not be the replica",
         Status = 409,
         Detail = result.Excerpt,
         Stage = Stage.Apply,
@@ -224,13 +226,14 @@ internal static class ReplicationProblems
     {
         Kind = decision == Decision.Accepted ? "decided-elsewhere" : "refused-elsewhere",
         Title = decision == Decision.Accepted
-            ? "Another site has carried the operation out"
+            ? "Another site has executed the operation"
             : "Another site's service has refused the operation",
 
         // A client takes a 4xx for a request that has changed nothing.
         Status = isNowhere && status is >= 400 and < 500 ? StatusForClient(status) : 502,
-        Detail = $"{decider} decided it ({decision.ToString().ToLowerInvariant()}, status {status}), "
-            + "and the answer itself is not known here",
+        Detail =
+            $"{decider} has {(decision == Decision.Accepted ? "executed" : "not executed")} the change (status {status}), "
+            + "but its response is not available here. Read the resource to see its state",
         Stage = Stage.Apply,
         RetrySafe = isNowhere,
         Members = [("operation", operation.ToString())],
@@ -239,12 +242,13 @@ internal static class ReplicationProblems
     // After a 401 a client would fetch a new token and retry, and the other site would refuse that token too.
     private static int StatusForClient(int status) => status == 401 ? 403 : status;
 
-    public static Problem ReferencesNotRead() => NotReplicable($"references are read in a body of at most {Bounds.VerbatimSizeMax} bytes");
+    public static Problem ReferencesNotRead() => NotReplicable(
+        $"the body has more than {Bounds.VerbatimSizeMax} bytes, too many to read its references");
 
     public static Problem BodyNotStored(ContentException error) => new()
     {
         Kind = "body-not-kept",
-        Title = "The request's body could not be kept",
+        Title = "The request's body could not be stored",
         Status = error.Error == ContentError.TooLarge ? 413 : 507,
         Detail = error.Message,
         Stage = Stage.Replicate,
@@ -254,7 +258,7 @@ internal static class ReplicationProblems
     public static Problem BadBody(HttpRefusalException error) => new()
     {
         Kind = "bad-request",
-        Title = "The request's body is not acceptable HTTP",
+        Title = "The request's body is not valid HTTP",
         Status = 400,
         Detail = error.Message,
         Stage = Stage.Parse,
@@ -264,9 +268,9 @@ internal static class ReplicationProblems
     public static Problem NoContent(string site, string hash) => new()
     {
         Kind = "no-content",
-        Title = "The body is not here",
+        Title = "This site does not have the body",
         Status = 404,
-        Detail = $"no body {hash} is kept at {site}",
+        Detail = $"the body {hash} is not stored at {site}",
         Stage = Stage.Apply,
         RetrySafe = true,
     };

@@ -21,7 +21,7 @@ internal sealed class UnreadableGroups(ReplicationEvents events)
     /// <param name="reason">The agent's own words.</param>
     public void Add(GroupId id, ImmutableArray<string> sites, byte replicationOperator, string reason)
     {
-        var outage = $"this site cannot read its data of the group ({reason}). Use another of its sites";
+        var outage = $"this site cannot read its data of the group ({reason}). Use another site of the group";
         _hasAny = true;
         if (_groups.TryAdd(id, new(id, sites) { Operator = replicationOperator, Outage = outage, Problem = outage }))
             events.Publish(new GroupUnreadable(id, outage));

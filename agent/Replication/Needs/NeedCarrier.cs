@@ -37,8 +37,8 @@ internal sealed class NeedCarrier(
         {
             var (need, isRequired) = (found.Need, mayRefuse && found.Need.IsRequired);
             if (found.Having.Count > 0 && found.Shown is not null && need.Kind.WhyNeverCopied.Length == 0)
-                plan.Notes.Add($"{need} is not brought to {NeedFinding.Names(found.Having)}, where there is one already");
-            foreach (var difference in found.Differences) plan.Notes.Add($"{subject} needs {difference}");
+                plan.Notes.Add($"{need} is not copied to {NeedFinding.Names(found.Having)}, where it exists already");
+            foreach (var difference in found.Differences) plan.Notes.Add($"{subject} depends on {difference}");
             if (found.Lacking.Count + found.Away.Count == 0)
             {
                 // A replicant that is at all sites already may need something that is not.
@@ -92,7 +92,7 @@ internal sealed class NeedCarrier(
             }
             catch (Exception e) when (e is OperationCanceledException or (IOException and not GroupException))
             {
-                failure = e is IOException ? e.Message : "the copy is not finished yet; repeat this";
+                failure = e is IOException ? e.Message : "the copy is not finished yet. Retry later";
             }
 
             if (failure.Length == 0)
@@ -102,7 +102,7 @@ internal sealed class NeedCarrier(
                 continue;
             }
 
-            failure = $"{cargo.Subject} needs {found.Need}, which could not be brought along: {failure}";
+            failure = $"{cargo.Subject} depends on {found.Need}, which could not be copied: {failure}";
             if (cargo.IsRequired && found.Lacking.Count > 0) plan.Refusal = NeedProblems.Missing(found, failure, status);
             plan.Failures.Add(failure);
             if (plan.Refusal is not null) break;
@@ -172,7 +172,7 @@ internal sealed class NeedCarrier(
     }
 
     private static string Unasked(Cargo cargo) =>
-        $"{cargo.Subject} needs {cargo.Found.Need}, which {NeedFinding.Names(cargo.Found.Away)} could not be asked for";
+        $"{cargo.Subject} depends on {cargo.Found.Need}, which could not be checked at {NeedFinding.Names(cargo.Found.Away)}";
 
     // What another site has for itself, the absent ones may have too. Only a new replicant can wait for a site.
     private static List<string> AwayOf(NeedPlan plan, NeedFinding found) =>
@@ -188,7 +188,7 @@ internal sealed class NeedCarrier(
         if (found.Shown is not { } shown || found.Lacking.Count + AwayOf(plan, found).Count == 0) return "";
         if (plan.Wanted.Contains(found.Key)) return null;
         if (kind.WhyNeverCopied.Length > 0 || kind.Copy.HoldsData is true || found.IsNameTaken || found.Namesakes.Count > 0) return "";
-        if (IsOnce(plan, found.Need)) return "it is made once";
+        if (IsOnce(plan, found.Need)) return "it exists only once";
         var isOfSite = RequestMarks.AnyIn(kind, kind.StaysHere, shown.Body) || kind.Rules.Resources.IsOfControllers(shown.Body);
         if (found.Record is null && isOfSite) return "a controller has written it";
         if (found.Record is null && kind.Rules.Resources.IsDefault(shown.Body))

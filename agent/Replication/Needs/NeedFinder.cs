@@ -71,7 +71,7 @@ internal sealed class NeedFinder(
 
         if (reply.Response is { } response && !ServiceStatus.IsBusy(response.Status)) return response;
         var reason = deadline.Token.IsCancellationRequested ? $"no response within {timeMaxMs / 1000} s" : reply.Describe();
-        throw new IOException($"{key.DisplayPath()} could not be read ({reason}). Repeat this when {key.Service} responds");
+        throw new IOException($"{key.DisplayPath()} could not be read ({reason}). Retry when {key.Service} responds");
     }
 
     /// <summary>The replicant that a key names at this site; null for none.</summary>

@@ -74,33 +74,34 @@ internal sealed class NeedFinding(Need need, ReplicantRecord? record)
     /// <param name="whyNotBrought">Why <c>deep</c> has not brought it; empty where that was not asked for.</param>
     public string Describe(string subject, string self, string whyNotBrought = "")
     {
-        var state = Lacking.Count == 0 ? $"{Names(Away)} could not be asked for"
+        var state = Lacking.Count == 0 ? $"could not be checked at {Names(Away)}"
             : $"{Names(Lacking)} {(Lacking.Count == 1 ? "lacks" : "lack")}";
-        return $"{subject} needs {need}, which {state}: {(whyNotBrought.Length > 0 ? $"{whyNotBrought}; " : "")}{Advise(self)}";
+        var (why, advice) = (whyNotBrought.Length > 0 ? $" (not copied: {whyNotBrought})" : "", Advise(self));
+        return $"{subject} depends on {need}, which {state}{why}. {char.ToUpperInvariant(advice[0])}{advice[1..]}";
     }
 
     /// <summary>What to do so that the sites that lack it have it.</summary>
     public string Advise(string self)
     {
         string[] sites = [.. Lacking.Count > 0 ? Lacking : Away];
-        if (need.Kind.WhyNeverCopied is { Length: > 0 } reason) return $"it cannot be copied: {reason}";
+        if (need.Kind.WhyNeverCopied is { Length: > 0 } reason) return $"the dependency cannot be copied: {reason}";
         if (need.Kind.Copy.HoldsData is true) return $"a volume's data are not copied, so create one for {Names(sites)}";
         if (IsNameTaken) return $"another user's replicant has its name, so create it with the scope {string.Join(", and with ", sites)}";
         if (record is not null && Array.TrueForAll(sites, record.LocalIds.ContainsKey)
             && record.LocalIds.Keys.FirstOrDefault(site => !Lacking.Contains(site) && (site == self || Shown is null)) is { } intact)
         {
-            return $"say {Key.Advice("repair")} at {intact}";
+            return $"run {Key.Advice("repair")} at {intact}";
         }
 
-        if (Shown is null && Having.Count == 0) return $"create it with the scope {string.Join(" & ", sites)}";
+        if (Shown is null && Having.Count == 0) return $"create the dependency with the scope {string.Join(" & ", sites)}";
 
         // An operator's command would find the operator's own resource of that name.
         if (need.Kind.IsOfUser && record is null && Shown is not null)
-            return $"repeat the request with the scope deep({self} & {string.Join(" & ", sites)})";
+            return $"retry the request with the scope deep({self} & {string.Join(" & ", sites)})";
         var command = Key.Advice(need.Kind.References.IsEmpty ? "add-site" : "add-site --deep", record is null ? sites : sites[..1]);
         return Namesakes.Count > 0
-            ? $"{Names(Namesakes)} has another one of that name. {command} at {self} puts a copy beside it"
-            : $"say {command} at {(Shown is null ? Having[0] : self)}";
+            ? $"another resource has that name at {Names(Namesakes)}. Run {command} at {self} to put a copy beside it"
+            : $"run {command} at {(Shown is null ? Having[0] : self)}";
     }
 
     /// <summary>Sites as a sentence names them.</summary>

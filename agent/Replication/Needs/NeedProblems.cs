@@ -12,7 +12,7 @@ internal static class NeedProblems
     public static Problem Missing(NeedFinding found, string detail, int status = 422) => new()
     {
         Kind = "need-missing",
-        Title = "A site lacks something that the resource needs, so that it was made at none",
+        Title = "A site lacks a dependency of the resource",
         Status = status,
         Detail = detail,
         Stage = Stage.Replicate,
@@ -21,9 +21,9 @@ internal static class NeedProblems
     };
 
     public static Problem IsThereOnce(string subject, Need need, ImmutableArray<string> sites) => ReplicationProblems.NotReplicable(
-        $"{subject} cannot be divided between sites, since it relies on {need}, which is there once. "
-        + $"With '&', as in the scope {string.Join(" & ", sites)}, each site gets both whole");
+        $"{subject} cannot be divided between sites, since it depends on {need}, which exists only once. With '&', "
+        + $"as in the scope {string.Join(" & ", sites)}, each site gets both whole");
 
     public static Problem TooMany(string subject) => ReplicationProblems.NotReplicable(
-        $"{subject} needs more than {Bounds.NeedsMax} resources, which is more than 'deep' brings along; create them with '&' first");
+        $"{subject} has more than {Bounds.NeedsMax} dependencies, too many for 'deep'. Create them with '&' first");
 }

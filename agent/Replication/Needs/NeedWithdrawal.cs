@@ -43,8 +43,8 @@ internal sealed class NeedWithdrawal(
         }
         catch (Exception e) when (e is IOException or OperationCanceledException or CommandException)
         {
-            return $"{found.Need} was brought along, and may stay replicated: {record.Key.Advice("remove-site", "SITE")} ends that "
-                + $"({e.Message})";
+            return $"{found.Need} was copied as a dependency, and may stay replicated ({e.Message}). To undo that, "
+                + $"run {record.Key.Advice("remove-site", "SITE")}";
         }
     }
 
@@ -74,11 +74,11 @@ internal sealed class NeedWithdrawal(
         using var patience = context.GroupDeadlineIn(NeedWithdrawalWaitMaxMs, cancellation);
         return await group.WaitAsync(submitted, static now => now.IsFinished, patience.Token) is { IsFinished: true, IsDiverged: false }
             ? ""
-            : $"not all copies of {record.Key.DisplayPath()} are deleted again; 'cheops operations' tells why";
+            : $"some copies of {record.Key.DisplayPath()} could not be deleted again. Run 'cheops operations' to see why";
     }
 
     private Task ForgetAsync(ReplicantRecord record, CancellationToken cancellation) =>
         groups.Require(record) is var group && group.MembersLacking(PeerFeature.Forgetting) is [var old, ..]
-            ? throw new IOException($"the agent at {old} cannot untie it")
+            ? throw new IOException($"the agent of {old} is too old to undo the adoption")
             : Reconciler.ForgetAsync(group, record, cancellation);
 }

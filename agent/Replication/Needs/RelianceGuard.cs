@@ -52,10 +52,10 @@ internal sealed class RelianceGuard(
         var warned = new HashSet<string>();
         foreach (var subject in await Task.WhenAll(named.ConvertAll(one => DescribeAsync(request, one))))
         {
-            if (subject is not null) Warn($"{subject} relies on {deleted}, and may fail without it");
+            if (subject is not null) Warn($"{subject} depends on {deleted}, and may fail without it");
         }
 
-        if (reliants.Count > named.Count) Warn($"{reliants.Count - named.Count} more at other sites rely on {deleted}");
+        if (reliants.Count > named.Count) Warn($"{deleted} is a dependency of {reliants.Count - named.Count} more at other sites");
         return admitted;
 
         void Warn(string text)
@@ -112,7 +112,7 @@ internal sealed class RelianceGuard(
     {
         var (profile, path) = (context.Profiles.For(reliant.Service), Encoding.ASCII.GetBytes(reliant.Path));
         var (kind, sites) = (profile.Paths.Match(path).Resource, NeedFinding.Names(reliant.Sites));
-        var unnamed = $"a resource at {sites} that could not be read as you";
+        var unnamed = $"a resource at {sites} that could not be read with your credentials";
         if (kind is null || context.Mesh.GrantTo(reliant.ReadAt).Of(request.Service) < Access.Write) return unnamed;
 
         var reader = new PlannedRequest { Exchange = request.Exchange, Service = reliant.Service, Profile = profile, User = request.User };

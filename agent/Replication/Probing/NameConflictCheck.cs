@@ -36,13 +36,13 @@ internal sealed class NameConflictCheck(
             var read = await reader.GetAsync(create, key.ItemPath(), ReadOptions.Outline, cancellation);
             if (RefusalOfUser(create, read) is { } stranger) return stranger;
             if (read.Response is { Status: 200 })
-                return new PreflightRefusal(site, 409, $"{site} has a {key.MetaId} of its own already", AlreadyExists: true);
+                return new PreflightRefusal(site, 409, $"{site} already has its own {key.MetaId}", AlreadyExists: true);
 
             // Such a resource can become no replica, however equal it is.
             if (TenantMarks.Of(create) is { } marks
                 && (await tenants.ReadAsync(create, marks, key.ItemPath(), cancellation)).Response is { Status: 200 })
             {
-                var taken = $"{site} has a {key.MetaId} of its own already, in the tenant that {marks} chooses";
+                var taken = $"{site} already has its own {key.MetaId}, in the tenant that {marks} chooses";
                 return new PreflightRefusal(site, 409, taken, AlreadyExists: true) { HasAnotherId = true };
             }
         }
@@ -50,7 +50,8 @@ internal sealed class NameConflictCheck(
         if (!HasUniqueKey(create) || ids.NaturalKeyOf(create) is not { Key.IsWhole: true } search) return null;
         var found = await reader.FindByKeyAsync(create, search, ReadOptions.None, cancellation, stopsAtFirst: true);
         return found.Ids is [var id, ..]
-            ? new PreflightRefusal(site, 409, $"{site} has another one of that name: {id}", AlreadyExists: true) { HasAnotherId = true }
+            ? new PreflightRefusal(site, 409, $"{site} has another resource of that name: "
+                + $"{id}", AlreadyExists: true) { HasAnotherId = true }
             : RefusalOfUser(create, found.LastReply);
     }
 

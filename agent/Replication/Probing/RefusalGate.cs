@@ -62,7 +62,7 @@ internal sealed class RefusalGate(string site, ResourceIndex index, ReplicaProbe
         // The service's connection does not wait for a slow client.
         read.Dispose();
         if (!isRefused) exchange.Admit();
-        else problem = problem with { Detail = "the reason is told to users who may read the resource" };
+        else problem = problem with { Detail = "only users who may read the resource are told the reason" };
         await exchange.RespondAsync(problem);
     }
 

@@ -104,7 +104,7 @@ internal sealed class ReplicaComparer(
         if (response.Status == 404
             && await instance.Versions.ServedCollectionAsync(described, key, OptionsFor(described), context.Closing) != key.Collection)
         {
-            return Unknown($"{key.Service} at {_site} does not serve {key.Collection}, by which it is asked for");
+            return Unknown($"{key.Service} at {_site} does not serve {key.Collection}");
         }
 
         if (response.Status is 404 or 410)
@@ -122,7 +122,7 @@ internal sealed class ReplicaComparer(
     {
         401 when isOfContent && reply.Detail.Length > 0 => new(_site, ReplicaCondition.Refused, Detail: reply.Describe()),
         401 or 403 => new(_site, ReplicaCondition.Refused, Detail: MessageIn(reply.Response)),
-        var status => Unknown($"{key.Service} at {_site} answers {status}"),
+        var status => Unknown($"{key.Service} at {_site} responds {status}"),
     };
 
     private async Task<ReplicaObservation> CompareItemAsync(FoundItem item, Comparison? comparison, ResourceContent? wanted)
@@ -173,7 +173,7 @@ internal sealed class ReplicaComparer(
         return differences switch
         {
             null when !JsonTree.IsObject(response.Body.Span) => differs with { Detail = ResourceContent.Itself },
-            null => differs with { Detail = "what cannot be compared" },
+            null => differs with { Detail = "content that cannot be compared" },
             { IsEmpty: true } => differs with { Condition = ReplicaCondition.Same },
             { } fields => differs with { Detail = string.Join(", ", fields) },
         };

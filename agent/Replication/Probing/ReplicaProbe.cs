@@ -120,7 +120,8 @@ internal sealed class ReplicaProbe(ReplicationContext context, ReplicaComparer c
     {
         if (probe.Described.ExceededLimit() is null) return await AskAsync(site, probe.Described, probe.OfOldAgents, probe.IsPatient);
         var seen = await AskAsync(site, probe.Described.WithBody(NoFields), Comparison.GivenFields, probe.IsPatient);
-        return seen.Condition == ReplicaCondition.Same ? Unknown(site, $"it is too large for the agent of {site}: upgrade that") : seen;
+        return seen.Condition == ReplicaCondition.Same ? Unknown(site, $"the resource is too large for the agent of {site}: "
+            + $"upgrade {site}") : seen;
     }
 
     private async Task<ReplicaObservation> AskAsync(string site, DecodedOperation described, Comparison comparison, bool isPatient) =>
@@ -137,7 +138,7 @@ internal sealed class ReplicaProbe(ReplicationContext context, ReplicaComparer c
         string site, string service, AgentClient client, string path, ReadOnlyMemory<byte> request)
     {
         if (context.Mesh.Sites.FirstOrDefault(other => other.Name == site) is not { State: SiteState.Up })
-            return Unknown(site, $"{site} is not reached now");
+            return Unknown(site, $"{site} is down");
 
         // The question carries this site's content.
         if (context.Mesh.WhyNotAmong(service, site, [context.Site]) is { } refusal) return Unknown(site, refusal);
@@ -149,14 +150,14 @@ internal sealed class ReplicaProbe(ReplicationContext context, ReplicaComparer c
         }
         catch (Exception e) when (e is IOException or TimeoutException)
         {
-            return Unknown(site, $"{site} does not answer: {e.Message}");
+            return Unknown(site, $"{site} does not respond: {e.Message}");
         }
     }
 
     private static ReplicaObservation Unknown(string site, string reason) => new(site, ReplicaCondition.Unknown, Detail: reason);
 
     private static ReplicaObservation NotTold(string site, int status) =>
-        Unknown(site, $"the agent of {site} does not tell ({status}): is it older than this one?");
+        Unknown(site, $"the agent of {site} responds {status}, and may need an upgrade");
 
     /// <inheritdoc/>
     protected override async Task<AgentResponse> HandleAsync(AgentRequest request)

@@ -26,7 +26,7 @@ internal sealed class RunWaits(ReplicationContext context, GroupRegistry groups,
 
     /// <summary>What a person can do about an operation that waits for a run at a site.</summary>
     public static string Advice(OperationId operation, string site) =>
-        $"'cheops operations skip {operation} --site {site}' gives up the wait and keeps the change";
+        $"run 'cheops operations skip {operation} --site {site}' to stop waiting and keep the change";
 
     /// <summary>Why an accepted operation is not to be executed here yet; null when it is.</summary>
     public async Task<string?> WhyWaitingAsync(GroupId group, OperationView operation)
@@ -58,15 +58,15 @@ internal sealed class RunWaits(ReplicationContext context, GroupRegistry groups,
             var client = context.ClientOf(LinkService, new(Bounds.TargetSizeMax, Timeouts.ApiMs / 2));
             var id = Encoding.ASCII.GetBytes(operation.Id.ToString());
             var response = await client.PostInTimeAsync(site, "/", id, context.Time, context.Closing);
-            if (response.Status != 200) throw new IOException($"it answers {response.Status}");
+            if (response.Status != 200) throw new IOException($"its agent responds {response.Status}");
             return response.Body.IsEmpty ? null : Encoding.UTF8.GetString(response.Body.Span);
         }
         catch (Exception e) when (e is IOException or TimeoutException)
         {
             throw new CommandException(
                 503,
-                $"the wait at {site} is not given up: {e.Message}. Repeat this when {site} is up; "
-                + "'cheops operations done' ends the operation there without executing it");
+                $"the wait at {site} could not be ended: {e.Message}. Retry when {site} is up, "
+                + "or run 'cheops operations done' to end the operation there without executing it");
         }
     }
 
@@ -133,7 +133,7 @@ internal sealed class RunWaits(ReplicationContext context, GroupRegistry groups,
         if (group.Traits.HasOneOrder) return (null, isCurrent ? null : NotArrived);
         return isCurrent && HasSettledReplica(group, awaited.Key) && _runs.Find(awaited.Key) is { } merged
             ? (merged, null)
-            : (null, "it has not reached this site. If it was deleted since, it never will: run it here by hand");
+            : (null, "it has not reached this site. If it was deleted since, it never will: run it here yourself");
     }
 
     private bool HasSettledReplica(ISiteGroup group, ReplicantKey key) => group.BacklogOf(key).OpenAt(_site) == 0
@@ -149,10 +149,10 @@ internal sealed class RunWaits(ReplicationContext context, GroupRegistry groups,
                 return run.WhyUnread is { } trouble ? $"it cannot be read here ({trouble})" : "it has not finished here";
             case RunState.Failed or RunState.Removed when !awaited.HasFailed:
                 var end = run.State == RunState.Failed ? "it has failed here" : "it was removed here before its end";
-                Report(run, $"{end}, so later changes wait; 'cheops operations' shows them");
+                Report(run, $"{end}, so later changes wait. Run 'cheops operations' to see them");
                 return end;
             case RunState.Expired when !awaited.HasFailed:
-                Report(run, $"it was gone at {_site} before a read showed whether it has succeeded; later changes go on");
+                Report(run, $"it was deleted at {_site} before its result could be read. Later changes go on");
                 break;
         }
 

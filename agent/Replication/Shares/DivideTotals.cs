@@ -29,8 +29,8 @@ internal sealed class DivideTotals(ReplicationContext context, DryRuns dryRuns) 
         if (write.Group.MembersLacking(PeerFeature.Shares) is { Length: > 0 } old)
         {
             return ReplicationProblems.UpgradeFirst(
-                $"{string.Join(" and ", old)} would not understand that {key.Service}'s {key.MetaId} is divided between sites: "
-                + "upgrade it first");
+                $"{key.Service}'s {key.MetaId} cannot be divided between sites: the agent of {string.Join(" and ", old)} is too old. "
+                + $"Upgrade {string.Join(" and ", old)} first");
         }
 
         var sent = write.Operation;
@@ -44,11 +44,11 @@ internal sealed class DivideTotals(ReplicationContext context, DryRuns dryRuns) 
         if (sent is not { Kind: OperationKind.Create, Method: "PATCH" } || IsContainer(write)) return null;
         if (OperationHeaders.SharesOf(write.Operation).Length > 0 || write.Replicant is not null) return null;
         write.Operation = sent;
-        write.Warn(context.Site, $"this is at {context.Site} alone: what is applied does not say the number that is divided between sites");
+        write.Warn(context.Site, $"applied at {context.Site} alone: the manifest lacks the number to divide between sites");
         return new WriteOutcome.RunLocally();
     }
 
-    public static WriteOutcome.Reject TooLarge() => new(NotDivisible($"its body has more than {Bounds.BodyMemorySizeMax} bytes"));
+    public static WriteOutcome.Reject TooLarge() => new(NotDivisible($"the body has more than {Bounds.BodyMemorySizeMax} bytes"));
 
     public bool IsContainer(WriteContext write) => context.ResourceOf(write.Operation) is { HoldsOthers: true };
 
@@ -67,8 +67,8 @@ internal sealed class DivideTotals(ReplicationContext context, DryRuns dryRuns) 
             && resource.Indivisible.FirstOrDefault(mark => RequestMarks.AnyIn(resource, [mark], operation.Body)) is { } found)
         {
             return ReplicationProblems.NotReplicable(
-                $"what has {found.Field}={found.Value} cannot be divided between sites: each site would do the same part of it. "
-                + "Name one site in the scope, or several with '&'");
+                $"a resource with {found.Field}={found.Value} cannot be divided between sites: "
+                + "each site would do the same part of the work. Name one site in the scope, or several with '&'");
         }
 
         // The totals are put into the response, so it must be in JSON if the client accepts that.
@@ -103,7 +103,7 @@ internal sealed class DivideTotals(ReplicationContext context, DryRuns dryRuns) 
         if (known is null)
         {
             var tried = await dryRuns.RunAsync(operation, asSent: true, DividedDryRunTimeMaxMs);
-            if (tried is null) return NotDivisible("no dry run has told their defaults: write them into the request");
+            if (tried is null) return NotDivisible("no dry run has shown their defaults. Write the numbers into the request");
             if (tried.Status >= 400) return new WriteOutcome.Relay(tried);
             totals = DividedNumbers.In(tried.Body, resource.Divisible);
         }
@@ -124,7 +124,7 @@ internal sealed class DivideTotals(ReplicationContext context, DryRuns dryRuns) 
         var result = isWhole ? await dryRuns.RunAsync(operation, asSent: true, DividedDryRunTimeMaxMs) : null;
         if (result is { Status: >= 400 }) return new WriteOutcome.Relay(result);
         if (result is null && !operation.IsJson())
-            return NotDivisible($"neither does it say them in JSON, nor did {operation.Replicant.Service} in time: repeat it");
+            return NotDivisible($"neither the request nor a dry run at {operation.Replicant.Service} gave them in JSON in time. Retry");
         if (result is not null) operation = operation.WithBody(RequestBodies.WithoutSiteSpecific(resource, Json, result.Body));
         write.Operation = operation.WithHeader("Content-Type", Json);
         return null;
@@ -141,5 +141,5 @@ internal sealed class DivideTotals(ReplicationContext context, DryRuns dryRuns) 
     }
 
     private static Problem NotDivisible(string reason) =>
-        ReplicationProblems.NotReplicable($"its numbers are divided between sites, and {reason}");
+        ReplicationProblems.NotReplicable($"the resource's numbers are divided between sites, and {reason}");
 }

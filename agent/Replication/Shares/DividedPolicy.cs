@@ -44,7 +44,7 @@ internal sealed class DividedPolicy(
         new(user, sites) { Operator = (byte)ReplicationOperator.Eventual, IsPlacing = true, IsForShares = true };
 
     public override string WhyNoOwnFields(ReplicantKey key) =>
-        $"{key.MetaId} is divided between its sites. {key.Advice("divide")} sets each site's share";
+        $"{key.MetaId} is divided between its sites. Run {key.Advice("divide")} to set each site's share";
 
     /// <inheritdoc/>
     public override BufferedResponse Present(BufferedResponse response, Submission submission)

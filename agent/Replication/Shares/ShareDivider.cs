@@ -27,7 +27,7 @@ internal sealed class ShareDivider(ReplicationContext context, GroupRegistry gro
         if (Division.Parse(record.Shares) is not { } division)
             throw new CommandException(409, $"{record.Key} is not divided: each of its sites has all of it");
         if (weights.FirstOrDefault(weight => !sites.Contains(weight.Name)) is { } stranger)
-            throw new CommandException(422, $"{stranger.Name} is none of its sites, which are {string.Join(", ", sites)}");
+            throw new CommandException(422, $"{stranger.Name} is not a site of {record.Key}, which is at {string.Join(", ", sites)}");
 
         var unnamed = sites.Where(site => weights.All(weight => weight.Name != site)).Select(static site => new Named(site, 0));
         var changed = (division.ByWeights() with { Weights = [.. weights, .. unnamed] }).For(sites);
@@ -38,7 +38,7 @@ internal sealed class ShareDivider(ReplicationContext context, GroupRegistry gro
         operation = await groups.Require(record).WaitAsync(operation, now => Lacking(now, SiteStep.Pending) is null, deadline.Token);
         return (Lacking(operation, SiteStep.Failed) ?? Lacking(operation, SiteStep.Pending)) is not { } lacking ? changed
             : throw new CommandException(
-                502, $"the weights are recorded, and {lacking} has not taken its share yet: 'cheops operations' there tells why");
+                502, $"the weights are recorded, but {lacking} has not applied its share yet. Run 'cheops operations' there to see why");
 
         string? Lacking(OperationView now, SiteStep step) =>
             context.Mesh.Sites.FirstOrDefault(site => site.State == SiteState.Up && now.Sites.Contains(site.Name)
@@ -64,7 +64,7 @@ internal sealed class ShareDivider(ReplicationContext context, GroupRegistry gro
         var reason = response is null
             ? operation.ResultAt(operation.Decider)?.Excerpt
             : ResponseText.MessageIn(Encoding.UTF8.GetString(response.Body.Span));
-        throw new CommandException(502, $"it was not changed at {operation.Decider}: {reason}");
+        throw new CommandException(502, $"the shares were not changed at {operation.Decider}: {reason}");
     }
 
     /// <summary>Has every site execute the share that it has by the record. Work that is done once is left alone.</summary>

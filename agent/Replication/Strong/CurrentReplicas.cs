@@ -29,13 +29,14 @@ internal sealed class CurrentReplicas(ReplicationContext context, IOrderedProtoc
             for (var hops = 0; ; hops++)
             {
                 var group = await protocol.OpenAsync(sites, deadline.Token);
-                if (!group.RemainingSites.Contains(context.Site)) return new() { WhyUnfit = $"{context.Site} was removed from its group" };
+                if (!group.RemainingSites.Contains(context.Site))
+                    return new() { WhyUnfit = $"{context.Site} was removed from the resource's group" };
                 await group.BarrierAsync(deadline.Token);
                 var hold = await group.HoldAsync(key, deadline.Token);
                 if (hold.MovedTo.IsEmpty) return hold;
                 hold.Dispose();
                 if (!hold.IsMoving && !hold.MovedTo.Contains(context.Site))
-                    return new() { WhyUnfit = $"it has moved away from {context.Site}", MovedTo = hold.MovedTo };
+                    return new() { WhyUnfit = $"the resource has moved from {context.Site} to other sites", MovedTo = hold.MovedTo };
                 if (!hold.IsMoving) sites = hold.MovedTo;
                 if (hold.IsMoving || hops > Bounds.MoveMarksKept)
                     await Task.Delay(TimeSpan.FromMilliseconds(Bounds.FollowPauseMinMs), context.Time, deadline.Token);
@@ -45,7 +46,7 @@ internal sealed class CurrentReplicas(ReplicationContext context, IOrderedProtoc
         {
             throw new GroupException(
                 GroupError.NoMajority,
-                $"no majority has responded within {StrongReadWaitMaxMs / 1000} s, or an earlier change or a move is not over");
+                $"no quorum responded within {StrongReadWaitMaxMs / 1000} s, or an earlier change or a move has not finished");
         }
     }
 

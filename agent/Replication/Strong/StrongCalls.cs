@@ -59,8 +59,9 @@ internal sealed class StrongCalls(
         var sites = record is null ? named : groups.SitesOf(record.Group);
         if (record is { Operator: Operation.Mergeable }) return await RefuseAsync(siteClient, request, Weaker(record));
         if (record is not null && GroupId.Of(sites.AsSpan()) != record.Group)
-            return await RefuseAsync(siteClient, request, ReplicationProblems.NotCurrent($"{_site} does not know its group yet"));
-        var reason = $"{_site} has no replica of it";
+            return await RefuseAsync(siteClient, request, ReplicationProblems.NotCurrent(
+                $"{_site} does not know the resource's group yet"));
+        var reason = $"{_site} has no replica of the resource";
         if (isRead)
         {
             try
@@ -73,14 +74,14 @@ internal sealed class StrongCalls(
             }
             catch (GroupException e)
             {
-                // The group's own words go on to say what holds for the other operators.
-                return await RefuseAsync(siteClient, request, ReplicationProblems.NotCurrent(e.Message.Split("; without a majority")[0]));
+                return await RefuseAsync(siteClient, request, ReplicationProblems.NotCurrent(e.Message));
             }
         }
         else if (!isMissing || request.Workflow?.Scope.LocationOf(request.Service) is not null)
         {
-            var detail = $"{key.MetaId} is replicated at {string.Join(" && ", sites)}, and this change is for {_site} alone; "
-                + "name all of them in the scope, or leave it out";
+            var detail =
+                $"{key.MetaId} is replicated at {string.Join(" && ", sites)}, and this change is for {_site} alone. "
+                + "Name all its sites in the scope, or leave the scope out";
             return await RefuseAsync(siteClient, request, Refused(new PlanRefusal(PlanRefusalKind.OtherSites, detail, 409)));
         }
 
@@ -96,7 +97,7 @@ internal sealed class StrongCalls(
         var expected = request.Question is null ? EntityTags.VersionIn(ValueIn(head, "if-match"u8)) : null;
         if (expected is not null && expected != version) return await RefuseAsync(siteClient, request, ReplicationProblems.Outdated(412));
         return await ReadIntactAsync(siteClient, request with { IsTagChecked = expected is not null }, hold, version)
-            ?? await RefuseAsync(siteClient, request, ReplicationProblems.NotCurrent("it was changed or moved while it was read"));
+            ?? await RefuseAsync(siteClient, request, ReplicationProblems.NotCurrent("the resource was changed or moved during the read"));
     }
 
     // Null when the replica was changed or moved meanwhile.
@@ -143,7 +144,7 @@ internal sealed class StrongCalls(
         using var read = new OwnedCall(await AskHereAsync(siteClient, request));
         var status = read.Status;
         if (status is 401 or 403 || (status is 302 or 303 or 307 or 404 && problem.Status < 500)) return read.Take();
-        if (status is >= 300 and < 500) problem = problem with { Detail = "the reason is told to users who may read the resource" };
+        if (status is >= 300 and < 500) problem = problem with { Detail = "only users who may read the resource are told the reason" };
         return new Call(request.Exchange, problem);
     }
 

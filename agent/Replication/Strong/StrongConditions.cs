@@ -92,7 +92,8 @@ internal sealed class StrongConditions(ReplicationContext context, CurrentReplic
                 var matches = version.Length > 0 && EntityTags.Match(condition, StrongCalls.ValueIn(call.Answer, "etag"u8), version);
                 if (matches) return version;
                 if (status is 0 or 429 or >= 500)
-                    throw new GroupException(GroupError.NoMajority, $"its tag cannot be read at {site}: {problem?.Detail ?? $"{status}"}");
+                    throw new GroupException(GroupError.NoMajority, $"the resource's ETag cannot be read at {site}: "
+                        + $"{problem?.Detail ?? $"{status}"}");
                 if (site == context.Site && asked == item && status is not (200 or 404 or 410)) return "";
             }
         }

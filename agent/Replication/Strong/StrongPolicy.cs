@@ -25,8 +25,8 @@ internal sealed class StrongPolicy(
     public override bool MayChangeAlone => false;
 
     public override string WarningBelowOtherProtocol =>
-        "with '&&', this keeps no order with the changes of the replicant of '&~' above it. If it is an action on "
-        + "that, the replicas may differ now: check them, and send actions with '&~'";
+        "this '&&' request is not ordered with the changes of the '&~' replicant above its path. If it is an action on that replicant, "
+        + "the replicas may differ now. Run 'cheops replicants check', and send actions with '&~'";
 
     public override IWriteStep Rules { get; } = new StrongRules(context, replicas, reader);
 
@@ -38,7 +38,7 @@ internal sealed class StrongPolicy(
         .Without<NoOpWriteFilter>();
 
     public override string WhyNoOwnFields(ReplicantKey key) =>
-        $"{key.MetaId} behaves as one copy (&&). {key.Advice("mode", "&")} lets its replicas differ";
+        $"{key.MetaId} behaves as one copy (&&). Run {key.Advice("mode", "&")} to let its replicas differ";
 
     public override BufferedResponse Present(BufferedResponse response, Submission submission)
     {

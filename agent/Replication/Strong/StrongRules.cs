@@ -40,7 +40,7 @@ internal sealed class StrongRules(ReplicationContext context, CurrentReplicas re
                 var read = await reader.GetAsync(operation, operation.Replicant.ItemPath(), options, write.Cancellation);
                 write.MayAdopt = read.Response is not { Status: 404 or 410 };
                 if (write.MayAdopt && (!hold.IsIntact || read.Response is null or { Status: 429 or >= 500 }))
-                    return ReplicationProblems.NotCurrent($"whether {context.Site} has it already cannot be told now");
+                    return ReplicationProblems.NotCurrent($"{context.Site} cannot tell now whether it has the resource already");
             }
         }
 

@@ -35,7 +35,7 @@ internal sealed class WriteObserver(WriteParts parts, WriteContext write, Observ
 
     private const int ReadTimeMaxMs = 10_000;
 
-    private const string NoItems = "its kind has no items, so no further line helps: compare the sites yourself";
+    private const string NoItems = "its kind has no items, so no profile line helps: compare the sites yourself";
 
     private readonly string _site = parts.Context.Site;
 
@@ -76,7 +76,8 @@ internal sealed class WriteObserver(WriteParts parts, WriteContext write, Observ
         else await ObserveItemAsync(operation);
 
         seen.HasMadePart = UndescribedParts.IdOf(operation, response, seen.LocalId) is not null;
-        if (seen.HasMadePart) (seen.Ending, seen.Difference) = (Ending.Unknown, "it has made a resource of no kind below the item");
+        if (seen.HasMadePart)
+            (seen.Ending, seen.Difference) = (Ending.Unknown, "the request created a resource of no known kind below the item");
 
         // A site that has left a request out may have what it names under an id of its own, which no comparison finds.
         if (seen.Ending == Ending.Equal && lacking.Length > 0)
@@ -100,7 +101,7 @@ internal sealed class WriteObserver(WriteParts parts, WriteContext write, Observ
         if (seen.Here.Status == 200) seen.Others = [.. await Task.WhenAll(write.Sites.Select(site => ReadAsync(site, seen.Item)))];
         if (seen.Kind is null) seen.Affected = await FindAffectedAsync();
         if (seen.HasPath) await CompareAsync(operation, localId);
-        else (seen.Ending, seen.Difference) = (Ending.Unknown, "the path of what it has made is not known");
+        else (seen.Ending, seen.Difference) = (Ending.Unknown, "the path of the new resource is not known");
     }
 
     // The read has the meta-id in its id's field, so a field with the local number is another one.
@@ -134,7 +135,7 @@ internal sealed class WriteObserver(WriteParts parts, WriteContext write, Observ
         if (seen.Ending == Ending.Equal && own.Content is { IsJson: false } && !write.Shape.Resource.IsVerbatim
             && !AdoptedRecord.IsNamedByClients(write.Shape.Resource, operation.Replicant.MetaId))
         {
-            (seen.Ending, seen.Difference) = (Ending.Unknown, "each site has it, but its read is no JSON object");
+            (seen.Ending, seen.Difference) = (Ending.Unknown, "each site has the resource, but a read returns no JSON object");
         }
     }
 

@@ -58,7 +58,7 @@ internal sealed class WriteResponder(
                 write.ReleaseReplica();
             }
         }
-        catch (Exception e) when (ProblemOf(e, write.LastOperationId, write.WaitMs) is { } problem)
+        catch (Exception e) when (ProblemOf(e, write) is { } problem)
         {
             // No group has the change that this site's service has got, so none would resolve it.
             if (write.EarlyResponse is not null || write.MayBeExecuted)
@@ -181,7 +181,7 @@ internal sealed class WriteResponder(
         Kind = "executed-at-one-site",
         Title = "The request was executed here, and may not reach the other sites",
         Status = 502,
-        Detail = $"{_site} has executed it, and then: {problem.Detail}. Read the resource before you repeat the request",
+        Detail = $"{_site} executed the request, and then replication failed: {problem.Detail}. Read the resource before you retry",
         RetrySafe = false,
         RetryAfter = default,
     };
@@ -198,7 +198,7 @@ internal sealed class WriteResponder(
         var because = result is { Excerpt.Length: > 0 } ? $": {result.Excerpt}" : "";
         return operation.Decision switch
         {
-            null => ReplicationProblems.Undecided(id, $"it may have been executed at {operation.Decider}{because}", 502) with
+            null => ReplicationProblems.Undecided(id, $"the change may have been executed at {operation.Decider}{because}", 502) with
             {
                 QuotesService = true,
             },
@@ -212,15 +212,33 @@ internal sealed class WriteResponder(
     }
 
     // Null when the client is lost, or the exception is a bug.
-    private Problem? ProblemOf(Exception error, OperationId id, int waitMs) => error switch
+    private Problem? ProblemOf(Exception error, WriteContext write) => error switch
     {
         HttpRefusalException refused => ReplicationProblems.BadBody(refused),
         ContentException notStored => ReplicationProblems.BodyNotStored(notStored),
         ReplicantMovedException moved => RequestProblems.Refused(
             new PlanRefusal(PlanRefusalKind.OtherSites, moved.Message, 409), context.Mesh.Sites.Select(site => site.Name)),
-        GroupException group => ReplicationProblems.NotReplicated(group, id),
-        OperationCanceledException => ReplicationProblems.Undecided(id, $"not decided within {waitMs / 1000} s", 504),
+        GroupException group => ReplicationProblems.NotReplicated(group, write.LastOperationId) with { Detail = Describe(group, write) },
+        OperationCanceledException =>
+            ReplicationProblems.Undecided(write.LastOperationId, $"the change was not decided within {write.WaitMs / 1000} s", 504),
         IOException disk when DiskErrors.IsOfDisk(disk) => Problems.OfDisk(disk),
         _ => null,
     };
+
+    private static string Describe(GroupException error, WriteContext write)
+    {
+        // The advice to retry is wrong for a change that a service may have executed.
+        if (write.EarlyResponse is not null || write.MayBeExecuted) return error.Failure;
+        if (!write.HasOperation) return error.Message;
+
+        // A request by name does not have the meta-id, which its user may not be allowed to know.
+        var (key, kind) = (write.Operation.Replicant, write.Operation.Kind);
+        var subject = write.NameAddress is null ? ReplicaWarnings.NameOf(key) : "the resource";
+        if (kind == OperationKind.Create && key.MetaId.Length == 0) subject = "the resource";
+        var verb = kind switch { OperationKind.Create => "created", OperationKind.Delete => "deleted", _ => "changed" };
+        if (!error.SurelyNotCommitted) return $"{subject} may or may not be {verb}: {error.Message}";
+        return error.Advice.Length > 0 && kind != OperationKind.Create && write.Operation.Operator != Operation.Strong
+            ? $"{subject} cannot be {verb}: {error.Failure}. Reads still work. {error.Advice}"
+            : $"{subject} cannot be {verb}: {error.Message}";
+    }
 }

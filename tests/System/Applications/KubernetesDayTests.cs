@@ -147,7 +147,7 @@ public sealed partial class KubernetesReplicationTests
 
             // The oldest kubectl does not say that its read is part of an apply, so the read gets Site2's refusal.
             string[] expected = sites.IsOldest
-                ? ["this is Site2's response", "configmaps \"coupons\" is forbidden: User \"dev\" cannot get"]
+                ? ["response is from Site2", "configmaps \"coupons\" is forbidden: User \"dev\" cannot get"]
                 : ["Site2 answers 403: configmaps is forbidden: User \"dev\" cannot"];
             Assert.All(expected, text => Assert.Contains(text, refused.Error, StringComparison.Ordinal));
             Assert.Null(await FieldAsync(1, "configmap", "coupons", "{.metadata.name}"));
@@ -169,7 +169,7 @@ public sealed partial class KubernetesReplicationTests
             await WarnedAsync(1, "set", "image", "deployment/till", "c=till:2");
             await Wait.UntilAsync(
                 "Site2 has tried",
-                () => sites.Mesh[2].Log.Contains("/deployments/till waits at Site2: the service answered 500", StringComparison.Ordinal),
+                () => sites.Mesh[2].Log.Contains("/deployments/till waits at Site2: the service responded with 500", StringComparison.Ordinal),
                 more: () => Told);
             await WarnedAsync(2, "scale", "deployment", "till", "--replicas=3");
             await WarnedAsync(1, "label", "deployment", "till", "floor=2");
@@ -226,6 +226,6 @@ public sealed partial class KubernetesReplicationTests
     private async Task WarnedAsync(int site, params string[] arguments)
     {
         var ran = (await sites.RunAsync(site, "user", "", arguments)).Succeeded();
-        Assert.Matches("Warning: .* at Site2: (still under way there|not done there yet|waits there for an earlier change)", ran.Error);
+        Assert.Matches("Warning: .* at Site2: (still in progress there|not applied yet|waits there for an earlier change)", ran.Error);
     }
 }

@@ -7,7 +7,7 @@ namespace Cheops.Tests.System.Applications;
 public sealed partial class OpenStackTests
 {
     private const string Both = "{glance: Site1 & Site2, nova: Site1 & Site2}";
-    private const string WaitsThere = "at Site2: (still under way there|not done there yet|waits there for an earlier change)";
+    private const string WaitsThere = "at Site2: (still in progress there|not applied yet|waits there for an earlier change)";
 
     [Fact]
     public async Task ADayWithServers()
@@ -25,7 +25,7 @@ public sealed partial class OpenStackTests
         var theirs = await MakeAsync(admin, 2, null, "flavors", Flavor("medium", 64));
         var taken = await AskAsync(admin, 1, HttpMethod.Post, "/v2.1/flavors", Flavor("medium", 128), Both);
         Assert.True(taken.Status == 409, taken.Body);
-        Assert.Contains("Site2 has another one of that name", taken.Body, StringComparison.Ordinal);
+        Assert.Contains("Site2 has another resource of that name", taken.Body, StringComparison.Ordinal);
         Assert.DoesNotContain("medium", Flavors(await HasAsync(admin, 1, "nova", "/v2.1/flavors/detail")).Keys);
         Assert.Equal(64, Flavors(await HasAsync(admin, 2, "nova", "/v2.1/flavors/detail"))["medium"]);
 
@@ -68,7 +68,7 @@ public sealed partial class OpenStackTests
         Assert.Equal((403, "Site2"), (refused.Status, refused.Site));
         Assert.Contains("Policy doesn't allow", refused.Body, StringComparison.Ordinal);
         var tried = await MakeAsync(demo, 1, Both, "flavors", Flavor("own", 64));
-        Assert.Matches("at Site2: (still under way there|refused there)", tried.Fields["Warning"]);
+        Assert.Matches("at Site2: (still in progress there|refused there)", tried.Fields["Warning"]);
         await EndedAsync(tried.Fields["Cheops-Operation"], 2, "403");
         Assert.DoesNotContain("own", Flavors(await HasAsync(admin, 2, "nova", "/v2.1/flavors/detail")).Keys);
 
@@ -80,7 +80,7 @@ public sealed partial class OpenStackTests
             await WarnedAsync(admin, path, """{"server": {"name": "shop-b"}}""");
             var listed = (await sites.OpenStackAsync(1, Both, "server", "list", "-f", "value", "-c", "Name")).Succeeded();
             Assert.Contains("shop-b", listed.Output, StringComparison.Ordinal);
-            Assert.Contains("Warning: Site2 is missing from this list", listed.Error, StringComparison.Ordinal);
+            Assert.Contains("Warning: this list omits Site2", listed.Error, StringComparison.Ordinal);
         }
         finally
         {
@@ -96,7 +96,7 @@ public sealed partial class OpenStackTests
         Assert.Equal((503, "stage=replicate;retry-safe=?1"), (failed.Status, failed.Fields["Cheops-Error"]));
 
         // A request that had waited out its bound would be told that there is no leader, or that it is not decided.
-        Assert.Contains("not reached: Site2; without a majority", failed.Body, StringComparison.Ordinal);
+        Assert.Contains("Site2 is down, so Site1 & Site2 has no quorum", failed.Body, StringComparison.Ordinal);
         Assert.Equal("shop-b", NameOfServer((await AskAsync(admin, 1, HttpMethod.Get, "/v2.1/servers")).Json));
         await sites.Mesh[2].StartAsync();
         await sites.Mesh.LinkedAsync();

@@ -40,15 +40,15 @@ public sealed partial class OpenStackTests
         var image = await MakeImageAsync(admin, 1, "needed", Both);
         var flavor = IdOf((await MakeAsync(admin, 1, Both, "flavors", Flavor("lost", 64))).Json, "flavor");
         await DoAsync(admin, 2, HttpMethod.Delete, $"/v2.1/flavors/{flavor}", port: 8774);
-        await RefusedAsync(admin, Both, Server("none", image, flavor), $"say 'cheops replicants repair /v2.1/flavors/{flavor}' at Site1");
+        await RefusedAsync(admin, Both, Server("none", image, flavor), $"Run 'cheops replicants repair /v2.1/flavors/{flavor}' at Site1");
         await DoAsync(admin, 1, HttpMethod.Delete, $"/v2.1/flavors/{flavor}");
         flavor = IdOf((await MakeAsync(admin, 1, Both, "flavors", Flavor("kept", 64))).Json, "flavor");
 
         const string KeyPair = """{"keypair": {"name": "mine"}}""";
         await MakeAsync(demo, 1, null, "os-keypairs", KeyPair);
         var withKey = Server("none", image, flavor).Replace("\"networks\"", "\"key_name\": \"mine\", \"networks\"");
-        await RefusedAsync(demo, Both, withKey, "repeat the request with the scope deep(Site1 & Site2)");
-        await WhileSite2PausesAsync(() => RefusedAsync(demo, Both, withKey, "repeat the request with the scope deep(Site1 & Site2)"));
+        await RefusedAsync(demo, Both, withKey, "Retry the request with the scope deep(Site1 & Site2)");
+        await WhileSite2PausesAsync(() => RefusedAsync(demo, Both, withKey, "Retry the request with the scope deep(Site1 & Site2)"));
         await MakeAsync(admin, 1, Both, "os-keypairs", KeyPair);
         await RefusedAsync(demo, Both, withKey, "another user's replicant has its name");
         await WhileSite2PausesAsync(() => RefusedAsync(demo, Both, withKey, "another user's replicant has its name"));
@@ -56,7 +56,7 @@ public sealed partial class OpenStackTests
         Assert.Equal(422, (await AskAsync(demo, 1, HttpMethod.Post, "/v2.1/os-keypairs", KeyPair, Both)).Status);
 
         string[] namesakes = [await MakeImageAsync(admin, 1, "debian", null), await MakeImageAsync(admin, 2, "debian", null)];
-        await RefusedAsync(admin, "deep(Site1 & Site2)", Server("none", namesakes[0], flavor), "Site2 has another one of that name");
+        await RefusedAsync(admin, "deep(Site1 & Site2)", Server("none", namesakes[0], flavor), "Another resource has that name at Site2");
 
         await DoAsync(admin, 1, HttpMethod.Delete, "/v2.1/os-keypairs/mine");
         await DoAsync(admin, 1, HttpMethod.Delete, $"/v2.1/flavors/{flavor}");

@@ -71,7 +71,7 @@ public sealed class GiteaTests(GiteaServers servers) : IAsyncLifetime
         var repo = $"/repos/boss/{_name}";
         foreach (var site in (int[])[1, 2]) await DirectAsync(site, "POST", "/user/repos", new { name = _name });
         var response = await _sites.SendAsync(1, Both, "PUT", $"/api/v1{repo}/topics", """{"topics": []}""");
-        Assert.Contains("shows no right to tie", response.Body, StringComparison.Ordinal);
+        Assert.Contains("proves no right to adopt", response.Body, StringComparison.Ordinal);
         Assert.DoesNotContain(_name, (await _sites.Mesh[1].CheopsAsync("replicants")).Output, StringComparison.Ordinal);
 
         await SendAsync(1, Both, "PUT", $"{repo}/topics/tea");
@@ -105,9 +105,9 @@ public sealed class GiteaTests(GiteaServers servers) : IAsyncLifetime
         var token = (await SendAsync(1, null, "POST", "/users/boss/tokens", new { name = _name, scopes = (string[])["all"] })).Text("sha1");
         var withToken = await Client.PostAsync(
             _sites.Agent(1), $"/api/v1/repos/boss/{_name}/issues", """{"title": "a"}""", null, ("Authorization", $"token {token}"));
-        Assert.Contains("holds only at the site", withToken.Json.Text("message"), StringComparison.Ordinal);
+        Assert.Contains("is valid only at the site", withToken.Json.Text("message"), StringComparison.Ordinal);
         withToken = await Client.PostAsync(_sites.Agent(1), $"/api/v1/repos/boss/{_name}/issues?token={token}", """{"title": "a"}""", null);
-        Assert.Contains("holds only at the site", withToken.Json.Text("message"), StringComparison.Ordinal);
+        Assert.Contains("is valid only at the site", withToken.Json.Text("message"), StringComparison.Ordinal);
 
         // A repository of that name has commits of its own, however equal its fields are.
         await DirectAsync(2, "POST", "/user/repos", new { name = $"{_name}-own" });
@@ -198,10 +198,10 @@ public sealed class GiteaTests(GiteaServers servers) : IAsyncLifetime
         Assert.Contains("or hidden from an agent", (await site.CheopsAsync("replicants", "check")).Output, StringComparison.Ordinal);
 
         site.Reload("CHEOPS_ALLOW", "Site2=read");
-        await LogsAsync("stop following");
+        await LogsAsync("stop replicating");
         await SendAsync(1, null, "PATCH", repo, new { description = "alone" });
         site.Reload("CHEOPS_ALLOW", null);
-        await LogsAsync("Site1 has changed it alone");
+        await LogsAsync("Site1 changed the resource alone");
         Assert.DoesNotContain("was deleted", site.Log, StringComparison.Ordinal);
 
         Task LogsAsync(string text) =>

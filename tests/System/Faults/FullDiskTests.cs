@@ -38,7 +38,7 @@ public sealed class FullDiskTests
             var (written, refused) = await WriteUntilRefusedAsync(sites, metaId);
             var small = refused.Problem(507, "replicate", true);
             Assert.Equal("disk-full", small.GetProperty("type").GetString()!.Split('/', ':')[^1]);
-            Assert.Contains("room", small.GetProperty("detail").GetString(), StringComparison.Ordinal);
+            Assert.Contains("space", small.GetProperty("detail").GetString(), StringComparison.Ordinal);
             Assert.Equal("Site1", small.GetProperty("site").GetString());
 
             // Reads go on, of replicants and of all else.

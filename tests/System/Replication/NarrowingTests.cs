@@ -151,7 +151,7 @@ public sealed class NarrowingTests : IAsyncDisposable
         var id = await sites.CreatedAsync(1, "kept");
         await sites.QuietAsync();
         await NarrowAsync(sites, 1, Allow, "Site2=write", 1);
-        AssertRefused(await sites.PutAsync(1, id, "kept", "1"), "narrow one after the other");
+        AssertRefused(await sites.PutAsync(1, id, "kept", "1"), "exclude them one at a time");
         foreach (var rules in (string?[])[null, "Site2=write,Site3=write", "Site2=write"])
         {
             sites.Mesh[1].Reload(Allow, rules);
@@ -234,7 +234,7 @@ public sealed class NarrowingTests : IAsyncDisposable
     {
         await using var sites = await NumbersSites.StartAsync(2, 2, SetUp);
         sites.Mesh[1].Reload(Allow, "site2=none,Site2=write,edge-*=read");
-        await LogsAsync(sites, 1, "names site2, and no known site is called so");
+        await LogsAsync(sites, 1, "names site2, but no known site has such a name");
     }
 
     [Fact]
@@ -296,14 +296,14 @@ public sealed class NarrowingTests : IAsyncDisposable
         });
         var id = await sites.CreatedAsync(3, "kept");
         var refused = await sites.Mesh[3].CheopsAsync("sites", "remove", "Site2", "--force");
-        Assert.True(refused.ExitCode == 1 && refused.All.Contains("not honoured at Site1, Site2", StringComparison.Ordinal), refused.All);
+        Assert.True(refused.ExitCode == 1 && refused.All.Contains("is refused at Site1, Site2", StringComparison.Ordinal), refused.All);
         Assert.Contains("CHEOPS_ADMINS", (await sites.Mesh[1].CheopsAsync("groups")).Output, StringComparison.Ordinal);
         Assert.Equal(200, (await sites.PutAsync(3, id, "kept", "1")).Status);
         await sites.QuietAsync();
         await sites.AssertReplicatedAsync("kept", id, 1, 2, 3);
 
         await NarrowAsync(sites, 3, Allow, "Site1=write", 1, 2);
-        AssertRefused(await sites.PutAsync(3, id, "kept", "2"), "CHEOPS_ADMINS there would need Site3");
+        AssertRefused(await sites.PutAsync(3, id, "kept", "2"), "CHEOPS_ADMINS there does not list Site3");
         sites.Mesh[3].Reload(Allow, null);
         await Wait.UntilAsync("all go on", async () => (await sites.PutAsync(2, id, "kept", "3")).Status == 200, more: sites.Mesh.Logs);
         (await sites.Mesh[1].CheopsAsync("sites", "remove", "Site3", "--force")).Succeeded();
@@ -323,7 +323,7 @@ public sealed class NarrowingTests : IAsyncDisposable
     private static async Task NarrowAsync(NumbersSites sites, int at, string variable, string value, params int[] told)
     {
         sites.Mesh[at].Reload(variable, value);
-        foreach (var site in told) await LogsAsync(sites, site, "stop following");
+        foreach (var site in told) await LogsAsync(sites, site, "stop replicating");
     }
 
     private static Task LogsAsync(NumbersSites sites, int site, string text) => Wait.UntilAsync(

@@ -77,7 +77,7 @@ public sealed class PartitionTests
         foreach (var refused in new[] { await sites.CreateAsync(1, "meanwhile"), await sites.PutAsync(1, metaId, "before", "meanwhile") })
         {
             var detail = refused.Problem(503, "replicate", true).GetProperty("detail").GetString();
-            Assert.Contains("without a majority of", detail, StringComparison.Ordinal);
+            Assert.Contains("has no quorum", detail, StringComparison.Ordinal);
         }
 
         // Reads go on.

@@ -82,7 +82,7 @@ public sealed class StrongTests
 
         var id = await CreateAsync(sites);
         var added = await sites.Mesh[1].CheopsAsync("replicants", "add-site", $"/v1/things/{id}", "Site3");
-        Assert.Contains("upgrade it first", added.Error, StringComparison.Ordinal);
+        Assert.Contains("whose agent is too old", added.Error, StringComparison.Ordinal);
         var read = await ReadAsync(sites, 1, id);
         await sites.Mesh[1].KillAsync();
         await sites.Mesh[2].SeesAsync("Site1", "down");

@@ -140,7 +140,7 @@ public abstract partial class GroupContract
         await Cluster.CrashAsync("C");
         var removal = Assert.Single(await Cluster.RunAsync(Cluster.Host("A").RemoveSiteAsync("C").AsTask()));
         Assert.Equal("A & B & C", string.Join(" & ", removal.Sites));
-        Assert.Contains("no majority", removal.Reason, StringComparison.Ordinal);
+        Assert.Contains("no quorum", removal.Reason, StringComparison.Ordinal);
         Assert.Empty(group.Status.Removed);
     }
 

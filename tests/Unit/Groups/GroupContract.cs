@@ -348,7 +348,7 @@ public abstract partial class GroupContract : IAsyncLifetime
         await Cluster.CrashAsync("D");
         var here = await Cluster.RunAsync(Cluster.Host("A").RemoveSiteAsync("C").AsTask());
         Assert.Equal(["A & B & C: True", "A & C & D: False"], here.Select(Told));
-        Assert.Contains("no majority", here[1].Reason, StringComparison.Ordinal);
+        Assert.Contains("no quorum", here[1].Reason, StringComparison.Ordinal);
         Assert.Equal(
             ["A & B & C: True", "B & C: True"], (await Cluster.RunAsync(Cluster.Host("A").RemoveSiteAtAsync("B", "C", evenIfUp: false).AsTask())).Select(Told));
         await Assert.ThrowsAsync<GroupException>(() => Cluster.RunAsync(Cluster.Host("A").RemoveSiteAtAsync("D", "C", evenIfUp: false).AsTask()));

@@ -41,7 +41,7 @@ public sealed class RaftHostTests : IAsyncLifetime
         await cluster.UntilAsync(() => proposing.IsCompleted, "it does not wait for who is away");
         var e = await Assert.ThrowsAsync<GroupException>(() => proposing);
         Assert.Equal((GroupError.NoMajority, true), (e.Error, e.SurelyNotCommitted));
-        Assert.Contains("not reached: B, C", e.Message, StringComparison.Ordinal);
+        Assert.Contains("B and C are down", e.Message, StringComparison.Ordinal);
         cluster.CutOff("A", false);
         await cluster.InsistAsync(() => group, "three");
         Assert.Equal(["one", "three"], cluster.Machine("A", group.Founding.Id).Entries);
@@ -61,7 +61,7 @@ public sealed class RaftHostTests : IAsyncLifetime
         await cluster.ProposeAsync(group, "outcome");
 
         Assert.Equal((GroupError.NoMajority, true), (e.Error, e.SurelyNotCommitted));
-        Assert.Contains("not reached: B (draining), C (draining)", e.Message, StringComparison.Ordinal);
+        Assert.Contains("B and C are draining", e.Message, StringComparison.Ordinal);
         Assert.Equal(["one", "outcome"], cluster.Machine("A", group.Founding.Id).Entries);
     }
 
@@ -202,7 +202,7 @@ public sealed class RaftHostTests : IAsyncLifetime
         await _cluster.StartAsync("B");
         var e = await Assert.ThrowsAsync<GroupException>(() => _cluster.FoundAwayAsync("A", "B", "C"));
         Assert.Equal(GroupError.NotFounded, e.Error);
-        Assert.Contains("C was never met", e.Message, StringComparison.Ordinal);
+        Assert.Contains("C has never had a link", e.Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -84,14 +84,14 @@ public sealed class RaftRightsTests
         var id = await LedByAsync(cluster, "B", "A", "B", "C");
         cluster.Network.Honours = static (_, _) => false;
         var refused = Assert.Single(await cluster.RunAsync(cluster.Host("A").RemoveSiteAsync("C").AsTask()));
-        Assert.Equal("A's removal of C is not honoured at B, C: CHEOPS_ADMINS there would need A", refused.Reason);
+        Assert.Equal("A's removal of C is refused at B, C: CHEOPS_ADMINS there does not list A", refused.Reason);
         Assert.False(Assert.Single(await cluster.RunAsync(cluster.Host("A").RemoveSiteAtAsync("B", "C", true).AsTask())).IsDone);
 
         cluster.Network.Honours = static (at, _) => at == "C";
         Assert.True(Assert.Single(await cluster.RunAsync(cluster.Host("A").RemoveSiteAsync("C").AsTask())).IsDone);
         await RemovedAsync(cluster, id, "C", "A", "B");
         foreach (var site in new[] { "A", "B" })
-            Assert.Contains("not honoured at B:", cluster.Host(site).Find(id)!.Status.Dispute, StringComparison.Ordinal);
+            Assert.Contains("is refused at B:", cluster.Host(site).Find(id)!.Status.Dispute, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -246,7 +246,7 @@ public sealed class ReplicationVitalsTests : RecordedSites
         await CreateAsync(Maps, Map("web"));
         Assert.Equal("", Assert.Single(VitalsAt("Site1").Groups).Outage);
         CutOff("Site1");
-        Assert.Contains("no majority", Assert.Single(VitalsAt("Site1").Groups).Outage, StringComparison.Ordinal);
+        Assert.Contains("no quorum", Assert.Single(VitalsAt("Site1").Groups).Outage, StringComparison.Ordinal);
         Assert.Equal("", Assert.Single(VitalsAt("Site2").Groups).Outage);
     }
 

@@ -34,7 +34,7 @@ public sealed class AddedAgainTests : IAsyncLifetime
         Assert.Equal(202, (await _sites.TellAsync("Site4", MovingSites.SitesOf("web"), HttpMethod.Post, ("add", "Site2"))).Status);
         Assert.Equal("200", MovingSites.Status(await _sites.PutAsync("Site4", "web", "later")));
         await _sites.Sites.UntilAsync("the copy waits, and says why", () => Copies("Site2", SiteStep.Pending, (runner, one) => runner.WhyWaiting(one)).Any(
-            why => why?.Contains("in the group of Site1 & Site2, where it had the replicant before", StringComparison.Ordinal) == true));
+            why => why?.Contains("in its former group, Site1 & Site2", StringComparison.Ordinal) == true));
         Assert.DoesNotContain("later", _sites.PodsAt("Site2")["web"], StringComparison.Ordinal);
 
         _sites["Site2"].Fault = null;
@@ -59,7 +59,7 @@ public sealed class AddedAgainTests : IAsyncLifetime
         await TellAsync("Site4", ("add", "Site2"));
 
         // What it was to delete is still there, and is equal. So its copy is refused, and that becomes the replica.
-        Assert.Contains(_sites.Sites["Site2"].Warnings, warning => warning.Contains("the service answered 409", StringComparison.Ordinal));
+        Assert.Contains(_sites.Sites["Site2"].Warnings, warning => warning.Contains("service responded with 409", StringComparison.Ordinal));
         Assert.Equal("Site1 & Site2 & Site4", _sites.KnownAt("Site2", "web"));
         Assert.Equal(["web"], _sites.PodsAt("Site2").Keys);
     }

@@ -35,7 +35,7 @@ public sealed class AdoptionTests : TwoClusters
         await StatusAsync("Site2", "POST", Maps, Json, ConfigMaps.Object("web", "another"));
         var refused = await AskAsync("Site1", "PATCH", Web, Both + Merge, """{"data":{"of":"now"}}""");
         Assert.Contains(" 409 ", refused.FirstLine, StringComparison.Ordinal);
-        Assert.Contains($"Site2 has a different web of its own (data.of). To have it taken over, say 'cheops replicants add-site {Web} Site2 --replace' at Site1", refused.Content, StringComparison.Ordinal);
+        Assert.Contains($"Site2 has a different web of its own (data.of). To adopt it, run 'cheops replicants add-site {Web} Site2 --replace' at Site1", refused.Content, StringComparison.Ordinal);
         Assert.Equal(("one", "another"), Seen);
         Assert.Equal(409, (await TellAsync("sites", ("add", "Site2"))).Status);
 
@@ -93,7 +93,7 @@ public sealed class AdoptionTests : TwoClusters
         });
         var (status, told) = await TellAsync("sites", ("add", "Site2"));
         Assert.True(status == 200, told);
-        Assert.Contains($"Site2 may lack what was changed a moment ago: 'cheops replicants repair {Web}' at Site1 brings it there", JsonNode.Parse(told)!["problem"]?.ToString(), StringComparison.Ordinal);
+        Assert.Matches($"Site2 may lack a recent change .*: run 'cheops replicants repair {Web}' at Site1", JsonNode.Parse(told)!["problem"]?.ToString());
         await Sites.UntilAsync("nothing is under way", () => Clusters.Keys.All(site => Sites[site].Replication!.Groups.All(runner => runner.Read(state => state.Open.All(one => !one.Sites.Any(one.IsOpenAt))))));
         Assert.Equal(("meanwhile", "one"), Seen);
 
@@ -126,7 +126,7 @@ public sealed class AdoptionTests : TwoClusters
         });
         var answer = await AskAsync("Site1", "PATCH", Web, Both + Merge, """{"data":{"more":"now"}}""");
         Assert.Contains(" 200 ", answer.FirstLine, StringComparison.Ordinal);
-        Assert.Contains($"Warning: 299 - \"Site2 may lack what was changed a moment ago: 'cheops replicants repair {Web}' at Site1", answer.Head, StringComparison.Ordinal);
+        Assert.Matches($"Warning: 299 - \"Site2 may lack a recent change .*: run 'cheops replicants repair {Web}' at Site1", answer.Head);
         await QuietAsync();
         Assert.Equal(("now", "now"), (here.Of("web", "more"), Clusters["Site2"].Of("web", "more")));
     }
@@ -136,7 +136,7 @@ public sealed class AdoptionTests : TwoClusters
     {
         var answer = await AskAsync("Site1", "POST", Maps, Both + Json, ConfigMaps.Object("web", "one", ""","ownerReferences":[{"uid":"u","controller":true}]"""));
         Assert.Contains(" 201 ", answer.FirstLine, StringComparison.Ordinal);
-        Assert.Contains("web is made at Site1 alone", answer.Field("Warning"), StringComparison.Ordinal);
+        Assert.Contains("web is created at Site1 alone", answer.Field("Warning"), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -318,7 +318,7 @@ public sealed class AdoptionTests : TwoClusters
         await StatusAsync("Site1", "POST", Maps, Json, ConfigMaps.Object("web", "one"));
         var refused = await AskAsync("Site1", "PATCH", Web, Both + Merge, """{"data":{"of":"now"}}""");
         Assert.Contains(" 503 ", refused.FirstLine, StringComparison.Ordinal);
-        Assert.Contains("Site2 would not understand", refused.Content, StringComparison.Ordinal);
+        Assert.Contains("newer version of Cheops: upgrade Site2 first", refused.Content, StringComparison.Ordinal);
         Assert.Equal(("one", null), Seen);
     }
 }

@@ -130,8 +130,8 @@ public sealed class DownServiceTests
         await runner.ApplyAsync(Bounds.OperationsPendingMax + 2, new AppliedEntry(new OperationId(1), "Site2", SiteResult.Applied, new ServiceResult(201, "18", "")).Encode(), true);
         var refused = await Assert.ThrowsAsync<GroupException>(() => runner.Proposer.SubmitAsync(all.Create(1_000_000, "Site1", "k"), CancellationToken.None));
         Assert.Equal((GroupError.Busy, true), (refused.Error, refused.SurelyNotCommitted));
-        Assert.Contains("100000 operations of the group Site1 & Site2 & Site3 are not finished", refused.Message, StringComparison.Ordinal);
-        Assert.Contains("is left at Site3.", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("the group Site1 & Site2 & Site3 has 100000 unfinished operations", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("waits at Site3.", refused.Message, StringComparison.Ordinal);
         Assert.Contains("'cheops sites remove'", refused.Message, StringComparison.Ordinal);
     }
 

@@ -126,7 +126,7 @@ public sealed class FormerSitesTests : IAsyncLifetime
         _sites.Return("Site2");
         var answer = await late;
         Assert.True(MovingSites.Status(answer) == "409", answer.ToString());
-        Assert.Contains("is deleted there", answer.Body, StringComparison.Ordinal);
+        Assert.Contains("was deleted there", answer.Body, StringComparison.Ordinal);
         await _sites.QuietAsync();
         Assert.DoesNotContain("late", _sites.PodsAt("Site2")["web"], StringComparison.Ordinal);
     }

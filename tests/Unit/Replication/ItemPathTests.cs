@@ -359,7 +359,7 @@ public sealed class ItemPathTests : IAsyncLifetime
         _two.IsBusy = static _ => false;
         await _sites.PassAsync(20_000);
         var late = await CreateAsync("/repos/ada/tea/tickets", "late", scope: "");
-        Assert.Contains("Site2 has no replica of its parent", late.Field("Warning"), StringComparison.Ordinal);
+        Assert.Contains("Site2 has no replica of the parent", late.Field("Warning"), StringComparison.Ordinal);
         AssertTitles(["early", "late", "tea"], ["tea"]);
     }
 
@@ -491,7 +491,7 @@ public sealed class ItemPathTests : IAsyncLifetime
         _one.Add("/products", "own");
         _one.Route = path => path switch { "/products/tea" => "/products/1", "/products/own" => "/products/2", _ => path };
 
-        AssertHas("its path on record is /products/", (await AskAsync("Site1", "DELETE", "/products/tea", status: 422)).Content);
+        AssertHas("its recorded path is /products/", (await AskAsync("Site1", "DELETE", "/products/tea", status: 422)).Content);
         await AskAsync("Site1", "DELETE", "/products/own");
         AssertTitles(["tea"], ["tea"]);
     }

@@ -138,7 +138,7 @@ public class JobServiceTests
     {
         await using var pair = await StartWithJobAsync();
         var response = await pair.AskAsync("POST", "/job/web/notes", Json, body);
-        Assert.Equal((201, isWarned), (StatusOf(response), response.Head.Contains("each site has chosen", StringComparison.Ordinal)));
+        Assert.Equal((201, isWarned), (StatusOf(response), response.Head.Contains("each site chose", StringComparison.Ordinal)));
     }
 
     [Theory]
@@ -171,7 +171,7 @@ public class JobServiceTests
         await using var pair = await StartWithJobAsync();
         (_first.Note, _second.Note) = ("tea", atSecond);
         var response = await pair.AskAsync("GET", "/job/web/notes", "Scope: Site1 + Site2\r\n");
-        Assert.Equal((200, isWarned), (StatusOf(response), response.Head.Contains("this list is one site's", StringComparison.Ordinal)));
+        Assert.Equal((200, isWarned), (StatusOf(response), response.Head.Contains("this list is from one site", StringComparison.Ordinal)));
     }
 
     [Theory]

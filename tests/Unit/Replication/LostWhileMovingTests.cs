@@ -33,9 +33,9 @@ public sealed class LostWhileMovingTests : IAsyncLifetime
         await _sites.Sites.UntilAsync("the move has begun", () => _sites.Sites["Site1"].Replication!.Groups.Any(runner => runner.Read(state => state.Moving.Any())));
         _sites.Lose("Site2");
         await _sites.Sites.UntilAsync("Site1 has noted why it waits", () => _sites.Sites["Site1"].Replication!.Groups.Any(
-            runner => runner.Read(state => state.Moving.ToArray()).Any(move => _sites.Sites["Site1"].Replication!.Mover.WhyWaiting(runner, move).Contains("not done yet", StringComparison.Ordinal))));
+            runner => runner.Read(state => state.Moving.ToArray()).Any(move => _sites.Sites["Site1"].Replication!.Mover.WhyWaiting(runner, move).Contains("has not finished the earlier", StringComparison.Ordinal))));
         var told = (await OperationsAsync("Site3")).Single(one => one.GetProperty("kind").GetString() == "move");
-        Assert.StartsWith("Site1 completes it", told.GetProperty("problem").GetString(), StringComparison.Ordinal);
+        Assert.StartsWith("Site1 completes the move", told.GetProperty("problem").GetString(), StringComparison.Ordinal);
         _sites["Site1"].Fault = null;
         await RemoveAsync("Site1", "Site2");
         await asking;
@@ -73,7 +73,7 @@ public sealed class LostWhileMovingTests : IAsyncLifetime
         foreach (var site in Others) _sites.Sites[site].Opening = null;
 
         // Who is only away may come back with it.
-        if (isDecided) Assert.All(Others, site => Assert.Contains("is at no site that can be reached", _sites.Sites[site].Replication!.Groups.Select(runner => runner.Problem).Append("").Max(), StringComparison.Ordinal));
+        if (isDecided) Assert.All(Others, site => Assert.Contains("no site that is up has the body", _sites.Sites[site].Replication!.Groups.Select(runner => runner.Problem).Append("").Max(), StringComparison.Ordinal));
         await RemoveAsync("Site2", "Site1");
 
         if (isDecided)
@@ -84,7 +84,8 @@ public sealed class LostWhileMovingTests : IAsyncLifetime
             {
                 var there = operation.GetProperty("sites").GetProperty(site);
                 Assert.Equal("failed", there.GetProperty("step").GetString());
-                Assert.Contains("no site that is left has its body", there.GetProperty("answer").GetString(), StringComparison.Ordinal);
+                Assert.Contains(
+                    "no remaining site has the request's body", there.GetProperty("answer").GetString(), StringComparison.Ordinal);
                 var (status, told) = await _sites.TellAsync("Site2", $"operations/{operation.GetProperty("id").GetString()}/skip", HttpMethod.Post, ("site", site));
                 Assert.True(status == 200, told.ToString());
             }

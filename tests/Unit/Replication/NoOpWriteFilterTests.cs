@@ -58,7 +58,7 @@ public sealed class NoOpWriteFilterTests : TwoClusters
         {
             var answer = await AskAsync("Site1", "PATCH", Web, Merge, ConfigMaps.Object("web", "next"));
             Assert.Equal("Site1=applied; Site2=pending", answer.Field("Cheops-Replicas"));
-            Assert.Contains("configmaps/web at Site2: still under way there", answer.Field("Warning"), StringComparison.Ordinal);
+            Assert.Contains("configmaps/web at Site2: still in progress there", answer.Field("Warning"), StringComparison.Ordinal);
         }
 
         Assert.Equal(before, Operations);
@@ -83,11 +83,11 @@ public sealed class NoOpWriteFilterTests : TwoClusters
             }
         }
 
-        const string Told = "299 - \"a client at Site1 and a client at Site2 overwrite each other's changes of configmaps/web, again and again: leave it to one of them\"";
+        const string Told = "299 - \"a client at Site1 and a client at Site2 keep overwriting each other's changes of configmaps/web. Let only one of them write it\"";
         Assert.Equal([null, null, null, Told, Told, Told], warnings);
         foreach (var site in Clusters.Keys)
         {
-            Assert.Single(Sites[site].Warnings, warning => warning.Contains("overwrite each other", StringComparison.Ordinal));
+            Assert.Single(Sites[site].Warnings, warning => warning.Contains("overwriting each other", StringComparison.Ordinal));
             Assert.Equal("a client at Site1, a client at Site2", string.Join(", ", WritersAt(site)));
         }
 

@@ -93,7 +93,7 @@ public sealed class PlaceInOrderTests : CommandedSites
     [InlineData("%")]
     public async Task A_put_that_is_queued_behind_a_deletion_is_refused_and_a_later_one_creates(string symbol)
     {
-        Assert.Contains("deleted a moment ago", (await PutBehindDeletionAsync(symbol, "Site2")).Content, StringComparison.Ordinal);
+        Assert.Contains("has just been deleted", (await PutBehindDeletionAsync(symbol, "Site2")).Content, StringComparison.Ordinal);
         Assert.Equal("none, none", Seen(Tea, "shelf"));
 
         await AskAsync(201, "PUT", Tea, "{'shelf':'new','count':4}", "Site2");
@@ -240,7 +240,7 @@ public sealed class PlaceInOrderTests : CommandedSites
 
     [Theory]
     [InlineData(false, "is not decided yet")]
-    [InlineData(true, "its create is in doubt")]
+    [InlineData(true, "create is in doubt")]
     public async Task An_undecided_create_holds_changes_without_a_scope_but_not_those_for_here(bool isRead, string reason)
     {
         First.LosesNextResponse = true;

@@ -269,9 +269,9 @@ public sealed class RejoinedSiteTests
     }
 
     [Theory]
-    [InlineData(null, "not reached")]
-    [InlineData("Site2", "upgrade")]
-    [InlineData("Site3", "upgrade")]
+    [InlineData(null, "is down")]
+    [InlineData("Site2", "Upgrade")]
+    [InlineData("Site3", "Upgrade")]
     public async Task A_site_that_cannot_be_taken_back_is_named_to_clients_and_operators(string? old, string reason)
     {
         await using var shops = await StartAsync();

@@ -130,10 +130,11 @@ public sealed class RelianceTests : IAsyncLifetime
         _hasLocations = scope != Borrowing;
         await AskAsync("Site1", "POST", "/orders", scope, Order);
         await _sites.PassAsync(3_000);
-        Assert.Contains("orders/first at Site2 relies on items/pen", await DeletePenAsync(), StringComparison.Ordinal);
+        Assert.Contains("orders/first at Site2 depends on items/pen", await DeletePenAsync(), StringComparison.Ordinal);
 
         var ofStranger = await DeletePenAsync("Authorization: stranger\r\n");
-        Assert.Contains("a resource at Site2 that could not be read as you relies on items/pen", ofStranger, StringComparison.Ordinal);
+        Assert.Contains(
+            "a resource at Site2 that could not be read with your credentials depends on items/pen", ofStranger, StringComparison.Ordinal);
         Assert.DoesNotContain("first", ofStranger, StringComparison.Ordinal);
         Assert.DoesNotContain("Warning", await DeletePenAsync("Authorization: nobody\r\n"), StringComparison.Ordinal);
 
@@ -165,18 +166,18 @@ public sealed class RelianceTests : IAsyncLifetime
         var scope = $"Site1 {by} Site2";
         await AskAsync("Site1", "POST", "/orders", scope, """{"id":"first","coupon":"may"}""");
         await _sites.PassAsync(3_000);
-        Assert.Contains("orders/first at Site1 and Site2 relies on coupons/may", await DeleteAsync("may", Both), StringComparison.Ordinal);
-        Assert.Contains("orders/first at Site2 relies on coupons/may", await DeleteAsync("may", "Site2"), StringComparison.Ordinal);
-        Assert.DoesNotContain("relies", await DeleteAsync("may", "Site1"), StringComparison.Ordinal);
+        Assert.Contains("orders/first at Site1 and Site2 depends on coupons/may", await DeleteAsync("may", Both), StringComparison.Ordinal);
+        Assert.Contains("orders/first at Site2 depends on coupons/may", await DeleteAsync("may", "Site2"), StringComparison.Ordinal);
+        Assert.DoesNotContain("depends on", await DeleteAsync("may", "Site1"), StringComparison.Ordinal);
 
         await AskAsync("Site2", "PUT", "/orders/first", null, """{"id":"first","coupon":"june"}""");
         await _sites.PassAsync(3_000);
-        Assert.DoesNotContain("relies", await DeleteAsync("may", Both), StringComparison.Ordinal);
-        Assert.Contains("relies on coupons/june", await DeleteAsync("june", Both), StringComparison.Ordinal);
+        Assert.DoesNotContain("depends on", await DeleteAsync("may", Both), StringComparison.Ordinal);
+        Assert.Contains("depends on coupons/june", await DeleteAsync("june", Both), StringComparison.Ordinal);
 
         await AskAsync("Site1", "DELETE", "/orders/first");
         await _sites.PassAsync(3_000);
-        Assert.DoesNotContain("relies", await DeleteAsync("june", Both), StringComparison.Ordinal);
+        Assert.DoesNotContain("depends on", await DeleteAsync("june", Both), StringComparison.Ordinal);
         Assert.False(_sites["Site1"].Replication!.Index.Store.Reliances.MayBeReliedOn("shop", "/coupons/june"u8));
 
         async Task<string> DeleteAsync(string coupon, string at)

@@ -72,7 +72,7 @@ public sealed class RemoveSiteApiTests : IAsyncLifetime
         var groups = GroupsOf(told);
         Assert.Equal(("Site1 & Site2 & Site3 True ", "Site2 & Site3 True "), (groups[0], groups[2]));
         Assert.StartsWith("Site1 & Site3 & Site4 False ", groups[1], StringComparison.Ordinal);
-        Assert.Contains("no majority", groups[1], StringComparison.Ordinal);
+        Assert.Contains("no quorum", groups[1], StringComparison.Ordinal);
         Assert.Equal("Site4 Site4 is down", Assert.Single(told.GetProperty("withoutAnswer").EnumerateArray().Select(one => $"{one.GetProperty("site")} {one.GetProperty("reason")}")));
         var (text, isDone) = RemoveSiteCommand.Tell(new ApiReply(200, told.GetRawText()).Read<SiteRemovalResponse>());
         Assert.False(isDone);
@@ -113,9 +113,9 @@ public sealed class RemoveSiteApiTests : IAsyncLifetime
     private Task<string> LeaveAsync(string site) => _sites.WithTimeAsync(_sites[site].Replication!.Protocol.Administration.LeaveAsync());
 
     [Theory]
-    [InlineData("Site33", 422, "the others are Site2, Site3, Site4; did you mean 'Site3'?")]
-    [InlineData("site3", 422, "site3 is no site of this mesh")]
-    [InlineData("Site1", 422, "Site1 is this site")]
+    [InlineData("Site33", 422, "The other sites are Site2, Site3, Site4; did you mean 'Site3'?")]
+    [InlineData("site3", 422, "site3 is not a site of this mesh")]
+    [InlineData("Site1", 422, "Site1 cannot remove itself")]
     [InlineData("Site3", 409, "Site3 is up")]
     public async Task Who_is_not_known_or_is_up_is_not_removed(string name, int status, string reason)
     {

@@ -10,7 +10,7 @@ namespace Cheops.Tests.Unit.Replication;
 /// <summary>The warnings that follow from a decision, without any site.</summary>
 public sealed class ReplicaFactsTests
 {
-    private const string UnderWay = "orders/1 at B: still under way there; 'cheops operations' at B tells if its service refuses";
+    private const string UnderWay = "orders/1 at B: still in progress there. Run 'cheops operations' at B to see the result";
 
     private static readonly SiteStatus[] Mesh =
         [new() { Name = "A", IsSelf = true, State = SiteState.Up }, new() { Name = "B", State = SiteState.Up }];
@@ -34,7 +34,7 @@ public sealed class ReplicaFactsTests
 
     [Theory]
     [InlineData(true, "quota of alice")]
-    [InlineData(false, "'cheops operations --all' tells more")]
+    [InlineData(false, "see 'cheops operations --all'")]
     public void A_services_text_is_shown_only_for_the_clients_own_request(bool isOwn, string text)
     {
         var refused = Change(1, atMs: 0).With("B", SiteStep.Failed, new ServiceResult(403, "", "quota of alice"));

@@ -160,7 +160,7 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
     // Each of these made an entry that no site could read, its own among them.
     [Theory]
     [InlineData("PUT", "1025", "the id in its path has more than 1024 bytes")]
-    [InlineData("PUT", "%FF", "no UTF-8")]
+    [InlineData("PUT", "%FF", "invalid UTF-8")]
     [InlineData("PUT", "a%00b", "control characters")]
     [InlineData("PUT", "%0Ab", "control characters")]
     public async Task What_does_not_fit_into_an_entry_is_refused_and_goes_nowhere(string method, string id, string why)
@@ -234,9 +234,9 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
     [Theory]
     [InlineData(
         "busy",
-        "299 - \"pods/kept at Site2: still under way there; 'cheops operations' at Site2 tells if its service refuses\"",
+        "299 - \"pods/kept at Site2: still in progress there. Run 'cheops operations' at Site2 to see the result\"",
         "pending")]
-    [InlineData("away", "299 - \"pods/kept at Site2: not done there yet: the site is away\"", "pending")]
+    [InlineData("away", "299 - \"pods/kept at Site2: not applied yet: Site2 is down and gets the change when it is up\"", "pending")]
     [InlineData("refuses", "299 - \"pods/kept at Site2: refused there (409): pods \\\"kept\\\" already exists\"", "failed")]
     public async Task What_is_not_done_everywhere_stands_in_a_warning(string why, string warning, string step)
     {
@@ -258,12 +258,12 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
         await QuietAsync();
         _clusters["Site2"].Fault = WritesWith("x");
         await AskAsync("Site1", "PATCH", $"{Pods}/kept", Merge, """{"spec":{"x":1}}""");
-        await _sites.UntilAsync("it waits", () => _sites["Site2"].Warnings.Any(warning => warning.Contains("the service answered 500", StringComparison.Ordinal)));
+        await _sites.UntilAsync("it waits", () => _sites["Site2"].Warnings.Any(warning => warning.Contains("the service responded with 500", StringComparison.Ordinal)));
 
         // The other site decides, and nobody waits.
         var answer = await AskInTimeAsync("Site2", "PATCH", $"{Pods}/kept", scope + Merge, """{"spec":{"x":2}}""");
         Assert.Equal(("200", "Site1=applied; Site2=pending"), (Status(answer), answer.Field("Cheops-Replicas")));
-        Assert.Equal("299 - \"pods/kept at Site2: waits there for an earlier change of it; 'cheops operations' at Site2 tells why\"", answer.Field("Warning"));
+        Assert.Equal("299 - \"pods/kept at Site2: waits there for an earlier change of this resource. Run 'cheops operations' at Site2 to see why\"", answer.Field("Warning"));
         Assert.Equal("200", Status(await AskInTimeAsync("Site1", "PATCH", $"{Pods}/kept", Merge, """{"spec":{"x":3}}""")));
         _clusters["Site2"].Fault = null;
         await QuietAsync();
@@ -328,7 +328,7 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
         var large = $$$"""{"metadata":{"generateName":"web-"},"data":{"x":"{{{new string('x', 300_000)}}}"}}""";
         var answer = await AskAsync("Site1", "POST", Pods, Both + Json, large);
         Assert.Equal("422", Status(answer));
-        Assert.Contains("give it a name", answer.Body, StringComparison.Ordinal);
+        Assert.Contains("Give the resource a name", answer.Body, StringComparison.Ordinal);
         Assert.Empty(Changes("Site1").Concat(Changes("Site2")));
     }
 
@@ -353,7 +353,7 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("POST", Pods + "/kept/eviction", "at one site alone")]
+    [InlineData("POST", Pods + "/kept/eviction", "at one site only")]
     [InlineData("DELETE", Pods, "a whole collection")]
     [InlineData("POST", "/api/v1/nodes", "belong to their site")]
     public async Task What_cannot_be_replicated_is_refused_with_the_reason(string method, string target, string why)
@@ -419,7 +419,7 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
         _clusters["Site2"].Fault = WritesOfAllBut("Bearer own");
         var answer = await AskAsync("Site1", "POST", Pods, Both + Json + "Authorization: Basic user\r\n", """{"metadata":{"name":"kept"}}""");
         Assert.Equal("201", Status(answer));
-        await _sites.UntilAsync("it says why it waits", () => _sites["Site2"].Warnings.Any(warning => warning.Contains("answered 401; no service credential is set (CHEOPS_SERVICE_CREDENTIAL_KUBE)", StringComparison.Ordinal)));
+        await _sites.UntilAsync("it says why it waits", () => _sites["Site2"].Warnings.Any(warning => warning.Contains("responded with 401; no service credential is set (CHEOPS_SERVICE_CREDENTIAL_KUBE)", StringComparison.Ordinal)));
         var open = _sites["Site2"].Replication!.Groups.Single();
         var create = open.Read(state => state.Open.Single());
         Assert.Contains("401; no service credential", open.WhyWaiting(create), StringComparison.Ordinal);
@@ -440,7 +440,7 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
         _clusters["Site2"].Fault = WritesOfAllBut("Basic somebody-else");
         _own.Credential = "Basic somebody-else";
         await AskAsync("Site1", "POST", Pods, Both + Json + "Authorization: Basic user\r\n", Kept);
-        await _sites.UntilAsync("it waits", () => _sites["Site2"].Warnings.Any(warning => warning.Contains("does not take the user's credential", StringComparison.Ordinal)));
+        await _sites.UntilAsync("it waits", () => _sites["Site2"].Warnings.Any(warning => warning.Contains("refuses the user's credential", StringComparison.Ordinal)));
         Assert.Equal("200", Status(await AskAsync("Site1", "DELETE", $"{Pods}/kept", "Authorization: Basic user\r\n")));
         await QuietAsync();
         Assert.DoesNotContain(Changes("Site2"), one => one.Field("Authorization") == "Basic somebody-else");
@@ -454,7 +454,7 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
         await QuietAsync();
         _clusters["Site2"].Fault = WritesWith("webhooked");
         await AskAsync("Site1", "POST", Pods, Both + Json, """{"metadata":{"name":"webhooked"}}""");
-        await _sites.UntilAsync("it waits", () => _sites["Site2"].Warnings.Any(warning => warning.Contains("the service answered 500", StringComparison.Ordinal)));
+        await _sites.UntilAsync("it waits", () => _sites["Site2"].Warnings.Any(warning => warning.Contains("the service responded with 500", StringComparison.Ordinal)));
         var (type, invalid) = ("Content-Type: application/json-patch+json\r\n", """[{"op":"remove","path":"/none"}]""");
         var begun = _sites.Time.GetTimestamp();
         Assert.Equal("422", Status(await AskAsync("Site2", "PATCH", $"{Pods}/kept", type, invalid)));
@@ -503,7 +503,7 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
         foreach (var name in (string[])["a", "b"])
             await AskAsync("Site1", "POST", Pods, Both + Json + "Authorization: Basic user\r\n", $$$"""{"metadata":{"name":"{{{name}}}"}}""");
         await QuietAsync();
-        Assert.Contains("Site2 has never told by which key", Assert.Single(_sites["Site1"].Warnings), StringComparison.Ordinal);
+        Assert.Contains("Site2 has never announced its key", Assert.Single(_sites["Site1"].Warnings), StringComparison.Ordinal);
     }
 
     [Fact]

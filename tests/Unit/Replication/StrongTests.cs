@@ -273,7 +273,7 @@ public sealed class StrongTests : CommandedSites
         Sites.Old.Add("Site3");
         var created = await CreateAsync();
         Assert.Equal("new", ValueOf(await PutAsync("Site2", "new", $"If-Match: {created.Field("ETag")}\r\n")));
-        await FailsAsync(AddAsync(Item, "Site3"), "upgrade it first", 503);
+        await FailsAsync(AddAsync(Item, "Site3"), "Upgrade Site3", 503);
     }
 
     [Theory]

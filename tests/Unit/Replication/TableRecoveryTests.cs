@@ -60,7 +60,7 @@ public sealed class TableRecoveryTests : IDisposable
 
         // Once the group has said that it has no majority, nobody waits any more.
         await _all.UntilAsync("it is known why", () => First.Runner!.WhyNotRecoveredAsync(TimeSpan.FromDays(1)).IsCompleted);
-        Assert.Contains("majority", await First.Recovery.WaitAsync("numbers", _path, isRead: false), StringComparison.Ordinal);
+        Assert.Contains("quorum", await First.Recovery.WaitAsync("numbers", _path, isRead: false), StringComparison.Ordinal);
         _all.CutOff("Site1", false);
         await _all.UntilAsync("the group has told", () => First.Index!.Expected.IsRecovered);
         Assert.NotNull(First.Index!.Find("numbers", _path));

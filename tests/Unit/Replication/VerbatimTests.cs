@@ -157,7 +157,7 @@ public sealed class VerbatimTests : IAsyncLifetime
         _second.IsReadOnly = true;
         var refused = await PushAsync("Site1", Both, "latest", "layer");
         Assert.Equal("424", Status(refused));
-        Assert.Contains("Site2 answers 405", refused.Content, StringComparison.Ordinal);
+        Assert.Contains("Site2 responds 405", refused.Content, StringComparison.Ordinal);
         Assert.Equal("424", Status(await PutAsync("Site1", Both, "latest", ManifestOf("layer"))));
         Assert.DoesNotContain("manifests/latest", _first.Stored.Keys);
         _second.IsReadOnly = false;

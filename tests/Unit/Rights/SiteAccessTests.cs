@@ -55,7 +55,7 @@ public sealed class SiteAccessTests : GuardedSites
         var list = await KubeAsync("Site2", "admin", "GET", Maps, "Scope: Site1 + Site2\r\n");
         Assert.Contains("\"own\"", list.Content, StringComparison.Ordinal);
         Assert.DoesNotContain("hidden", list.Content, StringComparison.Ordinal);
-        Assert.Matches("Site1 is missing from this list: .*CHEOPS_ALLOW", list.Field("Warning"));
+        Assert.Matches("this list omits Site1[:,] .*CHEOPS_ALLOW", list.Field("Warning"));
     }
 
     [Fact]
@@ -171,7 +171,7 @@ public sealed class SiteAccessTests : GuardedSites
 
         Set("Site1");
         Sites.Groups.CutOff("Site1", false);
-        Assert.Contains("has changed it alone", await FailureAtAsync("Site1"), StringComparison.Ordinal);
+        Assert.Contains("changed the resource alone", await FailureAtAsync("Site1"), StringComparison.Ordinal);
         await Sites.PassAsync(60_000);
         Assert.Equal("mine", Clusters["Site1"].Of("web"));
     }

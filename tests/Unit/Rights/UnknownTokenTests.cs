@@ -42,8 +42,8 @@ public sealed class UnknownTokenTests : TokenSites
         await ShareAsync(replication);
         Unknown = unknown;
         var response = await SendAsync("", $"PATCH {Tea}", "{'price':2}");
-        Has(response, 200, "Site2=pending", "at Site2: not done there: Site2 does not accept", "CHEOPS_USERS");
-        Assert.DoesNotContain("under way", response.Head, StringComparison.Ordinal);
+        Has(response, 200, "Site2=pending", "at Site2: not applied there: Site2 does not accept", "CHEOPS_USERS");
+        Assert.DoesNotContain("in progress", response.Head, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -69,7 +69,7 @@ public sealed class UnknownTokenTests : TokenSites
     public async Task A_request_for_another_site_and_a_list_name_the_setting()
     {
         Has(await SendAsync("Site2", $"POST {Things}", "{'name':'tea'}"), 401, "Site2 needs a line for the user in CHEOPS_USERS");
-        Has(await SendAsync("Site1 + Site2", $"GET {Things}"), 200, "Site2 is missing", "CHEOPS_USERS");
+        Has(await SendAsync("Site1 + Site2", $"GET {Things}"), 200, "omits Site2", "CHEOPS_USERS");
         Assert.Null((await SendAsync("Site2", $"GET {Things}", user: "")).Field("Warning"));
     }
 

@@ -155,7 +155,7 @@ public sealed class UserRightsTests : GuardedSites
         var response = await ShopAsync("Site1", "admin", "PATCH", Tea, Both + Json, """{"price":5}""");
         var problem = JsonNode.Parse(response.Content)!;
         Assert.Equal((502, false, 5), (StatusOf(response), problem["retrySafe"]!.GetValue<bool>(), PriceAt("Site1")));
-        Assert.StartsWith("Site1 has executed it", problem["detail"]!.ToString(), StringComparison.Ordinal);
+        Assert.StartsWith("Site1 executed the request", problem["detail"]!.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -71,7 +71,7 @@ internal sealed class GroupProposer(
 
         // The entry counts for nothing behind a removal of its site, which a former leader may record late.
         if (ViewOf(read.Id) is null)
-            throw new GroupException(GroupError.NotMember, $"{read.Origin} counts as removed from group {founding.Id}");
+            throw new GroupException(GroupError.NotMember, $"{read.Origin} was removed from group {founding.Id}");
     }
 
     /// <inheritdoc cref="ISiteGroup.ResolveAsync"/>
@@ -80,7 +80,7 @@ internal sealed class GroupProposer(
         if (resolution.How == Resolve.Retry && ViewOf(resolution.Id) is { IsLapse: true } lapse)
         {
             throw new CommandException(
-                409, $"operation {lapse.Id} is no request that can be repeated: {lapse.ResultAt(resolution.Site)?.Excerpt}");
+                409, $"operation {lapse.Id} has no request to retry: {lapse.ResultAt(resolution.Site)?.Excerpt}");
         }
 
         var entry = new ResolvedEntry(resolution.Id, resolution.Site, resolution.How, resolution.LocalId);
@@ -182,7 +182,7 @@ internal sealed class GroupProposer(
     // A waiting operation is ended by the entry that the site itself would propose, so that agents of every version understand it.
     private static GroupEntry? EntryFor(OperationState operation, OperationResolution resolution)
     {
-        const string Skipped = "left out by decision of a person, while it waited";
+        const string Skipped = "skipped by an administrator while it waited";
         var (id, site, how, localId) = resolution;
         if (how == Resolve.Skip && operation.Decision is null)
             return new OutcomeEntry(id, operation.Decider, Decision.NotExecuted, "", new ServiceResult(0, "", Skipped), operation.Claim);
@@ -205,9 +205,8 @@ internal sealed class GroupProposer(
     {
         var oldest = state.Open.First();
         var left = oldest.Sites.Where(site => oldest.IsOpenAt(site) || oldest.StepAt(site) == SiteStep.Failed);
-        return $"{state.OpenCount} operations of the group {string.Join(" & ", founding.Sites)} are not finished at all sites, "
-            + $"and no more are taken until some are: the oldest, {oldest.Id}, is left at {string.Join(", ", left)}. "
-            + "Bring back the site or its service, let 'cheops sites remove' leave out a site that will not come back, "
-            + "or resolve what failed or is in doubt ('cheops operations')";
+        return $"the group {string.Join(" & ", founding.Sites)} has {state.OpenCount} unfinished operations, and accepts no more until "
+            + $"some finish. The oldest, {oldest.Id}, waits at {string.Join(", ", left)}. Bring the site or its service up, "
+            + "or run 'cheops operations' to resolve what failed or is in doubt. If the site is lost for good, run 'cheops sites remove'";
     }
 }

@@ -64,7 +64,8 @@ internal sealed class GroupReplicas(GroupFounding founding, GroupRunnerParts par
     public string? WhyInConflict(OperationView operation) =>
         parts.Index.Unverified.Find(operation.Key)?.Suspicion.HasFlag(Suspicion.ChangedAlone) == true
         && !operation.IsRepair && parts.Shared.Context.IsOfBacklog(operation)
-            ? $"{parts.Site} has changed it alone while it did not allow {operation.Origin}: retry executes this too, skip leaves it out"
+            ? $"{parts.Site} changed the resource alone while it did not allow {operation.Origin}. Use 'retry' to execute this change too, "
+                + "or 'skip' to drop it"
             : null;
 
     /// <inheritdoc cref="IOrderedGroup.WhyUnfit"/>
@@ -76,14 +77,15 @@ internal sealed class GroupReplicas(GroupFounding founding, GroupRunnerParts par
     {
         if (site == parts.Site && parts.Index.Unverified.Find(key) is not null) return $"the replica at {site} is not verified yet";
         var isMissing = record is { LocalIds.IsEmpty: false } && !record.LocalIds.ContainsKey(site);
-        if (isMissing && !(mayBeAwaited && group.Read(state => state.IsAwaited(key, site)))) return $"{site} has no replica of it";
+        if (isMissing && !(mayBeAwaited && group.Read(state => state.IsAwaited(key, site))))
+            return $"{site} has no replica of the resource";
         return WhyDiverged(key, record, site) ?? (record is null ? null : parts.Index.Notes.WhyWrong(record, site));
     }
 
     /// <summary>Why the logs show that a site's replica lacks an operation, or may; null when they do not.</summary>
     public string? WhyDiverged(ReplicantKey key, ReplicantRecord? record, string site)
     {
-        if (group.Read(state => state.Removed.ContainsKey(site) ? $"{site} was removed from its group" : Find(state)) is { } own)
+        if (group.Read(state => state.Removed.ContainsKey(site) ? $"{site} was removed from the resource's group" : Find(state)) is { } own)
             return own;
 
         // What has failed before a move stays in the group that the replicant has left.

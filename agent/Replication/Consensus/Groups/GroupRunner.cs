@@ -133,7 +133,7 @@ internal sealed class GroupRunner : IGroupMachine
         {
             if (_failedIndex == index)
             {
-                unreadable.Add(_founding.Id, _founding.Sites, 0, $"entry {index} fails with {e.GetType().Name}");
+                unreadable.Add(_founding.Id, _founding.Sites, 0, $"log record {index} fails with {e.GetType().Name}");
                 _start.AbandonReplay();
             }
             else
@@ -230,7 +230,7 @@ internal sealed class GroupRunner : IGroupMachine
         }
         catch (TableException e) when (e.Error == TableError.TooLarge)
         {
-            _parts.Events.Publish(new EntryIncomplete(_founding.Sites, index, $"the table of replicants refuses it, since {e.Message}"));
+            _parts.Events.Publish(new EntryIncomplete(_founding.Sites, index, $"the table of replicants refuses the record: {e.Message}"));
         }
     }
 
@@ -302,12 +302,11 @@ internal sealed class GroupRunner : IGroupMachine
     private string? WhyHeld(FormerSite? last)
     {
         if (last is null) return null;
-        var reason = $"what was asked of {_parts.Site} in the group of {string.Join(" & ", last.Sites)}, "
-            + "where it had the replicant before, is not all done here";
+        var reason = $"{_parts.Site} has unfinished operations on the replicant in its former group, {string.Join(" & ", last.Sites)}";
         return _parts.Groups.Find(GroupId.Of(last.Sites.AsSpan())) is not null
             ? reason
-            : $"{reason}, and {_parts.Site} has lost what it knew of that group: bring back another site of it, "
-                + "or take out of the mesh those that will not come back";
+            : $"{reason}, and has lost its data of that group. Bring another site of that group up, "
+                + "or run 'cheops sites remove' for sites that are lost for good";
     }
 
     // ---- the start ----

@@ -133,7 +133,7 @@ internal sealed class GroupStart(GroupFounding founding, GroupRunnerParts parts,
     {
         var (recovered, isTableBehind) = group.Read(_ => (_recovered.Task, group.IsAheadOfTable));
         if (recovered.IsCompleted) return null;
-        if (isTableBehind) return $"{parts.Site} cannot write its table of replicants: is its disk full?";
+        if (isTableBehind) return $"{parts.Site} cannot write its table of replicants: check its free disk space";
         if (member.WhyBehind is { } reason) return reason;
         try
         {

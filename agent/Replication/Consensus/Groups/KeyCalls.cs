@@ -46,7 +46,8 @@ internal sealed class KeyCalls(GroupRunnerParts parts) : AgentService(LinkServic
         const string Cause = "has a new sealing key or keyring";
         throw awaited.Count > 0
             ? new KeyMissingException($"{parts.Site} {Cause}, and waits for the request's key from {string.Join(" or ", awaited)}", false)
-            : new KeyMissingException($"{parts.Site} {Cause}, and no site has the request's key: skip it, and repair the replicant", true);
+            : new KeyMissingException($"{parts.Site} {Cause}, and no site has the request's key. Skip the operation, "
+                + "then repair the replicant", true);
     }
 
     /// <inheritdoc/>

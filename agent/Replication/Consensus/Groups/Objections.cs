@@ -22,7 +22,7 @@ internal sealed class Objections(GroupRunnerParts parts)
         // A site that was replaced may have executed the operation, and would object to its own work.
         var view = run.Operation;
         var reason = operation.Kind == OperationKind.Create && replicant is { LocalIds.IsEmpty: false } && replicant.CreatedBy != view.Id
-            ? "a replicant of that name was made a moment before"
+            ? "a replicant of that name was created a moment before"
             : await (asked
                 ?? parts.Shared.FindObjection(operation, view.Sites.RemoveAll(site => view.StepAt(site) != SiteStep.Pending)));
         return reason is null || (run.MayBeExecuted && await parts.Shared.Executor.FindExecutedAsync(run, null) is not null)

@@ -364,8 +364,8 @@ internal sealed class OperationDispatcher
 
         if (_replicas.WhyDiverged(state.Key, record, site) is not { } reason) return null;
         if (_replicas.FitDeciderOf(state, out var isUp) is not { } other)
-            return ExecutionOutcome.InDoubt($"no site can decide it: {reason}");
-        run.ReportWaiting($"{other} is to decide it, since {reason}");
+            return ExecutionOutcome.InDoubt($"no site can execute it first: {reason}");
+        run.ReportWaiting($"{other} must execute it first, since {reason}");
         if (isUp) await Reporter.HandOverAsync(state, other);
         else await Task.Delay(TimeSpan.FromMilliseconds(Bounds.DeciderSilentMaxMs), _parts.Time, _parts.Closing);
         throw new OperationCanceledException();
@@ -378,7 +378,7 @@ internal sealed class OperationDispatcher
         var isRepeatable = run.Operation.RetrySafety == RetrySafety.Idempotent
             || (run.Operation.RetrySafety == RetrySafety.JournalFirst && !HasExecuted(run.State.Id));
         return run.MayBeExecuted && (run.Decides || !isRepeatable)
-            ? ExecutionOutcome.InDoubt($"it may have been executed, and is not repeated: {reason}")
+            ? ExecutionOutcome.InDoubt($"it may have been executed, and is not retried: {reason}")
             : ExecutionOutcome.Without(run.Decides ? OutcomeKind.NotExecuted : OutcomeKind.Refused, status, reason);
     }
 

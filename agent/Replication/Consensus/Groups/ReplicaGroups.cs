@@ -60,7 +60,7 @@ internal sealed class ReplicaGroups(string site, IMesh mesh, IReplicantTable tab
     public string RiskOf(GroupFounding founding) =>
         founding.Sites.Length == 2 && founding.Sites.Contains(site) && WitnessOf(founding) is { } witness
         && mesh.Sites.IsOnlyBetween(witness, founding.Sites.First(other => other != site))
-            ? $"{witness} is the witness, and the only site that links the two: without it nothing can be changed"
+            ? $"{witness} is the witness, and the only site that links the two: while it is down, nothing can be changed"
             : "";
 
     /// <summary>Which of a group's sites does not allow another to write, for a person; empty when all do.</summary>

@@ -81,8 +81,8 @@ internal sealed class MoveRpc(ReplicationContext context, ReplicaGroups groups, 
         if (operation.Kind == OperationKind.Update)
         {
             throw new ReplicantMovedException(
-                $"{key.MetaId} had moved to {string.Join(" & ", left.OtherSites)} when this came, and is deleted there: "
-                + "nothing is left to be changed");
+                $"{key.MetaId} moved to {string.Join(" & ", left.OtherSites)} before this change arrived, and was deleted there. "
+                + "Nothing was changed");
         }
 
         // The old group can create the replicant anew only after this entry has given it the name back.
@@ -105,7 +105,7 @@ internal sealed class MoveRpc(ReplicationContext context, ReplicaGroups groups, 
             (site, response) => response.Status == 200 ? null : $"{site}: {Encoding.UTF8.GetString(response.Body.Span)}",
             cancellation);
         if (failures is not null)
-            throw new GroupException(GroupError.NotFounded, $"the group of {string.Join(" & ", sites)} is not founded: {failures}");
+            throw new GroupException(GroupError.NotFounded, $"the group of {string.Join(" & ", sites)} cannot be formed: {failures}");
     }
 
     /// <inheritdoc/>
@@ -123,7 +123,7 @@ internal sealed class MoveRpc(ReplicationContext context, ReplicaGroups groups, 
         }
         catch (OperationCanceledException) when (context.Closing.IsCancellationRequested)
         {
-            return AgentResponse.Text(503, $"{_site} ends");
+            return AgentResponse.Text(503, $"the agent of {_site} is stopping");
         }
     }
 
@@ -143,7 +143,7 @@ internal sealed class MoveRpc(ReplicationContext context, ReplicaGroups groups, 
             if (group == GroupId.Of(sites.AsSpan(), Operation.Mergeable))
             {
                 return index.Find(key) is null ? unfinished ?? new(MoveStatus.Gone, [], "")
-                    : new(MoveStatus.Leaves, [], $"{key.MetaId} exists, and has got another operator. Nothing was done");
+                    : new(MoveStatus.Leaves, [], $"{key.MetaId} exists, and has another operator now. Nothing was done");
             }
 
             var named = string.Join(" & ", sites);
@@ -154,7 +154,7 @@ internal sealed class MoveRpc(ReplicationContext context, ReplicaGroups groups, 
             }
 
             if (groups.Find(group) is not { Group: { } raft } runner)
-                return Unknown(key, $"{_site} has lost what it knew of the group of {named}, and no other member has told it yet");
+                return Unknown(key, $"{_site} has lost its data of the group of {named}, and has not recovered them from another site yet");
 
             // This site must not report less than the members have agreed on.
             try
@@ -163,7 +163,7 @@ internal sealed class MoveRpc(ReplicationContext context, ReplicaGroups groups, 
             }
             catch (GroupException e)
             {
-                return Unknown(key, $"{named}, where it has moved to, cannot agree now: {e.Message}");
+                return Unknown(key, $"its new sites, {named}, cannot agree now: {e.Message}");
             }
 
             var (isMoving, last, open) =
@@ -191,11 +191,11 @@ internal sealed class MoveRpc(ReplicationContext context, ReplicaGroups groups, 
         queue.FirstOrDefault(operation => former.Any(operation.IsOpenAt)) is not { } open ? null : new(
             MoveStatus.Leaves,
             [],
-            $"{key.MetaId} is deleted where it had moved to, and what was asked of it is not done yet at "
-            + $"{string.Join(", ", former.Where(open.IsOpenAt))} (operation {open.Id}): try again when it is");
+            $"{key.MetaId} was deleted after it moved, and operation {open.Id} on it is not finished at "
+            + $"{string.Join(", ", former.Where(open.IsOpenAt))}. Retry when that operation has finished");
 
     private static ReplicantLocation Unknown(ReplicantKey key, string reason) =>
-        new(MoveStatus.Unknown, [], $"{key.MetaId} has moved, and whether it lives is not known now: {reason}");
+        new(MoveStatus.Unknown, [], $"{key.MetaId} has moved, and may or may not still exist: {reason}");
 
     private async Task<ReplicantLocation> AskWhereAsync(
         GroupId group,
@@ -210,7 +210,7 @@ internal sealed class MoveRpc(ReplicationContext context, ReplicaGroups groups, 
         ReplicantLocation location = default;
         var failures = await AskInTurnAsync(sites, WherePath, request.Written, WhyUnusable, cancellation);
         if (failures is null) return location;
-        return Unknown(key, $"none of {string.Join(" & ", sites)}, where it has moved to, can tell ({failures})");
+        return Unknown(key, $"none of its new sites, {string.Join(" & ", sites)}, can tell ({failures})");
 
         string? WhyUnusable(string site, BufferedResponse response)
         {
@@ -220,7 +220,7 @@ internal sealed class MoveRpc(ReplicationContext context, ReplicaGroups groups, 
                 (MoveStatus)reader.Byte(),
                 [.. reader.Texts(Bounds.GroupSitesMax, Bounds.SiteNameLengthMax)],
                 reader.Text(Bounds.MoveCallSizeMax));
-            if (response.Status != 200 || !reader.IsWhole || !Enum.IsDefined(location.Status)) return $"{site} answered {response.Status}";
+            if (response.Status != 200 || !reader.IsWhole || !Enum.IsDefined(location.Status)) return $"{site} responded {response.Status}";
             return location.Status == MoveStatus.Unknown ? location.Detail : null;
         }
     }
@@ -271,14 +271,14 @@ internal sealed class MoveRpc(ReplicationContext context, ReplicaGroups groups, 
     {
         var reader = new EntryReader(request);
         ImmutableArray<string> sites = [.. reader.Texts(Bounds.GroupSitesMax, Bounds.SiteNameLengthMax)];
-        if (!reader.IsWhole || !sites.Contains(_site)) return AgentResponse.Text(400, $"{_site} is none of them");
+        if (!reader.IsWhole || !sites.Contains(_site)) return AgentResponse.Text(400, $"{_site} is not a site of the group");
         if (context.Mesh.WhyNotWriter(null, from, [_site]) is { } refusal) return AgentResponse.Text(403, refusal);
         try
         {
             var runner = await groups.FoundAsync(sites, context.Closing);
 
             // Two sites that are both removed must not ask each other in turn.
-            if (runner.Group!.Removed.Contains(_site)) return AgentResponse.Text(503, $"{_site} was removed from it");
+            if (runner.Group!.Removed.Contains(_site)) return AgentResponse.Text(503, $"{_site} was removed from the group");
             if (Readmit is not null) await Readmit(runner, context.Closing);
             return new(200);
         }

@@ -43,8 +43,8 @@ internal sealed class Mover
     public string WhyWaiting(GroupRunner from, MoveState move) =>
         _reasons.GetValueOrDefault(move.Id) is { Length: > 0 } reason ? reason
         : IsResponsible(from, move) ? ""
-        : ResponsibleFor(from, move) is { } other ? $"{other} completes it, and tells what it waits for"
-        : $"none of the sites that can complete it ({string.Join(", ", move.Staying)}) is reached";
+        : ResponsibleFor(from, move) is { } other ? $"{other} completes the move: run 'cheops operations' there"
+        : $"every site that can complete the move is down ({string.Join(", ", move.Staying)})";
 
     /// <inheritdoc cref="IGroupMoves.MoveAsync"/>
     public async Task MoveAsync(
@@ -52,7 +52,7 @@ internal sealed class Mover
     {
         var (key, deletesReplica) = (record.Key, options == MoveOptions.DeleteReplica);
         var from = _parts.Groups.Find(record.Group)
-            ?? throw new CommandException(503, $"the group of {key} is not known here yet; try again");
+            ?? throw new CommandException(503, $"the group of {key} is not known here yet. Retry later");
         if (from.Read(state => state.MoveOf(key)) is { } underWay)
         {
             if (!underWay.To.SequenceEqual(to)) throw ConflictingMove(underWay.To);
@@ -63,7 +63,7 @@ internal sealed class Mover
         if (from.Read(state => state.QueueOf(key).FirstOrDefault(operation => operation.Steps.Contains(SiteStep.InDoubt))) is { } doubtful)
         {
             throw new CommandException(
-                409, $"operation {doubtful.Id} on it is in doubt: resolve that first, with 'cheops operations retry' or 'skip'");
+                409, $"operation {doubtful.Id} on the replicant is in doubt. Resolve it first, with 'cheops operations retry' or 'skip'");
         }
 
         if (WhyNotAllowed(from, key, to) is { } refusal) throw new GroupException(GroupError.NotAllowed, refusal);
@@ -110,7 +110,7 @@ internal sealed class Mover
     {
         var (from, staying) = (_parts.Groups.Find(move.Group)!, move.From.RemoveAll(site => !move.To.Contains(site)));
         if (!staying.Contains(_parts.Site))
-            throw new CommandException(409, $"{_parts.Site} has no say in it: run the command at {string.Join(" or ", staying)}");
+            throw new CommandException(409, $"{_parts.Site} cannot cancel this move. Run the command at {string.Join(" or ", staying)}");
 
         _cancelled[move.Id] = true;
         while (from.Read(state => state.MoveOf(move.Key)?.Id == move.Id)) await AdvanceAsync(from, move.Id, cancellation);
@@ -159,8 +159,8 @@ internal sealed class Mover
     private static CommandException ConflictingMove(ImmutableArray<string> to) => new(
         409,
         to.IsDefaultOrEmpty
-            ? "it was moved meanwhile; look again"
-            : $"another move of it, to {string.Join(" & ", to)}, came first; wait until it is over and look again");
+            ? "the replicant's sites have changed meanwhile. Check them, then retry"
+            : $"another move of the replicant, to {string.Join(" & ", to)}, came first. Retry when that move has finished");
 
     // At an added site, the copy waits for the operations on a replica that the site had before (GroupState.IsOver). Those that are known
     // here are reported before anything is closed, since a person may have to resolve them.
@@ -182,8 +182,8 @@ internal sealed class Mover
                 {
                     throw new CommandException(
                         409,
-                        $"{added} had a replica of it before, and has not done yet what was asked of it then (operation {left.Id}): "
-                        + "wait until it has, or resolve it with 'cheops operations'");
+                        $"{added} has not finished operation {left.Id} on its former replica. Wait for that operation, "
+                        + "or resolve it with 'cheops operations'");
                 }
 
                 await changed.OrCancelled(cancellation).IgnoringErrors();
@@ -215,7 +215,7 @@ internal sealed class Mover
         }
 
         if (from.Read(state => state.LastMarkOf(move.Key)) is { Kind: MoveMarkKind.Returned } mark && mark.Move == move.Id)
-            throw new CommandException(409, $"the move was called off: {_reasons.GetValueOrDefault(move.Id)}");
+            throw new CommandException(409, $"the move was cancelled: {_reasons.GetValueOrDefault(move.Id)}");
     }
 
     // A person waits, so the attempt does not wait for a tick.
@@ -267,7 +267,7 @@ internal sealed class Mover
         if (!_cancelled.ContainsKey(move.Id) && !from.IsDrained(move.Key, move.Index))
         {
             foreach (var runner in _parts.Groups) runner.ReleaseDrained();
-            _reasons[move.Id] = $"{_parts.Site} has not done yet what was proposed before";
+            _reasons[move.Id] = $"{_parts.Site} has not finished the earlier operations yet";
             return WorkResult.Poll;
         }
 
@@ -285,19 +285,20 @@ internal sealed class Mover
         if (_parts.Index.Find(from.Founding.Id, move.Key) is { Shares.Length: > 0 }
             && to.Replicas.MembersLacking(PeerFeature.Shares) is { Length: > 0 } old)
         {
-            throw new IOException($"{string.Join(" and ", old)} has not said yet that it understands what is divided between sites");
+            throw new IOException(
+                $"the agent of {string.Join(" and ", old)} is not known to support divided resources: upgrade it, or check its link");
         }
 
         using var lease = new BlobLease(_parts.Blobs);
         await to.Proposer.ProposeAsync(await MakeOpeningAsync(from, move, lease), _parts.Closing);
         lease.Complete();
-        return to.Read(state => state.SettledOf(move.Key, move.Id)) ?? throw new IOException("the opening entry does not count yet");
+        return to.Read(state => state.SettledOf(move.Key, move.Id)) ?? throw new IOException("the new group has not recorded the move yet");
     }
 
     private async Task<OpeningEntry> MakeOpeningAsync(GroupRunner from, MoveState move, BlobLease lease)
     {
-        if (_cancelled.ContainsKey(move.Id)) return Cancellation("called off by decision of a person");
-        if (_parts.Index.Find(from.Founding.Id, move.Key) is not { } record) return Cancellation("it was deleted before");
+        if (_cancelled.ContainsKey(move.Id)) return Cancellation("an administrator cancelled it");
+        if (_parts.Index.Find(from.Founding.Id, move.Key) is not { } record) return Cancellation("the replicant was deleted first");
         if (WhyNotAllowed(from, move.Key, move.To) is { } refusal) return Cancellation(refusal);
 
         string[] added = [.. move.To.Except(move.From)];

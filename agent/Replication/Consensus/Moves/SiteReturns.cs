@@ -75,13 +75,14 @@ internal sealed class SiteReturns
         var context = _parts.Shared.Context;
         if (context.Mesh.Sites.Any(known => known.Name == site && known.IsIdle)) await context.Mesh.ReachAllAsync([site]);
         var status = context.Mesh.Sites.FirstOrDefault(known => known.Name == site);
-        if (status is not ({ IsSelf: true } or { State: SiteState.Up })) return "it is not reached";
+        if (status is not ({ IsSelf: true } or { State: SiteState.Up })) return $"{site} is down";
         if (runner.Group!.Removed.Contains(site) && WhyNotAllowed(runner, site) is { } refusal) return refusal;
 
         // An old member would go on leaving the site out.
         string[] old = [.. runner.Replicas.MembersLacking(PeerFeature.Returns)];
         if (!status.IsSelf && !status.Has(PeerFeature.Returns)) old = [.. old.Union([site])];
-        if (old.Length > 0) return $"{string.Join(" and ", old)} would not understand that it is back: upgrade that first";
+        if (old.Length > 0)
+            return $"the agent of {string.Join(" and ", old)} is too old to let a site rejoin. Upgrade {string.Join(" and ", old)} first";
         var isTooOld = false;
         if (!status.IsSelf && !status.Has(PeerFeature.WideUsers))
             _parts.Index.Visit(record => !(isTooOld |= record.Group == runner.Founding.Id && record.HasWideUser));
@@ -103,7 +104,7 @@ internal sealed class SiteReturns
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
-            return "it has not caught up yet; try again";
+            return $"{site} has not caught up yet. Retry later";
         }
     }
 
@@ -113,7 +114,8 @@ internal sealed class SiteReturns
         if (site == _parts.Site)
         {
             await _rpc.FoundElsewhereAsync(founding.Sites, cancellation);
-            if (group.Removed.Contains(site)) throw new GroupException(GroupError.NotMember, "no other member has taken it back");
+            if (group.Removed.Contains(site))
+                throw new GroupException(GroupError.NotMember, $"no other site of the group has let {site} rejoin");
             await group.BarrierAsync(cancellation);
             return;
         }

@@ -56,7 +56,7 @@ internal sealed class BringNeeds(
         {
             foreach (var warning in await carrier.EndAsync(plan, isRefused)) write.Warn(warning);
             if (plan.Brought.Count > 0 && !isRefused)
-                write.Warn($"brought along for {WriteNeeds.SubjectOf(write)}: {string.Join(", ", plan.Brought.ConvertAll(Arrival))}");
+                write.Warn($"dependencies copied for {WriteNeeds.SubjectOf(write)}: {string.Join(", ", plan.Brought.ConvertAll(Arrival))}");
         }
 
         private static string Arrival(NeedFinding found) => found.Lacking.Count > 0

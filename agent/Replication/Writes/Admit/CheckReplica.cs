@@ -23,8 +23,8 @@ internal sealed class CheckReplica(string site, ResourceIndex index, OwnResource
             && await own.ExistsAsync(operation) == true && index.Find(key) is null)
         {
             return ReplicationProblems.NoReplicaHere(
-                $"{key} is not replicated, and what has that name at {site} is its own. "
-                + $"Nothing was deleted: to delete that, name {site} alone in the scope");
+                $"{key} is not replicated: {site} has a resource of its own with that name. Nothing was deleted. To delete that resource, "
+                + $"name {site} alone in the scope");
         }
 
         if ((write.Replicant ?? index.Find(group.Id, key)) is not { } record) return null;
@@ -41,8 +41,8 @@ internal sealed class CheckReplica(string site, ResourceIndex index, OwnResource
                 .Where(member => HasNoReplica(member) && group.RemainingSites.Contains(member)),
         ];
         return old.Length == 0 ? null : ReplicationProblems.UpgradeFirst(
-            $"{string.Join(" and ", old)} has no replica of {key}, "
-            + "and an agent that would change what has its name there: upgrade it first");
+            $"{key} has no replica at {string.Join(" and ", old)}, "
+            + $"whose agent is too old and would change any other resource of that name. Upgrade {string.Join(" and ", old)} first");
 
         bool HasNoReplica(string member) => !record.LocalIds.ContainsKey(member) && !group.BacklogOf(record.Key).IsAwaitedAt(member);
     }

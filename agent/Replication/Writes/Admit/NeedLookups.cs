@@ -76,9 +76,10 @@ internal sealed class NeedLookups(string site, WriteContext write, ImmutableArra
             if (found.Lacking.Count > 0) lacks.Add(found.Describe(subject, site));
         }
 
-        foreach (var found in await required) lacks.AddRange(found.Differences.ConvertAll(difference => $"{subject} needs {difference}"));
+        foreach (var found in await required) lacks.AddRange(found.Differences.ConvertAll(difference =>
+            $"{subject} depends on {difference}"));
         if (needs.Count > Bounds.NeedsMax)
-            lacks.Add($"only {Bounds.NeedsMax} of the {needs.Count} resources that {subject} needs were looked up");
+            lacks.Add($"only {Bounds.NeedsMax} of the {needs.Count} dependencies of {subject} were checked");
         return lacks;
     }
 }

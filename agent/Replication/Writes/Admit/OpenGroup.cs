@@ -24,8 +24,8 @@ internal sealed class OpenGroup(ReplicationContext context, GroupRegistry groups
             : groups.Find(record.Group) is { IsReady: true } group ? group
             : throw new GroupException(
                 GroupError.NotFounded,
-                $"{context.Site} has lost what it knew of the group of {record.Key.MetaId}, "
-                + "and no other member has told it yet; try again");
+                $"{context.Site} has lost its data of the group of {record.Key.MetaId}, and has not recovered them from another site yet. "
+                + "Retry later");
 
         // The group would refuse the entry, but the steps before it would take an old agent's refusals for failures of its site.
         if (write.Request.User is { } user && UserNames.IsWide(user.Name, user.Groups)
@@ -38,8 +38,9 @@ internal sealed class OpenGroup(ReplicationContext context, GroupRegistry groups
             if (write.Replicant is not { Key: var key } || write.Group.RemainingSites.Contains(context.Site)) return null;
             throw new GroupException(
                 GroupError.NotFounded,
-                $"{context.Site} was removed from group {write.Group.Id}. {key.Advice("add-site", context.Site)} at another site of it "
-                + $"brings it back; {key.Advice("remove-site", context.Site, "--keep-replica")} here makes the replica this site's own");
+                $"{context.Site} was removed from group {write.Group.Id}. To add it again, run {key.Advice("add-site", context.Site)} at "
+                + "another site of the group. To keep the replica as a local resource, "
+                + $"run {key.Advice("remove-site", context.Site, "--keep-replica")} here");
         }
 
         foreach (var (site, reason) in await write.Group.ReadmitAsync(write.Cancellation))

@@ -41,8 +41,9 @@ internal sealed class PreflightCreate(Preflight preflight, DryRuns dryRuns, Reco
         if (await write.Needs.ExplainRefusalAsync() is { } unmet) problem = problem with { Detail = $"{problem.Detail}. {unmet.Detail}" };
         return write.Source != SiteSource.DefaultScope ? problem : problem with
         {
-            Detail = $"{problem.Detail}. The request has no scope, and by default such things are made at {string.Join(" & ", sites)}: "
-                + "with the scope 'here' it is made here alone",
+            Detail =
+                $"{problem.Detail}. The request has no scope, and by default such resources are created at {string.Join(" & ", sites)}. "
+                + "Use the scope 'here' to create it at this site only",
         };
     }
 }

@@ -33,8 +33,8 @@ internal sealed class RecordReferences(string site, ResourceIndex index, GroupRe
         if (recorded is null)
         {
             return ReplicationProblems.NotReplicable(
-                $"it names more than {Bounds.NumberedReferencesMax} resources by numbers of {site}, which cannot all be compared at "
-                + "the other sites; replicate those resources first, or send fewer in one request");
+                $"the request refers to more than {Bounds.NumberedReferencesMax} resources by their numbers at {site}, "
+                + "too many to compare at the other sites. Replicate those resources first, or send fewer in one request");
         }
 
         write.Operation = recorded;

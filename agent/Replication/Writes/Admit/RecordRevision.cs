@@ -25,7 +25,7 @@ internal sealed class RecordRevision(ReplicationContext context, LocalInstance i
         if (read is { Status: 200 } && OwnRevision.Of(write.Shape.Resource.Revision!, read) is { } own)
             write.Operation = operation.AtRevision(own.Text);
         else
-            write.Warn($"the revision at {site} cannot be read, so nothing shows that its numbers mean the same at the other sites");
+            write.Warn($"the revision at {site} cannot be read, so its numbers may mean other revisions at the other sites");
         return null;
     }
 }

@@ -20,8 +20,9 @@ internal sealed class WarnOfAmounts(bool hasShares) : IWriteStep
             field.Segments.Aggregate(body, static (holder, name) => (holder as JsonObject)?[name]) is var value
             && value is not JsonObject { Count: > 0 } && JsonTree.NumberIn(value) is not > 0);
         if (fields.IsEmpty) return default;
-        write.Warn($"{string.Join(" and ", fields)} of {kind.Name}/{write.Operation.Replicant.MetaId} "
-            + $"{(fields.Length == 1 ? "counts" : "count")} at each of {string.Join(" and ", write.Sites)} by itself, not in all");
+        write.Warn(
+            $"{string.Join(" and ", fields)} of {kind.Name}/{write.Operation.Replicant.MetaId} {(fields.Length == 1 ? "counts" : "count")} "
+            + $"at each of {string.Join(" and ", write.Sites)} separately, not in total");
         return default;
     }
 }

@@ -16,15 +16,18 @@ internal sealed class WarnOfBindings : IWriteStep
         foreach (var site in write.Group.MembersLacking(PeerFeature.Loans))
         {
             if (write.Sites.Contains(site) && OtherBindings.At(scope, service, kind, site) is not null)
-                write.Warn($"the agent of {site} may be too old to pass the scope on, so that its {service} uses its own site's services");
+                write.Warn(
+                    $"the agent of {site} may be too old to pass the scope on, so {service} there may use the services of {site}. "
+                    + $"Upgrade {site}");
         }
 
         foreach (var made in write.Operation.Kind == Proto.Operations.OperationKind.Create ? kind.Makes : [])
         {
             if (scope.LocationOf(made.Service, addressed: false) is { } there && !write.Sites.All(site => OtherBindings.Names(there, site)))
             {
-                write.Warn($"the scope has {made.Service} at {there}, but each site's {service} uses its own, "
-                    + $"since {made.Resource} are of use at their own site only");
+                write.Warn(
+                    $"the scope has {made.Service} at {there}, but each site's {service} uses its own, "
+                    + $"since {made.Resource} work only at their own site");
             }
         }
 

@@ -106,7 +106,7 @@ internal sealed class WriteNeeds(
         if (!hasFailed) return response;
 
         var reason = response is null ? "no complete response" : $"the service answered {response.Status}";
-        throw new IOException($"the dry run that shows the request's dependencies failed ({reason}). Repeat the request");
+        throw new IOException($"the dry run that shows the request's dependencies failed ({reason}). Retry the request");
     }
 
     // Of a resource that cannot be read, the path still shows the containers.

@@ -36,10 +36,11 @@ namespace Cheops.Agent.Replication.Writes.Capture;
 internal sealed class OperationCapture(ReplicationContext context, SealedCredentials credentials, LocalInstance instance) : IWriteStep
 {
     private const string NameNotGenerated =
-        "the name that it leaves to be made cannot be put into its body, and each site would make another one; give it a name";
+        "the request leaves the name to the service, so each site would generate a different one. Give the resource a name";
 
     private const string NoCollection =
-        "a replicant is in a collection, and a path of one segment has none; send the request to each site, with that site as its scope";
+        "a path of one segment has no collection, and a replicant must be in one. Send the request to each site, "
+        + "with that site as its scope";
 
     private static readonly ulong NotRecorded = new[]
     {

@@ -24,7 +24,9 @@ internal sealed class RefuseDeclaredSize : IWriteStep
         var head = write.Request.Exchange.Request;
         if (head.ContentLength > Bounds.ContentSizeMax)
         {
-            var detail = $"a replicated body has at most {Bounds.ContentSizeMax} bytes, not {head.ContentLength}; send it to each site";
+            var detail =
+                $"the body has {head.ContentLength} bytes, and a replicated body has at most {Bounds.ContentSizeMax}. "
+                + "Send the request to each site";
             return ReplicationProblems.BodyNotStored(new ContentException(ContentError.TooLarge, detail));
         }
 

@@ -18,7 +18,7 @@ internal sealed class RefuseRenaming : IWriteStep
             return default;
         if (JsonFields.Read(field, operation.Body.Span) is not { Length: > 0 } name || name == key.MetaId || name == "null") return default;
         return new(ReplicationProblems.NotReplicable(
-            $"'{field}' would rename {key.MetaId}, and a replicant keeps its path. Take it from the other sites with "
-            + "'cheops replicants remove-site --keep-replica', and rename it at each site past the agent"));
+            $"'{field}' would rename {key.MetaId}, and a replicant keeps its path. Remove the other sites with 'cheops replicants "
+            + "remove-site --keep-replica', then rename the resource at each site, bypassing the agent"));
     }
 }

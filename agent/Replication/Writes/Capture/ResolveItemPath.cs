@@ -73,8 +73,8 @@ internal sealed class ResolveItemPath(ReplicationContext context, LocalInstance 
         if (shared is null)
         {
             return ReplicationProblems.NotReplicable(
-                $"the resource is on record as {key.DisplayPath()}, where the profile has no item. Nothing was changed. Use the profile "
-                + "that it was made with, or take it from all sites but one with 'cheops replicants remove-site --keep-replica'");
+                $"the resource is recorded as {key.DisplayPath()}, where the profile has no item. Nothing was changed. Use the profile "
+                + "that it was created with, or remove all sites but one with 'cheops replicants remove-site --keep-replica'");
         }
 
         write.Operation = operation with { Target = shared + below + operation.Target[path.Length..] };

@@ -23,11 +23,12 @@ internal sealed class SiteLocalResource(ReplicationContext context, ReplicaReade
             if (write.NamesSites && await IsOrphanAsync(write))
             {
                 return ReplicationProblems.NotReplicable(
-                    $"it belongs where its owner is. That is not at {_site}, which would delete it at once: name the owner's site alone");
+                    $"the resource's owner is not at {_site}, which would delete the resource at once. "
+                    + "Name only the owner's site in the scope");
             }
 
             var what = operation.Replicant.MetaId is { Length: > 0 } name ? name : "this";
-            write.Warn(_site, $"{what} is made at {_site} alone: it belongs to its site, as what has a controlling owner does");
+            write.Warn(_site, $"{what} is created at {_site} alone: like any resource with a controlling owner, it belongs to one site");
         }
 
         return new WriteOutcome.RunLocally(write.Replicant);

@@ -25,7 +25,9 @@ internal sealed class RecordRuns(ReplicationContext context, GroupRegistry group
         if (running.Count > Bounds.RunsReadMax) running.RemoveRange(Bounds.RunsReadMax, running.Count - Bounds.RunsReadMax);
         await Task.WhenAll(running.ConvertAll(watch.ReadAsync));
         if (running.Exists(static run => run is { State: RunState.Running, WhyUnread: not null }))
-            write.Warn($"what runs beside it cannot be read at {context.Site} now, so the other sites do not wait for that to finish");
+            write.Warn(
+                $"the resources that run beside this one cannot be read at {context.Site} now, "
+                + "so the other sites do not wait for them to finish");
 
         var awaited = new List<AwaitedRun>();
         foreach (var run in runs)

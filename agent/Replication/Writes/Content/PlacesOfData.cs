@@ -39,8 +39,8 @@ internal sealed class PlacesOfData(ReplicationContext context, LocalInstance ins
         return null;
 
         Problem Refusal(string place) => ReplicationProblems.NotReplicable(
-            $"'{place}' names a place of data that holds at {context.Site} alone (the profile lists it under 'places'), so the other sites "
-            + "would be left without the data. Upload the data instead, or make the resource with the scope 'here' and add the sites then");
+            $"'{place}' names a location of data that is valid at {context.Site} alone (the profile lists it under 'places'), so the other "
+            + "sites would lack the data. Upload the data instead, or create the resource with the scope 'here' and then add the sites");
     }
 
     private async Task<bool> HasDataAsync(WriteContext write)

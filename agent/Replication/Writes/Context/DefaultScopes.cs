@@ -59,7 +59,7 @@ internal sealed class DefaultScopes(
 
         var mayReplicate = createsPlace || DefaultScope.For(scopes, place) is { IsHere: false };
         if (mayReplicate && request.Profile.Rules.Signatures?.IsSigned(request.Exchange.Request) == true)
-            return (null, RequestProblems.Signed($"it cannot be replicated as {Variables.DefaultScopes} says", "'here'"));
+            return (null, RequestProblems.Signed($"the request cannot be replicated as {Variables.DefaultScopes} says", "'here'"));
         return (mayReplicate && !await MayExistAsync(request) ? place : null, null);
     }
 

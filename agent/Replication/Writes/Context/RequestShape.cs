@@ -68,7 +68,7 @@ internal sealed record RequestShape(ResourceProfile Resource, string Collection,
         var item = path[..^action.Length];
         var slash = item.LastIndexOf('/');
         if ((known?.MetaId ?? DecodeId(item[(slash + 1)..])) is not { } id)
-            return NotReplicable(head, item, "its id has bytes that are no UTF-8, or control characters; a replicant's id is text");
+            return NotReplicable(head, item, "the id has control characters or invalid UTF-8, and a replicant's id must be text");
 
         if (match.Resource!.HasSlashes && request.Exchange.ResourcePath[^1] == '/')
             return NotReplicable(head, $"{item}/", "to replicate a name that ends in a slash, write that slash as %2F");

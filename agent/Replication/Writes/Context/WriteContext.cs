@@ -120,6 +120,9 @@ internal sealed class WriteContext(
 
     public bool IsDeletion => Operation.Kind == OperationKind.Delete;
 
+    /// <summary>Whether the request has been captured, so that <see cref="Operation"/> can be read.</summary>
+    public bool HasOperation => _operation is not null;
+
     /// <summary>Whether the body says that the request changes nothing, or makes a resource that belongs to its site.</summary>
     public bool IsSiteLocal { get; set; }
 

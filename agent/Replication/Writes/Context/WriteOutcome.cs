@@ -58,7 +58,7 @@ internal abstract record WriteOutcome
     public static WriteOutcome Of(ServiceReply reply, string site, string service) => reply.Response is { } response
         ? new Relay(response)
         : new Reject(reply.Kind == ReplyKind.Lost
-            ? CallProblems.Lost() with { Detail = $"{service} at {site} may have carried the request out: {reply.Detail}" }
+            ? CallProblems.Lost() with { Detail = $"{service} at {site} may have executed the request: {reply.Detail}" }
             : CallProblems.NotConnected(site, service, new IOException(reply.Detail)));
 
     public static implicit operator WriteOutcome?(Problem? problem) => problem is null ? null : new Reject(problem);

@@ -45,7 +45,7 @@ internal sealed class TryAtEachSite(
             WarnOfUntried(write, others.Except(tried));
             if (refusal is not WriteOutcome.Reject { Problem: var problem } || write.Request.Mode != ScopeMode.Deep)
                 return refusal ?? new WriteOutcome.Relay(response);
-            write.Warn($"{problem.Detail}. A dry run brings no needs along");
+            write.Warn($"{problem.Detail}. A dry run does not copy dependencies");
             return new WriteOutcome.Relay(response);
         }
 
@@ -70,7 +70,7 @@ internal sealed class TryAtEachSite(
     private static void WarnOfUntried(WriteContext write, IEnumerable<string> sites)
     {
         var reason = write.Operation.BodyHash.IsEmpty
-            ? "it does not respond in time, has earlier changes left, or has an older agent"
+            ? "the site does not respond in time, has earlier changes pending, or needs an upgrade"
             : $"the body has more than {Bounds.BodyMemorySizeMax / 1024} KiB";
         foreach (var site in sites) write.Warn(site, $"the dry run was not tried at {site}: {reason}");
     }

@@ -40,7 +40,7 @@ internal sealed class AwaitHandover(ReplicationContext context, ResourceIndex in
             if (open.Ended.Task.IsCompleted) continue;
             throw new GroupException(
                 GroupError.NotFounded,
-                $"the operator or the sites of {key.MetaId} are being changed. Nothing was done: try again. "
+                $"the operator or the sites of {key.MetaId} are being changed. Nothing was done: retry later. "
                 + $"'cheops operations' shows what move {open.Handover.Id} waits for");
         }
     }
@@ -52,7 +52,7 @@ internal sealed class AwaitHandover(ReplicationContext context, ResourceIndex in
         if (index.Find(key) is not { } now)
         {
             if (movesByHandover && index.Kept.Find(key)?.CreatedBy == planned.CreatedBy)
-                throw new ReplicantMovedException($"{context.Site} has just left {key.MetaId}. Nothing was done");
+                throw new ReplicantMovedException($"{context.Site} has just stopped being a site of {key.MetaId}. Nothing was done");
             return;
         }
 

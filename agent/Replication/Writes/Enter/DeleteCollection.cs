@@ -161,8 +161,15 @@ internal sealed class DeleteCollection(
         if (open is not [var first, ..]) return;
         var lacking = first.Progress.Sites.Where(site => first.Progress.StepAt(site) != SiteStep.Applied)
             .Select(site => $"{site} ({OperationView.NameOf(first.Progress.StepAt(site))})");
-        write.Warn($"{first.Progress.Key.DisplayPath()} is not deleted at {string.Join(" and ", lacking)}"
-            + $"{(open.Count > 1 ? $", and {open.Count - 1} more replicants remain at other sites" : "")}; 'cheops operations' tells why");
+        var more = open.Count switch
+        {
+            1 => "",
+            2 => ", and 1 more replicant remains at other sites",
+            _ => $", and {open.Count - 1} more replicants remain at other sites",
+        };
+        write.Warn(
+            $"{first.Progress.Key.DisplayPath()} is not deleted at {string.Join(" and ", lacking)}{more}. "
+            + "Run 'cheops operations' to see why");
         var backlog = first.Group.BacklogOf(first.Progress.Key);
         foreach (var site in first.Progress.Sites)
         {

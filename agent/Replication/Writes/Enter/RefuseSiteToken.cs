@@ -26,8 +26,8 @@ internal sealed class RefuseSiteToken(string self, NamingSites naming) : IWriteS
         var sites = write.Sites.Union(write.Members.SelectMany(member => member.Sites));
         var lacking = string.Join(" and ", sites.Where(site => site != self && !naming.Has(site, write.Request.Service)));
         return lacking.Length == 0 ? default : new(ReplicationProblems.NotReplicable(
-            $"a credential of the scheme '{scheme}' holds only at the site that has issued it (the profile says siteTokens), "
-            + $"and this is a change at {string.Join(" & ", sites)}. Use a credential that all of them accept, such as a password, "
+            $"a credential of the scheme '{scheme}' is valid only at the site that issued it (the profile says siteTokens), and this is a "
+            + $"change at {string.Join(" & ", sites)}. Use a credential that all these sites accept, such as a password, "
             + $"or set {StandIn.Variable} at {lacking}"));
     }
 }

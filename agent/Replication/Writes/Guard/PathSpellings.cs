@@ -42,8 +42,8 @@ internal sealed class PathSpellings(WriteParts parts)
         if (isSame is null)
         {
             var sites = string.Join(" & ", parts.Groups.SitesOf(record.Group));
-            var text = $"{spelled} may be another spelling of {own}, which is replicated at {sites}. "
-                + "This request is not replicated as a change of it: use that path";
+            var text =
+                $"{spelled} may be another spelling of {own}, which is replicated at {sites}. This request is not replicated: use {own}";
             exchange.ForAdmitted.Add("Warning"u8, WarningHeader.Of(parts.Context.Site, text));
         }
 

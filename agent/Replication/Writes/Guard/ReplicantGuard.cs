@@ -209,8 +209,9 @@ internal sealed class ReplicantGuard(WriteParts parts) : IWriteGuard
             && parts.Index.ListCollection(service, exchange.Path) is var members && MissesSites(members))
         {
             var sites = string.Join(", ", members.SelectMany(member => member.Sites).Distinct().Order(StringComparer.Ordinal));
-            Warn($"the collection has replicants at {sites}, and this request does not reach all of them. "
-                + $"Send one for each, or put \"collection\": \"{Encoding.ASCII.GetString(exchange.Path)}\" into a profile");
+            Warn(
+                $"the collection has replicants at {sites}, and this request does not reach all of them. Send one request for each "
+                + $"replicant, or put \"collection\": \"{Encoding.ASCII.GetString(exchange.Path)}\" into a profile");
         }
 
         bool MissesSites(ImmutableArray<Replicant> replicants) => replicants.Any(replicant => replicant.Sites.Except(reached).Any());

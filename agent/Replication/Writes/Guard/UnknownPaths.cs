@@ -90,8 +90,8 @@ internal sealed class UnknownPaths(WriteParts parts)
             else if (HasOtherPaths(request, collection)
                 && IsReplica(kind, record, read, await ReadAsync(request, key, kind, record.Key.ItemPath(record.LocalIds[_site]))))
             {
-                const string Advice = "Use that path, with a profile that names the same 'id' as when the resource was made";
-                return Refusal(record, $"its path on record is {record.Key.DisplayPath()}", Advice);
+                const string Advice = "Use that path, with a profile that names the same 'id' as when the resource was created";
+                return Refusal(record, $"its recorded path is {record.Key.DisplayPath()}", Advice);
             }
         }
 
@@ -138,7 +138,7 @@ internal sealed class UnknownPaths(WriteParts parts)
         + record.Key.Service);
 
     private Problem Refusal(ReplicantRecord record, string reason, string advice) => ReplicationProblems.NotReplicable(
-        $"the resource was made at {string.Join(" & ", parts.Groups.SitesOf(record.Group))}, and {reason}. Nothing was changed. {advice}. "
-        + $"To change this one site by site, say {record.Key.Advice("remove-site", "SITE", "--keep-replica")} "
-        + "for all sites but one");
+        $"the resource was created at {string.Join(" & ", parts.Groups.SitesOf(record.Group))}, and {reason}. Nothing was changed. "
+        + $"{advice}. To change this resource site by site, "
+        + $"run {record.Key.Advice("remove-site", "SITE", "--keep-replica")} for all sites but one");
 }

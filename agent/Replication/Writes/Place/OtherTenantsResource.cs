@@ -26,7 +26,7 @@ internal sealed class OtherTenantsResource(string site, TenantLook tenants) : IW
         {
             var doubt = $"no read shows whether {marks} makes {key.DisplayPath()} another tenant's resource ({failure})";
             if (tenant == Tenant.Unavailable) return CallProblems.NotConnected(site, write.Request.Service, new IOException(doubt));
-            write.Warn($"{doubt}. It is executed at all its sites, as a change in the default tenant");
+            write.Warn($"{doubt}. The change is executed at all its sites, as one in the default tenant");
             return null;
         }
 

@@ -36,7 +36,8 @@ internal sealed class OtherUsersResource(ReplicationContext context, ResourceInd
         var query = new ContentQuery(asOperator, localId) { OfUser = instance.Contents.UserQuery(write.Shape.Resource, record) };
         if ((await instance.Contents.ReadItemAsync(query, record.Key, context.Closing)).Response is { Status: 404 }) return null;
         return ReplicationProblems.NotReplicable(
-            $"{record.Key.MetaId} is the name of another user's replicant. Choose another name, or create it at each site by itself. "
-            + $"If it is yours, and was deleted past the agent, say {record.Key.Advice("remove-site", context.Site)} first");
+            $"{record.Key.MetaId} is the name of another user's replicant. Choose another name, or create the resource at each site "
+            + "separately. If the replicant is yours and its deletion bypassed the agent, "
+            + $"run {record.Key.Advice("remove-site", context.Site)} first");
     }
 }

@@ -15,7 +15,7 @@ internal sealed class RequireUserName(UserNaming naming, NamingSites named) : IW
         var sites = write.Members.IsEmpty ? write.Sites : [.. write.Sites.Union(write.Members.SelectMany(static member => member.Sites))];
         if (await naming.NameAsync(write.Request, sites) is { } problem) return problem;
         return sites.Any(site => named.Has(site, write.Request.Service)) && StandIns.WhyNeverRepeated(write.Operation) is { } reason
-            ? UserProblems.NotTaken($"{reason}, unless the profile describes the resource. Send the request to each site itself")
+            ? UserProblems.NotTaken($"{reason}, unless the profile describes the resource. Send the request to each site separately")
             : null;
     }
 }

@@ -39,10 +39,10 @@ internal sealed class ResolveSites(
         else if (deletions.Find(key, write.NameAddress) is { } deleted)
         {
             write.Place(SiteSource.RecentDeletion, deleted.Sites, policies.Of((ReplicationOperator)deleted.Operator), site);
-            var name = write.NameAddress is null ? key.MetaId : "what had this name";
+            var name = write.NameAddress is null ? key.MetaId : "the resource of this name";
             var formerSites =
                 string.Join($" {ScopePrinter.PrintOperator(write.Policy.Needs is null ? default : write.Policy.Operator)} ", deleted.Sites);
-            write.Warn(site, $"{name} was at {formerSites} until it was deleted a moment ago, and is made there again");
+            write.Warn(site, $"{name} was at {formerSites} until it was deleted a moment ago, and is created there again");
         }
         else
         {

@@ -27,7 +27,7 @@ internal sealed class RepairMissing(ScopedRepair repair, AwaitReplicas replicas)
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {
             // The change itself is done, so the client must not get an error.
-            return write.Result with { RepairWarning = $"the sites that have lost it do not get it anew now: {e.Message}" };
+            return write.Result with { RepairWarning = $"the sites that have lost their replica do not get a new one now: {e.Message}" };
         }
     }
 

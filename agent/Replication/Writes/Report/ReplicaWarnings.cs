@@ -71,36 +71,39 @@ internal static class ReplicaWarnings
     private static string? ReasonAt(string site, ReplicaFacts facts)
     {
         var (operation, result) = (facts.Operation, facts.Operation.ResultAt(site));
-        if (!facts.IsOwn && result is { Excerpt.Length: > 0 }) result = result with { Excerpt = "'cheops operations --all' tells more" };
+        if (!facts.IsOwn && result is { Excerpt.Length: > 0 }) result = result with { Excerpt = "see 'cheops operations --all'" };
         return operation.StepAt(site) switch
         {
-            SiteStep.Applied when operation.IsRefused => "carried out there, and refused elsewhere",
+            SiteStep.Applied when operation.IsRefused =>
+                "executed there, but refused elsewhere. Run 'cheops replicants check' to compare the replicas",
             SiteStep.Applied when operation.Kind == OperationKind.Create && result is { Excerpt.Length: > 0 } => result.Excerpt,
             SiteStep.Applied when result is { Status: 404, Excerpt.Length: > 0 } || EffectRemarks.IsAny(result) => result!.Excerpt,
             SiteStep.Applied or SiteStep.Removed => null,
             SiteStep.Skipped when operation is { Decision: Decision.Refused, Kind: OperationKind.Update } && result is { Status: 500 } =>
-                "its service has failed, and may have made a part of the change there alone; 'cheops replicants check' shows that",
+                "the service failed, and may have executed a part of the change there alone. "
+                + "Run 'cheops replicants check' to compare the replicas",
             SiteStep.Skipped when operation.IsRefused => null,
             SiteStep.Failed when result is { Status: > 0 and < 400 } =>
-                $"accepted there, and failed since: {ResponseText.MessageIn(result.Excerpt)}",
+                $"accepted there, but failed later: {ResponseText.MessageIn(result.Excerpt)}",
             SiteStep.Failed => $"refused there{Quote(result)}",
-            SiteStep.Skipped => $"left out there{Quote(result)}",
-            SiteStep.InDoubt => "it is not known whether it was carried out there; 'cheops operations' shows it",
-            _ => WhyPending(facts.Mesh.FirstOrDefault(known => known.Name == site), facts),
+            SiteStep.Skipped => $"skipped there{Quote(result)}",
+            SiteStep.InDoubt => "in doubt: the change may or may not have been executed there. Run 'cheops operations' to resolve it",
+            _ => WhyPending(site, facts),
         };
     }
 
-    private static string? WhyPending(SiteStatus? site, ReplicaFacts facts)
+    private static string? WhyPending(string name, ReplicaFacts facts)
     {
+        var site = facts.Mesh.FirstOrDefault(known => known.Name == name);
         var (operation, queue) = (facts.Operation, facts.Backlog.Queue);
         if (site is not ({ IsSelf: true } or { State: SiteState.Up or SiteState.Draining }))
         {
-            var since = site?.HeardAt?.UtcDateTime.ToString(" 'since' yyyy-MM-dd HH:mm:ss 'UTC'", CultureInfo.InvariantCulture);
-            return $"not done there yet: the site is away{since}";
+            var since = site?.HeardAt?.UtcDateTime.ToString(" '(last heard' yyyy-MM-dd HH:mm:ss 'UTC)'", CultureInfo.InvariantCulture);
+            return $"not applied yet: {name} is down{since} and gets the change when it is up";
         }
 
         if (site.Troubles.TryGetValue(operation.Key.Service, out var trouble))
-            return $"not done there yet: {operation.Key.Service} does not answer ({trouble})";
+            return $"not applied yet: {operation.Key.Service} does not respond ({trouble})";
 
         // WarnOfRuns has the warning of a change that waits for a run.
         if (facts.IsOwn && AwaitedRun.Of(operation, site.Name).Count > 0) return null;
@@ -113,8 +116,8 @@ internal static class ReplicaWarnings
         }
 
         return queue.Any(earlier => earlier.Position < operation.Position && earlier.IsLeftAt(site.Name))
-            ? $"waits there for an earlier change of it; 'cheops operations' at {site.Name} tells why"
-            : $"still under way there; 'cheops operations' at {site.Name} tells if its service refuses";
+            ? $"waits there for an earlier change of this resource. Run 'cheops operations' at {site.Name} to see why"
+            : $"still in progress there. Run 'cheops operations' at {site.Name} to see the result";
     }
 
     private static string Quote(ServiceResult? result) =>

@@ -37,8 +37,9 @@ internal sealed class WarnOfEarlierChanges(ReplicationContext context, ResourceI
         foreach (var earlier in awaited.Take(DeletionNamesMax)) names.Add(await NameAsync(write.Operation, earlier));
         var more = awaited.Count > names.Count ? $" and {awaited.Count - names.Count} more" : "";
         var lagging = string.Join(" and ", sites.Where(site => awaited.Exists(earlier => HoldsUp(earlier, site))));
-        write.Warn($"{ReplicaWarnings.NameOf(deletion.Key)} at {lagging}: the deletion waits there for earlier changes: "
-            + $"{string.Join(", ", names)}{more}; 'cheops operations' there tells why");
+        write.Warn(
+            $"{ReplicaWarnings.NameOf(deletion.Key)} at {lagging}: the deletion waits there for earlier changes: "
+            + $"{string.Join(", ", names)}{more}. Run 'cheops operations' there to see why");
         return null;
 
         // Where nobody has waited for the site, only a change that it has had for a while tells of trouble.

@@ -16,7 +16,7 @@ internal sealed class WarnOfFinding(ReplicaNotes notes) : IWriteStep
         if (notes.FindingOn(write.Replicant!) is not { } known) return default;
         var isWhole = write.Operation.Method == "PUT" && write.Operation.IsDeclarative();
         if (known.Among(site => MayBeWrong(site, write.Progress.StepAt(site))) is { } finding)
-            write.Warn($"at the last look, {finding.WarningFor(write.Replicant!.Key)}");
+            write.Warn($"at the last check, {finding.WarningFor(write.Replicant!.Key)}");
         return default;
 
         // A PUT names all fields, so its own effect has shown whether a replica still differs.

@@ -11,8 +11,9 @@ internal sealed class WarnOfOpenTask : IWriteStep
 
     public ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
-        write.Warn($"{ReplicaWarnings.NameOf(write.Progress.Key)}: its task may still fail at any site, since the user may not read "
-            + "tasks or it has run for an hour; 'cheops replicants check' shows the result");
+        write.Warn(
+            $"{ReplicaWarnings.NameOf(write.Progress.Key)}: its task may still fail at any site, "
+            + "since the user may not read tasks or the task has run for an hour. Run 'cheops replicants check' to see the result");
         return default;
     }
 

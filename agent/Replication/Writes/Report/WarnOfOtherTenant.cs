@@ -17,8 +17,9 @@ internal sealed class WarnOfOtherTenant(string site, TenantLook tenants) : IWrit
         var localId = write.Progress.ResultAt(site)?.LocalId is { Length: > 0 } made ? made : key.MetaId;
         if (await tenants.FindAsync(write.Operation, key.ItemPath(localId)) is (Tenant.Other, var marks, _))
         {
-            write.Warn($"{ReplicaWarnings.NameOf(key)}: made, but later changes are not replicated: with {marks} it is in another tenant "
-                + "than the default one");
+            write.Warn(
+                $"{ReplicaWarnings.NameOf(key)}: created, but later changes are not replicated: "
+                + $"with {marks} it is not in the default tenant");
         }
 
         return null;

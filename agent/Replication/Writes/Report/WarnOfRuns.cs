@@ -29,7 +29,7 @@ internal sealed class WarnOfRuns(ReplicationContext context, RunTable table, Rep
             var name = (!isShown ? "another resource" : isOutside ? last.Key.DisplayPath() : last.Name)
                 + (awaited.Count > 1 ? $" (and {awaited.Count - 1} before it)" : "");
             write.Warn(isEarlier
-                ? $"{site} runs an earlier release, and does not wait until {name} has finished there"
+                ? $"{site} does not wait until {name} has finished there, since its agent is too old. Upgrade {site}"
                 : $"{ReplicaWarnings.NameOf(operation.Key)} at {site}: waits there until {name} has finished there too"
                     + (status?.State == SiteState.Up ? $"; {RunWaits.Advice(operation.Id, site)}" : ""));
         }

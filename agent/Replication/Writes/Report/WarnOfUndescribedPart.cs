@@ -19,8 +19,9 @@ internal sealed class WarnOfUndescribedPart(string site) : IWriteStep
 
         var itemId = write.Replicant?.AddressAt(site)?.Id;
         if (UndescribedParts.IdOf(write.Operation, write.Result.Submission.Response, itemId) is null) return default;
-        write.Warn($"{ReplicaWarnings.NameOf(write.Progress.Key)}: each site has chosen the id of what this has made below it, so a change "
-            + "by that id may reach another resource at other sites. The profile needs a kind with this path as its 'collection'");
+        write.Warn(
+            $"{ReplicaWarnings.NameOf(write.Progress.Key)}: each site chose its own id for the new resource below it, so a change by that "
+            + "id may reach another resource at other sites. The profile needs a kind with this path as its 'collection'");
         return default;
     }
 }

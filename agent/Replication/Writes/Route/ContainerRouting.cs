@@ -25,13 +25,14 @@ internal sealed class ContainerRouting(ReplicationContext context) : IWriteStep
         var reason = isAdopted ? Adoptions.Describe(record.Key, site, true) : Containers.Describe(record.Key, site);
         if (!isAdopted && !write.NamesSites && write.Request.Exchange.Origin.Link is null)
         {
-            write.Warn($"executed at {site} alone, which had it before; {record.Key.Advice("confirm")} makes it a replica");
+            write.Warn(
+                $"executed at {site} alone, whose own resource is not a replica yet. Run {record.Key.Advice("confirm")} to make it one");
             return new WriteOutcome.Forward(site);
         }
 
         return context.Mesh.Sites.NearestFirst().FirstOrDefault(other =>
             other.State == SiteState.Up && record.LocalIds.ContainsKey(other.Name) && !record.OutlivesDeletionAt(other.Name)) is { } decider
             ? new WriteOutcome.Forward(decider.Name)
-            : ReplicationProblems.NoReplicaHere($"no site with a replica of it is up. {reason}");
+            : ReplicationProblems.NoReplicaHere($"all sites with a replica of {record.Key.MetaId} are down. {reason}");
     }
 }

@@ -16,7 +16,7 @@ namespace Cheops.Agent.Replication.Writes.Route;
 /// </summary>
 internal sealed class MovesAndLocks(ResourceIndex index)
 {
-    private const string Instead = "PUT it at the new path with the scope, and DELETE it at the old one if it is to move";
+    private const string Instead = "PUT the resource at the new path with the scope. To move it, then DELETE the old path";
 
     /// <summary>Whether a request changes the path in its <c>Destination</c>.</summary>
     public static bool HasDestination(RequestHead head) =>
@@ -27,7 +27,7 @@ internal sealed class MovesAndLocks(ResourceIndex index)
     {
         var (head, service) = (request.Exchange.Request, request.Service);
         if (head.MethodBytes.SequenceEqual("LOCK"u8))
-            return Refusal(request, "each site would give a lock token of its own, which no other accepts; use If-Match instead");
+            return Refusal(request, "each site would issue its own lock token, which no other site accepts. Use If-Match instead");
         if (!HasDestination(head)) return null;
 
         // No site translates the header, so the path must be the same at all of them.
@@ -36,7 +36,8 @@ internal sealed class MovesAndLocks(ResourceIndex index)
             && request.Match.Kind == PathKind.Action
             && request.Profile.Paths.Match(destination).Kind == PathKind.Action
             && index.Find(service, destination)?.Record?.Key == replicant.Key;
-        return staysInside ? null : Refusal(request, $"a replicant keeps its path, and what is at the new one would be none. {Instead}");
+        return staysInside ? null : Refusal(request, "a replicant keeps its path, "
+            + $"and the resource at the new path would not be replicated. {Instead}");
     }
 
     /// <summary>Why a MOVE or COPY does not run at this site alone; null when it touches no replica. It scans the whole table.</summary>
@@ -53,7 +54,7 @@ internal sealed class MovesAndLocks(ResourceIndex index)
         var moved = head.MethodBytes.SequenceEqual("MOVE"u8) ? index.AddressOf(service, request.Exchange.Path) + "/" : above;
         if (touched is null) index.Visit(record => (touched = IsBelow(record.Key) ? record : null) is null);
         return touched is null ? null
-            : Refusal(request, $"it would change {touched.Key.DisplayPath()} at one of its sites alone. {Instead}");
+            : Refusal(request, $"the request would change {touched.Key.DisplayPath()} at only one of its sites. {Instead}");
 
         bool IsBelow(ReplicantKey key) => key.Service == service && key.ItemPath() is var path
             && (path.StartsWith(above, StringComparison.Ordinal) || path.StartsWith(moved, StringComparison.Ordinal));

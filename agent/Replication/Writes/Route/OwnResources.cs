@@ -28,20 +28,19 @@ internal sealed class OwnResources(ReplicationContext context, ReplicaReader rea
         if (holders.Length > 0 && await ExistsAsync(operation) is not false and var exists)
         {
             var own = exists == true
-                ? $"what has that name at {site} is its own"
-                : $"whether {site} has something of its own of that name cannot be told now";
+                ? "has a resource of its own with that name"
+                : "may have a resource of its own with that name";
             var advice = context.ResourceOf(operation)?.WhyNeverCopied is { Length: > 0 } reason
-                ? $"the replicant cannot be copied: {reason}"
-                : $"to have the replicant at {site} too, "
-                    + $"give that another name, then say {key.Advice("add-site", site)} at {holders}";
+                ? $"The replicant cannot be copied: {reason}"
+                : $"To have the replicant at {site} too, rename the local resource, then run {key.Advice("add-site", site)} at {holders}";
             return ReplicationProblems.NoReplicaHere(
-                $"{site} has no replica of {key}, and {own}. Leave the scope out to change that; {advice}");
+                $"{site} has no replica of {key}, and {own}. To change the local resource, leave the scope out. {advice}");
         }
 
         if (record is not null && operation is { Kind: OperationKind.Create, Method: "POST" })
             return await reconciler.WhyNotEqualAsync(operation, record.LocalIds.Keys);
         return ReplicationProblems.ReplicaLost(
-            $"the replica of {key} at {site} is gone, which nobody knew before. Nothing was done at any site: repeat the request"
+            $"the replica of {key} at {site} has just been found missing. Nothing was done at any site: retry the request"
             + (holders.Length > 0 ? $", and {holders} will decide it" : ""));
     }
 }

@@ -25,7 +25,7 @@ internal sealed class Uploads(VerbatimParts parts, IWriteStep openGroup) : IWrit
     {
         var (request, site, kind) = (write.Request, parts.Context.Site, write.Shape.Resource.Upload!.Of);
         var call = await parts.SiteClient.TryAsync(request, site);
-        if (!call.HasAnswer) return call.Problem ?? throw new IOException("the client is gone");
+        if (!call.HasAnswer) return call.Problem ?? throw new IOException("the client has disconnected");
         BufferedResponse response;
         try
         {

@@ -64,7 +64,7 @@ internal sealed class SiteAdmission(ReplicationContext context, GroupRegistry gr
     {
         var (service, entry) = (write.Request.Service, write.Request.Exchange.Origin.Link?.FromSite ?? _site);
         var reason = _mesh.WhyNotWriter(service, entry, write.Sites) ?? _mesh.WhyNotTogether(service, write.Sites);
-        var byDefault = write.Source == SiteSource.DefaultScope ? ". The sites are a default scope's: the scope 'here' avoids it" : "";
+        var byDefault = write.Source == SiteSource.DefaultScope ? ". A default scope chose these sites: the scope 'here' avoids it" : "";
         return reason is null ? null : CallProblems.NotAllowed($"{reason}. Nothing was done{byDefault}");
     }
 
@@ -76,11 +76,11 @@ internal sealed class SiteAdmission(ReplicationContext context, GroupRegistry gr
         if (record is { Shares.Length: > 0 } && write.Request.Exchange.Request.Method != Proto.Http.HttpMethod.Delete)
         {
             return CallProblems.NotAllowed(
-                $"{reason}. Nothing was done, since {record.Key.MetaId} is divided between them. "
-                + $"{record.Key.Advice("remove-site", _site, "--keep-replica")} at {_site} makes its share that site's own");
+                $"{reason}. Nothing was done, since {record.Key.MetaId} is divided between these sites. "
+                + $"Run {record.Key.Advice("remove-site", _site, "--keep-replica")} at {_site} to make its share that site's own");
         }
 
-        write.Warn(_site, $"this change is made at {_site} alone: {reason}");
+        write.Warn(_site, $"this change is executed at {_site} alone: {reason}");
         if (!write.IsPlanned) return new WriteOutcome.RunLocally();
         return new WriteOutcome.Forward(_site)
         {
@@ -134,17 +134,18 @@ internal sealed class SiteAdmission(ReplicationContext context, GroupRegistry gr
             || (_mesh.Together(service, sites) is { Length: > 1 } together && together.Contains(_site)));
         if (goesOn) return null;
         if (_mesh.WhyNotWriter(service, _site, sites) is { } ofThis)
-            return CallProblems.NotAllowed($"{ofThis}. Nothing was done. {Advice(_site)} at {_site} makes the replica that site's own");
+            return CallProblems.NotAllowed(
+                $"{ofThis}. Nothing was done. Run {Advice(_site)} at {_site} to make the replica that site's own");
 
         if (_mesh.WhyNotTogether(service, sites) is not { } reason) return null;
         if (2 * sites.Count(site => _mesh.WhyNotAmong(null, site, [_site]) is null) <= sites.Length)
         {
             return CallProblems.NotAllowed(
-                $"{reason}. Nothing was done: the sites that are left are no majority of {string.Join(" & ", sites)}. Allow the others "
-                + $"again, and narrow one after the other. Or {Advice(_site)} at {_site} makes the replica that site's own");
+                $"{reason}. Nothing was done: the remaining sites are no quorum of {string.Join(" & ", sites)}. Allow the other sites "
+                + $"again, then exclude them one at a time. Or run {Advice(_site)} at {_site} to make the replica that site's own");
         }
 
-        var advice = $"{Advice("SITE")} takes a site from it";
+        var advice = $"run {Advice("SITE")} to remove a site";
         if (group.Dispute is { Length: > 0 } dispute)
             return CallProblems.NotAllowed($"{reason}, and {dispute}. Nothing was done: {advice}");
         return CallProblems.NotAllowed($"{reason}. Nothing was done: the replicant's sites are being changed. If that lasts, {advice}") with

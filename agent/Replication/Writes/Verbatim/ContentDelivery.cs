@@ -56,7 +56,7 @@ internal sealed class ContentDelivery(VerbatimParts parts, WriteContext write)
         var path = key.ItemPath();
         if (!_seen.Add(path)) return null;
         if (_seen.Count > Bounds.ReferencedContentsMax)
-            return ReplicationProblems.NotReplicable($"it refers to more than {Bounds.ReferencedContentsMax} other resources");
+            return ReplicationProblems.NotReplicable($"the request refers to more than {Bounds.ReferencedContentsMax} other resources");
 
         // The backlog is read first: an operation that finishes meanwhile would be in neither.
         var others = write.Group.RemainingSites.Remove(_context.Site);

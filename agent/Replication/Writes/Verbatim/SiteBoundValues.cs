@@ -57,7 +57,7 @@ internal sealed class SiteBoundValues(ReplicationContext context)
         {
             if (_issued.Find($"{write.Request.Service} {value}") is not { } issuer) continue;
             return VerbatimProblems.NotDescribed(
-                $"its parameter '{parameter.Split('=')[0]}' was issued by {write.Request.Service} at {context.Site}, "
+                $"the parameter '{parameter.Split('=')[0]}' was issued by {write.Request.Service} at {context.Site}, "
                 + $"in the Location of {issuer}, and means nothing at other sites");
         }
 
@@ -81,8 +81,8 @@ internal sealed class SiteBoundValues(ReplicationContext context)
             if (!found.Any(site => site.Site == context.Site && site.Exists)) continue;
             if (found.FirstOrDefault(site => !site.Exists) is not { } lacking) continue;
             return VerbatimProblems.NotDescribed(
-                $"it refers to {path}, which {context.Site} has and {lacking.Site} "
-                + $"{(lacking.Status is 404 or 410 ? "lacks" : "is not known to have")}");
+                $"the request refers to {path}, "
+                + $"which {context.Site} has and {lacking.Site} {(lacking.Status is 404 or 410 ? "lacks" : "is not known to have")}");
         }
 
         return null;

@@ -16,14 +16,15 @@ internal static class VerbatimProblems
         if (site is null) return null;
         var result = operation.ResultAt(site);
         var reason = operation.StepAt(site) == SiteStep.Skipped
-            ? $"{site} has left it out: does its profile of {operation.Key.Service} describe {operation.Resource} as verbatim too?"
-            : $"{site} answers {result?.Status}: {ResponseText.MessageIn(result?.Excerpt ?? "").Trim()}";
+            ? $"{site} has skipped it. "
+                + $"Check that the profile of {operation.Key.Service} there describes {operation.Resource} as verbatim too"
+            : $"{site} responds {result?.Status}: {ResponseText.MessageIn(result?.Excerpt ?? "").Trim()}";
         return new()
         {
             Kind = "not-at-all-sites",
-            Title = "One of the sites has not taken it",
+            Title = "A site has not stored the content",
             Status = 424,
-            Detail = $"{operation.Method} {operation.Key.DisplayPath()} is done at {operation.Decider}, but {reason}",
+            Detail = $"{operation.Method} {operation.Key.DisplayPath()} was executed at {operation.Decider}, but {reason}",
             QuotesService = true,
             Stage = Stage.Apply,
             RetrySafe = false,
@@ -34,7 +35,8 @@ internal static class VerbatimProblems
     /// <summary>The error for a group with an agent that would leave uploads out; null for any other group.</summary>
     public static Problem? UpgradeFirst(ISiteGroup group) =>
         group.MembersLacking(PeerFeature.Verbatim).Intersect(group.Sites).ToArray() is { Length: > 0 } old
-            ? ReplicationProblems.UpgradeFirst($"{string.Join(" and ", old)} would not get what is uploaded: upgrade it first") with
+            ? ReplicationProblems.UpgradeFirst($"the upload would not reach {string.Join(" and ", old)}, whose agent is too old. "
+                + $"Upgrade {string.Join(" and ", old)} first") with
             {
                 Status = 409,
             }
@@ -45,17 +47,19 @@ internal static class VerbatimProblems
     /// <summary>Adds to an error what the profile lacks.</summary>
     public static Problem WithAdvice(Problem problem) => problem with
     {
-        Detail = $"{problem.Detail}. The service's profile lacks a kind with 'upload', and 'verbatim' and 'references' for what it makes",
+        Detail =
+            $"{problem.Detail}. The service's profile lacks a kind with 'upload', "
+            + "and 'verbatim' and 'references' for the uploaded resources",
         Members = problem.Members.Add((Problem.ProfileLacks, "upload")),
     };
 
     public static Problem UserRefused(SiteContent site, ReplicantKey key) => ReplicationProblems.RefusedInPreflight(
-        new PreflightRefusal(site.Site, 403, $"its service responds {site.Status} when this user reads {key.DisplayPath()}", false));
+        new PreflightRefusal(site.Site, 403, $"this user may not read {key.DisplayPath()} there (status {site.Status})", false));
 
     public static Problem OwnResource(string site, ReplicantKey key) => ReplicationProblems.RefusedInPreflight(new PreflightRefusal(
         site,
         409,
-        $"it has a different {key.DisplayPath()} of its own. To replace that, first send the request with the scope '{site}'",
+        $"the site has a different {key.DisplayPath()} of its own. To replace that, first send the request with the scope '{site}'",
         AlreadyExists: true));
 
     public static Problem NotReadBack(string site, ReplicantKey key, int status) => ReplicationProblems.NotReplicable(
@@ -65,7 +69,7 @@ internal static class VerbatimProblems
     public static Problem NotAt(string site, string path) => new()
     {
         Kind = "not-at-all-sites",
-        Title = "One of the sites does not have it",
+        Title = "A site lacks the content",
         Status = 404,
         Detail = $"{site} is not known to have this {path}",
         Stage = Stage.Plan,

@@ -49,7 +49,7 @@ public sealed class PowerDnsProfileTests(DnsServers servers) : BuiltInProfileTes
         // The id has the underscore as =5F.
         await SendAsync(1, Both, "POST", Zones, $$"""{"name":"_{{Name}}.org.","kind":"Native"}""");
         var byName = await Sites.SendAsync(1, null, "DELETE", $"{Zones}/_{Name}.org.", null);
-        Assert.Contains("its path on record is", byName.Body, StringComparison.Ordinal);
+        Assert.Contains("its recorded path is", byName.Body, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -106,7 +106,7 @@ public sealed class EffectTests : CheckedShops
         At("Site2").Items["tea"]["price"] = 9;
         await Sites.PassAsync(RoundMs);
         AssertFindings("Site2 wrong /items/tea data.price");
-        Assert.Contains("another form", (await RepairAsync(Tea)).Told, StringComparison.Ordinal);
+        Assert.Contains("in a form that it does not accept", (await RepairAsync(Tea)).Told, StringComparison.Ordinal);
         Assert.Equal("""{"price":9,"note":"green"}""", At("Site2").Items["tea"].ToJsonString());
 
         Assert.Equal("", WarningsOf(await SendAsync("PUT", Tea, "{'price':7,'note':'green'}")));

@@ -39,7 +39,7 @@ public sealed class SiteRepairTests : CheckedShops
         var seen = (int)told["checked"]!;
         Assert.InRange(seen, 1, Count - 1);
         Assert.InRange((int)told["left"]!, 0, ReplicaChecks.ConcurrentChecksMax);
-        Assert.Contains($"before {Count - seen} replicants were checked", told["problems"]!.ToJsonString(), StringComparison.Ordinal);
+        Assert.Contains($"with {Count - seen} replicants unchecked", told["problems"]!.ToJsonString(), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -117,7 +117,7 @@ public sealed class SiteRepairTests : CheckedShops
         await CreateAsync();
         At("Site2").Items.Clear();
         var (_, told) = await CommandAsync("mend", "site=Site2");
-        Assert.Contains("another form", told, StringComparison.Ordinal);
+        Assert.Contains("in a form that it does not accept", told, StringComparison.Ordinal);
         Assert.Contains(Tea, told, StringComparison.Ordinal);
         Assert.Empty(At("Site2").Items);
     }
@@ -131,7 +131,7 @@ public sealed class SiteRepairTests : CheckedShops
         await CreateAsync(path: $"{Tea}/leaves/green");
         AtAll(shop => shop.Wraps = true);
         At("Site2").Items.Clear();
-        Assert.Contains($"it belongs in {Tea}", (await CommandAsync("mend", "site=Site2")).Told, StringComparison.Ordinal);
+        Assert.Contains($"the resource belongs in {Tea}", (await CommandAsync("mend", "site=Site2")).Told, StringComparison.Ordinal);
     }
 
     [Fact]

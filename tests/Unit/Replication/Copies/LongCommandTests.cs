@@ -40,7 +40,7 @@ public sealed class LongCommandTests : CommandedSites
     public async Task A_read_that_outlasts_the_limit_names_wait_and_succeeds_with_it()
     {
         _at["Site1"].DownloadMs = 55_000;
-        await FailsAsync(AddAsync(Image, "Site2"), "not copied or repaired. Repeat this with --wait", 503);
+        await FailsAsync(AddAsync(Image, "Site2"), "not copied or repaired. Retry with --wait", 503);
         Assert.Empty(_at["Site2"].Items);
 
         var adding = await BeginAsync($"{Escaped}/sites", "add=Site2");
@@ -70,9 +70,9 @@ public sealed class LongCommandTests : CommandedSites
     }
 
     [Theory]
-    [InlineData(false, 413, "its service answers 413.*run 'cheops operations retry [0-9a-f]+ --site Site2'")]
-    [InlineData(true, 413, "its service answers 413.*run 'cheops operations retry [0-9a-f]+ --site Site2'")]
-    [InlineData(false, 0, "is in doubt at Site2. Look at the service there, run 'cheops operations done ")]
+    [InlineData(false, 413, "responded with 413.*run 'cheops operations retry [0-9a-f]+ --site Site2'")]
+    [InlineData(true, 413, "responded with 413.*run 'cheops operations retry [0-9a-f]+ --site Site2'")]
+    [InlineData(false, 0, "is in doubt at Site2. Check the service there. Run 'cheops operations done ")]
     public async Task A_late_failure_at_the_other_site_is_final(bool isUnderWay, int status, string reason)
     {
         (_at["Site2"].Held, _at["Site2"].UploadStatus) = (new(), status);
@@ -100,7 +100,7 @@ public sealed class LongCommandTests : CommandedSites
         await SucceedsAsync(AddAsync(Image, "Site2,Site3"));
         Sites.Down.Add("Site3");
         var repairing = await BeginAsync($"{Escaped}/repair");
-        Assert.Equal("Site3 is unreachable", (await FollowAsync(repairing, "waiting"))["reason"]!.ToString());
+        Assert.Equal("Site3 is down", (await FollowAsync(repairing, "waiting"))["reason"]!.ToString());
         var listed = (await ReadAsync(LongCommands.Path, mayChange: false))["commands"]!.AsArray().Single()!;
         Assert.Equal($"repair {Image} {Confidential.Hidden}", $"{listed["command"]} {listed["subject"]} {listed["reason"]}");
         Sites.Down.Clear();

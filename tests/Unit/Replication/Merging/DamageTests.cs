@@ -186,7 +186,7 @@ public sealed class DamageTests : MergingSites
 
         Assert.Equal("201", await StatusAsync("PUT", Other, "Site1 & Site2"));
         await Sites.UntilAsync("the other site follows", () => Stores["Site2"].Documents.ContainsKey(Other));
-        Assert.Contains(Incidents, one => one.Contains("the table of replicants refuses it", StringComparison.Ordinal));
+        Assert.Contains(Incidents, one => one.Contains("the table of replicants refuses the record", StringComparison.Ordinal));
     }
 
     private DecodedOperation CreateIn(string collection) => new(RecordedCreateIn(collection), ProfileLoader.Combine([], out _));

@@ -18,7 +18,7 @@ public sealed class NeedsTests : ThreeClusters
     {
         One.Create($"{Core}/configmaps", Named("settings"));
         Says(
-            $"web needs configmaps/settings, which Site2 lacks: say 'cheops replicants add-site {Core}/configmaps/settings Site2'",
+            $"web depends on configmaps/settings, which Site2 lacks. Run 'cheops replicants add-site {Core}/configmaps/settings Site2'",
             await CreateAsync(Both, Deployments, Deployment(Settings)));
         Assert.Equal("deployments/web", ObjectsOf(Two));
     }
@@ -30,7 +30,7 @@ public sealed class NeedsTests : ThreeClusters
         One.Create($"{Core}/serviceaccounts", Named("web"));
         await CreateAsync(Both, Deployments, Deployment(Settings));
         var told = await SendAsync(200, "", "PATCH", $"{Deployments}/web", Deployment($"{Settings},{Account}"));
-        Says("needs serviceaccounts/web, which Site2 lacks", told);
+        Says("depends on serviceaccounts/web, which Site2 lacks", told);
         Assert.DoesNotContain("configmaps", told, StringComparison.Ordinal);
     }
 
@@ -64,7 +64,7 @@ public sealed class NeedsTests : ThreeClusters
         One.DryRunMethods = Two.DryRunMethods = hasDryRuns ? ["POST"] : [];
         One.Create($"{Core}/serviceaccounts", Named("web"));
         Says(
-            $"serviceaccounts/web, which Site2 lacks: say 'cheops replicants add-site --deep {Core}/serviceaccounts/web Site2'",
+            $"serviceaccounts/web, which Site2 lacks. Run 'cheops replicants add-site --deep {Core}/serviceaccounts/web Site2'",
             await SendAsync(status, Both, "POST", $"{Core}/pods", Pod));
         Assert.Equal(("serviceaccounts/web", ""), (ObjectsOf(One), ObjectsOf(Two)));
     }
@@ -114,9 +114,9 @@ public sealed class NeedsTests : ThreeClusters
         var told = await CreateAsync(Deep, Deployments, Deployment("""
             "volumes":[{"configMap":{"name":"settings"}},{"secret":{"secretName":"issued"}},{"persistentVolumeClaim":{"claimName":"data"}}]
             """));
-        Says("configmaps/settings is not brought to Site2, where there is one already", told);
-        Says("needs secrets/issued, which Site2 lacks: a controller has written it", told);
-        Says("needs persistentvolumeclaims/data, which Site2 lacks: a volume's data are not copied", told);
+        Says("configmaps/settings is not copied to Site2, where it exists already", told);
+        Says("depends on secrets/issued, which Site2 lacks (not copied: a controller has written it", told);
+        Says("depends on persistentvolumeclaims/data, which Site2 lacks. A volume's data are not copied", told);
         Assert.Equal("configmaps/settings deployments/web", ObjectsOf(Two));
         Assert.Equal("two", (string?)Two[$"{Core}/configmaps/settings"]!["data"]!["of"]);
     }

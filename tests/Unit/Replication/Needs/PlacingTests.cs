@@ -35,7 +35,7 @@ public sealed class PlacingTests : ThreeClusters
     [Fact]
     public async Task Plain_plus_makes_it_at_the_first_site_and_names_deep()
     {
-        Says($"at Site1 alone, and not at Site2: the scope {Deep}", await CreateAsync("Site1 + Site2", $"{Core}/services", Named("web")));
+        Says($"only at Site1, not at Site2. The scope {Deep}", await CreateAsync("Site1 + Site2", $"{Core}/services", Named("web")));
         Assert.Empty(ObjectsOf(Two));
     }
 
@@ -70,7 +70,8 @@ public sealed class PlacingTests : ThreeClusters
     {
         await CreateAsync(Deep, $"{Core}/persistentvolumeclaims", Named("data"));
         var body = Deployment(""" "volumes":[{"persistentVolumeClaim":{"claimName":"data"}}] """, """ "replicas":2, """);
-        Says("relies on persistentvolumeclaims/data, which is there once. With '&'", await SendAsync(422, Deep, "POST", Deployments, body));
+        Says(
+            "depends on persistentvolumeclaims/data, which exists only once. With '&'", await SendAsync(422, Deep, "POST", Deployments, body));
         Assert.Equal(("persistentvolumeclaims/data", ""), (ObjectsOf(One), ObjectsOf(Two)));
     }
 
@@ -95,8 +96,8 @@ public sealed class PlacingTests : ThreeClusters
     }
 
     [Theory]
-    [InlineData("/apis/apiextensions.k8s.io/v1/customresourcedefinitions", 200, "so a change of it also reaches Site3")]
-    [InlineData($"{Core}/configmaps", 409, "and the scope names Site1 & Site2")]
+    [InlineData("/apis/apiextensions.k8s.io/v1/customresourcedefinitions", 200, "so this change also reaches Site3")]
+    [InlineData($"{Core}/configmaps", 409, "but the scope names Site1 & Site2")]
     public async Task Only_a_container_is_applied_with_a_scope_of_fewer_sites(string collection, int status, string expected)
     {
         await CreateAsync("each(everywhere)", collection, Named("shared"));
@@ -108,12 +109,12 @@ public sealed class PlacingTests : ThreeClusters
     }
 
     [Theory]
-    [InlineData("Site1 & Site2", "each(everywhere)", "is at Site1 & Site2, and not at Site3: 'cheops replicants add-site /apis")]
-    [InlineData("Site1 & Site2", "deep(everywhere)", "and not at Site3: 'cheops replicants add-site --deep /apis")]
+    [InlineData("Site1 & Site2", "each(everywhere)", "is at Site1 & Site2, but not at Site3. To add a site, run 'cheops replicants add-site /apis")]
+    [InlineData("Site1 & Site2", "deep(everywhere)", "but not at Site3. To add a site, run 'cheops replicants add-site --deep /apis")]
     [InlineData("Site1 & Site2", "Site1 + Site2", "whole at each site. To divide it, delete it")]
     [InlineData("Site1 + Site2", "Site1 & Site2", "so its numbers are totals")]
-    [InlineData("Site1 & Site2", "Site1 &~ Site2", "keeps its operator. To change that, say cheops replicants mode")]
-    [InlineData("", "Site1 + Site2", "deployments/web is at Site1, and not at Site2")]
+    [InlineData("Site1 & Site2", "Site1 &~ Site2", "keeps its operator. To change the operator, run cheops replicants mode")]
+    [InlineData("", "Site1 + Site2", "deployments/web is at Site1, but not at Site2")]
     [InlineData("Site1 & Site2", "Site1 & Site2", "")]
     [InlineData("Site1 + Site2", Deep, "")]
     public async Task A_change_says_where_a_resource_stays_that_does_not_fit_its_scope(string made, string changed, string expected)

@@ -82,12 +82,12 @@ public sealed class UnresponsiveNeedsTests : ThreeClusters
         One.Create($"{Core}/configmaps", Named("settings", """ "data":{"of":"one"} """));
         Two.Create($"{Core}/configmaps", Named("settings", """ "data":{"of":"two"} """));
         Delay("Site2", "/configmaps/settings", times: 1);
-        Says("is not brought to Site2, where there is one already", await CreateAsync(Deep, Deployments, Deployment(Settings)));
+        Says("is not copied to Site2, where it exists already", await CreateAsync(Deep, Deployments, Deployment(Settings)));
     }
 
     [Theory]
-    [InlineData(503, "the service answered 503")]
-    [InlineData(429, "the service answered 429")]
+    [InlineData(503, "the service responded with 503")]
+    [InlineData(429, "the service responded with 429")]
     [InlineData(0, "no response within 20 s")]
     public async Task Deep_is_refused_when_a_need_cannot_be_read_and_succeeds_when_repeated(int status, string reason)
     {

@@ -70,7 +70,7 @@ public sealed class RunWaitTests : JobSites
         }
 
         Assert.Contains("jobs/migrate, which had finished at Site1", (await WaitingAsync()).ToJsonString(), StringComparison.Ordinal);
-        Assert.Contains("not before jobs/migrate", (await WaitingAsync("Site1")).ToJsonString(), StringComparison.Ordinal);
+        Assert.Contains("waits for jobs/migrate to finish", (await WaitingAsync("Site1")).ToJsonString(), StringComparison.Ordinal);
         EndJob(Second);
         Assert.Equal("DELETE jobs/migrate, DELETE serviceaccounts/hook, PATCH configmaps/web", await ChangesAsync());
         await QuietAsync();
@@ -247,7 +247,7 @@ public sealed class RunWaitTests : JobSites
         CutSecond(false);
         await SettleAsync();
         Assert.Equal("", await ChangesAsync());
-        Assert.Contains("run it here by hand", (await WaitingAsync()).ToJsonString(), StringComparison.Ordinal);
+        Assert.Contains("run it here yourself", (await WaitingAsync()).ToJsonString(), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -269,6 +269,6 @@ public sealed class RunWaitTests : JobSites
         await InstallAsync();
         await CreateAsync(Jobs, "migrate");
         EndJob(First);
-        Assert.Contains("Site2 runs an earlier release, and does not wait", await SetAsync(Web, "2"), StringComparison.Ordinal);
+        Assert.Contains("Site2 does not wait until", await SetAsync(Web, "2"), StringComparison.Ordinal);
     }
 }
