@@ -1,6 +1,7 @@
 using Cheops.Agent.Applications;
 using Cheops.Agent.Fleets.State;
 using Cheops.Agent.Support;
+using Cheops.Proto;
 using Cheops.Store;
 
 namespace Cheops.Agent.Fleets;
@@ -97,11 +98,11 @@ internal sealed class Author
     /// <exception cref="FleetException">The fleet is full, or an earlier write is not settled.</exception>
     public async Task IntendAsync(ReadOnlyMemory<byte> intent, bool mayAdd)
     {
-        if (!await SettleAsync()) throw new FleetException(503, $"{WhyHeld}. Try again when its service responds");
+        if (!await SettleAsync()) throw new FleetException(503, $"{WhyHeld}. Retry when the service responds");
         if (_log.Count >= DraftLog.ChangesMax && Draft.Holds.Count == 0) Seal();
         if (mayAdd && (Draft.Count >= Edition.EntriesMax - Entry.ContainersMax || _log.Count >= DraftLog.ChangesMax))
             throw new FleetException(
-                422, $"the fleet {_fleet.Name} is full, with {Draft.Count} resources: put further ones into another fleet");
+                422, $"the fleet {_fleet.Name} is full, with {Draft.Count} resources. Put new resources into another fleet");
 
         // Followers wait for a run just where its user has.
         foreach (var run in Draft.Running.ToList())
@@ -180,7 +181,7 @@ internal sealed class Author
         if (IsUnsettled && await _parts.Resources.SettleAsync(this, _files.Read(IntentFile)) is var result)
         {
             if (result.State == StepState.Failed)
-                _parts.RaiseIncident($"a write may be at {_parts.Site} and not in the fleet {_fleet.Name}: {result.Detail}");
+                _parts.RaiseIncident($"{_parts.Site} may have executed a write that the fleet {_fleet.Name} lacks: {result.Detail}");
             if (result.State == StepState.Waiting) _whyUnsettled = result.Detail;
             else NoteSettled();
         }
@@ -215,6 +216,6 @@ internal sealed class Author
         Publish(Rollout.Begin(Head, name, deletesMost, Waves.Sites(Head), _parts.NowUnixMs));
         _log.Fold();
         _fleet.Follower.NoteAuthored(name);
-        _parts.Tell($"edition {name.Number} of the fleet {_fleet.Name} is signed, with {edition.Entries.Length} resources");
+        _parts.Tell($"edition {name.Number} of the fleet {_fleet.Name} is signed, with {Plural.Of(edition.Entries.Length, "resource")}");
     }
 }

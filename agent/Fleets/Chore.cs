@@ -38,7 +38,8 @@ internal sealed class Chore
 
         void Warn(string error)
         {
-            if (!parts.Closing.IsCancellationRequested && error != _told) parts.Warn($"{name} is tried again: {_told = error}");
+            if (!parts.Closing.IsCancellationRequested && error != _told)
+                parts.Warn($"{name} has failed, and will be retried: {_told = error}");
         }
     }
 

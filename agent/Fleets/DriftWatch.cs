@@ -1,6 +1,7 @@
 using Cheops.Agent.Fleets.State;
 using Cheops.Agent.Settings;
 using Cheops.Agent.Support;
+using Cheops.Proto;
 
 namespace Cheops.Agent.Fleets;
 
@@ -89,8 +90,9 @@ internal sealed class DriftWatch(FleetParts parts, Fleet fleet)
         }
 
         return differing is not [var first, ..] ? null
-            : $"{first}{(differing.Count > 1 ? $", and {differing.Count - 1} more differ" : "")}. No write to the fleet {fleet.Name} "
-                + "has set those fields: PATCH or change them with its scope, or list them as 'siteSpecific' in the profile";
+            : $"{first}{(differing.Count > 1 ? $" (and {Plural.Of(differing.Count - 1, "more resource")})" : "")}. "
+                + $"No write to the fleet {fleet.Name} "
+                + "has set the differing fields. Set them with the fleet's scope, or list them as 'siteSpecific' in the profile";
     }
 
     private bool MayMend(Entry entry, string finding)
@@ -98,7 +100,7 @@ internal sealed class DriftWatch(FleetParts parts, Fleet fleet)
         var repairs = _repairs.Find(entry.Address);
         if (parts.DriftOf(fleet.Head.Service) != DriftMode.Repair || repairs >= RepairsMax) return false;
         _repairs.Set(entry.Address, repairs + 1);
-        parts.Warn($"{entry.Address} of the fleet {fleet.Name} {finding}, and is repaired, as CHEOPS_DRIFT says");
+        parts.Warn($"{entry.Address} of the fleet {fleet.Name} {finding}. The agent is repairing it (CHEOPS_DRIFT)");
         return true;
     }
 

@@ -55,7 +55,7 @@ internal sealed class EditionStore(SmallFiles files)
     public List<ObjectHash> Lacking(ObjectHash root) =>
         Look(root, out var lacking) is not null || lacking.Count > 0
             ? lacking
-            : throw new IOException("the edition is of a newer Cheops, or is malformed: upgrade this site");
+            : throw new IOException("the edition is malformed, or comes from a newer version of Cheops: upgrade this site");
 
     /// <summary>An edition's entries, whether or not their contents are there; null while a part is lacking.</summary>
     public Edition? Outline(ObjectHash root) => root.IsNone ? Edition.Empty : PartsOf(root) is { } parts ? ReadParts(parts) : null;

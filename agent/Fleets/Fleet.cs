@@ -68,9 +68,9 @@ internal sealed class Fleet
     public bool IsBusy => _turns.IsTaken(this);
 
     public string WhyNoAuthor => _head.Author == _parts.Site
-        ? $"{_parts.Site} has stopped as the author of the fleet {Name}, since its disk lacks what it has signed: "
+        ? $"{_parts.Site} is no longer the author of the fleet {Name}, since its disk lacks an edition that it has signed: "
             + $"run 'cheops fleets take {Name}'"
-        : $"{_head.Author}, the author of the fleet {Name}, does not respond. If it is lost, "
+        : $"{_head.Author}, the author of the fleet {Name}, is down or does not respond. If that site is lost, "
             + $"run 'cheops fleets take {Name}' at an admin site";
 
     /// <summary>Completes when no background work runs, once the agent closes.</summary>
@@ -109,7 +109,7 @@ internal sealed class Fleet
             if (_author is { } author && author.IsEndedBy(head))
             {
                 (_ended, _author) = (author, null);
-                _parts.Warn(head.Author == _parts.Site ? WhyNoAuthor : $"{head.Author} has taken the fleet {Name}, and is its author now");
+                _parts.Warn(head.Author == _parts.Site ? WhyNoAuthor : $"{head.Author} has taken over as the author of the fleet {Name}");
             }
             else if (_head.Statement is not null && !head.Supersedes(_head))
             {
@@ -185,7 +185,7 @@ internal sealed class Fleet
 
     private void NoteDamage()
     {
-        _parts.Warn($"a file of the fleet {Name} has changed on the disk, and is fetched again");
+        _parts.Warn($"a file of the fleet {Name} is damaged on the disk, and will be fetched again");
         _fetch.Request();
     }
 

@@ -61,7 +61,7 @@ internal sealed class FleetCommands(FleetSite site)
             if (!author.Head.IsStable) author.Publish(Rollout.Pass(author.Head, author.Waves.Sites(author.Head), Parts.NowUnixMs));
         }
 
-        Parts.Tell($"a person has let the fleet {fleet.Name} proceed");
+        Parts.Tell($"an administrator has let the fleet {fleet.Name} proceed");
         return FleetInfos.Of(Parts, fleet);
     }
 
@@ -105,11 +105,12 @@ internal sealed class FleetCommands(FleetSite site)
         var repaired = at == Parts.Site ? await RepairHereAsync(service)
             : Read<FleetsResponse>(await Parts.Links.CallAsync(at, FleetCall.Repair, request))?.Fleets;
         if (repaired is null)
-            problems.Add($"{at} has not reported on its fleets: it is slow or too old, or does not honour {Parts.Site} (CHEOPS_ADMINS)");
+            problems.Add(
+                $"{at} has not reported on its fleets. Its agent is slow, needs an upgrade, or lacks {Parts.Site} in CHEOPS_ADMINS");
         problems.AddRange(
             from fleet in repaired ?? []
             where fleet.Here?.State is "failed" or "differs"
-            select $"the fleet {fleet.Name} is still not right at {at}: see 'cheops fleets {fleet.Name}'");
+            select $"the fleet {fleet.Name} still fails or differs at {at}: see 'cheops fleets {fleet.Name}'");
         return repaired ?? [];
     }
 
@@ -151,7 +152,7 @@ internal sealed class FleetCommands(FleetSite site)
     {
         if (!Parts.Trust.IsAdmin(Parts.Site))
             throw new FleetException(
-                403, $"{Parts.Site} is no admin site (CHEOPS_ADMINS). The author of the fleet {fleet.Name} is {fleet.Head.Author}");
+                403, $"{Parts.Site} is not an admin site (CHEOPS_ADMINS). The author of the fleet {fleet.Name} is {fleet.Head.Author}");
     }
 
     private async Task<FleetInfo?> AskAuthorAsync(Fleet fleet, bool proceeds)

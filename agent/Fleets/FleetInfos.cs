@@ -67,12 +67,13 @@ internal static class FleetInfos
     private static string WhyHalted(Head head) => head.Halt switch
     {
         Halt.None => "",
-        Halt.Failures => $"too many sites of {NameOf(head.Wave)} have failed. Write a better edition, or roll back. {Advice(head)}",
+        Halt.Failures =>
+            $"too many sites of {NameOf(head.Wave)} have failed. Fix the cause with another write, or roll back. {Advice(head)}",
         Halt.Deletions => $"the edition deletes most of the fleet's resources. {Advice(head)}",
-        _ => $"{head.Author} has taken the fleet before the edition was stable. Write again. {Advice(head)}",
+        _ => $"{head.Author} has taken the fleet before the edition was stable. Any write starts a new edition. {Advice(head)}",
     };
 
-    private static string Advice(Head head) => $"To go on with this edition, run 'cheops fleets proceed {head.Name}'";
+    private static string Advice(Head head) => $"To continue with this edition, run 'cheops fleets proceed {head.Name}'";
 
     private static string NameOf(int wave) => wave == Head.LastWave ? "the last wave" : $"wave {wave}";
 

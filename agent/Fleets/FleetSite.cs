@@ -144,7 +144,7 @@ internal sealed class FleetSite
     /// <exception cref="FleetException">There are too many fleets for another.</exception>
     public void RequireRoom()
     {
-        if (_fleets.Count >= FleetsMax) throw new FleetException(422, $"a mesh has at most {FleetsMax} fleets: use one of those");
+        if (_fleets.Count >= FleetsMax) throw new FleetException(422, $"a mesh has at most {FleetsMax} fleets: use an existing fleet");
     }
 
     // An admin that was invited after the author's removal cannot check its signature, and must be able to take the fleet.

@@ -31,7 +31,7 @@ internal sealed record FleetSurroundings(
 
         public IEnumerable<string> Dissenting => [];
 
-        public byte[] Sign(byte[] content) => throw new IOException($"{site} is in no mesh of invited sites");
+        public byte[] Sign(byte[] content) => throw new IOException($"{site} has not joined a mesh by invitation");
 
         public string? NameOf(string key) => null;
 

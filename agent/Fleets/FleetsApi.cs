@@ -27,7 +27,7 @@ internal sealed class FleetsApi(IFleetTrust trust, LabelBook labels, Func<FleetC
         var below = request.Path == LabelsPath ? null : request.Path[FleetsPath.Length..].Split('/', StringSplitOptions.RemoveEmptyEntries);
         if (below is not (null or [] or [_] or [_, "proceed" or "take"])
             || (below is not null && !request.Path.StartsWith(FleetsPath, StringComparison.Ordinal)))
-            return ApiAnswer.Failure(trust.Site, 404, "not-found", "There is nothing here", $"{FleetsPath}/NAME has /proceed and /take");
+            return ApiAnswer.Failure(trust.Site, 404, "not-found", "The path does not exist", $"{FleetsPath}/NAME has /proceed and /take");
 
         var isRead = below is [] or [_];
         if (isRead ? request.Method is not (HttpMethod.Get or HttpMethod.Head) : request.Method != HttpMethod.Post)
@@ -35,7 +35,7 @@ internal sealed class FleetsApi(IFleetTrust trust, LabelBook labels, Func<FleetC
                 trust.Site, 405, "method-not-allowed", "The method is not allowed", $"{request.Path} takes {(isRead ? "GET" : "POST")}");
         if (!isRead && !request.MayChange)
             return ApiAnswer.Failure(
-                trust.Site, 403, "not-local", "Only from this machine", "labels and fleets are changed at this machine only: log in there");
+                trust.Site, 403, "not-local", "Only from this machine", "change labels and fleets on the agent's own machine");
 
         try
         {
@@ -44,7 +44,7 @@ internal sealed class FleetsApi(IFleetTrust trust, LabelBook labels, Func<FleetC
         }
         catch (IOException e)
         {
-            return ApiAnswer.Failure(trust.Site, (e as FleetException)?.Status ?? 500, "not-done", "It is not done", e.Message);
+            return ApiAnswer.Failure(trust.Site, (e as FleetException)?.Status ?? 500, "not-done", "The command has failed", e.Message);
         }
     }
 
@@ -58,7 +58,8 @@ internal sealed class FleetsApi(IFleetTrust trust, LabelBook labels, Func<FleetC
         }
 
         if (commands is null) throw new FleetException(
-                404, $"{trust.Site} has no other site, and so no fleet. If it has lost its disk, invite it again, or restore its backup");
+                404, $"{trust.Site} is linked to no other site, so it has no fleets. "
+                    + "If it has lost its disk, invite it again, or restore its backup");
         var name = Uri.UnescapeDataString(below[0]);
         return below switch
         {

@@ -80,14 +80,14 @@ internal sealed class FollowSteps(FleetParts parts, Fleet fleet)
         }
         else if (result.State != StepState.Waiting && held.Entry.Is(EntryMarks.Run))
         {
-            var why = result.State == StepState.Missing ? "it was removed before its end was seen" : result.Detail;
-            result = new(StepState.Failed, Report.Shorten($"{why}. It runs again after {fleet.RepairCommand}"));
+            var why = result.State == StepState.Missing ? "the resource was deleted before the agent saw it finish" : result.Detail;
+            result = new(StepState.Failed, Report.Shorten($"{why}. To run it again, run {fleet.RepairCommand}"));
             Holdings.Put(held with { State = HoldingState.Failed, Finding = result.Detail });
         }
         else if (result.State == StepState.Missing)
         {
             Holdings.Put(held with { IsStale = true });
-            result = new(StepState.Failed, "it is gone, and is created again");
+            result = new(StepState.Failed, "the resource is missing, and will be created again");
         }
 
         return About(held.Entry, result);
@@ -100,7 +100,7 @@ internal sealed class FollowSteps(FleetParts parts, Fleet fleet)
     {
         if (fleet.Editions.Read(begun.Entry.Content) is { } content) return await Resources.FindAsync(fleet.Head, begun, content);
         parts.RaiseIncident(
-            $"{begun.Entry.Address} of the fleet {fleet.Name} may be at {parts.Site} twice, since the file of its interrupted create "
+            $"{begun.Entry.Address} of the fleet {fleet.Name} may exist twice at {parts.Site}, since the file of its interrupted create "
             + "is damaged. Look for a duplicate there, and delete the older one");
         return new(StepState.Missing);
     }
@@ -168,7 +168,9 @@ internal sealed class FollowSteps(FleetParts parts, Fleet fleet)
         held = Keep(new(entry, HoldingState.Written) { Local = result.Local, IsStale = !isRun });
         if (isRun) return StepResult.Done;
         result = await ChangeAsync(entry, held, content);
-        return result.State == StepState.Missing ? new(StepState.Failed, "it was created, and no read shows it") : result;
+        return result.State == StepState.Missing
+            ? new(StepState.Failed, "the resource was created, but the service does not show it")
+            : result;
     }
 
     private Holding Keep(Holding made)

@@ -1,5 +1,6 @@
 using Cheops.Agent.Fleets.State;
 using Cheops.Agent.Support;
+using Cheops.Proto;
 using Cheops.Store;
 
 namespace Cheops.Agent.Fleets;
@@ -79,7 +80,9 @@ internal sealed class Follower
         }
 
         if ((author is null ? Begin() : author.Snapshot()) is not { } edition) return WorkResult.Done;
-        var result = author is { IsUnsettled: true } ? new(StepState.Waiting, "a write is not settled") : await PassAsync(edition);
+        var result = author is { IsUnsettled: true }
+            ? new(StepState.Waiting, "the result of a write is not known yet")
+            : await PassAsync(edition);
         if (result.State != StepState.Waiting) _isRepairing = false;
         Set(Progress with { State = StateOf(result), Detail = Report.Shorten(result.Detail) });
         return result.State switch
@@ -144,10 +147,10 @@ internal sealed class Follower
         if (_fleet.Author is null && await ObserveAsync(edition, EntryMarks.RollsOut | EntryMarks.Run) is { State: not StepState.Done } lag)
             return lag;
 
-        var beyond = _isRepairing ? [] : plan.Beyond.ConvertAll(static held => $"{held.Entry.Address} is in no edition any more");
+        var beyond = _isRepairing ? [] : plan.Beyond.ConvertAll(static held => $"{held.Entry.Address} is no longer in the fleet");
         List<string> findings = [.. Drift.Findings, .. beyond];
         return findings is [var first, ..]
-            ? new(StepState.Done, $"{first}{(findings.Count > 1 ? $", and {findings.Count - 1} more differ" : "")}")
+            ? new(StepState.Done, $"{first}{(findings.Count > 1 ? $" (and {Plural.Of(findings.Count - 1, "more resource")})" : "")}")
             : StepResult.Done;
     }
 
@@ -161,7 +164,7 @@ internal sealed class Follower
         {
             _parts.Closing.ThrowIfCancellationRequested();
             if (_fleet.Author is null && (!_fleet.Matches(_parts.Site) || (head != _fleet.Head && Target() != begun)))
-                return new(StepState.Waiting, "a newer edition has come");
+                return new(StepState.Waiting, "a newer edition has arrived");
 
             var startsRun = step.Kind == FollowStepKind.Write && step.Entry.Is(EntryMarks.Run)
                 && _fleet.Holdings.Find(step.Entry.Id) is null;
@@ -240,7 +243,7 @@ internal sealed class Follower
         if (!isNews || progress.State is FollowState.NotHeard or FollowState.Working) return;
 
         var edition = $"edition {progress.Edition.Number} of the fleet {_fleet.Name}";
-        var verb = progress.State == FollowState.Failed ? "has failed" : "differs from";
+        var verb = progress.State == FollowState.Failed ? "has failed to apply" : "differs from";
         if (progress.State != FollowState.Ready) _parts.Warn($"this site {verb} {edition}: {progress.Detail}");
         else if (!progress.Edition.IsNone) _parts.Tell($"this site has {edition}");
     }

@@ -55,7 +55,7 @@ internal sealed class LabelBook
         lock (_gate)
         {
             if (_all.Count + changes.Keys.Count(site => !_all.ContainsKey(site)) > NamesMax)
-                throw new FleetException(422, $"at most {NamesMax} names can have labels: give a new box the name of a removed one");
+                throw new FleetException(422, $"at most {NamesMax} names can have labels: give the new site the name of a removed site");
 
             var now = _time.GetUtcNow().ToUnixTimeSeconds();
             Keep([.. changes.Select(one => Make(one.Key, one.Value, Math.Max(now, (_all.GetValueOrDefault(one.Key)?.Number ?? 0) + 1)))]);
@@ -66,7 +66,8 @@ internal sealed class LabelBook
     public void RequireAdmin()
     {
         if (!_trust.IsAdmin(_trust.Site))
-            throw new FleetException(403, $"only admin sites label, and {_trust.Site} is none (CHEOPS_ADMINS): run this at one of them");
+            throw new FleetException(
+                403, $"{_trust.Site} cannot set labels, since it is not an admin site (CHEOPS_ADMINS). Run the command at an admin site");
     }
 
     /// <summary>Takes in what a neighbour tells. False when some of it is refused, which a later look may accept.</summary>

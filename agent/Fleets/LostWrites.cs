@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Fleets.State;
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Store;
 
@@ -49,7 +50,7 @@ internal sealed class LostWrites
         ImmutableArray<ObjectHash> roots = moot.IsEmpty ? [root] : [_fleet.Editions.Put(Edition.Empty with { Deletions = moot }), root];
         if (found.Count > 0 || !roots.SequenceEqual(Seen)) Keep(roots, [.. All, .. found]);
         if (found.Count > 0)
-            _parts.Warn($"the fleet {_fleet.Name} goes on without {found.Count} writes of a former author: see 'cheops conflicts'");
+            _parts.Warn($"the fleet {_fleet.Name} lacks {Plural.Of(found.Count, "write")} of a former author: see 'cheops conflicts'");
     }
 
     public async Task DismissAsync(LostWrite lost)
@@ -63,7 +64,7 @@ internal sealed class LostWrites
     {
         var content = lost.IsDeletion
             ? []
-            : _fleet.Editions.Read(lost.Entry.Content) ?? throw new FleetException(409, "its content is lost here");
+            : _fleet.Editions.Read(lost.Entry.Content) ?? throw new FleetException(409, "this site no longer has the content of the write");
         var author = _fleet.Head.Author;
         var request = lost.Write(new EntryWriter().Text(_fleet.Name)).Bytes(content).Written;
         var refusal = author == _parts.Site ? await WriteAgainAsync(lost, content)
@@ -79,7 +80,7 @@ internal sealed class LostWrites
     {
         using var turn = await _fleet.TakeTurnAsync();
         if (_fleet.Author is not { } author) return _fleet.WhyNoAuthor;
-        if (author.IsUnsettled) return $"{author.WhyHeld ?? "a write is under way"}. Try again";
+        if (author.IsUnsettled) return $"{author.WhyHeld ?? "a write is under way"}. Retry later";
 
         var (resources, head, entry) = (_parts.Resources, author.Head, lost.Entry);
         var held = _fleet.Holdings.At(entry.Address);
@@ -87,14 +88,15 @@ internal sealed class LostWrites
         {
             // A resource that was created again since is another one.
             if (author.Draft.Find(entry.Address)?.Id != entry.Id) return "";
-            if (entry.Is(EntryMarks.Lasting)) return $"it holds data or other resources: delete it with the scope fleet({head.Name})";
+            if (entry.Is(EntryMarks.Lasting))
+                return $"the resource holds data or other resources: delete it with the scope fleet({head.Name})";
             if (held is not null && await resources.DeleteAsync(head, held) is { State: not StepState.Done } kept) return kept.Detail;
             author.Delete(entry.Address);
             return "";
         }
 
         if (entry.Is(EntryMarks.Hook | EntryMarks.Record))
-            return "it belongs to a revision of a release: upgrade the release again, and dismiss this";
+            return "the resource belongs to a revision of a release: upgrade the release again, then dismiss the conflict";
         var (result, local) = await PutAsync(head, entry = entry with { Content = _fleet.Editions.Put(content.Span) }, held, content);
         if (result.State is not (StepState.Done or StepState.Shared)) return result.Detail;
         if (result.State == StepState.Shared) (entry, local) = (entry with { Marks = entry.Marks | EntryMarks.Brought }, default);

@@ -92,7 +92,7 @@ internal sealed class WaveKeeper
             if (head != author.Head) continue;
             author.Publish(next);
             if (next.Halt == Halt.Failures)
-                _parts.Warn($"the fleet {head.Name} is halted: too many sites have failed edition {head.Newest.Number}");
+                _parts.Warn($"the fleet {head.Name} is halted: too many sites have failed to apply edition {head.Newest.Number}");
             else if (next.IsStable) _parts.Tell($"edition {head.Newest.Number} of the fleet {head.Name} is stable");
         }
     }
@@ -146,13 +146,13 @@ internal sealed class WaveKeeper
         if (_reports.GetValueOrDefault(site.Name) is not var (key, report, since) || _parts.Trust.NameOf(key) != site.Name) return site;
         if (report.Edition != head.Newest)
         {
-            var kept = $"it keeps edition {report.Edition.Number} of a former author until the next one";
+            var kept = $"the site keeps edition {report.Edition.Number} of a former author until the next edition";
             return report.Edition.IsAfter(head.Newest) ? site with { State = FollowState.Differs, Detail = kept } : site;
         }
 
         var detail = Printable.Line(report.Detail);
         return report.State == FollowState.Working && _parts.NowUnixMs - since >= Rollout.PatienceMs
-            ? site with { State = FollowState.Failed, Detail = $"it is not ready after {Rollout.PatienceMs / 60_000} minutes: {detail}" }
+            ? site with { State = FollowState.Failed, Detail = $"not ready after {Rollout.PatienceMs / 60_000} minutes: {detail}" }
             : site with { State = report.State, Detail = detail };
     }
 

@@ -38,7 +38,7 @@ public sealed class FileBodyStore(
         if (Interlocked.Add(ref _spilled, count) <= spillTotalMax) return;
         Interlocked.Add(ref _spilled, -count);
         throw new BodyStoreException(
-            BodyStoreError.Full, $"the {spillTotalMax} bytes of disk given to kept bodies are all in use");
+            BodyStoreError.Full, $"the {spillTotalMax} bytes of disk for buffering bodies are all in use");
     }
 
     private void Release(long count) => Interlocked.Add(ref _spilled, -count);
@@ -108,7 +108,7 @@ public sealed class FileBodyStore(
                 _cipher!.Apply(destination.Span[..read], offset - _inMemory);
                 return read > 0 || destination.IsEmpty
                     ? read
-                    : throw new BodyStoreException(BodyStoreError.Failed, "a kept body is shorter on disk than what was written");
+                    : throw new BodyStoreException(BodyStoreError.Failed, "a buffered body is truncated on the disk");
             }
             catch (IOException e) when (e is not BodyStoreException)
             {
@@ -129,8 +129,8 @@ public sealed class FileBodyStore(
         {
             const int NoSpaceLeft = 28, QuotaExceeded = 122; // ENOSPC, EDQUOT
             return e.HResult is NoSpaceLeft or QuotaExceeded
-                ? new BodyStoreException(BodyStoreError.Full, "the disk that keeps bodies is full", e)
-                : new BodyStoreException(BodyStoreError.Failed, $"a body could not be kept on disk: {e.Message}", e);
+                ? new BodyStoreException(BodyStoreError.Full, "the disk for buffering bodies is full", e)
+                : new BodyStoreException(BodyStoreError.Failed, $"a body could not be buffered on the disk: {e.Message}", e);
         }
 
         public override ValueTask DisposeAsync()

@@ -184,7 +184,7 @@ public sealed class FileContentStore : IContentStore
     {
         if (Interlocked.Add(ref _used, count) <= _totalMax) return;
         Release(count);
-        throw new ContentException(ContentError.Full, $"the {_totalMax} bytes of disk given to large bodies are all in use");
+        throw new ContentException(ContentError.Full, $"the {_totalMax} bytes of disk for large bodies are all in use");
     }
 
     /// <summary>Gives room back.</summary>
@@ -246,7 +246,7 @@ public sealed class FileContentStore : IContentStore
     /// <summary>The exception for an error of the system.</summary>
     internal static ContentException Translated(Exception e) => e is IOException io && LinuxFile.IsFull(io)
         ? new ContentException(ContentError.Full, "the disk that keeps large bodies is full", e)
-        : new ContentException(ContentError.Failed, $"a large body could not be kept or read: {e.Message}", e);
+        : new ContentException(ContentError.Failed, $"a large body could not be stored or read: {e.Message}", e);
 
     private void Touch(ContentInfo info)
     {

@@ -155,7 +155,7 @@ internal sealed class FileContentReader(ContentFile file, long size) : ContentRe
         try
         {
             var count = await file.ReadAsync(destination, offset, cancellation);
-            return count > 0 ? count : throw new ContentException(ContentError.Failed, "a kept body is shorter on disk than what was written");
+            return count > 0 ? count : throw new ContentException(ContentError.Failed, "a stored body is truncated on the disk");
         }
         catch (Exception e) when (e is IOException and not ContentException)
         {

@@ -218,7 +218,7 @@ public sealed class FasterOperationLog : IOperationLog
         if (_device.ReadFailure is null) DamageFound?.Invoke();
         throw new OperationLogException(
             _device.ReadFailure is null ? OperationLogError.Damaged : OperationLogError.Failed,
-            $"the record at position {position} cannot be read: {_device.ReadFailure?.Message ?? "it is not what was written"}",
+            $"the record at position {position} cannot be read: {_device.ReadFailure?.Message ?? "the record is damaged"}",
             _device.ReadFailure);
     }
 
@@ -292,8 +292,9 @@ public sealed class FasterOperationLog : IOperationLog
 
     private OperationLogException Failure() => new(
         OperationLogError.Failed,
-        $"the disk of the operation log failed ({(_failed.Task.IsCompleted ? _failed.Task.Result.Message : "closed")}): nothing more is written; "
-        + "see to the disk and start the agent again",
+        $"the disk of the operation log failed ({(_failed.Task.IsCompleted ? _failed.Task.Result.Message : "closed")}), "
+        + "so nothing more is written. "
+        + "Check the disk, and restart the agent",
         _failed.Task.IsCompleted ? _failed.Task.Result : null);
 
     private OperationLogException NoRecord(long position) =>

@@ -118,7 +118,8 @@ public sealed record LogDamage(LogDamageReason Reason, long Position, long Recor
     /// <summary>For a person.</summary>
     public override string ToString() => Reason == LogDamageReason.CommitSlot
         ? $"a commit slot of the operation log is damaged: records from position {Position} on may be lost"
-        : $"the operation log is damaged at position {Position} ({Reason}): {RecordsLost} acknowledged records are lost here";
+        : $"the operation log is damaged at position {Position} ({Reason}): "
+            + $"this site has lost {Plural.Of(RecordsLost, "acknowledged record")}";
 }
 
 /// <summary>Why a record is lost.</summary>

@@ -75,7 +75,8 @@ internal static class LogOpening
         {
             throw new OperationLogException(
                 OperationLogError.Damaged,
-                "both commit slots of the operation log are damaged; move its files away, and this site is brought up anew by the others");
+                "both commit slots of the operation log are damaged. Move the log's files elsewhere and restart the agent: "
+                + "the other sites then send their data");
         }
 
         // A log has its slots before its first segment, so segments without any have lost them.

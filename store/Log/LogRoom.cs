@@ -50,7 +50,7 @@ internal sealed class LogRoom
         {
             Volatile.Write(ref _isFull, e is SegmentsFullException);
             return e is SegmentsFullException
-                ? new OperationLogException(OperationLogError.Full, $"the operation log cannot grow: {e.Message}; free some room", e)
+                ? new OperationLogException(OperationLogError.Full, $"the operation log cannot grow: {e.Message}. Free some disk space", e)
                 : new OperationLogException(OperationLogError.Failed, $"the operation log cannot grow: {e.Message}", e);
         }
         catch (IOException e)

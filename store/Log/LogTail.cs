@@ -109,7 +109,8 @@ internal sealed unsafe class LogTail : IDisposable
 
     /// <summary>Says that a record cannot be understood here.</summary>
     public static OperationLogException NewerVersion(long position) =>
-        new(OperationLogError.Damaged, $"the operation log was written by a newer Cheops (position {position}); start that one");
+        new(OperationLogError.Damaged, $"the operation log was written by a newer version of Cheops (position {position}): "
+            + "run that version");
 
     // ---- 2 ------------------------------------------------------------------------------------------------------------
 

@@ -68,7 +68,7 @@ public sealed class FileShelf(string directory) : IShelf
                 for (var done = 0; done < size;)
                 {
                     var read = RandomAccess.Read(_file!, stored.AsSpan(done..size), place.Offset + done);
-                    done += read > 0 ? read : throw new IOException($"a file in {directory} is shorter than what was written");
+                    done += read > 0 ? read : throw new IOException($"a file in {directory} is truncated");
                 }
 
                 _cipher!.Decrypt(
@@ -79,7 +79,7 @@ public sealed class FileShelf(string directory) : IShelf
         }
         catch (CryptographicException e)
         {
-            throw new IOException($"a file in {directory} has other bytes than were written", e);
+            throw new IOException($"a file in {directory} is damaged", e);
         }
         finally
         {

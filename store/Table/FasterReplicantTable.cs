@@ -47,7 +47,8 @@ public sealed class FasterReplicantTable : IReplicantTable
         {
             log.Dispose();
             checkpoints.Dispose();
-            if (e is SegmentsFullException) throw new TableException(TableError.Full, $"the replicant table cannot be begun: {e.Message}; free some room", e);
+            if (e is SegmentsFullException)
+                throw new TableException(TableError.Full, $"the replicant table cannot be created: {e.Message}. Free some disk space", e);
             if (e is IOException and not TableException) throw new TableException(TableError.Failed, $"the replicant table cannot be opened: {e.Message}", e);
             throw;
         }

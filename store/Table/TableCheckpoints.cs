@@ -41,7 +41,7 @@ internal sealed class TableCheckpoints : IDisposable
         }
 
         if (isSuspect || named.Max() > Latest.Number)
-            Damage = "the table's last checkpoint is not what was written";
+            Damage = "the table's last checkpoint is damaged";
     }
 
     /// <summary>The last checkpoint; its number is 0 when there is none.</summary>

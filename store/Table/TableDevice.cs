@@ -52,7 +52,7 @@ internal sealed class TableDevice : StorageDeviceBase
         try
         {
             if (Check?.Reaches((segmentId * _files.SegmentSize) + (long)sourceAddress + readLength) == false)
-                throw new SegmentDamagedException("what is asked for comes after what is damaged");
+                throw new SegmentDamagedException("the requested data lie behind a damaged part of the table");
             _files.Read(segmentId, (long)sourceAddress, bytes);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ObjectDisposedException)

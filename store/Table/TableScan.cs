@@ -1,3 +1,5 @@
+using Cheops.Proto;
+
 namespace Cheops.Store.Table;
 
 /// <summary>
@@ -28,18 +30,20 @@ internal sealed class TableScan(TableExtent at, ReplicantTableOptions options, K
             var record = page.Record;
             if (record.IsAbandoned) continue;
             if (!record.IsWhole || record.Number >= at.NumberBound || record.Kind is not (TableRecordKind.There or TableRecordKind.Removed))
-                return $"the record at position {record.Position} is not what was written";
+                return $"the record at position {record.Position} is damaged";
             if (!TryTake(record)) return $"records before the one at position {record.Position} are missing";
         }
 
-        return page.IsDamaged ? $"there is no record where one was, on the page at position {position}" : null;
+        return page.IsDamaged ? $"a record is missing from the page at position {position}" : null;
     }
 
     /// <summary>What is wrong with all of it together; null when it is what the checkpoint tells of.</summary>
     public string? Finish()
     {
-        if (_replaced.Count > 0) return $"{_replaced.Count} records are missing that replaced others";
-        return _count == at.Count && _sum == at.Sum ? null : $"the records found tell of {_count} keys, the checkpoint of {at.Count}; some are missing or old";
+        if (_replaced.Count > 0) return $"the newer version is missing for {Plural.Of(_replaced.Count, "record")}";
+        return _count == at.Count && _sum == at.Sum
+            ? null
+            : $"the table has {Plural.Of(_count, "key")}, and its checkpoint counts {at.Count}: some records are missing or old";
     }
 
     private bool TryTake(in TableRecord record)

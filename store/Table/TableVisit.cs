@@ -48,5 +48,5 @@ internal sealed class TableVisit(CheckedSegmentFiles files, TableExtent at, Repl
     }
 
     private static TableException Damaged(long position) =>
-        new(TableError.Damaged, $"the replicant table is not what was written at position {position}; start the agent again to rebuild it");
+        new(TableError.Damaged, $"the replicant table is damaged at position {position}. Restart the agent to rebuild it");
 }

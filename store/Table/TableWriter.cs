@@ -118,7 +118,7 @@ internal sealed class TableWriter(OpenedTable opened, ReplicantTableOptions opti
     /// <summary>The exception for a record that is not what was written.</summary>
     public TableException Damaged() => opened.Device.WriteFailure is { } failure
         ? new TableException(TableError.Failed, $"the replicant table could not be written: {failure.Message}", failure)
-        : new TableException(TableError.Damaged, "a record of the replicant table is not what was written; start the agent again to rebuild it");
+        : new TableException(TableError.Damaged, "a record of the replicant table is damaged. Restart the agent to rebuild it");
 
     private TableReading Prepare(ReadOnlySpan<byte> key, ulong hash)
     {
@@ -228,7 +228,7 @@ internal sealed class TableWriter(OpenedTable opened, ReplicantTableOptions opti
         }
         catch (SegmentsFullException e)
         {
-            throw new TableException(TableError.Full, $"the replicant table cannot grow: {e.Message}; free some room", e);
+            throw new TableException(TableError.Full, $"the replicant table cannot grow: {e.Message}. Free some disk space", e);
         }
         catch (IOException e)
         {
@@ -249,7 +249,7 @@ internal sealed class TableWriter(OpenedTable opened, ReplicantTableOptions opti
         var failure = opened.Device.WriteFailure;
         if ((failure?.Message ?? _failure) is not { } why) return;
         throw new TableException(
-            TableError.Failed, $"the replicant table cannot be written any more ({why}); see to the disk and start the agent again", failure);
+            TableError.Failed, $"the replicant table cannot be written any more ({why}). Check the disk, and restart the agent", failure);
     }
 
     public void Dispose() => _session.Dispose();

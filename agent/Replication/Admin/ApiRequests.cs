@@ -36,6 +36,6 @@ internal static class ApiRequests
         self,
         422,
         "no-member",
-        "The site has no part in it",
-        $"{name} is none of its sites, which are {string.Join(", ", members)}{NearestName.Hint(name, members)}");
+        "The site is not a member",
+        $"{name} is not one of the sites {string.Join(", ", members)}{NearestName.Hint(name, members)}");
 }

@@ -53,7 +53,7 @@ internal sealed class ConflictCommands(
         {
             var conflicts = batch.Select(static one => one.Conflict).ToList();
             foreach (var rival in conflicts.FindAll(one => restores && conflicts.Count(other => other.FieldName == one.FieldName) > 1))
-                failed[rival.Id] = "another conflict has another value for it: restore one of them by its id";
+                failed[rival.Id] = "several conflicts have different values for this field: restore one conflict by its id";
             conflicts.RemoveAll(one => failed.ContainsKey(one.Id));
 
             var reason = restores && conflicts.Count > 0 ? await WhyNotRestoredAsync(conflicts, batch.First().Group) : null;
@@ -109,7 +109,8 @@ internal sealed class ConflictCommands(
         using var deadline = context.GroupDeadlineIn(Bounds.OperationWaitMaxMs);
         try
         {
-            using var pass = index.Handovers.TryEnter(conflicts[0].Key) ?? throw new IOException("it is being moved; repeat this");
+            using var pass = index.Handovers.TryEnter(conflicts[0].Key)
+                ?? throw new IOException("the replicant is being moved. Retry later");
             var holder = index.Find(conflicts[0].Key) is { } record ? groups.Require(record) : group;
             context.RequireTogether(conflicts[0].Key.Service, holder.RemainingSites);
             await merging.Restorer.RestoreAsync(conflicts, holder, deadline.Token);

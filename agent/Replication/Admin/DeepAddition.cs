@@ -51,7 +51,7 @@ internal sealed class DeepAddition(
 
         if (run.Plan.Failures.Count == 0 && started == wanted.Count) await AwaitEarlierCopiesAsync(run, deadline.Token);
         if (run.IsOfReplicant && run.Done.Count > 0)
-            run.Plan.Notes.Add($"from now on, a scope for these must have {NeedFinding.Names(run.Added)} too");
+            run.Plan.Notes.Add($"from now on, a scope for these resources must include {NeedFinding.Names(run.Added)} too");
         var isLate = deadline.Token.IsCancellationRequested || started < wanted.Count;
         progress.IsUnfinished = isLate || run.HasOnlyTransientFailures;
         var response = run.ResponseOf(isLate);
@@ -62,7 +62,7 @@ internal sealed class DeepAddition(
     {
         var service = request.Parameter("service");
         ImmutableArray<string> added = [.. request.Parameter("add").Split(',', StringSplitOptions.RemoveEmptyEntries).Distinct()];
-        if (added.IsEmpty || request.Parameter("remove").Length > 0) throw new CommandException(400, "deep=1 goes with add=SITE");
+        if (added.IsEmpty || request.Parameter("remove").Length > 0) throw new CommandException(400, "deep=1 requires add=SITE");
         foreach (var site in added) commands.RequireUp(site);
         var record = name.StartsWith('/') && !finder.IsReplicant(name, service) ? null : finder.Find(name, service);
         var (key, resource) = record is null ? finder.ResourceAt(name, service) ?? throw Unknown(name) : (record.Key, record.Resource);
@@ -130,7 +130,7 @@ internal sealed class DeepAddition(
         }
         catch (Exception e) when (e is CommandException or OperationCanceledException && (key != run.Key || run.Done.Count > 0))
         {
-            run.Fail(key, e is CommandException ? e.Message : "it is not finished yet", e is CommandException { IsTransient: false });
+            run.Fail(key, e is CommandException ? e.Message : "the copy is not finished yet", e is CommandException { IsTransient: false });
         }
     }
 
@@ -254,7 +254,7 @@ internal sealed class DeepAddition(
             More = isLate && Done.Count > 0,
             Added = [.. Done],
             Notes = [.. Plan.Notes],
-            Problems = isLate && Plan.Failures.Count == 0 ? ["the time is over; repeat this"] : [.. Plan.Failures],
+            Problems = isLate && Plan.Failures.Count == 0 ? ["the time limit was reached. Run the command again"] : [.. Plan.Failures],
         };
     }
 }

@@ -44,8 +44,8 @@ internal sealed class GroupCommands(
         }
         catch (OperationCanceledException)
         {
-            var detail = $"{leader} does not lead within {Timeouts.ApiMs / 1000} s";
-            return ApiAnswer.Failure(_site, 504, "not-led", "The site does not lead yet", detail);
+            var detail = $"{leader} has not become the leader within {Timeouts.ApiMs / 1000} s";
+            return ApiAnswer.Failure(_site, 504, "not-led", "The site is not the leader yet", detail);
         }
 
         return ApiAnswer.Json(200, new LeadResponse { Leader = leader });
@@ -60,16 +60,16 @@ internal sealed class GroupCommands(
                 ? Report(name, new SiteRemovalReport([], []), isForGood: true)
                 : NotRemovable(
                     422,
-                    $"not exactly one other machine joined as {name} with a key that begins with '{Shown.Of(key)}'; "
-                    + "'cheops sites' tells the keys where several have one name");
+                    $"the key prefix '{Shown.Of(key)}' does not identify exactly one other machine that joined as {name}. "
+                    + "'cheops sites' shows the keys of machines that share a name");
         }
 
         var (known, isForced) = (administration.RemovableSites, request.Flag("force"));
-        if (name == _site) return NotRemovable(422, $"{_site} is this site: the others decide it, run it at one of them");
+        if (name == _site) return NotRemovable(422, $"{_site} cannot remove itself: run the command at another site");
         if (!known.Contains(name))
         {
             return NotRemovable(
-                422, $"{name} is no site of this mesh; the others are {string.Join(", ", known)}{NearestName.Hint(name, known)}");
+                422, $"{name} is not a site of this mesh. The other sites are {string.Join(", ", known)}{NearestName.Hint(name, known)}");
         }
 
         // A site without a link counts as up, so a link is tried first.
@@ -79,7 +79,7 @@ internal sealed class GroupCommands(
         {
             return NotRemovable(
                 409,
-                $"{name} is up, and would have no part in its groups any more; stop it first, or say --force (force=1) if that is meant");
+                $"{name} is up, and removing it excludes it from its groups. Stop its agent first, or use --force (force=1)");
         }
 
         // A lost machine leaves the mesh at once, so that it stays out if it is switched on again. A site that is up first gives its groups

@@ -56,12 +56,13 @@ internal sealed class ModeCommand(
         }
         catch (OperationCanceledException)
         {
-            var waiting = index.Handovers.Find(current.Key)?.Problem is { Length: > 0 } reason ? reason : "the time is over";
+            var waiting = index.Handovers.Find(current.Key)?.Problem is { Length: > 0 } reason ? reason : "the time limit was reached";
             problem = current.Key == record.Key ? waiting : $"its part {current.Key.DisplayPath()}: {waiting}";
         }
         catch (IOException e) when (current.Key != record.Key)
         {
-            throw new CommandException(409, $"{record.Key} has {symbol}, but not its part {current.Key.DisplayPath()}: {e.Message}");
+            throw new CommandException(
+                409, $"{record.Key} has {symbol} now, but its part {current.Key.DisplayPath()} does not: {e.Message}");
         }
 
         return ApiAnswer.Json(problem.Length == 0 ? 200 : 202, new ModeResponse
@@ -90,7 +91,7 @@ internal sealed class ModeCommand(
     }
 
     private string? WhyNot(ReplicantRecord record, byte wanted) =>
-        record.Operator == Operation.Divided ? $"{record.Key} is divided between its sites (%), so its replicas are not to be equal"
+        record.Operator == Operation.Divided ? $"{record.Key} is divided between its sites (%), so its replicas are meant to differ"
         : wanted == Operation.Mergeable && context.ResourceOf(record) is { IsVerbatim: true } or { Upload: not null }
             ? $"{record.Key} is stored byte for byte, and has no fields that &~ could merge"
         : wanted == Operation.Strong ? index.Differences.WhyNotOneCopy(record, record.LocalIds.Keys)
@@ -121,7 +122,7 @@ internal sealed class ModeCommand(
         var reader = instance.Operations.Read(Principal.OperatorOf(record, context.ProfileOf(record.Key)), record);
         var original = await instance.Copier.ReadAsync(reader, record, withData: false, cancellation);
         if (original.Refusal.Length > 0)
-            throw new CommandException(409, $"{record.Key} has the operator, but its parts are not known: {original.Refusal}");
+            throw new CommandException(409, $"{record.Key} has the new operator, but its parts cannot be listed: {original.Refusal}");
         foreach (var path in _parts.PathsIn(original))
         {
             if (finder.IsReplicant(path, service)) parts.Add(finder.Find(path, service));

@@ -56,7 +56,7 @@ internal sealed class OperationCommands(
         {
             return how == Resolve.Skip
                 ? await CancelAsync(move, deadline.Token)
-                : NothingToResolve("a move goes on by itself; 'skip' calls it off");
+                : NothingToResolve("a move continues automatically. 'cheops operations skip' cancels it");
         }
 
         return status.FindOperation(id) is var (group, operation)
@@ -83,16 +83,17 @@ internal sealed class OperationCommands(
             if (!await group.TryResolveWaitingAsync(resolution, deadline.Token))
             {
                 return NothingToResolve(
-                    $"the operation is {OperationView.NameOf(step)} at {site}; what waits, failed or is in doubt is resolved; "
-                    + "what is not decided yet can be skipped");
+                    $"the operation is {OperationView.NameOf(step)} at {site}. "
+                    + "Only a pending, failed or in-doubt operation can be resolved. "
+                    + "An undecided operation can be skipped");
             }
         }
         else if (Encoding.UTF8.GetByteCount(localId) > Bounds.LocalIdSizeMax
             || (how == Resolve.Done && localId.Length == 0 && !hasMadeNothing && LacksLocalId(operation, site)))
         {
-            var advice = $"tell with localId (--local-id) which id the service at {site} gave it, of at most {Bounds.LocalIdSizeMax} bytes"
-                + $", or {NoId} if the request was an action and has created nothing";
-            return ApiAnswer.Failure(_site, 422, "local-id", "The id of what was created is needed", advice);
+            var advice = $"set --local-id (localId) to the new resource's id at {site} (at most {Bounds.LocalIdSizeMax} bytes)"
+                + $", or to {NoId} if the request was an action and has created nothing";
+            return ApiAnswer.Failure(_site, 422, "local-id", "The id of the created resource is required", advice);
         }
         else
         {

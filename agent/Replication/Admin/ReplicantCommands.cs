@@ -72,7 +72,8 @@ internal sealed class ReplicantCommands(
         {
             // The checks watch some values that a comparison takes for a site's own.
             if (left is not null)
-                throw new CommandException(409, $"{key} still {left.Describe()}. No repair changes that: have a client replace it");
+                throw new CommandException(
+                    409, $"{key} still {left.Describe()}. A repair cannot fix the difference: replace the resource with a client");
             var response = new RepairResponse
             {
                 Service = key.Service,
@@ -88,11 +89,11 @@ internal sealed class ReplicantCommands(
             .Select(seen => $"{seen.Site} is repaired");
         var advice = first.Repair?.IsDiverged != true || first.Repair.Results.Any(result => result?.Status == 401) ? ""
             : reconciler.WhyNotRecreated(first.Original!) is { Length: > 0 } reason
-                ? $". Change it by hand there. It cannot be recreated: {reason}"
+                ? $". Change the replica by hand at that site, since it cannot be recreated: {reason}"
             : command.Recreates ? ""
-            : $". {key.Advice("repair", "--recreate")} deletes a replica that cannot be changed, "
-                + "with whatever its service deletes with it, and copies it anew";
-        var detail = string.Join("; ", lacking.Select(site => site.Reason).Concat(repaired));
+            : $". If the replica cannot be changed, run {key.Advice("repair", "--recreate")}. "
+                + "That deletes the replica, with everything that its service deletes with it, and copies it again";
+        var detail = string.Join(". ", lacking.Select(site => site.Reason).Concat(repaired));
         var isFinal = lacking.Any(site => site.IsFinal);
         if (!isFinal && progress.IsUnlimited)
         {
@@ -104,7 +105,7 @@ internal sealed class ReplicantCommands(
     }
 
     private static CommandException BeingChanged(ReplicantKey key) =>
-        new(409, $"{key} is still being changed or moved: repair it when 'cheops operations' shows that no more") { IsTransient = true };
+        new(409, $"{key} is still being changed or moved. Retry when 'cheops operations' no longer lists it") { IsTransient = true };
 
     // A repair starts only when no operation is under way. One whose client has gone must not overwrite replicas at some later time.
     private async Task AwaitSettledAsync(ReplicantRecord record, CommandProgress progress, CancellationToken cancellation)
@@ -138,7 +139,7 @@ internal sealed class ReplicantCommands(
         var record = Find(name, request);
         using var deadline = context.GroupDeadlineIn(ServiceWaitMs);
         if (await confirmation.ConfirmAsync(record, deadline.Token) is { } problem)
-            return ApiAnswer.Failure(_site, 409, "not-confirmed", "It is not taken for the replica", problem);
+            return ApiAnswer.Failure(_site, 409, "not-confirmed", "The replica is not confirmed", problem);
 
         // No log has the identity, so the table must be made durable.
         await groups.CheckpointAsync();
@@ -147,12 +148,13 @@ internal sealed class ReplicantCommands(
         var note = "";
         if (record.IsUnconfirmedAt(_site))
         {
-            var repair = $"{record.Key.Advice("repair")} at the site that is right makes them equal";
+            var repair = $"run {record.Key.Advice("repair")} at the site whose replica is right";
             foreach (var check in await checks.CheckAsync([Find(name, request)]))
             {
-                if (check.State == ReplicaState.Differs) note = $"it differs from that of {check.Site} ({check.Detail}): {repair}";
+                if (check.State == ReplicaState.Differs)
+                    note = $"the replica differs from the one at {check.Site} ({check.Detail}): {repair}";
                 else if (note.Length == 0 && check.Site != _site && check.State is ReplicaState.Unknown or ReplicaState.Behind)
-                    note = $"it is not compared with that of {check.Site}. If it lacks changes, {repair}";
+                    note = $"the replica was not compared with the one at {check.Site}. If it lacks changes, {repair}";
             }
         }
 
@@ -172,7 +174,8 @@ internal sealed class ReplicantCommands(
         if (Division.Read(text, Bounds.ShareWeightMax) is not { } weights || weights.All(static weight => weight.Number == 0))
         {
             throw new CommandException(
-                400, $"'{text}' gives no weights: say them as Site1=4,Site2=2, whole numbers up to {Bounds.ShareWeightMax}, not all 0");
+                400, $"'{text}' is not a list of weights. "
+                    + $"Write them as Site1=4,Site2=2, with whole numbers up to {Bounds.ShareWeightMax}, not all 0");
         }
 
         var record = Find(name, request);

@@ -22,7 +22,8 @@ internal sealed class ReplicantFinder(ReplicationContext context, ReplicantSearc
         { Found: [var record] } => record,
         { Found: [] } => throw new CommandException(404, $"{context.Site} knows no replicant {name}; 'cheops replicants' lists them"),
         { Found: var several } => throw new CommandException(
-            409, $"{name} names several: {string.Join(", ", several.Select(record => record.Key))}; give the whole path, or the service"),
+            409, $"{name} matches several replicants: "
+                + $"{string.Join(", ", several.Select(record => record.Key))}; give the whole path, or the service"),
     };
 
     /// <summary>Whether a path names a replicant that some site has a replica of.</summary>
@@ -44,11 +45,12 @@ internal sealed class ReplicantFinder(ReplicationContext context, ReplicantSearc
 
         // A service whose profile names the path goes before those that fit it by convention only.
         var meant = Matching(PathKind.Item) is { Length: > 0 } declared ? declared : Matching(PathKind.Convention);
-        if (meant.Length > 1) throw new CommandException(422, $"{path} may be of {string.Join(" or ", meant)}; say which with --service");
+        if (meant.Length > 1)
+            throw new CommandException(422, $"{path} may belong to {string.Join(" or ", meant)}: choose one with --service");
         path = path.TrimEnd('/');
         if (meant is not [var found] || path.LastIndexOf('/') is not (> 0 and var slash)) return null;
         if (context.Profiles.For(found).Paths.Match(bytes).Resource is not { Visibility: Visibility.Global } resource)
-            throw new CommandException(422, $"what {path} names belongs to its site, and is not replicated");
+            throw new CommandException(422, $"{path} is of a kind that belongs to one site, so it cannot be replicated");
         return (new ReplicantKey(found, path[..slash], path[(slash + 1)..]), resource.RecordedName);
 
         string[] Matching(PathKind kind) => [.. services.Where(name => context.Profiles.For(name).Paths.Match(bytes).Kind == kind)];

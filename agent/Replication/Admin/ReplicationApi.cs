@@ -74,7 +74,7 @@ internal sealed class ReplicationApi(
                     site,
                     403,
                     "not-from-elsewhere",
-                    "Changes are made on the machine itself",
+                    "Changes are accepted only from the agent's own machine",
                     $"run the command at {site}, against the API's own address"),
                 (["operations", "retry"], _) when request.Flag("all") => await operations.RetryAllAsync(request),
                 (["operations", var id, "retry"], _) => await operations.ResolveAsync(id, Resolve.Retry, request),
@@ -110,14 +110,15 @@ internal sealed class ReplicationApi(
         {
             progress?.IsUnfinished = e.Error is GroupError.NoMajority or GroupError.Unknown or GroupError.Busy or GroupError.NotFounded;
             return e.Error == GroupError.Full
-                ? ApiAnswer.Failure(site, 507, "disk-full", "There is no room to record it", e.Message)
+                ? ApiAnswer.Failure(site, 507, "disk-full", "There is no room to record the operation", e.Message)
                 : ApiAnswer.Failure(site, 503, "group-unavailable", "The replicas' sites cannot agree now", e.Message);
         }
         catch (OperationCanceledException)
         {
             progress?.IsUnfinished = true;
-            const string Detail = "the replicas' sites or their services have not responded in time; it may be recorded still: look again";
-            return ApiAnswer.Failure(site, 504, "not-recorded", "It is not recorded yet", Detail);
+            const string Detail =
+                "a site or its service has not responded in time. The change may still take effect: check before you retry";
+            return ApiAnswer.Failure(site, 504, "not-recorded", "The change is not recorded yet", Detail);
         }
         catch (CommandException e) when (request.Method != HttpMethod.Post)
         {
@@ -150,22 +151,22 @@ internal sealed class ReplicationApi(
             ("", var from) when from == site => replicants.RepairAsync(name, request, progress),
             ("", not "") => siteRepair.FromAsync(name, request, progress),
             (not "", "") => siteRepair.RunAsync(name, request, progress),
-            _ => throw new CommandException(400, "say either site=SITE, which is repaired, or from=SITE, which is right"),
+            _ => throw new CommandException(400, "give either site=SITE (the site to repair) or from=SITE (the site to copy from)"),
         };
 
     private static string TitleFor(string[] path) => path switch
     {
-        ["conflicts", ..] => "The conflict is not ended",
+        ["conflicts", ..] => "The conflict is not resolved",
         ["replicants", "check"] => "The replicant is not checked",
         ["replicants", "mend"] => "The site is not repaired",
         ["replicants", _, "repair" or "mend"] => "The replicant is not repaired",
         ["replicants", _, "reset"] => "The replica is not reset",
         ["replicants", _, "mode"] => "The operator is not changed",
-        ["replicants", _, "divide"] => "The replicant is not divided anew",
+        ["replicants", _, "divide"] => "The shares are not changed",
         ["replicants", _, "confirm"] => "The replica is not confirmed",
         _ => "The replicant is not moved",
     };
 
     private ApiAnswer NotFound(string path) => ApiAnswer.Failure(
-        site, 404, "not-found", "There is nothing here", $"{path}: see 'cheops --help' for what replication can be asked and told");
+        site, 404, "not-found", "The path does not exist", $"{path} is not a path of the agent's API");
 }

@@ -19,7 +19,7 @@ internal sealed class ResetCommand(
         var site = request.Parameter("site") is { Length: > 0 } named ? named : context.Site;
         var isOfFleet = record.Operator == Operation.OfFleet;
         if (isOfFleet && site != context.Site)
-            throw new CommandException(409, $"{record.Key} belongs to a fleet: run this at {site} itself");
+            throw new CommandException(409, $"{record.Key} belongs to a fleet: run the command at {site}");
         var sites = isOfFleet ? [site] : groups.Require(record).Sites;
         if (!sites.Contains(site)) return ApiRequests.NoMember(context.Site, site, sites);
         using var deadline = context.GroupDeadlineIn(ReplicantCommands.ServiceWaitMs);
@@ -33,7 +33,7 @@ internal sealed class ResetCommand(
             throw new CommandException(
                 409,
                 $"{site} has no own fields of {record.Key} any more, but {context.Site} and {check.Site} differ in {check.Detail}: "
-                + $"say {record.Key.Advice("repair")} at the site that is right");
+                + $"run {record.Key.Advice("repair")} at the site whose replica is right");
         }
 
         return ApiAnswer.Json(200, new ResetResponse { Service = record.Key.Service, Path = record.Key.DisplayPath(), ResetAt = site });

@@ -23,7 +23,7 @@ internal sealed class RetryAllCommand(ReplicationContext context, GroupRegistry 
     {
         var site = request.Query.GetValueOrDefault("site", context.Site);
         if (!context.Mesh.Sites.Any(known => known.Name == site))
-            return ApiAnswer.Failure(context.Site, 422, "no-member", "The site has no part in it", $"no site '{site}' is known here");
+            return ApiAnswer.Failure(context.Site, 422, "no-member", "The site is not a member", $"no site '{site}' is known here");
 
         using var deadline = context.GroupDeadlineIn(Bounds.OperationWaitMaxMs);
         var tally = new Tally();
@@ -35,7 +35,7 @@ internal sealed class RetryAllCommand(ReplicationContext context, GroupRegistry 
             }
             catch (Exception e) when (e is GroupException or IOException or OperationCanceledException)
             {
-                var reason = e is OperationCanceledException ? "the time is over; repeat the command" : e.Message;
+                var reason = e is OperationCanceledException ? "the time limit was reached. Run the command again" : e.Message;
                 tally.Problems.Add($"{string.Join(" & ", group.Sites)}: {reason}");
             }
         }
@@ -61,7 +61,7 @@ internal sealed class RetryAllCommand(ReplicationContext context, GroupRegistry 
 
         // An older agent takes the retry for an order to repeat, if the operation has come into doubt just before.
         if (group.MembersLacking(PeerFeature.Operators) is [_, ..] older)
-            throw new CommandException(503, $"upgrade the agent of {string.Join(" and ", older)} first, or retry each operation by its id");
+            throw new CommandException(503, $"upgrade {string.Join(" and ", older)} first, or retry each operation by its id");
 
         // A site that has just come back may not know all of them yet.
         await group.BarrierAsync(cancellation);
@@ -83,17 +83,17 @@ internal sealed class RetryAllCommand(ReplicationContext context, GroupRegistry 
         {
             if (await group.TryResolveWaitingAsync(new(operation.Id, site, Resolve.Retry), cancellation)) tally.CountRetry();
             else if (group.Find(operation.Id) is { } now && IsLeft(now))
-                tally.Leave(now, WhyLeftOut(now, site) ?? $"it cannot be retried from {context.Site} now");
+                tally.Leave(now, WhyLeftOut(now, site) ?? $"the operation cannot be retried from {context.Site} now");
         }
     }
 
     private string? WhyLeftOut(OperationView operation, string site) => operation.StepAt(site) switch
     {
-        SiteStep.InDoubt => "it is in doubt, and may have been executed",
-        SiteStep.Failed => "the service has refused it, and it may undo later changes",
-        _ when operation.Decision != Decision.Accepted => "no site has accepted it",
+        SiteStep.InDoubt => "the operation is in doubt, and may have been executed",
+        SiteStep.Failed => "the service has refused the operation, and a retry may undo later changes",
+        _ when operation.Decision != Decision.Accepted => "no site has accepted the operation",
         _ when context.ResourceOf(operation.Key, operation.Resource) is { IsOfUser: true } =>
-            "it belongs to a user, and the site's credential is another user's",
+            "the resource belongs to a user, and the site's credential is another user's",
         _ => WhyNoCredential(context, hasCredential, operation, site),
     };
 

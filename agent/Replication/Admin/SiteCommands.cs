@@ -54,11 +54,11 @@ internal sealed class SiteCommands(
         var (added, removed, service) = (request.Parameter("add"), request.Parameter("remove"), request.Parameter("service"));
         var replica = request.Query.GetValueOrDefault("replica", "keep");
         if ((added.Length == 0) == (removed.Length == 0) || replica is not ("keep" or "delete"))
-            throw new CommandException(400, "say either add=SITE or remove=SITE, and with remove replica=keep or replica=delete");
+            throw new CommandException(400, "give either add=SITE or remove=SITE. With remove, replica is 'keep' or 'delete'");
 
         var isAdoption = added.Length > 0 && IsOrdinary(name, service);
         if (!isAdoption && added.Contains(',', StringComparison.Ordinal))
-            throw new CommandException(422, $"{name} is a replicant already: add one site after the other");
+            throw new CommandException(422, $"{name} is a replicant already: add one site at a time");
         var replication = isAdoption ? ReplicationOperator.Eventual : (ReplicationOperator)finder.Find(name, service).Operator;
         using var deadline = context.DeadlineOf(progress, isAdoption || request.Flag("wait") ? ServiceWaitMs : MoveWaitMs);
         var change = added.Length > 0
@@ -90,7 +90,7 @@ internal sealed class SiteCommands(
     /// <inheritdoc/>
     public async Task<string> AddAsync(ReplicantKey key, ImmutableArray<string> sites, Addition how, CancellationToken cancellation) =>
         await AddAsync(key.DisplayPath(), key.Service, sites, how, cancellation) is { IsDone: false } change
-            ? change.Problem.Length > 0 ? change.Problem : "it is still being moved"
+            ? change.Problem.Length > 0 ? change.Problem : "the replicant is still being moved"
             : "";
 
     private static RepairTrigger TriggerOf(Addition how) => how.User is null ? RepairTrigger.AdoptCommand : RepairTrigger.DeepWrite;
@@ -128,7 +128,7 @@ internal sealed class SiteCommands(
     {
         foreach (var site in added) RequireUp(site);
         if (how.Away.IsEmpty && added.All(site => site == _site))
-            throw new CommandException(422, $"name another site than {_site}, which has it");
+            throw new CommandException(422, $"{_site} already has {path}: name another site");
         var unknown = $"{_site} knows no replicant {path}, and has no such resource of its own";
         var (key, resource) = finder.ResourceAt(path, service) ?? throw new CommandException(404, unknown);
 
@@ -149,7 +149,8 @@ internal sealed class SiteCommands(
         if (result.Record is not { } record)
         {
             const string OfUser =
-                ". Only those of the user of the site's credential are seen: its owner can create it anew, with the scope";
+                ". The agent sees only the resources of its own credential's user. "
+                + "Another owner must create the resource again, with a scope";
             throw new CommandException(404, context.ResourceOf(key, resource) is { IsOfUser: true } ? unknown + OfUser : unknown);
         }
 
@@ -166,7 +167,7 @@ internal sealed class SiteCommands(
 
         var change = Conclude(group, record.Key, lacking, result.Original, result.Warning);
         return context.ResourceOf(record) is { ChangesId: true } && record.Key.MetaId != key.MetaId
-            ? change with { Note = $"its id is {record.Key.MetaId} from now on, since {key.MetaId} names it only at {_site}" }
+            ? change with { Note = $"the resource's id is now {record.Key.MetaId}, since {key.MetaId} is valid only at {_site}" }
             : change;
     }
 
@@ -215,7 +216,8 @@ internal sealed class SiteCommands(
         if (record.Shares.Length > 0 && !site.Has(PeerFeature.Shares))
         {
             throw new CommandException(
-                503, $"{site.Name} would not understand that {record.Key} is divided between sites: upgrade it first");
+                503, $"{record.Key} is divided between sites, which the version at {site.Name} does not support: "
+                    + $"upgrade {site.Name} first");
         }
 
         if (site.State == SiteState.Up && !PeerFeatures.Knows(site.EntryVersion, replication))
@@ -226,7 +228,7 @@ internal sealed class SiteCommands(
         outcomes.AwaitCopyAsync(request.Group, request.Key, site, request.Progress, cancellation);
 
     private static CommandException SitesHaveChanged(ReplicantKey key) =>
-        new(503, $"the sites of {key} have just changed; try again") { IsTransient = true };
+        new(503, $"the sites of {key} have just changed. Retry the command") { IsTransient = true };
 
     // A site of the group may lack its replica, or have a part of one. A comparison beside other changes would prove nothing.
     private async Task<Change> CompleteAsync(RepairRequest request, string added, CancellationToken cancellation)
@@ -237,13 +239,14 @@ internal sealed class SiteCommands(
         if (hasReplica && added == _site)
         {
             return (await QuickCheckAsync(record)).Any(found => found.Site == _site && found.State == ReplicaState.Missing)
-                ? throw new CommandException(409, $"{_site} does not find its replica of {key}: run this at a site that has one")
+                ? throw new CommandException(
+                    409, $"{_site} does not find its replica of {key}: run the command at a site that has a replica")
                 : new(key, group.Sites, IsDone: true);
         }
 
         if (hasReplica && !record.LocalIds.ContainsKey(_site))
         {
-            var note = $"{_site} itself has no replica: say {key.Advice("add-site", _site)} at {added}";
+            var note = $"{_site} itself has no replica: run {key.Advice("add-site", _site)} at {added}";
             return new(key, group.Sites, IsDone: true) { Note = note };
         }
 
@@ -293,7 +296,7 @@ internal sealed class SiteCommands(
         }
         catch (Exception e) when (e is GroupException or OperationCanceledException)
         {
-            return moved with { IsDone = false, Problem = $"whether {added} has its copy is not known yet; repeat this to wait for it" };
+            return moved with { IsDone = false, Problem = $"{added} has not confirmed its copy yet. Run the command again to wait" };
         }
 
         var shortfall = await outcomes.AwaitCopyAsync(group, key, added, request.Progress, cancellation);
@@ -327,14 +330,14 @@ internal sealed class SiteCommands(
     private static OperationId? LastChangeOf(ISiteGroup group, ReplicantKey key) =>
         group.History().LastOrDefault(operation => operation.Key == key)?.Id;
 
-    private static string Describe(List<Shortfall> lacking) => string.Join("; ", lacking.Select(site => site.Reason));
+    private static string Describe(List<Shortfall> lacking) => string.Join(". ", lacking.Select(site => site.Reason));
 
     private static Change Conclude(
         ISiteGroup group, ReplicantKey key, List<Shortfall> lacking, Original? original, string warning = "") =>
         lacking.Find(site => site.IsFinal) is { } failed
             ? throw new CommandException(
                 409,
-                $"{Describe(lacking)}. {key} is a replicant of {string.Join(" & ", group.Sites)} all the same. "
+                $"{Describe(lacking)}. {key} is nevertheless a replicant of {string.Join(" & ", group.Sites)}. "
                 + RepairOutcomes.AdviseOnCopy(group, key, failed.Site))
             : new(key, group.Sites, lacking.Count == 0, lacking.Count == 0 ? warning : Describe(lacking)) { Original = original };
 
@@ -351,12 +354,12 @@ internal sealed class SiteCommands(
         if (group.Sites.Length == 1)
             throw new CommandException(409, $"{removed} has the only replica of {key}: delete the resource itself");
         if (deletesReplica && context.Mesh.WhyNotAmong(key.Service, removed, group.RemainingSites) is { } refusal)
-            throw new GroupException(GroupError.NotAllowed, $"{refusal}. Say --keep-replica, and delete the resource at {removed}");
+            throw new GroupException(GroupError.NotAllowed, $"{refusal}. Use --keep-replica, and delete the resource at {removed}");
         if (deletesReplica && await IsLastReplicaAsync(record, removed))
         {
             throw new CommandException(
                 409,
-                $"{removed} has the only replica of {key} that is left: say {key.Advice("repair")} there first, "
+                $"{removed} has the only remaining replica of {key}: run {key.Advice("repair")} there first, "
                 + "or delete the resource itself");
         }
 
@@ -374,7 +377,8 @@ internal sealed class SiteCommands(
     {
         // A part may have been created during the move.
         await RemovePartsAsync(record, removed, left);
-        if (left.Count > 0) change = change with { Note = $"{removed} has left its parts too ({left.Count})" };
+        if (left.Count > 0)
+            change = change with { Note = $"{removed} was also removed from {Plural.Of(left.Count, "part")} of the replicant" };
         return deletesReplica ? change with { Problem = await AwaitDeletionAsync(record.Key, removed) } : change;
     }
 
@@ -390,7 +394,7 @@ internal sealed class SiteCommands(
             if (moved.IsDone) continue;
             throw new CommandException(
                 503,
-                $"{removed} has not left all parts of {parent.Key} yet, such as {part.Key.DisplayPath()}: repeat this"
+                $"{removed} has not left all parts of {parent.Key} yet, such as {part.Key.DisplayPath()}: run the command again"
                 + (moved.Problem.Length > 0 ? $" ({moved.Problem})" : ""));
         }
     }
@@ -417,7 +421,7 @@ internal sealed class SiteCommands(
         throw new CommandException(
             409,
             $"{RepairOutcomes.ShortfallOf(deletion, site, $"has left {key}, but has not deleted its replica")!.Reason}. "
-            + $"Delete it at {site}, and say 'cheops operations skip {deletion.Id} --site {site}'");
+            + $"Delete the replica at {site}, then run 'cheops operations skip {deletion.Id} --site {site}'");
     }
 
     private async Task<bool> IsLastReplicaAsync(ReplicantRecord record, string site) =>
@@ -465,7 +469,7 @@ internal sealed class SiteCommands(
         {
             return MoveOf(from, record.Key) is { } begun
                 ? new(record.Key, to, IsDone: false, begun.Problem)
-                : throw new CommandException(504, "whether the move has begun is not known yet; say it again, which does no harm");
+                : throw new CommandException(504, "the move may or may not have begun. Run the command again, which is safe");
         }
     }
 
@@ -494,12 +498,12 @@ internal sealed class SiteCommands(
     /// <exception cref="CommandException">The site is unknown or away.</exception>
     public SiteStatus RequireUp(string name) => RequireKnown(name) is var site && (site.IsSelf || site.State == SiteState.Up)
         ? site
-        : throw new CommandException(503, $"{name} is not reached now; a replica cannot be made there before it is") { IsTransient = true };
+        : throw new CommandException(503, $"{name} is down, so it cannot get a replica. Retry when {name} is up") { IsTransient = true };
 
     private SiteStatus RequireKnown(string name)
     {
         string[] known = [.. context.Mesh.Sites.Select(site => site.Name)];
         return context.Mesh.Sites.FirstOrDefault(site => site.Name == name) ?? throw new CommandException(
-            422, $"{name} is no site of this mesh; the sites are {string.Join(", ", known)}{NearestName.Hint(name, known)}");
+            422, $"{name} is not a site of this mesh. The sites are {string.Join(", ", known)}{NearestName.Hint(name, known)}");
     }
 }

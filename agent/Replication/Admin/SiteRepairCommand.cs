@@ -69,7 +69,8 @@ internal sealed class SiteRepairCommand(
 
         await checking.Reports.RefreshAsync();
         if (all.RemoveAll(static work => !work.IsChecked) is > 0 and var unseen)
-            problems.Add($"the time limit has ended the repair before {unseen} replicants were checked: --wait has no limit");
+            problems.Add(
+                $"the time limit was reached with {Plural.Of(unseen, "replicant")} unchecked. Retry with --wait, which has no limit");
         var ofFleets = name is null ? await fleets.RepairAsync(site, service, problems) : [];
         var response = Describe(site, all, problems);
         response.Fleets = ofFleets is [] ? null : ofFleets;
@@ -124,7 +125,7 @@ internal sealed class SiteRepairCommand(
         {
             var key = work.Item.Key;
             if (LackingParentOf(key) is { } parent)
-                work.Result = new(MendState.Unmended, $"it belongs in {parent.DisplayPath()}, which {site} lacks");
+                work.Result = new(MendState.Unmended, $"the resource belongs in {parent.DisplayPath()}, which {site} lacks");
             else
                 await mend(work);
             if (work is { WasMissing: true, Result.State: MendState.Unmended }) lacking[(key.Service, key.ItemPath())] = key;
@@ -144,7 +145,8 @@ internal sealed class SiteRepairCommand(
     private MendItem ItemOf(ReplicantRecord record, string site)
     {
         if (!groups.Require(record).Sites.Contains(site))
-            throw new CommandException(422, $"{site} is no site of {record.Key}: {record.Key.Advice("add-site", site)} gives it a replica");
+            throw new CommandException(
+                422, $"{site} is not a site of {record.Key}. To give it a replica, run {record.Key.Advice("add-site", site)}");
         return new(record.Key, context.Site, 0);
     }
 
@@ -152,10 +154,10 @@ internal sealed class SiteRepairCommand(
     {
         string[] known = [.. context.Mesh.Sites.Select(static one => one.Name)];
         if (!known.Contains(site))
-            throw new CommandException(422, $"'{site}' is no site of this mesh; 'cheops sites' lists them{NearestName.Hint(site, known)}");
+            throw new CommandException(422, $"'{site}' is not a site of this mesh: see 'cheops sites'{NearestName.Hint(site, known)}");
         await context.Mesh.ReachAllAsync([site]);
         if (!context.IsUp(site))
-            throw new CommandException(503, $"{site} is not reached now, so nothing is repaired") { IsTransient = true };
+            throw new CommandException(503, $"{site} is down, so nothing was repaired. Retry when {site} is up") { IsTransient = true };
     }
 
     // Any site may share replicants with the one that is mended, and a new machine knows of none.
@@ -165,7 +167,7 @@ internal sealed class SiteRepairCommand(
         var members = groups.All.Where(group => group.Sites.Contains(site)).SelectMany(static group => group.RemainingSites).ToHashSet();
         problems.AddRange(sites.Where(one => !one.IsSelf && !one.Has(PeerFeature.Checks) && members.Contains(one.Name))
             .Select(static old =>
-                $"the agent of {old.Name} repairs for no other site: upgrade it, or run 'cheops replicants repair PATH' there"));
+                $"the version at {old.Name} cannot repair other sites: upgrade {old.Name}, or run 'cheops replicants repair PATH' there"));
         string[] asked =
         [
             .. sites.Where(static one => one.IsSelf || one.Has(PeerFeature.Checks)).Select(static one => one.Name)
@@ -179,7 +181,7 @@ internal sealed class SiteRepairCommand(
             }
             catch (IOException e)
             {
-                problems.Add($"{holder} has not told its replicants: {e.Message}");
+                problems.Add($"{holder} has not listed its replicants: {e.Message}");
             }
         }
 
@@ -205,7 +207,7 @@ internal sealed class SiteRepairCommand(
                 Path = work.Item.Key.DisplayPath(),
                 Result = WordFor(work.Result.State),
                 Detail = work.Result.State is MendState.Wrong or MendState.Missing
-                    ? $"it {work.Result.Detail}, and the time is over: --wait has no limit"
+                    ? $"the resource {work.Result.Detail}. The time limit was reached: retry with --wait"
                     : work.Result.Detail,
             }),
         Problems = [.. problems],

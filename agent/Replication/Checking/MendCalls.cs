@@ -152,7 +152,7 @@ internal sealed class MendCalls(ReplicationContext context, GroupRegistry groups
         }
         catch (Exception e) when (e is IOException or TimeoutException or OperationCanceledException)
         {
-            return new(MendState.Postponed, e is IOException ? e.Message : $"{holder} has not finished it in time");
+            return new(MendState.Postponed, e is IOException ? e.Message : $"{holder} has not finished the repair in time");
         }
     }
 
@@ -170,10 +170,10 @@ internal sealed class MendCalls(ReplicationContext context, GroupRegistry groups
     {
         await context.Mesh.ReachAllAsync([site]);
         if (context.Mesh.Sites.Named(site) is not { State: SiteState.Up } known)
-            throw new CommandException(503, $"{site} is not reached now") { IsTransient = true };
+            throw new CommandException(503, $"{site} is down") { IsTransient = true };
         if (!known.Has(PeerFeature.Checks))
             throw new CommandException(
-                409, $"the agent of {site} repairs for no other site: upgrade it, or run 'cheops replicants repair' there");
+                409, $"the version at {site} cannot repair other sites: upgrade {site}, or run 'cheops replicants repair' there");
         try
         {
             var response = await _client.PostInTimeAsync(site, path, request.Written, context.Time, context.Closing);

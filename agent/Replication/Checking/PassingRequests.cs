@@ -61,16 +61,16 @@ internal sealed class PassingRequests(
             await Scheduling.Yield();
             index.Notes.MarkNew(key, NoteMarks.MaybeTouched);
             suspicions.Raise(key);
-            Warn($"just as {key.DisplayPath()} was replicated here. Send it again");
+            Warn($"just as {key.DisplayPath()} was replicated here. Retry the request");
         }
         else if (creates.MayBeMaking(request.Service, path))
         {
-            Warn("while a replicated create with that name has no response yet. "
-                + "Send it again when 'cheops operations' no longer lists that");
+            Warn("while a replicated create of the same name was still running. "
+                + "Retry when 'cheops operations' no longer lists the create");
         }
 
         void Warn(string when) => request.Exchange.ForAdmitted.Add(
-            "Warning"u8, WarningHeader.Of(context.Site, $"this request has reached {context.Site} alone, {when}"));
+            "Warning"u8, WarningHeader.Of(context.Site, $"this request was executed only at {context.Site}, {when}"));
     }
 
     /// <inheritdoc/>
@@ -157,8 +157,8 @@ internal sealed class PassingRequests(
         var what = isGone ? "" : ReplicaFields.Display(moved.Select(static path => path ?? "").Order(StringComparer.Ordinal));
         index.Notes.Edit(record.Key, stored => stored.With(NoteMarks.Touched) with { Suspected = what });
         suspicions.Raise(record.Key);
-        var text = $"this request has reached {site} alone, and {record.Key.DisplayPath()}, which is replicated, "
-            + $"{(isGone ? "is gone" : $"has changed in {what}")} here. Only a request to that path reaches all its sites";
+        var text = $"this request was executed only at {site}, where the replicant {record.Key.DisplayPath()} "
+            + $"{(isGone ? "is now missing" : $"has changed in {what}")}. Only a request to the replicant's own path reaches all its sites";
         request.Exchange.ForAdmitted.Add("Warning"u8, WarningHeader.Of(site, text));
         return true;
     }

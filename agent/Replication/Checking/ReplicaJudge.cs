@@ -264,7 +264,7 @@ internal sealed class ReplicaJudge
         var isGone = own.State == LookState.Gone || (own.State == LookState.Unreadable && isTouched && own.Note.Suspected.Length == 0);
         var paths = own.Moved.Select(name => own.Fields!.PathOf(name)).OfType<string>().Order(StringComparer.Ordinal).ToList();
         var fields = isGone ? "" : paths.Count > 0 ? ReplicaFields.Display(paths)
-            : own.Fields is null || own.Note.LacksEffect ? own.Note.Suspected : "a field that it has lost";
+            : own.Fields is null || own.Note.LacksEffect ? own.Note.Suspected : "a missing field";
         return new(isGone ? [_site] : [], isGone ? [] : [_site], fields, HasCulprit: !isTouched)
         {
             ChangedAt = isTouched ? _site : "",

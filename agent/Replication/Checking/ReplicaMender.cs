@@ -69,7 +69,7 @@ internal sealed class ReplicaMender(
         if (mode == MendMode.Look) return new(finding.Missing.IsEmpty ? MendState.Wrong : MendState.Missing, finding.Describe());
         var kind = context.ResourceOf(record);
         if (kind is { IsVerbatim: true } && finding.Missing.IsEmpty)
-            return new(MendState.Unmended, $"it {finding.Describe()}, and {kind.WhyNeverCopied}");
+            return new(MendState.Unmended, $"the resource {finding.Describe()}, and {kind.WhyNeverCopied}");
         if (mode == MendMode.Automatic && WhyNotAutomatic(group, record, site) is { } reason) return new(MendState.Unmended, reason);
         if (!judgement.Right.Contains(context.Site))
             return new(MendState.Postponed, $"the replica at {context.Site} is not right") { Source = judgement.Right.FirstOrDefault("") };
@@ -103,28 +103,32 @@ internal sealed class ReplicaMender(
         if (!finding.Missing.IsEmpty) return new(MendState.Unmended, shortfall.Reason);
         var mayRecreate = !index.Notes.Of(record).Has(NoteMarks.OtherForm)
             && context.ResourceOf(record) is var kind and not { WhyNeverCopied: not "" } && !ReplicaOverwriter.HoldsMore(kind);
-        var recreation = mayRecreate ? $", or say {record.Key.Advice("repair", "--from", context.Site, "--recreate")}" : "";
-        return new(MendState.Unmended, $"{shortfall.Reason}. Have a client write it again{recreation}");
+        var recreation = mayRecreate ? $", or run {record.Key.Advice("repair", "--from", context.Site, "--recreate")}" : "";
+        return new(MendState.Unmended, $"{shortfall.Reason}. Write the resource again with a client{recreation}");
     }
 
     // Null when the site is known to be wrong.
     private MendResult? WhyNot(Judgement judgement, ReplicantRecord record, string site)
     {
-        if (judgement.IsPostponed) return new(MendState.Postponed, "it is being changed, or its service does not respond");
+        if (judgement.IsPostponed) return new(MendState.Postponed, "the resource is being changed, or its service does not respond");
         if (judgement.Finding is { HasCulprit: false } open)
-            return new(MendState.Unmended, $"it {open.Describe()}. Name the right site: {record.Key.Advice("repair", "--from", "SITE")}");
+            return new(
+                MendState.Unmended,
+                $"the resource {open.Describe()}. Name the right site: {record.Key.Advice("repair", "--from", "SITE")}");
         if (judgement.Finding?.IsWrong(site) == true)
-            return judgement.Right.IsEmpty ? new(MendState.Postponed, "no site with a right replica can be asked now") : null;
+            return judgement.Right.IsEmpty ? new(MendState.Postponed, "no site with a right replica responds") : null;
         if (judgement.Compared.Contains(site) && judgement.Compared.Length > 1) return new(MendState.Right);
         if (context.ResourceOf(record) is { ExpiresIf.IsEmpty: false } || record.IsUnconfirmedAt(site)) return new(MendState.Right);
         return context.IsUp(site) && record.LocalIds.Keys.Any(other => other != site && context.IsUp(other))
-            ? new(MendState.Unmended, "the agents cannot read it: give its kind a profile, or set CHEOPS_SERVICE_CREDENTIAL if none is set")
-            : new(MendState.Postponed, "its other sites are not reached now");
+            ? new(MendState.Unmended, "the agents cannot read the resource: "
+                + "give its kind a profile, or set CHEOPS_SERVICE_CREDENTIAL if none is set")
+            : new(MendState.Postponed, "the replicant's other sites are down");
     }
 
     private string? WhyNotAutomatic(ISiteGroup group, ReplicantRecord record, string site) =>
         !group.RemainingSites.Contains(site) ? $"{site} was removed from its group"
-        : !group.BacklogOf(record.Key).Failed.IsEmpty || index.Skipped.Has(record, site) ? "an operation on it has failed, or was skipped"
+        : !group.BacklogOf(record.Key).Failed.IsEmpty || index.Skipped.Has(record, site)
+            ? "an operation on the replicant has failed, or was skipped"
         : null;
 
     // Null for all fields. What a service makes for itself differs in a copy too, and must not fail it.
@@ -148,23 +152,26 @@ internal sealed class ReplicaMender(
         var after = await judge.JudgeSettledAsync(record.Key);
         if (after is { IsPostponed: false, Finding: { } left } && left.Sites.Contains(site))
             return new(
-                MendState.Unmended, $"it still {left.Describe()}. No request of the agent changes that: have a client write it again");
+                MendState.Unmended, $"the resource still {left.Describe()}. A repair cannot fix the difference: "
+                    + "write the resource again with a client");
         var isCopied = !found.Missing.IsEmpty;
-        if (Uncopied(record, site, isCopied, own) is { } uncopied) return new(MendState.Incomplete, $"it is copied without {uncopied}");
-        if (after.IsPostponed) return new(MendState.Postponed, "it is written, but cannot be compared now: repeat the command");
+        if (Uncopied(record, site, isCopied, own) is { } uncopied)
+            return new(MendState.Incomplete, $"the replica was copied without {uncopied}");
+        if (after.IsPostponed)
+            return new(MendState.Postponed, "the replica was written, but cannot be compared now: run the command again");
         var runs = context.ResourceOf(record) is { SucceededIf.IsEmpty: false } ? ", and runs again there" : "";
-        return new(MendState.Mended, isCopied ? $"it was missing{runs}" : $"it was wrong in {found.Fields}");
+        return new(MendState.Mended, isCopied ? $"the replica was missing{runs}" : $"the replica was wrong in {found.Fields}");
     }
 
     // What a repaired replica lacks although it is equal; null for nothing.
     private string? Uncopied(ReplicantRecord record, string site, bool isCopied, string[] own)
     {
         var note = index.Notes.Of(record);
-        if (note.Has(NoteMarks.WithHeaders)) return "the headers that a client wrote with it, such as its metadata: put it again";
-        if (!isCopied) return note.Has(NoteMarks.AsWritten) ? "the spacing of its JSON, so its checksum may differ: put it again" : null;
+        if (note.Has(NoteMarks.WithHeaders)) return "the headers that a client wrote with it, such as its metadata: upload it again";
+        if (!isCopied) return note.Has(NoteMarks.AsWritten) ? "the spacing of its JSON, so its checksum may differ: upload it again" : null;
         return context.ResourceOf(record) is { Copy.HoldsData: true } ? "the data that it holds"
-            : own.Length > 0 ? $"that site's own {string.Join(", ", own)}: set that again, with only({site})"
-            : note.Has(NoteMarks.WriteOnly) ? "its password or secret, which no read shows: set that again"
+            : own.Length > 0 ? $"that site's own {string.Join(", ", own)}: set the values again, with only({site})"
+            : note.Has(NoteMarks.WriteOnly) ? "its password or secret, which no read shows: set the secret again"
             : null;
     }
 }

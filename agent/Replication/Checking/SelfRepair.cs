@@ -70,8 +70,9 @@ internal sealed class SelfRepair
             var result = await _calls.MendAsync(finding.Other, key, _context.Site, MendMode.Automatic, _context.Closing);
             var last = _attempts.Find(key) ?? new(0, 0, 0, "");
             var isMended = result.State is MendState.Mended or MendState.Incomplete;
-            var told = isMended ? $"it is repaired, as CHEOPS_DRIFT says; {result.Detail}"
-                : result.State == MendState.Unmended ? $"it cannot be repaired; {key.Advice("repair", "--site", _context.Site)} tells why"
+            var told = isMended ? $"the agent has repaired it (CHEOPS_DRIFT): {result.Detail}"
+                : result.State == MendState.Unmended
+                    ? $"the agent cannot repair it. Run {key.Advice("repair", "--site", _context.Site)} to see why"
                 : "";
             if (told.Length > 0 && (isMended || told != last.Told)) _context.Events.Publish(new DriftRepaired(key, told));
             var pauseMs = result.State == MendState.Unmended ? new Backoff(PauseMs, Bounds.RestTalkMs).After(last.PauseMs) : PauseMs;

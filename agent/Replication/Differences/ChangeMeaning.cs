@@ -140,7 +140,7 @@ internal sealed class ChangeMeaning(
         // A fleet has no group, and its followers get no request.
         if (record.Operator == Operation.OfFleet) return;
         foreach (var old in write.Group.MembersLacking(lacking).Where(write.Sites.Contains))
-            write.Warn($"{old} runs an earlier release, and {effect}: upgrade it");
+            write.Warn($"{old} runs an old version, and {effect}: upgrade {old}");
     }
 
     // A path stands for all that is below it, so shorter ones say the same less exactly.

@@ -48,14 +48,14 @@ internal sealed class CommonWrites(DifferenceParts parts, DryRuns dryRuns) : IWr
         if (await FormOfAsync(write.Operation) is not { } form)
         {
             if (!write.Operation.IsJsonPatch()) return null;
-            return ReplicationProblems.NotReplicable("a string in its steps has half of a surrogate pair");
+            return ReplicationProblems.NotReplicable("a string in the patch has half of a surrogate pair");
         }
 
         var needsMeaning = ChangeMeaning.IsNeeded(write, form);
         if (!hasOwn && !needsMeaning) return null;
         var positions = needsMeaning && form.Body is JsonArray steps ? FittedPatch.CountPositions(steps) : 0;
         if (positions > FittedPatch.PositionsMax)
-            return ReplicationProblems.NotReplicable($"its steps have more than {FittedPatch.PositionsMax} positions in lists");
+            return ReplicationProblems.NotReplicable($"the patch has more than {FittedPatch.PositionsMax} positions in lists");
 
         var read = await parts.Documents.ReadAsync(record, write.Operation, ReadOptions.None);
         if (positions > 0 && read is { Document: null, IsGone: false })

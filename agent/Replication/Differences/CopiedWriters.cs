@@ -54,7 +54,7 @@ internal sealed class CopiedWriters(DifferenceParts parts) : IReplicaVariant
         }
 
         parts.Context.Events.Publish(new ReplicaRemark(
-            copy.Replicant, "the replica has not got the original's field managers, so an apply may leave fields that a manifest drops"));
+            copy.Replicant, "the replica lacks the original's field managers, so an apply may leave fields that a manifest drops"));
         return result;
     }
 }

@@ -57,7 +57,7 @@ internal sealed class DifferenceCalls(DifferenceParts parts, OwnFieldKeeper keep
             throw new CommandException(
                 response?.Status == 409 ? 409 : 503,
                 response is { Body.IsEmpty: false, Status: 409 } ? Encoding.UTF8.GetString(response.Body.Span)
-                    : $"{site} is not reached now, or runs an earlier release: repeat this later, or run it there");
+                    : $"{site} is down, or needs an upgrade. Retry later, or run the command at {site}");
         }
 
         parts.Table.Edit(record, entry => entry.Names.Remove(site));
@@ -123,8 +123,8 @@ internal sealed class DifferenceCalls(DifferenceParts parts, OwnFieldKeeper keep
         if (parts.Table.Find(record) is { HasOwn: true } or { IsEndUntold: true }) return;
         parts.Table.Edit(record, static entry => entry.IsEndUntold = true);
         _context.Events.Publish(new DataDamaged(
-            $"{_context.Site} has lost, with its data, that {string.Join(", ", names)} of {record.Key} was its own. Common changes now "
-            + $"overwrite that: run {record.Key.Advice("repair")} at another site, then set it again with 'only'"));
+            $"{_context.Site} has lost its data, and with them its own fields of {record.Key}: {string.Join(", ", names)}. "
+            + $"Common changes now overwrite them. Run {record.Key.Advice("repair")} at another site, then set them again with 'only'"));
     }
 
     // A site that has lost its data does not know which own fields it had, so it would never tell their end.

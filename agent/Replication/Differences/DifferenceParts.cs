@@ -102,7 +102,7 @@ internal sealed class DifferenceParts(
     {
         var shape = Documents.ShapeOf(record.Key, record.Resource);
         if (read.Document is not { } replica || shape.Read(FieldValues.With(replica.Json, fields, own)) is not { } wanted)
-            return $"it cannot be read: {read.Reply.Describe()}";
+            return $"the replica cannot be read: {read.Reply.Describe()}";
         if (wanted.Fields.Since(replica.Fields) is not [_, ..] values) return null;
         var reader = user.WithBody(default) with
         {
@@ -119,14 +119,14 @@ internal sealed class DifferenceParts(
             new(values, [], []),
             request => sender.SendUnattendedAsync(request, record));
         return result.IsDone ? null
-            : result.Refusal is { } refusal ? $"its service answers {refusal.Status}: {ResponseText.MessageIn(Excerpts.Of(refusal))}"
+            : result.Refusal is { } refusal ? $"the service responded with {refusal.Status}: {ResponseText.MessageIn(Excerpts.Of(refusal))}"
             : $"no request has changed {result.Lacking}";
     }
 
     /// <summary>Tells of a site's own fields, and how they end.</summary>
     public static string Describe(ReplicantKey key, string site, string[] names) =>
         $"{key.MetaId} at {site} keeps its own {string.Join(", ", names.Take(5))}{(names.Length > 5 ? " and more" : "")}, "
-        + $"which common changes leave; {key.Advice("reset", "--site", site)} ends that";
+        + $"which common changes do not overwrite. To undo, run {key.Advice("reset", "--site", site)}";
 
     private static bool AreSame(List<OwnField> one, List<OwnField> other) => one.Count == other.Count
         && one.TrueForAll(field => other.Exists(same => same.Path == field.Path && same.Own == field.Own && same.Common == field.Common));

@@ -37,23 +37,23 @@ internal sealed class OnlyRouting(ReplicationContext context, GroupRegistry grou
     }
 
     private static string WhyNoReplicant(RequestShape shape, string site) => shape is { Kind: OperationKind.Create, MetaId: "" }
-        ? $"it creates nothing. Create the resource with all its sites as the scope, or with {site} to have it there alone"
-        : $"this is no replicant at {site}. Replicate it first, or use the scope {site} for a resource of that site alone";
+        ? $"cannot create a resource. Create it with all its sites as the scope, or with the scope {site} for that site alone"
+        : $"the resource is not a replicant at {site}. Replicate it first, or use the scope {site} for a resource of that site alone";
 
     private string? WhyUnchangeable(WriteContext write, RequestShape shape, ReplicantRecord record, string site)
     {
         var key = record.Key;
         if (shape.Kind == OperationKind.Delete)
         {
-            return "it deletes nothing. Leave the scope out to delete it everywhere, or say "
+            return "cannot delete a resource. Omit the scope to delete it at all sites, or run "
                 + key.Advice("remove-site", site, "--delete-replica");
         }
 
         if (policies.Of((ReplicationOperator)record.Operator).WhyNoOwnFields(key) is { } ofOperator) return ofOperator;
         if (!record.LocalIds.ContainsKey(site))
-            return $"{site} has no replica of {key.MetaId}. {key.Advice("add-site", site)} gives it one";
+            return $"{site} has no replica of {key.MetaId}. To create one, run {key.Advice("add-site", site)}";
         return site != context.Site && IsNamedByOwnNumber(write, record, site)
-            ? $"this number may name another resource at {site}. Name it by its meta-id, {key.MetaId}"
+            ? $"this number may name another resource at {site}. Use the meta-id, {key.MetaId}"
             : null;
     }
 
@@ -63,5 +63,5 @@ internal sealed class OnlyRouting(ReplicationContext context, GroupRegistry grou
         && !Encoding.ASCII.GetString(write.Request.Exchange.Path).Split('/').Contains(Uri.EscapeDataString(record.Key.MetaId));
 
     private static Problem Upgrade(string[] sites) =>
-        ReplicationProblems.UpgradeFirst($"{string.Join(" and ", sites)} would not keep a site's own fields: upgrade it first");
+        ReplicationProblems.UpgradeFirst($"own fields need a newer version of Cheops: upgrade {string.Join(" and ", sites)} first");
 }

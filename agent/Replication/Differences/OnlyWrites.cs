@@ -36,13 +36,13 @@ internal sealed class OnlyWrites(DifferenceParts parts, DifferenceCalls calls) :
         var form = await parts.Documents.FormOfAsync(write.Operation, [site]);
         if (form.Shape.Kind.IsVerbatim || (!form.EditsItem && ChangeBody.Of(form) is null))
         {
-            return Refuse(site, "this request is an action, or for a file or a part such as metadata. "
+            return Refuse(site, "this request is an action, or writes a file or a part such as metadata. "
                 + "Only fields that a PUT or PATCH of the resource itself sets can be a site's own");
         }
 
         using var pass = parts.Index.Handovers.TryEnter(record.Key);
         if (pass is null || parts.Index.Find(record.Key)?.Operator != record.Operator)
-            return Refuse(site, $"the operator or the sites of {record.Key.MetaId} are being changed. Try again", 503);
+            return Refuse(site, $"the operator or the sites of {record.Key.MetaId} are being changed. Retry later", 503);
 
         // The person has seen the common changes so far, and means to differ from them.
         using var deadline = _context.DeadlineIn(Timeouts.ReplicaWaitMs);
@@ -70,7 +70,7 @@ internal sealed class OnlyWrites(DifferenceParts parts, DifferenceCalls calls) :
                 && !Principal.HasOperators(write.Request.Profile)
                     ? new WriteOutcome.Relay(refusal)
                     : Refuse(site, read.IsGone
-                        ? $"the replica at {site} is gone. {key.Advice("repair")} at another site brings it back"
+                        ? $"the replica at {site} is missing. Run {key.Advice("repair")} at another site first"
                         : $"{key.MetaId} cannot be read as JSON at {site}, so it has no fields to keep. Change it at all its sites");
         }
 
@@ -81,11 +81,12 @@ internal sealed class OnlyWrites(DifferenceParts parts, DifferenceCalls calls) :
         var size = (stored is null ? 0 : DifferenceTable.Encode(stored).Length - stored.Before.Length) + was.Length + change.BodySize;
         if (size > DifferenceSizeMax || (stored is null && parts.Table.Count >= Bounds.DifferingReplicantsMax))
         {
-            return Refuse(site, $"a site keeps the differences of {Bounds.DifferingReplicantsMax} replicants, each of at most "
+            return Refuse(site, $"a site can have own fields in at most {Bounds.DifferingReplicantsMax} replicants, each of at most "
                 + $"{DifferenceSizeMax} bytes with the request. Use a resource of {site} alone");
         }
 
-        if (stored is { IsOverwritten: true }) return Refuse(site, $"{key.MetaId} is still to get its own values back. Try again", 503);
+        if (stored is { IsOverwritten: true })
+            return Refuse(site, $"{key.MetaId} is waiting for its own values to be restored. Retry later", 503);
         await parts.SaveAsync(record, fields, was);
         var reply = await parts.Sender.ChangeReplicaAsync(change, record, write.Spools);
         if (reply.Kind == ReplyKind.Unreachable || (reply.Response is { } refused && ServiceStatus.IsRefusal(refused.Status)))
@@ -110,7 +111,7 @@ internal sealed class OnlyWrites(DifferenceParts parts, DifferenceCalls calls) :
             return $"no read shows {FieldPointer.Display(unseen.Path)} at {site}, so the next common change may overwrite it";
         return status is not < 300 || ConcernsOwnField(form, fields, before, after) ? null
             : $"the request has changed no field of {key.MetaId} at {site}, so common changes overwrite its values. "
-                + $"If the other sites differ in them, run {key.Advice("repair")} at one of those, and repeat the request";
+                + $"If the other sites differ in them, run {key.Advice("repair")} at one of those sites, then retry the request";
     }
 
     // A request that is repeated changes nothing, and its fields are the site's own all the same.

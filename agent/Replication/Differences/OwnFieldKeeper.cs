@@ -257,7 +257,7 @@ internal sealed class OwnFieldKeeper(DifferenceParts parts) : IOwnFields, IRepli
 
         // A service's words may quote values.
         if (problem is not null && !isMarked)
-            _context.Events.Publish(new HousekeepingFailed($"{record.Key} may lack its own values; they are written again"));
+            _context.Events.Publish(new HousekeepingFailed($"{record.Key} may lack its own values. The agent will write them again"));
     }
 
     // A number that a request has moved without naming the result, as a sale moves a stock, has moved as far at the other sites.

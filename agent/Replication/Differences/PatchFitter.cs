@@ -64,7 +64,7 @@ internal sealed class PatchFitter(DifferenceParts parts) : IReplicaVariant
         }
 
         // The origin's pipeline runs the write once more.
-        const string Reason = "a list has changed since the positions in this patch were looked up; try again";
+        const string Reason = "a list has changed since the positions in this patch were looked up. Retry the request";
         return new(ExecutionOutcome.Without(OutcomeKind.NotExecuted, OperationHeaders.Objected, Reason));
     }
 

@@ -63,7 +63,8 @@ internal sealed class RestoreSweep(DifferenceParts parts, OwnFieldKeeper keeper,
         if (isHourOver && _restored.PassHour() is > 0 and var left)
         {
             _context.Events.Publish(new HousekeepingFailed(
-                $"{left} replicants with own fields in the backup have not come back or cannot be read, and are not awaited any more"));
+                $"the backup's own fields were not restored for {Plural.Of(left, "replicant")}: "
+                + "the replicas are missing or cannot be read"));
         }
 
         try

@@ -58,7 +58,8 @@ internal static class SavedFields
         }
 
         return reader.IsWhole ? (hoursRun, entries) : throw new IOException(
-            $"the file '{RestoredFields.FileName}' of the data directory is damaged, or of a newer Cheops: restore the backup again, "
+            $"the file '{RestoredFields.FileName}' of the data directory is damaged, or comes from a newer version of Cheops: "
+            + "restore the backup again, "
             + "or delete the file and repeat the requests with 'only'");
     }
 }

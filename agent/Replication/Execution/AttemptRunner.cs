@@ -42,8 +42,9 @@ internal sealed class AttemptRunner(
     LookedUpVariables variables,
     UnconfirmedContainer? containers)
 {
-    private const string Hidden = "its service hides the replica from this user";
-    private const string GoneOrHidden = "its service answers 404: the replica was gone already, or is hidden from this user and remains";
+    private const string Hidden = "the service hides the replica from this user";
+    private const string GoneOrHidden =
+        "the service responded with 404: the replica was already deleted, or still exists but is hidden from this user";
 
     private readonly TransientRefusals _refusals = new(context, client, replicas);
 
@@ -55,7 +56,7 @@ internal sealed class AttemptRunner(
         var job = attempt.Job with { Namesakes = attempt.Retry.Namesakes, DropsPreferences = attempt.Retry.DropsPreferences };
         var isProvisional = job.Replicant?.IsProvisionalAt(context.Site) == true && job.Operation.Kind != OperationKind.Create;
         if (isProvisional && !job.Operation.TiesAt(context.Site) && !job.Operation.IsDoneAt(context.Site))
-            return new(ExecutionOutcome.NoReplica($"no change has tied the equal resource of {context.Site}, so it stays its own"));
+            return new(ExecutionOutcome.NoReplica($"the equal resource at {context.Site} was not adopted, so it stays that site's own"));
         if (containers?.Handles(job) == true) return await containers.RunAsync(attempt with { Job = job }, RunAsync);
         attempt = attempt with
         {
@@ -102,13 +103,13 @@ internal sealed class AttemptRunner(
         if ((!isStrong && record?.Operator != Operation.Strong) || operation.IsDoneAt(context.Site)) return null;
         var expected = ExpectedVersion.Of(operation);
         if (expected is { Version.Length: > 0 } && (record is null || ExpectedVersion.VersionOf(record) != expected.Version))
-            return NotExecuted(ExpectedVersion.Outdated, "it was changed since the version that the request names");
+            return NotExecuted(ExpectedVersion.Outdated, "the resource was changed since the version that the request names");
         if (expected is { NeedsOrigin: true } && operation.Origin != context.Site)
-            return NotExecuted(503, $"only {operation.Origin} can judge the request's condition");
+            return NotExecuted(503, $"only {operation.Origin} can evaluate the request's condition");
 
         return record is not null && record.Operator != operation.Operator
             && operation is not { Kind: OperationKind.Create, Method: "POST" }
-            ? NotExecuted(503, "it has got another operator a moment ago; try again")
+            ? NotExecuted(503, "the replicant's operator has just changed. Retry the request")
             : null;
 
         static ExecutionOutcome NotExecuted(int status, string reason) => ExecutionOutcome.Without(OutcomeKind.NotExecuted, status, reason);
@@ -191,7 +192,8 @@ internal sealed class AttemptRunner(
     {
         var (job, execution, retry, cancellation) = attempt;
         if (retry.MayBeExecuted && await resolver.ResolveAsync(job, cancellation) is { } resolved) return new(resolved);
-        if (execution.IsDeletedUnfinished) return new(ExecutionOutcome.NoReplica("it was deleted unfinished, so it is not started"));
+        if (execution.IsDeletedUnfinished)
+            return new(ExecutionOutcome.NoReplica("the resource was deleted before it finished, so this site does not start it"));
         if ((CheckPrerequisites(attempt) ?? await CompareReferencesAsync(attempt)) is { } unmet) return unmet;
 
         // A 404 from an API version that is not served here would pass for a completed deletion.
@@ -250,8 +252,8 @@ internal sealed class AttemptRunner(
         if (attempt.Job.LackingParent is { } parent)
         {
             if (!attempt.Job.IsParentAwaited)
-                return new(ExecutionOutcome.NoReplica($"{context.Site} has no replica of its parent {parent.DisplayPath()}"));
-            attempt.Context.ReportWaiting($"its parent {parent.DisplayPath()} is not created here yet");
+                return new(ExecutionOutcome.NoReplica($"{context.Site} has no replica of the parent {parent.DisplayPath()}"));
+            attempt.Context.ReportWaiting($"the parent {parent.DisplayPath()} is not created here yet");
             return AttemptResult.RetryLater;
         }
 
@@ -281,7 +283,7 @@ internal sealed class AttemptRunner(
         !retry.IsTagDemanded && (retry.IsTagDemanded = job.Operation.MayDemandTag(refusal.Status));
 
     private ExecutionOutcome StaysOwn(BufferedResponse refusal) =>
-        ExecutionOutcome.NoReplica($"{context.Site} has refused the change ({refusal.Status}), so its equal resource stays its own");
+        ExecutionOutcome.NoReplica($"{context.Site} has refused the change ({refusal.Status}), so its equal resource was not adopted");
 
     private ExecutionOutcome FailAsHidden(ExecutionJob job, BufferedResponse refusal)
     {

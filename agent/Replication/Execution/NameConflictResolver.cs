@@ -47,7 +47,7 @@ internal sealed class NameConflictResolver(
         if (isEqual || (operation.ResourceProfile.IsContainer() && await right.CanAskAsync(operation, cancellation)))
         {
             if (await WhyNotTiedAsync(job, existing, cancellation) is not { } obstacle) return await TakeAsync(job, existing, isEqual);
-            var reason = $"{context.Site} has {(isEqual ? "an equal " : "")}one of its own, {obstacle}";
+            var reason = $"{context.Site} has {(isEqual ? "an equal" : "a")} resource of its own with that name, {obstacle}";
             context.Events.Publish(new OperationFailed(job.View, reason));
             return ExecutionOutcome.Without(OutcomeKind.Refused, 409, reason);
         }
@@ -77,7 +77,7 @@ internal sealed class NameConflictResolver(
     {
         var done = await outcomes.DoneAsync(job, existing, job.View.Key.MetaId);
         if (!job.Operation.ResourceProfile.IsContainer()) return Adopted(job, done);
-        var remark = (isEqual ? "" : "it differs there. ") + Containers.Describe(job.View.Key, context.Site);
+        var remark = (isEqual ? "" : "the existing resource differs. ") + Containers.Describe(job.View.Key, context.Site);
         return Remarked(job, done, Containers.Marked(done.Result.Identity), remark);
     }
 
@@ -108,7 +108,8 @@ internal sealed class NameConflictResolver(
     private async Task<string?> WhyNotPatchedAsync(ExecutionJob job, BufferedResponse existing, CancellationToken cancellation)
     {
         var operation = job.Operation;
-        var unknown = $"and whether the user may change it cannot be asked; {job.View.Key.Advice("add-site", context.Site)} ties it";
+        var unknown =
+            $"and the user's right to change it cannot be checked. To adopt it, run {job.View.Key.Advice("add-site", context.Site)}";
         if (operation.User.Length > 0)
             job = job with { Operation = operation.WithHeader("Content-Type", MergePatch.MediaType) };
         else if (operation.Credentials.IsEmpty || operation.Profile.Identity != IdentityRule.PassCredential)
@@ -127,7 +128,7 @@ internal sealed class NameConflictResolver(
     }
 
     private static string? Describe(BufferedResponse? refusal) =>
-        refusal is null ? null : $"which the user may not change (it answers {refusal.Status})";
+        refusal is null ? null : $"which the user may not change (status {refusal.Status})";
 
     // Some services never reuse the id of a deleted resource. The replica then gets an id of its own.
     private async Task<ExecutionOutcome?> CreateWithNewIdAsync(ExecutionJob job, CancellationToken cancellation)

@@ -129,8 +129,8 @@ internal sealed class OperationExecutor
     {
         if (known is null or { Kind: OutcomeKind.InDoubt }) known = await _resolver.ResolveRefusedAsync(job, _context.Closing);
         if (known is not { Kind: OutcomeKind.Done or OutcomeKind.InDoubt }) return null;
-        var reason = $"it may have been carried out here before {job.View.Decider}, "
-            + $"which decided in the place of {_context.Site}, had it refused";
+        var reason = $"the operation may have been executed at {_context.Site} before {job.View.Decider} "
+            + $"took over and refused it";
         return known.Result with { Excerpt = Excerpts.Of(reason) };
     }
 
@@ -172,7 +172,7 @@ internal sealed class OperationExecutor
             || _instance.StandIns.For(attempt.Operation)?.Withheld is not { } reason)
             return Effects?.RunAsync(attempt, Attempts.RunAsync) ?? Attempts.RunAsync(attempt);
         return Task.FromResult(new AttemptResult(attempt.Retry.MayBeExecuted && !attempt.Job.View.IsTakenOver
-            ? ExecutionOutcome.InDoubt($"it may have been executed, and is not repeated: {reason}")
+            ? ExecutionOutcome.InDoubt($"the operation may have been executed, so it is not retried: {reason}")
             : ExecutionOutcome.Without(OutcomeKind.NotExecuted, 403, reason)));
     }
 
@@ -206,7 +206,7 @@ internal sealed class OperationExecutor
         OutcomeKind.NotExecuted,
         503,
         $"{operation.Key.Service} at {operation.Decider} has {Bounds.OperationsInFlightMax} operations under way, "
-        + $"and none was over within {Bounds.PermitWaitMaxMs / 1000} s");
+        + $"and none has finished within {Bounds.PermitWaitMaxMs / 1000} s");
 
     // A deleted replicant must leave nothing open, so an operation that has been stuck for a while gives way to the deletion.
     // A create that may have been executed does not: the deletion needs its id.
@@ -217,8 +217,8 @@ internal sealed class OperationExecutor
         var isCreate = execution.Operation.Kind == OperationKind.Create;
         if (isCreate && retry.MayBeExecuted) return null;
         var reason = retry.MayBeExecuted
-            ? "it may have been carried out; it was deleted before that could be told"
-            : "it was deleted before this could be carried out";
+            ? "the operation may have been executed, but the resource was deleted before the agent could check"
+            : "the resource was deleted before the operation was executed";
         return ExecutionOutcome.Without(OutcomeKind.Absent, isCreate ? ServiceResult.NoReplica : 0, reason);
     }
 }

@@ -72,14 +72,14 @@ internal sealed class ReadinessWait(ReplicationContext context, JobReader replic
             case ReadinessKind.Ready:
                 return new(done);
             case ReadinessKind.Failed:
-                context.Events.Publish(new OperationFailed(job.View, "the service has accepted it, and its work has failed"));
+                context.Events.Publish(new OperationFailed(job.View, "the service accepted the request, but then failed to complete it"));
                 return new(new ExecutionOutcome(OutcomeKind.Refused, done.Result with { Excerpt = Excerpts.Of(readiness.Said) }));
         }
 
         if (retry.Accepted is null)
             await journal.NoteAcceptedAsync(job.Group, job.View.Position, job.Operation.Id, done.Result.Status, done.Result.LocalId);
         (retry.Accepted, retry.MayBeExecuted) = (done, true);
-        execution.ReportWaiting($"accepted, and not finished by the service: {readiness.Said}");
+        execution.ReportWaiting($"the service has accepted the request, but not finished it: {readiness.Said}");
         return AttemptResult.RetryLater;
     }
 }

@@ -63,13 +63,13 @@ internal sealed class ReplicaIdentityCheck(
 {
     private static readonly TimeSpan ClockSlack = TimeSpan.FromMilliseconds(Bounds.CreationSlackMs);
 
-    private static readonly IdentityCheckResult Deleted = new(ReplicaPresence.Deleted, "it was deleted a moment ago; try again");
+    private static readonly IdentityCheckResult Deleted = new(ReplicaPresence.Deleted, "the resource has just been deleted. Retry later");
 
     private readonly string _site = context.Site;
 
-    private string HasNoReplica => $"{_site} has no replica of it: what has that name there is the site's own";
+    private string HasNoReplica => $"{_site} has no replica: the resource of that name is the site's own";
 
-    private string IsAnotherResource => $"the replica at {_site} is gone, and what has its name there now is another thing: the site's own";
+    private string IsAnotherResource => $"the replica at {_site} is missing, and a resource of that site's own has its name now";
 
     public ValueTask<IdentityCheckResult> CheckAsync(Attempt attempt)
     {
@@ -107,7 +107,7 @@ internal sealed class ReplicaIdentityCheck(
     {
         var reply = await replicas.ReadItemAsync(attempt.Job, attempt.Cancellation);
         if (reply.Response is not { } item || ServiceStatus.IsTransient(item.Status))
-            return new(ReplicaPresence.Unknown, $"the replica cannot be looked at: {reply.Describe()}");
+            return new(ReplicaPresence.Unknown, $"the replica cannot be read: {reply.Describe()}");
         return item.Status is 404 or 410 ? Deleted : await CheckIdentityAsync(attempt);
     }
 
@@ -151,16 +151,17 @@ internal sealed class ReplicaIdentityCheck(
             case ReplicaPresence.Deleted when job.Decides:
                 return ExecutionOutcome.Without(OutcomeKind.NotExecuted, 503, check.Reason);
             case ReplicaPresence.Deleted:
-                return ExecutionOutcome.NoReplica($"the replica at {_site} is gone");
+                return ExecutionOutcome.NoReplica($"the replica at {_site} is missing");
             case ReplicaPresence.NameInUse or ReplicaPresence.NoPath:
                 context.Events.Publish(new OperationFailed(job.View, check.Reason));
                 return ExecutionOutcome.Without(OutcomeKind.Refused, 409, check.Reason);
             case ReplicaPresence.Unconfirmed when job.Decides && !job.View.IsTakenOver:
                 return ExecutionOutcome.Without(
-                    OutcomeKind.Refused, 409, $"{check.Reason}; 'cheops replicants confirm' says that it is the replica");
+                    OutcomeKind.Refused, 409, $"{check.Reason}. If it is the replica, run 'cheops replicants confirm'");
             case ReplicaPresence.Unconfirmed:
                 context.Events.Publish(new ReplicaUnconfirmed(job.View, check.Reason));
-                return ExecutionOutcome.InDoubt($"{check.Reason}; retry takes it for the replica, skip leaves it alone");
+                return ExecutionOutcome.InDoubt(
+                    $"{check.Reason}. If it is the replica, run 'cheops operations retry'. If not, run 'cheops operations skip'");
             default:
                 return null;
         }
@@ -185,7 +186,7 @@ internal sealed class ReplicaIdentityCheck(
 
         return isFinal && item is { Status: 404 or 410 } && await replicas.IsKindServedAsync(job.Operation, cancellation)
             && (item.Status == 410 || await ProvesLossAsync(job, cancellation))
-            ? ExecutionOutcome.NoReplica($"the replica at {_site} is gone")
+            ? ExecutionOutcome.NoReplica($"the replica at {_site} is missing")
             : null;
     }
 
@@ -214,7 +215,7 @@ internal sealed class ReplicaIdentityCheck(
         var job = attempt.Job;
         var reply = job.Before is { Content: not null } before ? before.Reply : await replicas.ReadItemAsync(job, attempt.Cancellation);
         if (reply.Response is not { } item || ServiceStatus.IsTransient(item.Status))
-            return new(ReplicaPresence.Unknown, $"the replica cannot be looked at: {reply.Describe()}");
+            return new(ReplicaPresence.Unknown, $"the replica cannot be read: {reply.Describe()}");
 
         // The service will refuse the request in its own words.
         if (item.Status != 200) return IdentityCheckResult.Here;
@@ -230,7 +231,7 @@ internal sealed class ReplicaIdentityCheck(
         var isVouchedFor = known == ServiceResult.Given || job.IsConfirmed;
         if (identity is not ("" or ResourceIdentity.ByName) && !isVouchedFor && !IsYoungEnough(job, item))
         {
-            var reason = $"what has its name at {_site} is older than the replicant, or does not tell: it may be another thing";
+            var reason = $"the resource of that name at {_site} may not be the replica: it is older than the replicant, or shows no age";
             return new(ReplicaPresence.Unconfirmed, reason);
         }
 
@@ -246,7 +247,7 @@ internal sealed class ReplicaIdentityCheck(
         {
             var reply = await replicas.ReadItemAsync(job, attempt.Cancellation);
             if (reply.Response is not { } item || ServiceStatus.IsBusy(item.Status))
-                return new(ReplicaPresence.Unknown, $"the replica cannot be looked at: {reply.Describe()}");
+                return new(ReplicaPresence.Unknown, $"the replica cannot be read: {reply.Describe()}");
             var isWrong = item.Status is 404 or 410
                 ? !attempt.Retry.MayBeExecuted
                 : item.Status == 200 && job.Operation.ResourceProfile is { } resource
@@ -263,7 +264,7 @@ internal sealed class ReplicaIdentityCheck(
     {
         var reply = await replicas.ReadItemAsync(attempt.Job, attempt.Cancellation);
         if (reply.Response is not { } item || ServiceStatus.IsTransient(item.Status))
-            return new(ReplicaPresence.Unknown, $"whether its name is taken cannot be told: {reply.Describe()}");
+            return new(ReplicaPresence.Unknown, $"the agent cannot check whether the name is in use: {reply.Describe()}");
 
         var (job, operation, resource) = (attempt.Job, attempt.Operation, attempt.Operation.ResourceProfile);
         if (item.Status != 200)
@@ -273,7 +274,7 @@ internal sealed class ReplicaIdentityCheck(
         }
 
         // The service would write into it, and then delete it.
-        if (IsDying(job, item)) return new(ReplicaPresence.Unknown, "an earlier resource of its name is still being deleted");
+        if (IsDying(job, item)) return new(ReplicaPresence.Unknown, "an earlier resource of that name is still being deleted");
 
         // A resource with quite other fields contradicts nothing either. Only a request that may have been sent can have made it.
         // A PUT would erase those fields, so the journal must show that it has found the name free.
@@ -289,8 +290,8 @@ internal sealed class ReplicaIdentityCheck(
             }
         }
 
-        var doubt = mayBeSent ? ". An attempt without a response may have made it: look at it" : "";
-        return new(ReplicaPresence.NameInUse, $"{_site} has another thing of that name, which is not replaced{doubt}");
+        var doubt = mayBeSent ? ". An attempt without a response may have created that resource: check it" : "";
+        return new(ReplicaPresence.NameInUse, $"{_site} has another resource of that name, which is not replaced{doubt}");
     }
 
     // What only looks terminating because the create itself says so is never gone.

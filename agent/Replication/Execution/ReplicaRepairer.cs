@@ -85,15 +85,15 @@ internal sealed class ReplicaRepairer(ReplicationContext context, LocalInstance 
     {
         var (job, operation) = (attempt.Job, attempt.Operation);
         if (job is { Decides: true, View.IsTakenOver: true })
-            return NotExecuted("the site whose replica is the original has fallen silent");
+            return NotExecuted("the site that the repair copies from is down");
         if (!job.Decides && !operation.RepairsAt(_site)) return Done;
         if (job.Replicant is not { } record || !record.LocalIds.TryGetValue(_site, out var localId))
-            return new(ExecutionOutcome.NoReplica($"{_site} has no replica of it"));
+            return new(ExecutionOutcome.NoReplica($"{_site} has no replica"));
         if (ReplicaContents.WhyNoPath(localId) is { } noPath) return Failed(attempt, noPath);
         if (context.ResourceOf(operation) is not { } resource
             || ResourceContent.Decode((await requests.LoadBodyAsync(job, attempt.Cancellation)).Span) is not { } wanted)
         {
-            return Failed(attempt, $"the profile at {_site} does not name its kind");
+            return Failed(attempt, $"the profile at {_site} does not name the resource's kind");
         }
 
         var query = new ContentQuery(operation, localId)
@@ -104,7 +104,7 @@ internal sealed class ReplicaRepairer(ReplicationContext context, LocalInstance 
         var repair = new Repair(attempt, resource, query, wanted);
         if (await ReadAsync(repair) is { } unread) return unread;
         if (Compare(repair).Differences() is not { IsEmpty: false } found) return Done;
-        if (job.Decides) return NotExecuted($"it has changed at {_site} since it was read ({string.Join(", ", found)})");
+        if (job.Decides) return NotExecuted($"the replica has changed at {_site} since it was read ({string.Join(", ", found)})");
 
         if (await instance.References.CompareAsync(operation, isQuiet: false, ReadOptions.WithFallback, attempt.Cancellation) is { } other)
             return Failed(attempt, other.Reason);
@@ -112,13 +112,13 @@ internal sealed class ReplicaRepairer(ReplicationContext context, LocalInstance 
         if (Compare(repair).Differences() is not { IsEmpty: false } left) return Done;
         if (OperationHeaders.NameConflictPolicyOf(operation) == NameConflictPolicy.Replace && repair.Refusal is not { Status: >= 500 })
             return await DeleteAsync(repair);
-        return Failed(attempt, $"it differs in {string.Join(", ", left)}, {Explain(repair.Refusal)}");
+        return Failed(attempt, $"the replica differs in {string.Join(", ", left)}{WayOut(repair)}{Explain(repair.Refusal)}");
     }
 
     /// <summary>The fields in which a replica differs from what a repair wants, whose body is in memory. It sends nothing.</summary>
     /// <exception cref="IOException">The repair cannot be read.</exception>
     public ImmutableArray<string> DifferencesOf(DecodedOperation repair, ReplicantRecord record, ResourceContent own) =>
-        Compare(repair, record, own, ResourceContent.Decode(repair.Body.Span) ?? throw new IOException("its content is malformed"))
+        Compare(repair, record, own, ResourceContent.Decode(repair.Body.Span) ?? throw new IOException("the repair is malformed"))
             .Differences();
 
     private ContentComparison Compare(Repair repair) =>
@@ -182,14 +182,14 @@ internal sealed class ReplicaRepairer(ReplicationContext context, LocalInstance 
     {
         var reply = await SendAsync(repair, new MadeRequest("DELETE", repair.Path + repair.Query.OfUser, default));
         if (reply.Response is { Status: >= 300 } refusal && !IsInconclusive(reply))
-            return Failed(repair.Attempt, $"it is not deleted, {Explain(refusal)}");
+            return Failed(repair.Attempt, $"the replica was not deleted{Explain(refusal)}");
         repair.Attempt.Retry.MayBeExecuted = true;
         if (await ReadAsync(repair) is { } ended) return ended;
 
         // Some services go on showing what they have deleted. The copy then gets another id.
         if (!IsInconclusive(reply) && !AdoptedRecord.IsNamedByClients(repair.Resource, repair.Own.Key.MetaId))
             return new(ExecutionOutcome.NoReplica($"the replica at {_site} is deleted"));
-        return HasWaitedEnough(repair.Attempt) ? Failed(repair.Attempt, "it is not gone") : AttemptResult.RetryLater;
+        return HasWaitedEnough(repair.Attempt) ? Failed(repair.Attempt, "the deleted replica still exists") : AttemptResult.RetryLater;
     }
 
     // Null when the replica is read. A service that has just started may not know the user or the kind yet.
@@ -203,16 +203,16 @@ internal sealed class ReplicaRepairer(ReplicationContext context, LocalInstance 
             if (!context.IsTerminating(job.Operation, own.Reply.Response!)) return null;
             return attempt.Retry.MayBeExecuted && !HasWaitedEnough(attempt)
                 ? AttemptResult.RetryLater
-                : Failed(attempt, "it is being deleted");
+                : Failed(attempt, "the replica is being deleted");
         }
 
-        if (job.Decides) return NotExecuted($"it cannot be read at {_site}: {own.Reply.Describe()}");
+        if (job.Decides) return NotExecuted($"the replica cannot be read at {_site}: {own.Reply.Describe()}");
         var isLasting = (own.IsGone && attempt.Retry.MayBeExecuted) || HasWaitedEnough(attempt);
         if (own.Reply.Response is not { } response || ServiceStatus.IsTransient(response.Status) || !isLasting)
             return Wait(attempt, own.Reply);
         return own.IsGone
-            ? new(ExecutionOutcome.NoReplica($"the replica at {_site} is gone"))
-            : Failed(attempt, $"it cannot be read: {own.Reply.Describe()}");
+            ? new(ExecutionOutcome.NoReplica($"the replica at {_site} is missing"))
+            : Failed(attempt, $"the replica cannot be read: {own.Reply.Describe()}");
     }
 
     // A service that wants a precondition (428) gets the replica's own entity tag.
@@ -255,9 +255,15 @@ internal sealed class ReplicaRepairer(ReplicationContext context, LocalInstance 
     private bool HasWaitedEnough(Attempt attempt) =>
         context.Time.GetElapsedTime(attempt.Retry.StartedAt) > TimeSpan.FromMilliseconds(Bounds.FollowRefusedMs);
 
+    // No command recreates a fleet's replica. The advice comes before the service's text, since a site's report is cut short.
+    private static string WayOut(Repair repair) =>
+        repair.Attempt.Operation.Operator == Operation.OfFleet && repair.Refusal is { Status: 400 or 409 or 422 }
+            ? ". If the resource is immutable, delete it and create it again with the fleet's scope"
+            : "";
+
     private static string Explain(BufferedResponse? refusal) => refusal is null
-        ? "which no request has changed"
-        : $"and the service answers {refusal.Status}: {ResponseText.MessageIn(Excerpts.Of(refusal))}";
+        ? ", which no request has changed"
+        : $". The service responded with {refusal.Status}: {ResponseText.MessageIn(Excerpts.Of(refusal))}";
 
     // No user's later request brings a credential for an operator's repair, and the users' changes would wait behind it.
     private AttemptResult Wait(Attempt attempt, ServiceReply reply)
@@ -265,7 +271,7 @@ internal sealed class ReplicaRepairer(ReplicationContext context, LocalInstance 
         if (reply.Response is { Status: 401 } && attempt.Operation.IsSiteOperation
             && (!instance.Client.HasSiteCredential(attempt.Operation.Replicant.Service) || HasWaitedEnough(attempt)))
         {
-            return Failed(attempt, $"its service answers 401, and {reply.Detail}", 401);
+            return Failed(attempt, $"the service responded with 401: {reply.Detail}", 401);
         }
 
         attempt.Context.ReportWaiting(reply.Describe());
@@ -277,7 +283,7 @@ internal sealed class ReplicaRepairer(ReplicationContext context, LocalInstance 
     private AttemptResult Failed(Attempt attempt, string reason, int status = 409)
     {
         if (attempt.Job.Decides) return NotExecuted(reason);
-        context.Events.Publish(new OperationFailed(attempt.Job.View, $"the replica is not repaired ({status})"));
+        context.Events.Publish(new OperationFailed(attempt.Job.View, $"the replica was not repaired ({status})"));
         return new(ExecutionOutcome.Without(OutcomeKind.Refused, status, reason));
     }
 }

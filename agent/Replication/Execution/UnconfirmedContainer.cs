@@ -47,7 +47,7 @@ internal sealed class UnconfirmedContainer(ReplicationContext context, ResourceI
             if (result.Outcome is not { } outcome) return result;
             if (outcome.Kind is not (OutcomeKind.Done or OutcomeKind.Absent))
             {
-                var failure = $"{content.Key.DisplayPath()} in it is not deleted: {outcome.Result.Excerpt}";
+                var failure = $"the contained {content.Key.DisplayPath()} was not deleted: {outcome.Result.Excerpt}";
                 return new(ExecutionOutcome.Without(OutcomeKind.Refused, outcome.Result.Status, failure));
             }
 
@@ -57,7 +57,7 @@ internal sealed class UnconfirmedContainer(ReplicationContext context, ResourceI
 
         return new(ExecutionOutcome.NoReplica(
             $"{_site} had {operation.Replicant.MetaId} before and has not confirmed it as a replica, so it stays there "
-            + $"with what is {_site}'s own{(isAdopted ? "" : ". The replicants in it are deleted")}"));
+            + $"with {_site}'s own contents{(isAdopted ? "" : ". The replicants in it are deleted")}"));
 
         bool IsEarlierHere(OperationView other) => other.IsOpenAt(_site) && other.AtUnixMs <= operation.AtUnixMs;
     }

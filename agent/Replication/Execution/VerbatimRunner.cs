@@ -56,10 +56,10 @@ internal sealed class VerbatimRunner(ReplicationContext context, ReplicaReader r
         var stored = isUpload || isOnlyRecorded || mayBeOwn ? await ReadAsync(job, withHash: uploads is null, cancellation) : null;
         if (stored is { Exists: false, IsAbsent: false }) return await FailedAsync(attempt, stored.Reply, isFirstWord);
         if (isDeletion && stored is { IsAbsent: true }) return Done(job, null);
-        if (isOnlyRecorded) return new(ExecutionOutcome.Without(OutcomeKind.Absent, 409, $"{context.Site} still has it"));
+        if (isOnlyRecorded) return new(ExecutionOutcome.Without(OutcomeKind.Absent, 409, $"{context.Site} still has the resource"));
         if (mayBeOwn && stored!.Exists && stored.Hash != OperationHeaders.ReplacedBy(operation) && stored.Hash != HashOf(operation))
         {
-            var reason = $"{context.Site} has another thing of that name, which is left alone";
+            var reason = $"{context.Site} has another resource of that name, which is left alone";
             context.Events.Publish(new OperationFailed(job.View, reason));
             return new(ExecutionOutcome.Without(OutcomeKind.Refused, 409, reason));
         }
@@ -110,7 +110,8 @@ internal sealed class VerbatimRunner(ReplicationContext context, ReplicaReader r
             if (isPut ? stored.Exists && (isUploaded || stored.Hash == HashOf(job.Operation)) : stored.IsAbsent) return Done(job, null);
             isFinal = stored.Exists || stored.IsAbsent || (stored.Reply.Response is { } read && ServiceStatus.IsRefusal(read.Status));
             if (isFinal && response is null && stored is { Exists: false, IsAbsent: false })
-                return new(ExecutionOutcome.InDoubt($"it has no response, and no read shows its effect: {stored.Reply.Describe()}"));
+                return new(ExecutionOutcome.InDoubt(
+                    $"the service did not respond, and no read shows the operation's effect: {stored.Reply.Describe()}"));
         }
 
         if (!isFinal)

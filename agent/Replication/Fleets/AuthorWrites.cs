@@ -95,14 +95,14 @@ internal sealed class AuthorWrites(
     public async Task<StepResult> SettleAsync(Author author, ReadOnlyMemory<byte> intent)
     {
         if (ReadIntent(intent) is not var (stored, actor))
-            return new(StepState.Failed, "its record is damaged. Apply the fleet's resources again");
+            return new(StepState.Failed, "the record of the write is damaged. Apply the fleet's resources again");
         var (write, outcome) = _unsettled.GetValueOrDefault(author.Head.Name) is { } live && live.Write.Id == stored.Id
             ? live
             : new(stored, null);
         var lacksCredential = ReferenceEquals(write, stored) && IsNamed(actor) && !HasSiteCredential(stored)
             && instance.StandIns.For(stored) is not { Withheld: null };
         var result = lacksCredential
-            ? new(StepState.Failed, $"the agent has ended during it, and has no credential of {actor.Name} to look for its result")
+            ? new(StepState.Failed, $"the agent stopped during the write, and has no credential of {actor.Name} to look for its result")
             : await SettleAsync(author, write, actor, outcome);
         if (result.State != StepState.Waiting) End(author, write);
         return result.State == StepState.Failed ? result with { Detail = $"{result.Detail}. {AdviceOn(write)}" } : result;
@@ -124,7 +124,7 @@ internal sealed class AuthorWrites(
         if (write is not { Kind: OperationKind.Create, Method: "POST" }) return $"Write {write.Replicant} again";
         var name = instance.Ids.NaturalKeyOf(write)?.Key.Text.Trim().Replace('\n', ' ') ?? write.Replicant.MetaId;
         return $"Look for {(name.Length > 0 ? $"'{Printable.Line(name)}'" : "the new resource")} in {write.Path}. "
-            + "If it is there, change it with the fleet's scope. Else create it again";
+            + "If it exists, change it with the fleet's scope. Otherwise create it again";
     }
 
     private Author End(Author author, DecodedOperation write)
@@ -158,7 +158,8 @@ internal sealed class AuthorWrites(
         if (!records.Claim(record))
         {
             await capture.BringAsync(author, write, actor, record.Key, write.ResourceProfile!);
-            return new(StepState.Shared, $"{record.Key.MetaId} belongs to another fleet, so no existing one at another site is changed");
+            return new(
+                StepState.Shared, $"{record.Key.MetaId} belongs to another fleet, so the other sites keep their existing copy unchanged");
         }
 
         var result = await capture.RecordAsync(author, write, new(record, actor), isMade);
@@ -199,8 +200,8 @@ internal sealed class AuthorWrites(
         if (await RecordCascadeAsync(author, write, address, [address]) is { State: not StepState.Done } unread) return unread;
         author.Delete(address);
         var why = isInFleet
-            ? "a fleet leaves what holds data or other resources to each site"
-            : $"it is not in the fleet {author.Head.Name}";
+            ? "the resource holds data or other resources, so a fleet does not delete it at other sites"
+            : $"the resource is not in the fleet {author.Head.Name}";
         return outcome?.Kind != OutcomeKind.Done || (isInFleet && !isLasting) ? StepResult.Done
             : new(StepState.Shared, $"{write.Replicant.MetaId} is deleted at {context.Site} alone: {why}");
     }
@@ -232,7 +233,7 @@ internal sealed class AuthorWrites(
         FleetException Unread(Holding dependent, string reason) => new(
             503,
             $"{deletion.Replicant.DisplayPath()} is not deleted, since its dependent {dependent.Entry.Address} cannot be read at "
-            + $"{context.Site}: {reason}. Try again when its service responds");
+            + $"{context.Site}: {reason}. Retry when the service responds");
     }
 
     // Only a read shows what else the service has deleted. The cause is recorded last, so that a start can go on with this.

@@ -51,7 +51,7 @@ internal sealed class CommitToFleet(ReplicationContext context, FleetRecords rec
         {
             records.Forget(operation.Id);
             return new(outcome, new(StepState.Shared,
-                outcome.Kind == OutcomeKind.Done ? $"there is no fleet {named.Name}, so it is deleted at {context.Site} alone" : ""));
+                outcome.Kind == OutcomeKind.Done ? $"there is no fleet {named.Name}, so only {context.Site} deletes the resource" : ""));
         }
 
         var fleet = records.Site.Found(named.Name, operation.Replicant.Service, named.Labels);
@@ -59,7 +59,7 @@ internal sealed class CommitToFleet(ReplicationContext context, FleetRecords rec
         var unfit = FleetRequests.WhyUnfit(operation.Replicant.Service, named.Labels, fleet);
         return fleet.Author is { IsUnsettled: false } author && unfit is null
             ? await writes.RecordAsync(author, operation, outcome)
-            : new(outcome, new(StepState.Failed, unfit ?? $"{fleet.Head.Author} has founded it at the same time. Repeat the request"));
+            : new(outcome, new(StepState.Failed, unfit ?? $"{fleet.Head.Author} has just created the same fleet. Retry the request"));
     }
 
     private WriteOutcome Conclude(WriteContext write, string fleet, AuthorWrite made)
@@ -71,7 +71,8 @@ internal sealed class CommitToFleet(ReplicationContext context, FleetRecords rec
             return new WriteOutcome.Reject(ReplicationProblems.NotExecuted(write.Operation.Id, outcome.Result));
         if (outcome.Response is not { } response)
         {
-            var detail = $"{context.Site} may have executed it, and the fleet {fleet} gets what a read shows: {outcome.Result.Excerpt}";
+            var detail = $"{context.Site} may have executed the request. "
+                + $"The fleet {fleet} gets the resource as the next read shows it: {outcome.Result.Excerpt}";
             return new WriteOutcome.Reject(CallProblems.Lost() with { Detail = detail });
         }
 

@@ -14,12 +14,13 @@ internal sealed class DeletionOptions : IWriteStep
         if (hasDependents && deletion.Rules.Writes.KeepsDependents(deletion.Query, deletion.Body.Span))
         {
             return new(FleetProblems.Refused(
-                422, "the other sites would delete its dependents too, such as its pods. Delete it with them, or use another name"));
+                422, "the other sites would delete the resource's dependents too, such as its pods. "
+                    + "Delete the resource with its dependents, or use another name"));
         }
 
         var hasOptions = deletion.Query.TrimStart('?').Length > 0 || !deletion.Body.IsEmpty;
         if (hasOptions && !hasDependents)
-            write.Warn("the other sites of the fleet delete it without this request's query and body");
+            write.Warn("the other sites of the fleet delete the resource without this request's query and body");
         return default;
     }
 }

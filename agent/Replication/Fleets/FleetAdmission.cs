@@ -16,8 +16,10 @@ internal sealed class FleetAdmission(UserNaming naming) : IWriteStep
     {
         var (shape, kind) = (write.Shape, write.Shape.Resource);
         return IsAction(write)
-            ? "a fleet keeps the state of resources, and this request is an action. Change the resource with PUT or PATCH, "
-                + "or delete it and create it again"
+            ? "a fleet keeps the state of resources, and cannot replay this request, which is an action. "
+                + (kind.ChangesId
+                    ? "Delete the resource and create it again"
+                    : "Change the resource with PUT or PATCH, or delete it and create it again")
             : shape is { Kind: OperationKind.Delete, MetaId: "" } ? "a fleet's resources are deleted one by one"
             : shape.Kind == OperationKind.Delete ? null
             : kind.WhyNeverCopied is { Length: > 0 } never ? $"a fleet copies its resources, and {kind.Name} cannot be copied: {never}"

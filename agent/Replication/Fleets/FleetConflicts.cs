@@ -19,7 +19,7 @@ internal sealed record FleetConflict(Fleet Fleet, LostWrite Lost)
             Service = Fleet.Head.Service,
             Path = Lost.Entry.Address,
             Kind = "document",
-            Reason = $"{Fleet.Head.Author} goes on with the fleet {Fleet.Name} without this write",
+            Reason = $"{Fleet.Head.Author} has taken over the fleet {Fleet.Name} without this write",
             Lost = new()
             {
                 Value = Lost.IsDeletion ? "(removed)" : Encoding.UTF8.GetString((content?.Create.Body ?? default).Span),

@@ -9,7 +9,7 @@ internal static class FleetProblems
     public static Problem Refused(int status, string detail) => new()
     {
         Kind = "fleet-refused",
-        Title = status == 503 ? "The fleet takes no write now" : "The request does not fit the fleet",
+        Title = status == 503 ? "The fleet cannot be changed now" : "The request does not fit the fleet",
         Status = status,
         Detail = detail,
         Stage = Stage.Plan,
@@ -27,8 +27,8 @@ internal static class FleetProblems
         Title = "The request was executed here, and may not reach the other sites",
         Status = result.State == StepState.Waiting ? 502 : 422,
         Detail = result.State == StepState.Waiting
-            ? $"{site} has executed it, and adds it to the fleet {fleet} when a read shows it: {result.Detail}"
-            : $"{site} has executed it, and the fleet {fleet} does not get it: {result.Detail}",
+            ? $"{site} has executed the request, and will add the result to the fleet {fleet} once it can be read: {result.Detail}"
+            : $"{site} has executed the request, but the result is not in the fleet {fleet}: {result.Detail}",
         Stage = Stage.Plan,
         RetrySafe = false,
     };

@@ -37,9 +37,9 @@ internal sealed class FleetRequests(ReplicationContext context, FleetSite site, 
     /// <summary>Why a scope does not fit the fleet of its name; null when it does.</summary>
     public static string? WhyUnfit(string service, Labels labels, Fleet fleet) =>
         fleet.Head.Service != service
-            ? $"the fleet {fleet.Name} is of the service {fleet.Head.Service}. Give {service} a fleet of another name"
+            ? $"the fleet {fleet.Name} belongs to the service {fleet.Head.Service}. Give {service} a fleet of another name"
         : !labels.IsEmpty && labels != fleet.Head.Labels
-            ? $"the fleet {fleet.Name} is for the sites with {fleet.Head.Labels}, and that never changes. Say fleet({fleet.Name}), "
+            ? $"the fleet {fleet.Name} is for the sites with {fleet.Head.Labels}, and its labels cannot change. Use fleet({fleet.Name}), "
                 + "or choose another name"
         : null;
 
@@ -53,9 +53,9 @@ internal sealed class FleetRequests(ReplicationContext context, FleetSite site, 
             .FirstOrDefault(one => !trust.IsAdmin(one));
         if (entry is not null)
         {
-            var where = fleet is null ? "at one of them" : $"at {fleet.Head.Author}, the author of the fleet {named.Name}";
+            var where = fleet is null ? "at an admin site" : $"at {fleet.Head.Author}, the author of the fleet {named.Name}";
             return FleetProblems.Refused(
-                403, $"only admin sites use a fleet's scope, and {entry} is none (CHEOPS_ADMINS): send the request {where}");
+                403, $"{entry} cannot use a fleet's scope, since it is not an admin site (CHEOPS_ADMINS). Send the request {where}");
         }
 
         if (fleet is not null)
@@ -64,13 +64,13 @@ internal sealed class FleetRequests(ReplicationContext context, FleetSite site, 
         {
             return FleetProblems.Refused(
                 503, $"other sites have a fleet {named.Name} whose author was removed. Run 'cheops fleets take {named.Name}' "
-                    + "while an admin site that knows it is up, or choose another name");
+                    + "while an admin site that knows the fleet is up, or choose another name");
         }
 
         return !named.Labels.IsEmpty ? null : FleetProblems.Refused(
             422,
             $"there is no fleet {named.Name}{Proto.NearestName.Hint(named.Name, [.. site.All.Select(static one => one.Name)])}. "
-            + $"The first write names its sites by their labels, as in fleet({named.Name}, kind=shop)");
+            + $"To create the fleet, name its sites by their labels, as in fleet({named.Name}, kind=shop)");
     }
 
     // A request that has come from another site is not handed on: the sites disagree on the author for a moment.
@@ -85,7 +85,7 @@ internal sealed class FleetRequests(ReplicationContext context, FleetSite site, 
 
         var author = fleet.Head.Author;
         if (isHandedOn && author != context.Site)
-            return FleetProblems.Refused(503, $"{author} has just taken the fleet {fleet.Name}: try again");
+            return FleetProblems.Refused(503, $"{author} has just taken the fleet {fleet.Name}. Retry the request");
         await context.Mesh.ReachAllAsync([author]);
         return author != context.Site && context.Mesh.Sites.Named(author) is { State: SiteState.Up }
             ? null

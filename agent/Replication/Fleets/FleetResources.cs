@@ -38,7 +38,7 @@ internal sealed class FleetResources(
             {
                 return kind.IsContainer
                     ? new(StepState.Shared)
-                    : new(StepState.Failed, $"its path belongs to {records.Describe(owner)} at {context.Site}");
+                    : new(StepState.Failed, $"the path belongs to {records.Describe(owner)} at {context.Site}");
             }
 
             if (await AdoptAnyAsync(head, begun, copy, overwrites) is { } adopted) return adopted;
@@ -65,7 +65,8 @@ internal sealed class FleetResources(
         {
             if (await AdoptAnyAsync(head, begun, copy, overwrites: false) is { State: not StepState.Failed } equal) return equal;
             context.Events.Publish(
-                new DataDamaged($"{create.Replicant} of the fleet {head.Name} may be at {context.Site} twice: {outcome.Result.Excerpt}"));
+                new DataDamaged(
+                    $"{create.Replicant} of the fleet {head.Name} may exist twice at {context.Site}: {outcome.Result.Excerpt}"));
         }
 
         records.Forget(create.Id);
@@ -123,9 +124,9 @@ internal sealed class FleetResources(
         if (held.Entry.Is(EntryMarks.Run))
         {
             return RequestMarks.AnyIn(kind, kind.FailedIf, body)
-                ? new(StepState.Failed, $"its run has failed{(state.Said.Length > 0 ? $" ({state.Said})" : "")}")
+                ? new(StepState.Failed, $"the run has failed{(state.Said.Length > 0 ? $" ({state.Said})" : "")}")
                 : RequestMarks.AnyIn(kind, kind.SucceededIf, body) ? StepResult.Done
-                : new(StepState.Waiting, "it has not finished");
+                : new(StepState.Waiting, "the run has not finished");
         }
 
         return state.Kind == ReadinessKind.Ready
@@ -154,7 +155,7 @@ internal sealed class FleetResources(
         // Some services go on showing for days what they have deleted. That is in nobody's way unless it keeps a name, or is busy.
         var kind = deletion.ResourceProfile!;
         var isAwaited = outcome.IsTerminating && (kind.Rest is not null || AdoptedRecord.IsNamedByClients(kind, replica.Record.Key.MetaId));
-        return isAwaited ? new(StepState.Waiting, "it is being deleted") : StepResult.Done;
+        return isAwaited ? new(StepState.Waiting, "the resource is being deleted") : StepResult.Done;
     });
 
     /// <inheritdoc/>
@@ -212,7 +213,7 @@ internal sealed class FleetResources(
     // The author is allowed to write this one service.
     private string? WhyUnfit(Head head, FleetContent? copy) =>
         copy is null || copy.Create.Replicant.Service != head.Service || copy.Repair.Replicant.Service != head.Service
-            ? $"its content is of a newer Cheops: upgrade {context.Site}"
+            ? $"the content comes from a newer version of Cheops: upgrade {context.Site}"
         : context.Mesh.Sites.Named(context.Site) is { } self && !self.Services.ContainsKey(head.Service)
             ? $"{context.Site} has no service {head.Service}"
         : context.ResourceOf(copy.Create) is null ? $"the profile at {context.Site} does not name its kind, {copy.Create.Resource}"
@@ -242,7 +243,7 @@ internal sealed class FleetResources(
     private StepResult? WhyUnread(DecodedOperation reader, ReplicantRecord record, ContentRead read) =>
         read.IsGone || (read.Content is not null && read.IsOtherThan(record, context.Site)) ? new(StepState.Missing)
         : read.Content is null ? FollowerRequests.ResultOf(read.Reply)
-        : context.IsTerminating(reader, read.Reply.Response!) ? new(StepState.Waiting, "it is being deleted")
+        : context.IsTerminating(reader, read.Reply.Response!) ? new(StepState.Waiting, "the resource is being deleted")
         : null;
 
     // A service that is restored from a backup gives its ids out again. Without an identity, only the natural key shows that.
@@ -271,7 +272,7 @@ internal sealed class FleetResources(
     // No copy is read at a guessed path. The create stays begun, and each look for its result checks the guess again.
     private StepResult Created(Head head, Holding begun, FleetContent copy, ServiceResult made) =>
         ReplicaAddress.Parse(made.LocalId).Kind == AddressKind.Unconfirmed
-            ? new(StepState.Waiting, made.Excerpt.Length > 0 ? made.Excerpt : "it is created, and no read shows it yet") { IsSent = true }
+            ? new(StepState.Waiting, made.Excerpt.Length > 0 ? made.Excerpt : "the new resource cannot be read yet") { IsSent = true }
             : Made(head, begun, copy, made.LocalId, made.Identity);
 
     private StepResult Made(Head head, Holding begun, FleetContent copy, string localId, string identity)
@@ -302,7 +303,7 @@ internal sealed class FleetResources(
             ? Made(head, begun, copy, localId, read.Identity)
             : new(
                 StepState.Failed,
-                $"{context.Site} has one of its own, which differs in {string.Join(", ", fields)}. "
+                $"{context.Site} has its own resource of that name, which differs in {string.Join(", ", fields)}. "
                 + $"To overwrite it, run 'cheops replicants repair --site {context.Site}'");
     }
 
@@ -341,7 +342,7 @@ internal sealed class FleetResources(
             if (WhyUnread(repair, record, read = await ReadAsync(repair, record)) is { } lost) return lost;
             if (!HasPins(copy, read))
             {
-                var detail = $"it differs in {NamesOfPins(copy)}: {FollowerRequests.Describe(reply)}";
+                var detail = $"the replica differs in {NamesOfPins(copy)}: {FollowerRequests.Describe(reply)}";
                 return FollowerRequests.ResultOf(reply) with { Detail = detail };
             }
         }

@@ -20,7 +20,7 @@ internal sealed class FollowerRequests(ReplicationContext context, LocalInstance
 
     /// <summary>The step's result for a reply that is no success.</summary>
     public static StepResult ResultOf(ServiceReply reply) => reply.Response is { Status: var status } && !ServiceStatus.IsBusy(status)
-        ? new(StepState.Failed, reply.IsOfAgent ? reply.Detail : $"it cannot be read: {reply.Describe()}")
+        ? new(StepState.Failed, reply.IsOfAgent ? reply.Detail : $"the resource cannot be read: {reply.Describe()}")
         : new(StepState.Waiting, reply.Describe());
 
     /// <summary>Describes the reply to a write, with the service's own words if it refuses.</summary>
@@ -50,7 +50,7 @@ internal sealed class FollowerRequests(ReplicationContext context, LocalInstance
             && attempts.Retry.Accepted is null
             && context.Time.GetElapsedTime(attempts.Retry.StartedAt).TotalMilliseconds > 2 * Bounds.FollowRefusedMs;
         if (outcome is null && !isRefused)
-            return (new(StepState.Waiting, execution.Waiting ?? limiter.WhyUnreachable ?? "its service is busy"), null);
+            return (new(StepState.Waiting, execution.Waiting ?? limiter.WhyUnreachable ?? "the service is busy"), null);
 
         _attempts.TryRemove(fleet, out _);
         return outcome switch
@@ -59,7 +59,7 @@ internal sealed class FollowerRequests(ReplicationContext context, LocalInstance
             { Kind: OutcomeKind.Done } => (StepResult.Done, outcome),
             { Kind: OutcomeKind.Absent } => (new(StepState.Missing, outcome.Result.Excerpt), outcome),
             { Response.Status: var status } =>
-                (new(StepState.Failed, $"the service answers {status}: {ResponseText.MessageIn(outcome.Result.Excerpt)}"), null),
+                (new(StepState.Failed, $"the service responded with {status}: {ResponseText.MessageIn(outcome.Result.Excerpt)}"), null),
             _ => (new(StepState.Failed, outcome.Result.Excerpt), null),
         };
     }

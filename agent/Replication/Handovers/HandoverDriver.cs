@@ -91,7 +91,7 @@ internal sealed class HandoverDriver
         {
             var ageMs = _context.Time.GetElapsedTime(open.SeenAt ??= _context.Time.GetTimestamp()).TotalMilliseconds;
             var timeMaxMs = _context.TimeoutMs(Bounds.HandoverTimeMaxMs, LinkDelays.GroupRoundTrips);
-            var late = $"its sites were not ready within {timeMaxMs / 1000} s: {open.Problem}";
+            var late = $"the replicant's sites were not ready within {timeMaxMs / 1000} s: {open.Problem}";
             if (ageMs > timeMaxMs && await TryCallOffAsync(open, late)) break;
             var drives = open.Handover.Driver == _context.Site;
             try
@@ -150,7 +150,7 @@ internal sealed class HandoverDriver
             if (record is not { IsTerminating: false } || !record.LocalIds.ContainsKey(_context.Site)
                 || record.Moves > handover.Record.Moves)
             {
-                throw new CommandException(409, "it was deleted or moved meanwhile; look again");
+                throw new CommandException(409, "the replicant was deleted or moved meanwhile: see 'cheops replicants'");
             }
 
             _context.RequireTogether(handover.Key.Service, handover.To);
@@ -198,17 +198,17 @@ internal sealed class HandoverDriver
     {
         var (handover, sites, text) = (open.Handover, Present(open.Handover), (string?)null);
         if (step != HandoverStep.Arrive && handover.Sites.RemoveRange(sites) is [var removed, ..])
-            throw new CommandException(409, $"{removed} was removed meanwhile; repeat the command");
+            throw new CommandException(409, $"{removed} was removed meanwhile. Run the command again");
         var replies = await Task.WhenAll(sites.Select(site => Calls.CallAsync(site, step, handover)));
         for (var at = 0; at < sites.Length; at++)
         {
             var (site, reply) = (sites[at], replies[at]);
             if (reply.Phase == HandoverPhase.None && step != HandoverStep.Arrive)
-                throw new CommandException(409, $"{site} has called it off, or was not reached at its beginning");
+                throw new CommandException(409, $"{site} has cancelled the move, or was down when the move began");
             var compares = step is HandoverStep.Settle or HandoverStep.Bind && handover.From.Contains(site);
             if (!reply.IsDone || (compares && reply.Text != (text ?? reply.Text)))
             {
-                if (open.Phase != HandoverPhase.None) open.Problem = reply.IsDone ? "its sites still pass changes on" : reply.Text;
+                if (open.Phase != HandoverPhase.None) open.Problem = reply.IsDone ? "the sites are still exchanging changes" : reply.Text;
                 return null;
             }
 
@@ -237,7 +237,7 @@ internal sealed class HandoverDriver
             if (isTaken && await AllTakeAsync(open, HandoverStep.Arrive) is null) return;
         }
 
-        await Here.EndAsync(open, open.Phase == HandoverPhase.Arrived ? "" : $"{handover.Driver} does not go on with it");
+        await Here.EndAsync(open, open.Phase == HandoverPhase.Arrived ? "" : $"{handover.Driver} has abandoned the move");
     }
 
     private async Task EndOthersAsync(Handover handover, string problem) => await Task.WhenAll(

@@ -24,8 +24,9 @@ internal sealed class HandoverRequests(ProtocolParts parts, GroupRegistry groups
             if (GroupSize.WhyTooLarge(to.Length) is { } limit) throw new CommandException(422, limit);
             var from = groups.Require(record).RemainingSites;
             var staying = from.RemoveAll(site => !to.Contains(site) || !record.LocalIds.ContainsKey(site));
-            if (!from.Contains(_context.Site)) throw new CommandException(409, $"{_context.Site} was removed: run this at another site");
-            if (staying.IsEmpty) throw new CommandException(409, $"no site that stays has a replica of {record.Key}");
+            if (!from.Contains(_context.Site))
+                throw new CommandException(409, $"{_context.Site} was removed: run the command at another site");
+            if (staying.IsEmpty) throw new CommandException(409, $"no remaining site has a replica of {record.Key}");
             var (operations, by) = (parts.Instance.Operations, staying.Contains(_context.Site) ? _context.Site : staying[0]);
             var handover = new Handover(operations.NewId(), record.ForOthers, from, to, newOperator, options, by, operations.NowUnixMs);
             await RequireSitesAsync(handover, cancellation);
@@ -42,7 +43,7 @@ internal sealed class HandoverRequests(ProtocolParts parts, GroupRegistry groups
         }
 
         await open.Ended.Task.OrCancelled(cancellation);
-        if (!await open.Ended.Task) throw new CommandException(409, $"it was called off: {open.Problem}");
+        if (!await open.Ended.Task) throw new CommandException(409, $"the move was cancelled: {open.Problem}");
         if (open.Problem.Length > 0) throw new CommandException(409, open.Problem);
     }
 
@@ -60,11 +61,12 @@ internal sealed class HandoverRequests(ProtocolParts parts, GroupRegistry groups
     /// <inheritdoc cref="IGroupMoves.CancelMoveAsync"/>
     public async Task<bool> CancelAsync(OpenHandover open)
     {
-        const string Reason = "by decision of a person";
+        const string Reason = "by decision of an administrator";
         if (await driver.TryCallOffAsync(open, Reason)) return true;
         await driver.Calls.CallAsync(open.Handover.Driver, HandoverStep.Cancel, open.Handover, Reason);
         return open.Ended.Task.IsCompleted ? !await open.Ended.Task : throw new CommandException(
-            409, "it is decided, and ends when all its sites are reached. 'cheops sites remove' ends the wait for a lost one");
+            409, "the move can no longer be cancelled, and finishes when all its sites are up. "
+                + "If a site is lost, run 'cheops sites remove'");
     }
 
     // A site that is cut off relies on the promise of the present operator.
@@ -78,8 +80,8 @@ internal sealed class HandoverRequests(ProtocolParts parts, GroupRegistry groups
             {
                 throw new CommandException(
                     503,
-                    $"{name} is not reached, and all sites of {handover.Key} must take part. Nothing was done. "
-                    + $"If it will not come back, say 'cheops sites remove {name}'");
+                    $"{name} is down, and all sites of {handover.Key} must take part. Nothing was changed. "
+                    + $"Retry when {name} is up. If it is lost, run 'cheops sites remove {name}'");
             }
 
             if (!up.Has(PeerFeature.Operators)) throw TooOld(name);
@@ -95,5 +97,5 @@ internal sealed class HandoverRequests(ProtocolParts parts, GroupRegistry groups
     }
 
     private static GroupException TooOld(string site) =>
-        new(GroupError.TooOld, $"{site} has not said that it knows the operators && and &~: upgrade it first");
+        new(GroupError.TooOld, $"{site} is not known to support the operators && and &~: upgrade {site} first");
 }

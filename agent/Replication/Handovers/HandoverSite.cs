@@ -30,7 +30,7 @@ internal sealed class HandoverSite(ProtocolParts parts, GroupRegistry groups)
     public async Task<HandoverReply> SettleAsync(OpenHandover open, bool binds)
     {
         var handover = open.Handover;
-        if (_gate.IsEntered(handover.Key)) return new(open.Phase, false, $"a change of it is under way at {_site}");
+        if (_gate.IsEntered(handover.Key)) return new(open.Phase, false, $"a change of the replicant is under way at {_site}");
 
         // A change with 'only' may have been under way when the command looked.
         if (handover.Operator == Operation.Strong && parts.Index.Differences.WhyNotOneCopy(handover.Record, [_site]) is { } differs)
@@ -40,11 +40,11 @@ internal sealed class HandoverSite(ProtocolParts parts, GroupRegistry groups)
         if (handover.From.Contains(_site))
         {
             if (groups.Find(handover.Source) is not { IsReady: true } group)
-                return new(open.Phase, false, $"{_site} does not know its group yet");
+                return new(open.Phase, false, $"{_site} does not know the replicant's group yet");
             await group.BarrierAsync(parts.Context.Closing);
             state = SourceOf(handover).StateOf(handover);
             if (WhyUnsettled(handover, group) is { } reason) return new(open.Phase, false, reason);
-            if (state is null) return new(open.Phase, false, $"{_site} has not carried out all its changes yet");
+            if (state is null) return new(open.Phase, false, $"{_site} has not executed all changes of the replicant yet");
         }
 
         // The driver binds itself last.
@@ -64,7 +64,7 @@ internal sealed class HandoverSite(ProtocolParts parts, GroupRegistry groups)
         else if (open.Phase != HandoverPhase.Arrived && parts.Index.Find(handover.Key) is not null)
         {
             // A site without any record has nothing to wait for: it joins, or the replicant has gone with its container.
-            if (!await HasTakenAsync(handover)) return new(open.Phase, false, $"{_site} has not heard of it in its new group yet");
+            if (!await HasTakenAsync(handover)) return new(open.Phase, false, $"{_site} does not have the replicant in the new group yet");
             if (handover.Source != handover.Target) parts.Index.HandOver(handover.Source, handover.Target, handover.Key);
         }
 
@@ -122,9 +122,9 @@ internal sealed class HandoverSite(ProtocolParts parts, GroupRegistry groups)
             {
                 var step = operation.StepAt(site);
                 var isLost = step == SiteStep.Failed && handover.Source != handover.Target && handover.To.Contains(site);
-                var said = $"operation {operation.Id} on it is {OperationView.NameOf(step)} at {site}";
+                var said = $"operation {operation.Id} on the replicant is {OperationView.NameOf(step)} at {site}";
                 if (isLost || step == SiteStep.InDoubt)
-                    throw new CommandException(409, $"{said}: resolve that first, with 'cheops operations retry' or 'skip'");
+                    throw new CommandException(409, $"{said}: resolve the operation first, with 'cheops operations retry' or 'skip'");
                 if (operation.IsOpenAt(site)) waiting ??= said;
             }
         }

@@ -13,7 +13,7 @@ namespace Cheops.Agent.Replication.Handovers;
 /// <summary>Deletes the replica of a site that leaves. The other sites wait for it, so it is not retried for long.</summary>
 internal sealed class ReplicaDeletion(ExecutionJob job, CancellationToken patience) : IExecutionContext
 {
-    private string _reason = "its service does not respond";
+    private string _reason = "the service does not respond";
 
     public OperationView Operation => job.View;
 
@@ -45,7 +45,7 @@ internal sealed class ReplicaDeletion(ExecutionJob job, CancellationToken patien
             await running.OrCancelled(deadline.Token);
             var outcome = await running;
             if (outcome.Kind is OutcomeKind.Done or OutcomeKind.Absent) return "";
-            deletion._reason = $"its service answers {outcome.Result.Status}: {ResponseText.MessageIn(outcome.Result.Excerpt)}";
+            deletion._reason = $"the service responded with {outcome.Result.Status}: {ResponseText.MessageIn(outcome.Result.Excerpt)}";
         }
         catch (Exception e) when (e is IOException or OperationCanceledException && !context.Closing.IsCancellationRequested)
         {

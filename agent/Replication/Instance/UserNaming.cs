@@ -107,8 +107,8 @@ internal sealed class UserNaming(
         if (others.FirstOrDefault(site => !sites.Has(site, request.Service)) is { } lacking) return NoSetting(lacking, user);
         return others.Length == 0 || (user.IsChange && signatures.AreSigned(user, request.Service, way.Length - 1)) ? null
             : UserProblems.NotTaken(
-                $"{user.Site} has named the user to {way[^1]} alone ({StandIn.Variable}), and this is a change at {others[0]} too; "
-                + "name all of its sites in the scope");
+                $"{user.Site} has named the user to {way[^1]} alone ({StandIn.Variable}), but the request changes {others[0]} too. "
+                + "Name all of the replicant's sites in the scope");
     }
 
     private static NamedUser? ReceivedWith(in PlannedRequest request) =>
@@ -119,5 +119,5 @@ internal sealed class UserNaming(
         + $"Add one, and give the fleet's sites a line for the user in {StandIn.Variable}";
 
     private static Problem NoSetting(string site, NamedUser user) => UserProblems.NotTaken(
-        $"{site} has no {StandIn.Variable}, and the credential of {user.Who} has not come along; set it there too");
+        $"{site} has no {StandIn.Variable}, and the credential of {user.Who} was not passed on. Set {StandIn.Variable} at {site} too");
 }

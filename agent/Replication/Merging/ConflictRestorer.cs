@@ -36,9 +36,9 @@ internal sealed class ConflictRestorer(ProtocolParts parts, ReplicaDocuments doc
         var (key, note) = (conflicts[0].Key, conflicts[0].Note);
         var replicant = parts.Index.Find(group.Id, key);
         using var lease = new BlobLease(parts.Blobs);
-        if (replicant is { IsTerminating: true }) throw new CommandException(409, $"{key} is still being deleted; repeat this later");
+        if (replicant is { IsTerminating: true }) throw new CommandException(409, $"{key} is still being deleted. Retry later");
         if (replicant?.LocalIds.ContainsKey(_site) == false)
-            throw new CommandException(409, $"{_site} has no replica: run this at another site");
+            throw new CommandException(409, $"{_site} has no replica: run the command at another site");
 
         if (note.Request is { } request)
         {
@@ -72,12 +72,14 @@ internal sealed class ConflictRestorer(ProtocolParts parts, ReplicaDocuments doc
         if (!isNew && JsonNode.DeepEquals(DocumentEditor.With(replica.Json, values), replica.Json))
         {
             throw new CommandException(
-                409, $"the replica at {_site} has this already: dismiss it, after {key.Advice("repair")} here if other sites differ");
+                409, $"the replica at {_site} already has this value. If other sites differ, run {key.Advice("repair")} here. "
+                    + "Then dismiss the conflict");
         }
 
         var result = await writer.WriteAsync(form, replicant, read, new(values, [], []), SubmitAsync);
         if (result.Refusal is not null) Require(new(ReplyKind.Responded, result.Refusal, ""));
-        if (!result.IsDone) throw new CommandException(409, $"the service has not taken {result.Lacking}: make the change with its client");
+        if (!result.IsDone)
+            throw new CommandException(409, $"the service has not applied {result.Lacking}: make the change with the service's own client");
 
         async Task<ServiceReply> SubmitAsync(DecodedOperation made) =>
             ReplyOf(await group.SubmitAsync(await PrepareAsync(made), null, cancellation));
@@ -101,7 +103,8 @@ internal sealed class ConflictRestorer(ProtocolParts parts, ReplicaDocuments doc
     {
         if (reply.Response is not { } response) throw new IOException(reply.Describe());
         if (!ServiceStatus.IsSuccess(response.Status))
-            throw new CommandException(409, $"the service answers {response.Status}: {ResponseText.MessageIn(Excerpts.Of(response))}");
+            throw new CommandException(
+                409, $"the service responded with {response.Status}: {ResponseText.MessageIn(Excerpts.Of(response))}");
     }
 
     private DecodedOperation AsOperator(DecodedOperation request)

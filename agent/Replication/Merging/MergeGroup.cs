@@ -262,7 +262,7 @@ internal sealed class MergeGroup : ISiteGroup
     {
         var conflicts = Conflicts.Of(key);
         var named =
-            conflicts.TakeLast(MergeWarningsMax).Select(static one => $"conflict {one.Id}: {one.Summary}; see 'cheops conflicts'");
+            conflicts.TakeLast(MergeWarningsMax).Select(static one => $"conflict {one.Id}: {one.Summary}. See 'cheops conflicts'");
         if (Partners.DescribeCut() is { } cut) named = named.Append(cut);
         return conflicts.Count > MergeWarningsMax ? named.Append($"{key.MetaId} has {conflicts.Count} conflicts in all") : named;
     }
@@ -342,7 +342,7 @@ internal sealed class MergeGroup : ISiteGroup
         throw new GroupException(
             GroupError.Busy,
             $"{Bounds.OperationsPendingMax} actions and deletions wait for sites of {string.Join(" &~ ", Sites)}: "
-            + "link those sites, or say 'cheops sites remove' for one that is lost");
+            + "link those sites, or run 'cheops sites remove' for a site that is lost");
     }
 
     private async Task RecordAdoptionAsync(ReplicantRecord record, ImmutableArray<Operation> copies)

@@ -145,7 +145,7 @@ internal sealed class MergeProtocol : IReplicationProtocol
 
         static string? WhyStillUnknown(MergeGroup group, Expectation expected) =>
             expected.Undecided is { } create && group.IsCreating(create)
-                ? $"operation {create} may have created it here, and its outcome is not known yet; try again, "
+                ? $"operation {create} may have created the resource here, and its outcome is not known yet. Retry later, "
                     + $"or repeat the change with the scope '{string.Join(" &~ ", group.Sites)}'"
                 : group.IsIndexBehind ? "the table of replicants cannot be written" : null;
     }

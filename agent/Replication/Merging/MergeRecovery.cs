@@ -4,6 +4,7 @@ using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Steps;
 using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Replication.Model;
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Store.Log;
 
@@ -42,8 +43,8 @@ internal sealed class MergeRecovery(
         if (stores.Count > 0 && !isDamaged)
         {
             context.Events.Publish(new DataDamaged(
-                "records of '&~' cannot be read, since 'keyring' is lost or is not of the same time as 'merge': the other sites send "
-                + "theirs, and changes that only this site had may be lost"));
+                "records of '&~' cannot be read, since 'keyring' in the data directory is lost or does not match 'merge'. "
+                + "The other sites send their records. Changes that only this site had may be lost"));
         }
 
         foreach (var store in stores) BeginAnew(store);
@@ -113,7 +114,9 @@ internal sealed class MergeRecovery(
 
     private string Describe(LogDamage damage)
     {
-        var lost = damage.RecordsLost > 0 ? $"its last {damage.RecordsLost} records are cut off" : "its last records may be lost";
+        var lost = damage.RecordsLost > 0
+            ? $"this site has lost {Plural.Of(damage.RecordsLost, "record")} at its end"
+            : "its last records may be lost";
         var keys = Salvaged.Select(static one => one.Key).Distinct().ToList();
         var more = keys.Count > IncidentNamesMax ? $" and {keys.Count - IncidentNamesMax} more" : "";
         return $"the log of '&~' in 'merge' is damaged at position {damage.Position}: {lost}"

@@ -10,5 +10,5 @@ internal sealed class RefuseVerbatim : IWriteStep
         write.Request.Exchange.ResourceMatchIn(write.Request.Profile).Resource is { IsVerbatim: true } or { Upload: not null };
 
     public ValueTask<WriteOutcome?> RunAsync(WriteContext write) =>
-        new(ReplicationProblems.NotReplicable("what is stored byte for byte needs one order at all sites: replicate it with '&'"));
+        new(ReplicationProblems.NotReplicable("a resource that is stored byte for byte cannot be merged: replicate it with '&'"));
 }

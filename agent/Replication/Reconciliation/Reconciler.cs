@@ -113,8 +113,8 @@ internal sealed class Reconciler
         if (group.BacklogOf(known.Key).HasLapsedAt(_site) || _index.Unverified.Find(known.Key) is { HasLapsed: true })
         {
             return new(null, ReplicationProblems.NotAdopted(
-                $"the replica of {known.Key} at {_site} is behind: run this at another site, "
-                + "or, if this one is right, skip the operation that says so ('cheops operations')", 409));
+                $"the replica of {known.Key} at {_site} is behind. Run the command at another site. "
+                + "If this replica is right, first skip its failed operation (see 'cheops operations')", 409));
         }
 
         return null;
@@ -126,9 +126,9 @@ internal sealed class Reconciler
         if (known is null || plan is { CopyTo.IsEmpty: true, Overwritten.IsEmpty: true }) return null;
         if (!plan.Overwritten.IsEmpty && _index.Notes.Of(known).Has(NoteMarks.OtherForm))
             return ReplicationProblems.NotAdopted(
-                $"{known.Key} cannot be repaired: {ReplicationProblems.OtherForm}. Have a client write it again");
+                $"{known.Key} cannot be repaired: {ReplicationProblems.OtherForm}. Write the resource again with a client");
         return request.Trigger != RepairTrigger.RepairCommand && _index.Notes.WhyWrong(known, _site) is { } wrong
-            ? ReplicationProblems.NotAdopted($"{wrong}, so no site gets it: say {known.Key.Advice("repair", "--site", _site)} first", 409)
+            ? ReplicationProblems.NotAdopted($"{wrong}, so it is not copied: run {known.Key.Advice("repair", "--site", _site)} first", 409)
             : null;
     }
 

@@ -148,7 +148,7 @@ internal sealed class RepairObserver(ReplicationContext context, LocalInstance i
         if (resource is { IdChosenBy: IdChooser.Client, Id: { } field } && JsonFields.Read(field, representation.Span) is { } name
             && name != asked && name.Equals(asked, StringComparison.OrdinalIgnoreCase))
         {
-            return new(null, ReplicationProblems.NotAdopted($"{asked} is spelled {name} at {_site}: repeat this with that name", 409));
+            return new(null, ReplicationProblems.NotAdopted($"{asked} is spelled {name} at {_site}: retry with that name", 409));
         }
 
         if (resource.StaysHere.FirstOrDefault(mark => RequestMarks.AnyIn(resource, [mark], representation)) is not { } found) return null;

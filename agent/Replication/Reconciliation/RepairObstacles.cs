@@ -38,14 +38,14 @@ internal sealed class RepairObstacles(
         {
             // A write that is still to be executed there shows the right. An operator acts with each site's own credential.
             return request.Verdict is not null || (request.IsCommand && request.User is null) ? null : ReplicationProblems.NotAdopted(
-                $"{sites[0]} has an equal {key.MetaId} of its own. To make that a replica, say {key.Advice("add-site", sites[0])}");
+                $"{sites[0]} has an equal {key.MetaId} of its own. To adopt it, run {key.Advice("add-site", sites[0])}");
         }
 
         var seen = await observer.ObserveRightsAsync(facts, sites);
         return RepairPlanner.WhyNotChangeable(key, seen)
             ?? (seen.FirstOrDefault(site => site.Condition is not (ReplicaCondition.Same or ReplicaCondition.Differs)) is { } open
                 ? ReplicationProblems.NotAdopted(
-                    $"whether you may change {key.MetaId} at {open.Site} cannot be told now: {open.Detail}", 503)
+                    $"your right to change {key.MetaId} at {open.Site} cannot be checked now: {open.Detail}", 503)
                 : null);
     }
 
@@ -54,11 +54,12 @@ internal sealed class RepairObstacles(
         var (request, key) = (facts.Request, facts.Original.Record.Key);
         var added = facts.Observations.RemoveAll(site => !request.Added.Contains(site.Site));
         if (added.FirstOrDefault(site => site.Condition == ReplicaCondition.Unknown) is { } unknown)
-            return ReplicationProblems.NotAdopted($"whether {unknown.Site} has {key.MetaId} cannot be told now: {unknown.Detail}", 503);
+            return ReplicationProblems.NotAdopted(
+                $"the agent cannot check now whether {unknown.Site} has {key.MetaId}: {unknown.Detail}", 503);
         var shared = added.FirstOrDefault(site => site is { IsReplica: true, Condition: not ReplicaCondition.Missing });
         return facts.IsNew && shared is not null
             ? ReplicationProblems.NotAdopted($"{shared.Site} shares its {key.MetaId} with other sites already: " + context.AdviseCopy(
-                key, request.Resource, $"say {key.Advice("add-site", facts.Original.Template.Origin)} there"))
+                key, request.Resource, $"run {key.Advice("add-site", facts.Original.Template.Origin)} there"))
             : null;
     }
 
@@ -70,7 +71,8 @@ internal sealed class RepairObstacles(
         if (ReplicaCopier.NeedsCompletion(context.ResourceOf(original.Record), original.Content)
             && lacking.FirstOrDefault(site => site.IsOfOldAgent) is { } old)
         {
-            return ReplicationProblems.UpgradeFirst($"{old.Site} would not make a whole copy of {original.Record.Key}: upgrade it first");
+            return ReplicationProblems.UpgradeFirst(
+                $"the version at {old.Site} cannot copy all of {original.Record.Key}: upgrade {old.Site} first");
         }
 
         var missing = lacking.Where(site => site.Condition == ReplicaCondition.Missing).Select(site => site.Site).ToImmutableArray();
@@ -87,6 +89,6 @@ internal sealed class RepairObstacles(
     private static Problem? WhyNotRecorded(ISiteGroup group, RepairPlan plan) =>
         plan.RecordsAdoption && plan.Record.Key is var key && group.MembersLacking(PeerFeature.Adoption) is { Length: > 0 } old
             ? ReplicationProblems.UpgradeFirst(
-                $"{string.Join(" and ", old)} would not understand that {key.Service}'s {key.MetaId} becomes a replicant: upgrade it first")
+                $"adopting {key.Service}'s {key.MetaId} needs a newer version of Cheops: upgrade {string.Join(" and ", old)} first")
             : null;
 }

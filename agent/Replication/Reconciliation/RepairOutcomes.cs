@@ -29,10 +29,10 @@ internal sealed class RepairOutcomes(ReplicationContext context, ResourceIndex i
         await ReadmitAsync(request, cancellation);
         var others = string.Join(" or ", request.Record?.LocalIds.Keys.Where(site => site != _site) ?? []);
         var advice = others.Length > 0
-            ? $"run it at {others}, whose state the others are to get, or name that site with --from. "
-                + "To accept a deletion, repeat it through an agent, at the resource's own path"
+            ? $"run the command at {others}, or name the site to copy from with --from. "
+                + "To accept a deletion, repeat the deletion through an agent, at the resource's own path"
             : context.AdviseCopy(
-                request.Key, request.Resource, "make it anew, or say 'cheops replicants add-site' where it is to be taken from");
+                request.Key, request.Resource, "create the resource again, or run 'cheops replicants add-site' at a site that has it");
         if (request.Record is { } record && !record.LocalIds.ContainsKey(_site))
         {
             throw new CommandException(
@@ -48,7 +48,7 @@ internal sealed class RepairOutcomes(ReplicationContext context, ResourceIndex i
             && cancellation.IsCancellationRequested)
         {
             // The deadline has aborted a read. Repeating the command would start that read from the beginning.
-            const string Advice = "so it is not copied or repaired. Repeat this with --wait, which has no time limit";
+            const string Advice = "so it is not copied or repaired. Retry with --wait, which has no time limit";
             throw new CommandException(503, $"{request.Key} was not read from its service in time, {Advice}") { IsTransient = true };
         }
 
@@ -94,7 +94,7 @@ internal sealed class RepairOutcomes(ReplicationContext context, ResourceIndex i
         ISiteGroup group, RepairResult result, CommandProgress? progress, CancellationToken cancellation)
     {
         var (key, lacking) = (result.Record!.Key, new List<Shortfall>());
-        if (result.Observations.IsDefault) return [new(_site, "it is being changed; repeat this", IsFinal: false)];
+        if (result.Observations.IsDefault) return [new(_site, "the replicant is being changed. Retry later", IsFinal: false)];
         foreach (var seen in result.Observations.Where(seen => group.RemainingSites.Contains(seen.Site)))
         {
             var site = seen.Site;
@@ -102,14 +102,14 @@ internal sealed class RepairOutcomes(ReplicationContext context, ResourceIndex i
             {
                 ReplicaCondition.Same => null,
                 ReplicaCondition.Unknown =>
-                    new Shortfall(site, $"{site} is not compared ({seen.Detail}); repeat this later", IsFinal: false),
+                    new Shortfall(site, $"{site} was not compared ({seen.Detail}). Retry later", IsFinal: false),
                 ReplicaCondition.Differs when result.Repair is { } repair
                     && (seen.IsReplica || seen is { IsInTheWay: true, IsOfOldAgent: false }) =>
                     ShortfallOf(RequireNoDoubt(repair, site, progress), site, "is not repaired"),
                 ReplicaCondition.Differs when seen.IsReplica => new Shortfall(
                     site,
                     $"the replica at {site} differs ({seen.Detail}): "
-                    + $"say {key.Advice("repair")} at the site that is right",
+                    + $"run {key.Advice("repair")} at the site whose replica is right",
                     IsFinal: true),
                 _ => await AwaitCopyAsync(group, key, site, progress, cancellation),
             };
@@ -130,7 +130,7 @@ internal sealed class RepairOutcomes(ReplicationContext context, ResourceIndex i
             Watch(copy, progress);
             var last = await group.WaitAsync(copy, now => now.StepAt(site) != SiteStep.Pending, cancellation);
             RequireNoDoubt(last, site, progress);
-            if (last.StepAt(site) != SiteStep.Skipped && ShortfallOf(last, site, "has no whole copy") is { } shortfall) return shortfall;
+            if (last.StepAt(site) != SiteStep.Skipped && ShortfallOf(last, site, "has no complete copy") is { } shortfall) return shortfall;
         }
 
         return index.Find(group.Id, key)?.LocalIds.ContainsKey(site) == true ? null : new(site, $"{site} has no replica", IsFinal: true);
@@ -139,9 +139,9 @@ internal sealed class RepairOutcomes(ReplicationContext context, ResourceIndex i
     /// <summary>What to do about a site whose copy has failed. No repair sends data that a service has refused, but a retry does.</summary>
     public static string AdviseOnCopy(ISiteGroup group, ReplicantKey key, string site) =>
         (group.Open(open => open.Key == key && IsCopy(open) && !open.IsRepair && open.StepAt(site) == SiteStep.Failed) is [var failed, ..]
-            ? $"Remove the cause, run 'cheops operations retry {failed.Id} --site {site}', and repeat this"
-            : "Remove the cause, and repeat this")
-        + $"; or give up with {key.Advice("remove-site", site)}";
+            ? $"Fix the cause, run 'cheops operations retry {failed.Id} --site {site}', and repeat the command"
+            : "Fix the cause, and repeat the command")
+        + $". To give up, run {key.Advice("remove-site", site)}";
 
     /// <summary>Counts the sending of an operation's body as a command's progress.</summary>
     public static void Watch(OperationView operation, CommandProgress? progress)
@@ -157,22 +157,23 @@ internal sealed class RepairOutcomes(ReplicationContext context, ResourceIndex i
     public static OperationView RequireNoDoubt(OperationView operation, string site, CommandProgress? progress) =>
         progress is not { IsUnlimited: true } || operation.StepAt(site) != SiteStep.InDoubt ? operation : throw new CommandException(
             409,
-            $"operation {operation.Id} on {operation.Key} is in doubt at {site}. Look at the service there, run "
-            + $"'cheops operations done {operation.Id} --site {site}' if it was executed, or 'retry' if not, and repeat this");
+            $"operation {operation.Id} on {operation.Key} is in doubt at {site}. Check the service there. Run "
+            + $"'cheops operations done {operation.Id} --site {site}' if it was executed, or 'retry' if not. Then repeat the command");
 
     /// <summary>What an operation has left undone at a site; null when the site has applied it.</summary>
     public static Shortfall? ShortfallOf(OperationView operation, string site, string what)
     {
         var result = operation.ResultAt(operation.IsRefused ? operation.Decider : site);
         var said = ResponseText.MessageIn(result?.Excerpt ?? "").ReplaceLineEndings(" ");
-        if (!operation.IsRepair && result is { Status: >= 400 }) said = $"its service answers {result.Status}: {said}";
+        if (!operation.IsRepair && result is { Status: >= 400 }) said = $"the service responded with {result.Status}: {said}";
         return operation.StepAt(site) switch
         {
-            _ when operation.Decision == Decision.Moved => new(site, $"{site} {what}: its sites have changed; repeat this", IsFinal: true),
+            _ when operation.Decision == Decision.Moved =>
+                new(site, $"{site} {what}: the replicant's sites have changed. Run the command again", IsFinal: true),
             _ when operation.IsRefused => new(site, $"{site} {what}: {said}", IsFinal: true),
             SiteStep.Applied => null,
             SiteStep.Pending or SiteStep.Replaced or SiteStep.InDoubt =>
-                new(site, $"{site} {what} yet: 'cheops operations' there shows why; repeat this to wait for it", IsFinal: false),
+                new(site, $"{site} {what} yet: 'cheops operations' there shows why. Run the command again to wait", IsFinal: false),
             _ => new(site, $"{site} {what}: {said}", IsFinal: true),
         };
     }

@@ -177,7 +177,7 @@ internal static class RepairPlanner
         string self, ReplicantKey key, ImmutableArray<ReplicaObservation> observations, string whyNeverCopied) =>
         WhyNotChangeable(key, observations)
         ?? (observations.FirstOrDefault(site => site.Condition is ReplicaCondition.Differs or ReplicaCondition.Refused) is { } other
-            ? NameConflict(key, other, key.Advice("add-site", self), $"at {other.Site}, then repeat this", whyNeverCopied)
+            ? NameConflict(key, other, key.Advice("add-site", self), $"at {other.Site}, then retry", whyNeverCopied)
             : null);
 
     /// <summary>Why a resource that the user has seen at another site does not become a replica; null when it may.</summary>
@@ -220,13 +220,13 @@ internal static class RepairPlanner
             && (!replacesOthers || site.DiffersInBytes));
         if (other is null) return null;
         var advice = key.Advice("add-site", other.Site, "--replace");
-        return NameConflict(key, other, advice, $"at {self}, which changes it to what {self} has", whyNeverCopied);
+        return NameConflict(key, other, advice, $"at {self}, which overwrites it with the resource of {self}", whyNeverCopied);
     }
 
     private static Problem NameConflict(ReplicantKey key, ReplicaObservation other, string advice, string where, string whyNeverCopied)
     {
         var conflict = ReplicationProblems.NameConflict(key, other, advice, where);
-        if (whyNeverCopied.Length == 0 && other.DiffersInBytes) whyNeverCopied = "only a resource in JSON takes the place of another";
+        if (whyNeverCopied.Length == 0 && other.DiffersInBytes) whyNeverCopied = "only a resource in JSON can replace another";
         return whyNeverCopied.Length == 0 ? conflict : conflict with
         {
             Detail = $"{other.Site} has a different {key.MetaId} of its own ({other.Detail}), so one of the two needs another name. "

@@ -100,7 +100,7 @@ internal sealed class ReplicaAdopter(
     {
         var (key, others) = (record.Key, record.LocalIds.Remove(_site).Keys.ToArray());
         return ReplicationProblems.NotAdopted(
-            $"it has not changed {key.MetaId}, so it shows no right to tie the equal one of {string.Join(" and ", others)}. "
-            + $"A PUT or PATCH of {key.MetaId} with this scope does, and so does {key.Advice("add-site", others)}");
+            $"the request has not changed {key.MetaId}, so it proves no right to adopt the equal one at {string.Join(" and ", others)}. "
+            + $"Send a PUT or PATCH of {key.MetaId} with this scope, or run {key.Advice("add-site", others)}");
     }
 }

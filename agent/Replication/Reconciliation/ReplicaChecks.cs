@@ -233,14 +233,15 @@ internal sealed class ReplicaChecks(ReplicationContext context, GroupRegistry gr
         reader = reader with { HasBody = true, Body = NoFields };
         var exists = new ContentProbe(reader, Comparison.GivenFields, null);
         if (!record.LocalIds.TryGetValue(site, out var localId))
-            return (exists, $"{site} has no replica to compare with: run it at {string.Join(" or ", record.LocalIds.Keys)}");
+            return (exists, $"{site} has no replica to compare with: run the command at {string.Join(" or ", record.LocalIds.Keys)}");
 
         var query = new ContentQuery(reader, localId) { OfUser = instance.Contents.UserQuery(resource, record), WithData = withData };
         var read = await instance.Contents.ReadAsync(query, cancellation);
 
         // A read that the deadline has aborted says nothing about the service.
         if (read.Content is null) cancellation.ThrowIfCancellationRequested();
-        if (read.Content is not { } content) return (exists, read.IsGone ? null : $"it cannot be read at {site}: {read.Reply.Describe()}");
+        if (read.Content is not { } content)
+            return (exists, read.IsGone ? null : $"the replica cannot be read at {site}: {read.Reply.Describe()}");
         reader = reader with { Replicant = read.Key };
         if (record.IsTerminating || read.IsOtherThan(record, site) || context.IsTerminating(reader, read.Reply.Response!))
             return (exists with { Described = reader }, null);
@@ -255,7 +256,7 @@ internal sealed class ReplicaChecks(ReplicationContext context, GroupRegistry gr
     // Null when only a comparison can say more.
     private static ReplicaCheck? FromRecord(ReplicantRecord record, ReplicantBacklog? backlog, string site)
     {
-        if (backlog?.OpenAt(site) is > 0 and var behind) return new(site, ReplicaState.Behind, $"{behind} operations wait there");
+        if (backlog?.OpenAt(site) is > 0 and var behind) return new(site, ReplicaState.Behind, $"{Plural.Of(behind, "operation")} pending");
         var state = ReplicaCheck.RecordedState(record, backlog, site);
         return state is ReplicaState.Awaited or ReplicaState.Missing ? new(site, state) { IsGone = state == ReplicaState.Missing } : null;
     }
@@ -263,10 +264,10 @@ internal sealed class ReplicaChecks(ReplicationContext context, GroupRegistry gr
     private static ReplicaCheck FromObservation(ReplicaObservation observed) => observed switch
     {
         { Condition: ReplicaCondition.Missing, IsReplica: true, IsGone: false } =>
-            new(observed.Site, ReplicaState.Missing, "it is gone, or hidden from an agent without CHEOPS_SERVICE_CREDENTIAL"),
-        { Condition: ReplicaCondition.Missing } => new(observed.Site, ReplicaState.Missing, "it is gone") { IsGone = observed.IsGone },
+            new(observed.Site, ReplicaState.Missing, "not found, or hidden from an agent without CHEOPS_SERVICE_CREDENTIAL"),
+        { Condition: ReplicaCondition.Missing } => new(observed.Site, ReplicaState.Missing, "not found") { IsGone = observed.IsGone },
         { Condition: ReplicaCondition.Unknown or ReplicaCondition.Refused } => new(observed.Site, ReplicaState.Unknown, observed.Detail),
-        { IsReplica: false } => new(observed.Site, ReplicaState.Missing, "another thing has its name") { IsGone = observed.IsGone },
+        { IsReplica: false } => new(observed.Site, ReplicaState.Missing, "another resource has its name") { IsGone = observed.IsGone },
         { Condition: ReplicaCondition.Same } => new(observed.Site, ReplicaState.Same),
         _ => new(observed.Site, ReplicaState.Differs, observed.Detail),
     };

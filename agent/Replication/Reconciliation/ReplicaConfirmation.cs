@@ -19,13 +19,13 @@ internal sealed class ReplicaConfirmation(ReplicationContext context, GroupRegis
         if (!record.LocalIds.TryGetValue(context.Site, out var localId))
         {
             return $"{context.Site} has no replica of {record.Key}; "
-                + context.AdviseCopy(record.Key, record.Resource, "'cheops replicants add-site' gives it one");
+                + context.AdviseCopy(record.Key, record.Resource, "to create one, run 'cheops replicants add-site'");
         }
 
         var reader = instance.Operations.Read(Principal.OperatorOf(record, context.ProfileOf(record.Key)), record);
         var reply = await instance.Reader.GetAsync(
             reader, record.Key.ItemPath(localId), ReadOptions.WithFallback | ReadOptions.Outline, cancellation);
-        if (reply.Response is not { Status: 200 } item) return $"it cannot be read here: {reply.Describe()}";
+        if (reply.Response is not { Status: 200 } item) return $"the resource cannot be read here: {reply.Describe()}";
 
         var identity = ResourceIdentity.Of(context.ResourceOf(record), item.Body.Span);
         if (identity.Length == 0) identity = ResourceIdentity.ByName;

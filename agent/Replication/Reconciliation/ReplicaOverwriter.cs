@@ -29,7 +29,7 @@ internal sealed class ReplicaOverwriter(ReplicationContext context, BlobStore bl
     /// <summary>Why a repair may not delete a replica to create it anew; empty when it may.</summary>
     public string WhyNotRecreated(Original original) =>
         instance.Copier.WhyNotCopyable(original) is { Length: > 0 } reason ? reason
-        : HoldsMore(context.ResourceOf(original.Record)) ? "deleting it would delete what it holds"
+        : HoldsMore(context.ResourceOf(original.Record)) ? "deleting the replica would delete its contents"
         : "";
 
     /// <summary>Whether a resource of a kind has data or other resources, which its copy would lack.</summary>
@@ -66,8 +66,8 @@ internal sealed class ReplicaOverwriter(ReplicationContext context, BlobStore bl
             reason = e.Message;
         }
 
-        return $"{string.Join(" and ", behind)} may lack what was changed a moment ago: "
-            + $"{record.Key.Advice("repair")} at {_site} brings it there ({reason})";
+        return $"{string.Join(" and ", behind)} may lack a recent change ({reason}): "
+            + $"run {record.Key.Advice("repair")} at {_site}";
     }
 
     // Agents of earlier releases execute no repair. They get the state as a PUT, which all sites execute.

@@ -58,7 +58,7 @@ internal sealed record ReplicaCheck(string Site, ReplicaState State, string Deta
         if (finding is null || compared is { State: ReplicaState.Behind or ReplicaState.Awaited or ReplicaState.Missing }) return compared;
         var at = DateTimeOffset.FromUnixTimeMilliseconds(finding.SinceUnixMs);
         if (!finding.HasCulprit && compared is not null) return compared;
-        if (finding.Missing.Contains(site)) return new(site, ReplicaState.Missing, "it is gone") { At = at };
+        if (finding.Missing.Contains(site)) return new(site, ReplicaState.Missing, "not found") { At = at };
         if (finding.Differing.Contains(site))
             return compared is { State: ReplicaState.Differs } ? compared : new(site, ReplicaState.Differs, finding.Fields) { At = at };
         return finding.IsWrong(self) && compared is { State: ReplicaState.Differs }

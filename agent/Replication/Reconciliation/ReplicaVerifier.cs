@@ -144,7 +144,7 @@ internal sealed class ReplicaVerifier
     private async Task<ServiceResult?> FindFaultAsync(ISiteGroup group, UnverifiedReplica replica, ReplicantRecord? record, bool isUntold)
     {
         if (replica.Suspicion.HasFlag(Suspicion.Released) && record is not null)
-            return new ServiceResult(ServiceResult.NoReplica, "", $"the operator of {Site} has made the replica that site's own");
+            return new ServiceResult(ServiceResult.NoReplica, "", $"an administrator of {Site} has made the replica that site's own");
         if (record?.LocalIds.GetValueOrDefault(Site) is { } localId) return await CompareAsync(group, replica, record, localId);
         return isUntold ? NoReplica("its service does not have the replica") : await FindDeletedAsync(replica);
     }
@@ -167,7 +167,8 @@ internal sealed class ReplicaVerifier
             && (!isAhead || _probe.WouldShow(record, reader, own.Reply)))
         {
             return isAhead
-                ? new ServiceResult(ServiceResult.NoReplica, "", $"it was deleted at {Site} alone, which did not allow the other sites")
+                ? new ServiceResult(ServiceResult.NoReplica, "", $"the replica was deleted at {Site} alone, "
+                    + "while that site did not allow the other sites")
                 : NoReplica("its service does not have the replica");
         }
 
@@ -200,11 +201,11 @@ internal sealed class ReplicaVerifier
             var seen = others.FirstOrDefault(other => other.Site == site);
             if (seen?.Condition == ReplicaCondition.Same || group.BacklogOf(key).HasLapsedAt(site)) continue;
             if (!_context.Mesh.Sites.Any(known => known.Name == site && known.State == SiteState.Up))
-                throw new IOException($"{site} is not reached");
+                throw new IOException($"{site} is down");
             if (group.MembersLacking(PeerFeature.Returns).Length > 0) continue;
             var reason = Excerpts.Of(
-                $"{Site} has changed it alone while it did not allow {site}, which needs "
-                + $"{key.Advice("repair")} at {Site}: {seen?.Detail ?? "it may lack changes"}");
+                $"{Site} changed the resource alone while it did not allow {site}. Run "
+                + $"{key.Advice("repair")} at {Site}: {seen?.Detail ?? "the replica may lack changes"}");
             await group.ReportLapseAsync(ReadOf(replica) with { Origin = site }, new(0, "", reason), _context.Closing);
             _context.Events.Publish(new ReplicaLapsed(key, reason));
         }
@@ -223,22 +224,24 @@ internal sealed class ReplicaVerifier
         var isIdentified = AdoptedRecord.IsNamedByClients(resource, key.MetaId) || ReplicaIds.IsUnique(resource, localId)
             || (own is { Identity: not ("" or ResourceIdentity.ByName) } && own.Identity == record.Identities.GetValueOrDefault(Site));
         if (replica.Suspicion.HasFlag(Suspicion.Created) && !isIdentified && !isEqual)
-            return NoReplica("what has the replica's id there may be another resource");
+            return NoReplica("the resource with the replica's id may be a different resource");
 
-        var evidence = differing is null ? "it may lack changes" : $"it differs from that of {differing.Site} ({differing.Detail})";
-        return Behind($"it needs {key.Advice("repair")} at another site: {evidence}");
+        var evidence = differing is null
+            ? "the replica may lack changes"
+            : $"the replica differs from the one at {differing.Site} ({differing.Detail})";
+        return Behind($"{evidence}. Run {key.Advice("repair")} at another site");
     }
 
     private async Task<ServiceResult?> FindDeletedAsync(UnverifiedReplica replica)
     {
         if (!replica.Suspicion.HasFlag(Suspicion.Deleted) || replica.LocalId.Length == 0) return null;
-        if (ReplicaContents.WhyNoPath(replica.LocalId) is not null) return Behind("it was deleted, and may exist there again");
+        if (ReplicaContents.WhyNoPath(replica.LocalId) is not null) return Behind("the deleted resource may exist there again");
         var path = replica.Key.ItemPath(replica.LocalId);
         var reply = await _instance.Reader.GetAsync(
             ReadOf(replica), path, ReadOptions.WithFallback | ReadOptions.Outline, _context.Closing);
         return FinalResponse(reply) is { Status: 404 or 410 }
             ? null
-            : Behind($"it was deleted, and {path} may exist there again: delete that there, then skip this operation");
+            : Behind($"the deleted resource {path} may exist there again. Delete it at {Site}, then skip this operation");
     }
 
     // False when the group cannot record it. This site then goes on showing the replica as unverified.

@@ -80,7 +80,7 @@ internal static class OperationInfos
     {
         if (!operation.IsOpenAt(site) || AwaitedRun.Of(operation, site) is not [_, ..] runs) return null;
         var names = string.Join(", ", runs.ConvertAll(static run => run.Name).Distinct());
-        return $"not before {names} has finished there; {site}'s list tells if that failed";
+        return $"waits for {names} to finish at {site}. 'cheops operations' there shows whether the run has failed";
     }
 
     // The words are spelled out, so that renaming a member of an enum does not change the API.

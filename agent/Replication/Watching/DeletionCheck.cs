@@ -42,7 +42,7 @@ internal sealed class DeletionCheck(ReplicationContext context, LocalInstance in
         if (isGone)
             return new(done with { Result = done.Result with { Excerpt = EffectRemarks.Differs("its existence", job.View.Decider) } });
 
-        var reason = $"its service answers {done.Result.Status}, and still has the resource";
+        var reason = $"the service responded with {done.Result.Status}, but still has the resource";
         if (operation.RetrySafety == RetrySafety.Idempotent
             && context.Time.GetElapsedTime(attempt.Retry.StartedAt).TotalMilliseconds < LingerMaxMs)
         {

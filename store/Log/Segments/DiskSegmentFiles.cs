@@ -137,7 +137,7 @@ public sealed class DiskSegmentFiles : ISegmentFiles
         SafeFileHandle file;
         lock (_gate)
         {
-            file = OpenSegment(segment) ?? throw new IOException($"{PathOf(segment)} is gone");
+            file = OpenSegment(segment) ?? throw new IOException($"{PathOf(segment)} is missing");
             _written.Add(segment);
         }
 

@@ -74,7 +74,7 @@ public sealed class MergeStoryTests
         _item = _item with { Usage = Usage.Lives, Container = "room1" };
         Step[] room = [Create with { Item = "room1" }, Ask(4, 1, Verb.Delete) with { Item = "room1" }];
         var story = Passes([.. room, .. Alone(3, 2), Ask(5, 2, Verb.Create)]);
-        Assert.Contains("has lost: Site1 has deleted /v1/rooms/room1", story, StringComparison.Ordinal);
+        Assert.Contains("was discarded: Site1 has deleted /v1/rooms/room1", story, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -92,7 +92,7 @@ public sealed class MergeStoryTests
     {
         _item = _item with { Container = "room1", Sites = Sites[1..] };
         var story = Passes([Create with { Item = "room1" }, Ask(3, 2, Verb.Create), Ask(8, 1, Verb.Delete) with { Item = "room1" }]);
-        Assert.Contains("has lost: Site1 has deleted /v1/rooms/room1", story, StringComparison.Ordinal);
+        Assert.Contains("was discarded: Site1 has deleted /v1/rooms/room1", story, StringComparison.Ordinal);
     }
 
     [Fact]

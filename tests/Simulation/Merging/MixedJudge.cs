@@ -82,7 +82,7 @@ internal sealed class MixedJudge(MergeHistory history, Item item, IReadOnlyList<
     // Nobody changes a replica past its agent in these worlds.
     private IEnumerable<string> FalseDifferences() =>
         from mode in _modes
-        where mode.Told.Contains("differs from that at", StringComparison.Ordinal)
+        where mode.Told.Contains("differs from the one at", StringComparison.Ordinal)
         where !OwnChanges.Any(IsInDoubt)
         select $"{mode.Operator} was refused at {mode.AnsweredAtMs} ms: {mode.Told}";
 

@@ -169,7 +169,8 @@ public sealed partial class KubernetesReplicationTests
             await WarnedAsync(1, "set", "image", "deployment/till", "c=till:2");
             await Wait.UntilAsync(
                 "Site2 has tried",
-                () => sites.Mesh[2].Log.Contains("/deployments/till waits at Site2: the service responded with 500", StringComparison.Ordinal),
+                () => sites.Mesh[2].Log.Contains(
+                    "/deployments/till waits at Site2: the service responded with 500", StringComparison.Ordinal),
                 more: () => Told);
             await WarnedAsync(2, "scale", "deployment", "till", "--replicas=3");
             await WarnedAsync(1, "label", "deployment", "till", "floor=2");

@@ -67,7 +67,7 @@ public sealed class GiteaLoginTests(GiteaServers servers) : IAsyncLifetime
         var (token, other) = (await SignUpAsync(1), _user + "x");
         await SignUpAsync(2);
         var ofOther = await SignUpAsync(2, other);
-        var reason = $"it would be made for '{other}' at Site2, not for '{_user}'";
+        var reason = $"would be created for '{other}' at Site2, not for '{_user}'";
 
         // Without 'all' nothing is asked before the create.
         await SetAsync($"Site1:{_user} Authorization: token {ofOther}", "lacks");
@@ -77,7 +77,7 @@ public sealed class GiteaLoginTests(GiteaServers servers) : IAsyncLifetime
             "Site2 has failed both", () => Task.FromResult(_sites.Mesh[2].Log.Split(reason).Length > 2), more: _sites.Mesh.Logs);
 
         await SetAsync($"Site1:{_user} all Authorization: token {ofOther}", "[");
-        Refused(await CreateAsync("early", "&", token), 409, "it would be made for");
+        Refused(await CreateAsync("early", "&", token), 409, "would be created for");
         Assert.Equal(404, (await _sites.DirectAsync(1, "GET", $"/api/v1/repos/{_user}/early")).Status);
         Assert.Empty((await _sites.DirectAsync(2, "GET", $"/api/v1/users/{other}/repos")).Json.EnumerateArray());
 

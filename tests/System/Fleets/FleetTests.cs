@@ -213,10 +213,11 @@ public sealed class FleetTests : Chain
         await ExpectAsync(201, Office, "POST", "/v1/items", Founding, """{"name":"tea","price":1}""");
 
         var halted = await Office.CheopsAsync("fleets", "till", "--wait");
-        Assert.True(halted.ExitCode == 1 && halted.Output.Contains("has one of its own, which differs in price", StringComparison.Ordinal),
+        Assert.True(halted.ExitCode == 1 && halted.Output.Contains("of that name, which differs in price", StringComparison.Ordinal),
             halted.All);
         Assert.Contains("roll-out of the fleet till has stopped", (await Office.CheopsAsync("status")).Output, StringComparison.Ordinal);
-        Assert.Contains("fleet till: ready", await RunAsync(Office, "replicants", "repair", "--site", "shop-1"), StringComparison.Ordinal);
+        var repaired = await RunAsync(Office, "replicants", "repair", "--site", "shop-1");
+        Assert.Contains("fleet till: in sync with edition", repaired, StringComparison.Ordinal);
         await UntilFleetAsync(Office, "the roll-out goes on", fleet => (string?)fleet["state"] == "stable");
         Assert.Equal("1", At(canary)[Tea, "price"]);
         Assert.Single(At(shop).Writes);
@@ -227,7 +228,7 @@ public sealed class FleetTests : Chain
         Assert.Equal("1", At(shop)[Tea, "price"]);
         await RunAsync(Office, "fleets", "proceed", "till");
         await UntilAsync("the last wave has it", () => At(shop)[Tea, "price"] == "50");
-        Assert.Equal("1 checked, all as they should be", await RunAsync(shop, "replicants", "check"));
+        Assert.Equal("1 checked, all in sync", await RunAsync(shop, "replicants", "check"));
         Assert.Contains(
             "does not have all of the fleet", (await canary.CheopsAsync("replicants", "check")).Output, StringComparison.Ordinal);
 
@@ -266,7 +267,7 @@ public sealed class FleetTests : Chain
             "cheops fleets take till", await ExpectAsync(503, Office, "PATCH", Tea, Founding, """{"price":9}"""),
             StringComparison.Ordinal);
 
-        Assert.Contains("goes on from edition 1", await RunAsync(Office, "fleets", "take", "till"), StringComparison.Ordinal);
+        Assert.Contains("continues from edition 1", await RunAsync(Office, "fleets", "take", "till"), StringComparison.Ordinal);
         await ExpectAsync(200, Office, "PATCH", Tea, Founding, """{"price":2}""");
         await UntilAsync("the shop follows", () => At(shop)[Tea, "price"] == "2");
     }
@@ -312,7 +313,7 @@ public sealed class FleetTests : Chain
         await ExpectAsync(201, Office, "POST", "/v1/items", Till, """{"name":"milk"}""", "token-of-office");
         await Office.KillAsync();
         await spare.SeesAsync("office", "down");
-        Assert.Contains("goes on from edition 2", await RunAsync(spare, "fleets", "take", "till"), StringComparison.Ordinal);
+        Assert.Contains("continues from edition 2", await RunAsync(spare, "fleets", "take", "till"), StringComparison.Ordinal);
         await ExpectAsync(200, spare, "PATCH", Tea, Till, """{"price":2}""", "token-of-spare");
         await UntilAsync("the shop follows the new author", () => At(shop)[Tea, "price"] == "2");
 

@@ -84,7 +84,7 @@ public sealed class HelmFleetTests(KubernetesChain sites) : IClassFixture<Kubern
 
         _at[Canary].Failing = "till:2";
         await HelmAsync(Office, "upgrade", "till", Chart, "--set", "image=till:2", "--wait");
-        Assert.Matches("(?s)halted.*Site3 +failed +.*/jobs/migrate: its run has failed", await StandstillAsync(Spare));
+        Assert.Matches("(?s)halted.*Site3 +failed +.*/jobs/migrate: the run has failed", await StandstillAsync(Spare));
         Assert.Equal(["migrate till:1", "till till:1", "migrate till:2"], _at[Canary].Done);
 
         await HelmAsync(Office, "rollback", "till", "1", "--wait");
@@ -125,7 +125,7 @@ public sealed class HelmFleetTests(KubernetesChain sites) : IClassFixture<Kubern
         await CheopsAsync(Late, "replicants", "reset", Web);
         Assert.Equal(4, (int)(await _at[Late].ReadAsync(Web))!["spec"]!["replicas"]!);
         var orphaning = await sites.RunAsync(Office, "admin", Scope, "-n", "till", "delete", "deployment", "web", "--cascade=orphan");
-        Assert.Contains("would delete its dependents too", orphaning.Error, StringComparison.Ordinal);
+        Assert.Contains("would delete the resource's dependents too", orphaning.Error, StringComparison.Ordinal);
         await KubectlAsync("delete", "deployment", "web");
 
         // An apply after a take must know what the last one has set.

@@ -43,7 +43,7 @@ public sealed class InterruptedCreateTests : Chain
 
         await Wait.UntilAsync(
             "the shop has an incident",
-            async () => (await shop.CheopsAsync("incidents")).Output.Contains("may be at shop-1 twice", StringComparison.Ordinal),
+            async () => (await shop.CheopsAsync("incidents")).Output.Contains("may exist twice at shop-1", StringComparison.Ordinal),
             more: Logs);
     }
 
@@ -58,7 +58,7 @@ public sealed class InterruptedCreateTests : Chain
         };
         await ExpectAsync(201, Office, "POST", "/v1/orders", Till, """{"count":1}""");
         await UntilAsync("the shop has sent the create", () => At(shop).IsBusy);
-        await UntilFleetAsync(shop, "the shop waits", fleet => $"{fleet["here"]}".Contains("no read shows it", StringComparison.Ordinal));
+        await UntilFleetAsync(shop, "the shop waits", fleet => $"{fleet["here"]}".Contains("cannot be read yet", StringComparison.Ordinal));
         (At(shop).BeforeResponse, At(shop).IsBusy) = (null, false);
 
         await UntilFleetAsync(shop, "the shop is ready", fleet => (string?)fleet["here"]?["state"] == "ready");

@@ -59,7 +59,7 @@ public sealed class LabelTests : Chain
             async () => (await south.SitesAsync()).TryGetValue("shop-1", out var site)
                 && $"{site}".Contains("region=north", StringComparison.Ordinal));
 
-        Assert.Contains("only admin sites label", (await south.CheopsAsync("sites", "label", "shop-2", "region=north")).Error,
+        Assert.Contains("cannot set labels", (await south.CheopsAsync("sites", "label", "shop-2", "region=north")).Error,
             StringComparison.Ordinal);
         Assert.Contains(
             "did you mean", (await Office.CheopsAsync("sites", "label", "shop-22", "a=b")).Error, StringComparison.OrdinalIgnoreCase);

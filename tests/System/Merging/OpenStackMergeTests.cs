@@ -56,7 +56,7 @@ public sealed class OpenStackMergeTests(OpenStackSites sites) : IAsyncLifetime
             (await SharedCut.ListAsync(sites.Mesh[2], "operations")).Count(one => $"{one}".Contains(" 401", StringComparison.Ordinal)) == 3,
             more: sites.Mesh.Logs);
         var told = (await sites.Mesh[2].CheopsAsync("operations", "retry", "--all", "--site", "Site2")).Succeeded().Output;
-        Assert.Matches(@"for 2 waiting.*\nleft out: \w+ POST /v2.1/os-keypairs: it belongs to a user", told);
+        Assert.Matches(@"for 2 waiting.*\nleft out: \w+ POST /v2.1/os-keypairs: the resource belongs to a user", told);
         await BothHaveAsync(old, "1,2,active", found => $"{found["a"]},{found["b"]},{found["status"]}");
         Assert.DoesNotContain("merged", await SendAsync(2, "GET", "/v2.1/os-keypairs"), StringComparison.Ordinal);
 

@@ -59,7 +59,7 @@ public sealed class AddedAgainTests : IAsyncLifetime
         await TellAsync("Site4", ("add", "Site2"));
 
         // What it was to delete is still there, and is equal. So its copy is refused, and that becomes the replica.
-        Assert.Contains(_sites.Sites["Site2"].Warnings, warning => warning.Contains("service responded with 409", StringComparison.Ordinal));
+        Assert.Contains(_sites.Sites["Site2"].Warnings, warning => warning.Contains("responded with 409", StringComparison.Ordinal));
         Assert.Equal("Site1 & Site2 & Site4", _sites.KnownAt("Site2", "web"));
         Assert.Equal(["web"], _sites.PodsAt("Site2").Keys);
     }

@@ -59,7 +59,7 @@ public sealed class CredentialFallbackTests
     }
 
     [Theory]
-    [InlineData("restricted", "PATCH", "/v2.1/servers/s", "", "for some requests only")]
+    [InlineData("restricted", "PATCH", "/v2.1/servers/s", "", "restricted to some requests")]
     [InlineData("withdrawn", "PATCH", "/v2.1/servers/s", "", "does not know the user's token")]
     [InlineData("expired", "DELETE", "/v2.1/servers/s/os-volume_attachments/v", "", "is not detached")]
     [InlineData("expired", "POST", "/v3/volumes/v/action", """{"os-detach":{}}""", "is not detached")]
@@ -80,7 +80,7 @@ public sealed class CredentialFallbackTests
         _time.Advance(TimeSpan.FromHours(5));
         Assert.Equal("X-Auth-Token: own;", await FindAsync(byPerson: true));
         Assert.Equal("X-Auth-Token: own-for-p;", await FindAsync(OperationOf(OperationKind.Create), byPerson: true));
-        Assert.Contains("would belong to somebody else", await FindAsync(OperationOf(OperationKind.Create), "withdrawn", byPerson: true), StringComparison.Ordinal);
+        Assert.Contains("would have the wrong owner", await FindAsync(OperationOf(OperationKind.Create), "withdrawn", byPerson: true), StringComparison.Ordinal);
     }
 
     private sealed class Identities : IServiceCredentials

@@ -77,7 +77,7 @@ public sealed class NumberedReferencesTests
         var id = JsonNode.Parse((await pair.AskAsync("POST", "/products", Both + Json, """{"name":"tea"}""")).Content)!["id"];
         _second.Writes = 0;
         var refused = await pair.AskAsync("PATCH", "/products/1", "Scope: only(Site2)\r\n" + Json, """{"price":2}""");
-        Assert.Contains($"Name it by its meta-id, {id}", refused.Content, StringComparison.Ordinal);
+        Assert.Contains($"Use the meta-id, {id}", refused.Content, StringComparison.Ordinal);
         Assert.Equal(0, _second.Writes);
         await pair.AskAsync("PATCH", $"/products/{id}", "Scope: only(Site2)\r\n" + Json, """{"price":2}""");
         Assert.Contains(pair.Got("Site2"), sent => sent.FirstLine.StartsWith("PATCH /products/2 ", StringComparison.Ordinal));
@@ -142,7 +142,7 @@ public sealed class NumberedReferencesTests
     }
 
     [Theory]
-    [InlineData("", "say 'cheops replicants add-site /suppliers/")]
+    [InlineData("", "run 'cheops replicants add-site /suppliers/")]
     [InlineData(""", "copy": { "refused": "it has a secret" } """, "it cannot be copied: it has a secret")]
     public async Task A_replicant_that_a_site_of_the_scope_lacks_is_refused_with_advice_that_works(string ofSuppliers, string advice)
     {

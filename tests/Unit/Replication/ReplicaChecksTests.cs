@@ -61,9 +61,9 @@ public sealed class ReplicaChecksTests : IAsyncLifetime
         Assert.Equal(
             new Dictionary<string, string>
             {
-                ["another"] = "same; missing another thing has its name",
+                ["another"] = "same; missing another resource has its name",
                 ["changed"] = "same; differs data.b",
-                ["gone"] = "same; missing it is gone",
+                ["gone"] = "same; missing not found",
                 ["same"] = "same; same",
                 ["scaled"] = "same; same",
             },

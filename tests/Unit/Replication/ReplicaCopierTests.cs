@@ -112,8 +112,8 @@ public sealed class ReplicaCopierTests : IAsyncDisposable
     }
 
     [Theory]
-    [InlineData(404, "{}", "answered 404")]
-    [InlineData(403, "{}", "answered 403")]
+    [InlineData(404, "{}", "responded with 404")]
+    [InlineData(403, "{}", "responded with 403")]
     [InlineData(200, "[]", "not represented in JSON")]
     [InlineData(200, "<a/>", "not represented in JSON")]
     public async Task What_is_not_shown_is_told(int status, string body, string reason)

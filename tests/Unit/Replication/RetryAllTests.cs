@@ -113,7 +113,7 @@ public sealed class RetryAllTests : CommandedSites
     {
         Sites.EntryVersion = GroupEntry.WideUsers;
         await ChangeAsync("POST", "/items", Expired + Both, """{"name":"a"}""");
-        Assert.Matches("\"retried\":0.*upgrade the agent of Site2", (await RetryAllAsync("Site1")).ToJsonString());
+        Assert.Matches("\"retried\":0.*upgrade Site2", (await RetryAllAsync("Site1")).ToJsonString());
     }
 
     private static string Scope(string with) => $"Scope: Site1 {with} Site2\r\n";

@@ -98,7 +98,7 @@ public sealed class TrivialProtocolTests : RecordedSites
         Assert.Equal(("200", "Site1=applied; Site2=applied; Site3=failed"), (StatusOf(response), response.Field("Cheops-Replicas")));
         Assert.Contains("at Site3: refused there (422): not here", response.Field("Warning"), StringComparison.Ordinal);
         Assert.Equal("101=coffee | 201=coffee | 301=tea", Held());
-        Assert.Contains("has failed; the service answered 422", Assert.Single(Sites["Site3"].Warnings), StringComparison.Ordinal);
+        Assert.Contains("has failed. The service responded with 422", Assert.Single(Sites["Site3"].Warnings), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -61,6 +61,26 @@ public sealed class ReplicationLogTests
         ReplicationLog.Subscribe(context, (name, line) => lines.Add($"{name}: {line}"));
         context.Events.Publish(new OperationDecided(Change, null));
         context.Events.Publish(new OperationWaiting(Change, "it is busy"));
-        Assert.Equal([$"OperationWaiting: operation {Change.Id} on {Change.Key} waits at Site1: it is busy; it is tried again"], lines);
+        Assert.Equal([$"OperationWaiting: operation {Change.Id} on {Change.Key} waits at Site1: it is busy. The agent will retry"], lines);
+    }
+
+    [Fact]
+    public void A_refusal_in_a_fleet_names_no_list_of_operations()
+    {
+        var copy = new Operation
+        {
+            Id = Change.Id,
+            Kind = OperationKind.Create,
+            RetrySafety = RetrySafety.Idempotent,
+            Operator = Operation.OfFleet,
+            Origin = "Site1",
+            Replicant = Change.Key,
+            Resource = "tags",
+            Method = "POST",
+            Target = "/v1/tags",
+        };
+        var line = ReplicationLog.LineFor(new OperationRefused(new(copy, 0, "Site1", ["Site2"]), 409, IsInDoubt: false), "Site2");
+        Assert.Contains("'cheops fleets'", line, StringComparison.Ordinal);
+        Assert.DoesNotContain("cheops operations", line, StringComparison.Ordinal);
     }
 }

@@ -33,8 +33,8 @@ internal sealed class DeletionOrder(DecodedOperation operation)
         OutcomeKind.NotExecuted,
         503,
         $"{site} has not finished the earlier operation {earlier.Id}, and "
-        + $"{(earlier.Kind == OperationKind.Create && isCreate ? "this create" : "a deletion")} keeps its place in the order. "
-        + $"Repeat this later or at another site; 'cheops operations' at {site} tells why");
+        + $"{(earlier.Kind == OperationKind.Create && isCreate ? "this create" : "a deletion")} must come after it. "
+        + $"Retry later or at another site. 'cheops operations' at {site} shows the cause");
 
     /// <summary>Those of a protocol's unfinished earlier operations that come first, in their order.</summary>
     /// <remarks>Only so many are looked at. In a long backlog, any of the others may be one that comes first.</remarks>

@@ -36,7 +36,8 @@ internal sealed class OutcomeResolver(
                 {
                     true => await outcomes.DoneAsync(job, evidence),
                     false => null,
-                    null => ExecutionOutcome.InDoubt("it may have been executed, and looking for what it made does not tell"),
+                    null => ExecutionOutcome.InDoubt(
+                        "the operation may have been executed, and a search for its resource was inconclusive"),
                 };
             default:
                 return journal.Find(job.Operation.Id) is { } note && ServiceStatus.IsSuccess(note.Status)
@@ -49,21 +50,21 @@ internal sealed class OutcomeResolver(
     public async Task<ExecutionOutcome?> FindAsync(ExecutionJob job, CancellationToken cancellation) =>
         job.Operation.RetrySafety != RetrySafety.Idempotent ? await ResolveAsync(job, cancellation)
         : await ObserveAsync(job, cancellation) is var evidence && evidence.Executed == true ? await outcomes.DoneAsync(job, evidence)
-        : evidence.Executed is null ? ExecutionOutcome.InDoubt("no read shows whether it was executed")
+        : evidence.Executed is null ? ExecutionOutcome.InDoubt("no read shows whether the operation was executed")
         : null;
 
     private ExecutionOutcome? WithoutSuccess(ExecutionJob job) => journal.Find(job.Operation.Id) switch
     {
         null when job.IsForgotten =>
-            ExecutionOutcome.InDoubt("this site has lost its data since, and looking does not tell whether it was executed"),
+            ExecutionOutcome.InDoubt("this site has lost its data, and no read shows whether the operation was executed"),
         null => null,
         { } note when ServiceStatus.IsUnprocessed(note.Status) => null,
         { Status: 0 } =>
-            ExecutionOutcome.InDoubt("it has got no response, and no read shows whether it was executed"),
+            ExecutionOutcome.InDoubt("the service did not respond, and no read shows whether the operation was executed"),
         { } note => ExecutionOutcome.Without(
             ServiceStatus.IsRefusal(note.Status) ? OutcomeKind.Refused : OutcomeKind.InDoubt,
             note.Status,
-            $"the service had answered {note.Status}"),
+            $"the service had responded with {note.Status}"),
     };
 
     /// <summary>Resolves an operation that another site has refused in the place of this one. Null when it was not executed here.</summary>

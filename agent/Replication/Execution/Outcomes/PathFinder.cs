@@ -141,7 +141,7 @@ internal sealed class PathFinder(ReplicationContext context, ReplicaIds ids, Job
         if (!search.Resource.Collection.IsConvention && !search.WasBusy) return new(new ReplicaAddress(search.Id));
         var unconfirmed = new ReplicaAddress(search.Id, AddressKind.Unconfirmed);
         return read is { Status: 405 or 410 or 501 } || (read is { Status: 404 } && status != 202)
-            ? Unknown(unconfirmed, $"the path by its id gives {read.Status}", ProfileAdvice.ItemLine(collection, null, null))
+            ? Unknown(unconfirmed, $"a read by its id gives {read.Status}", ProfileAdvice.ItemLine(collection, null, null))
             : new(unconfirmed);
     }
 
@@ -158,12 +158,12 @@ internal sealed class PathFinder(ReplicationContext context, ReplicaIds ids, Job
     }
 
     private static string NoSignOfCreate(string collection) =>
-        "executed, but the response names no path, so later changes of what it has made are not replicated. A profile needs "
+        "executed, but the response names no path, so later changes of the new resource are not replicated. A profile needs "
         + $"{ProfileAdvice.ItemLine(collection, collection, null)}, \"idChosenBy\": \"client\" for a field of the request, "
-        + "or \"items\": \"none\" if nothing is made";
+        + "or \"items\": \"none\" if nothing is created";
 
     private static FoundPath Unknown(ReplicaAddress address, string reason, string line) =>
-        new(address, $"made, but later changes may not be replicated: {reason}. A profile needs {line}");
+        new(address, $"created, but later changes may not be replicated: {reason}. A profile needs {line}");
 
     // A service whose collections end in a slash has its items end in one, too.
     private async Task<BufferedResponse?> ReadAsync(Search search, string path)

@@ -16,7 +16,8 @@ internal sealed class GeneratedValues(ReplicationContext context)
     /// <summary>Why a following site cannot make the same resource; null when it can.</summary>
     public string? WhyNotReproducible(ExecutionJob job) =>
         Generated(job.Operation).FirstOrDefault(field => ValueOf(job, field).Length == 0) is { } missing
-            ? $"{job.View.Decider} did not tell the '{missing.Text}' that its service made up, and {context.Site} would make another"
+            ? $"{job.View.Decider} did not report the '{missing.Text}' that its service generated, "
+                + $"and {context.Site} would generate a different one"
             : null;
 
     public static ReadOnlyMemory<byte> Put(ExecutionJob job, ReadOnlyMemory<byte> body)

@@ -32,7 +32,8 @@ internal sealed class OperationSender(LocalInstance instance, RequestBuilder req
             return new(ReplyKind.Unreachable, null, $"the replica's revision cannot be read: {read.Describe()}");
         if (item.Status != 200) return read;
         if (OwnRevision.Of(profile, item)?.Text is var own && own == meant) return null;
-        var reason = $"its replica has revision {own}, and that of {job.Operation.Origin} had {meant}, so the numbers in the request mean "
+        var reason =
+            $"the replica has revision {own}, but the one at {job.Operation.Origin} had {meant}, so the numbers in the request mean "
             + "other contents here. Send the request to this site's service with its own numbers, and skip the operation";
         return new(ReplyKind.Responded, new BufferedResponse(422, default, Encoding.UTF8.GetBytes(reason)), "");
     }
@@ -43,7 +44,7 @@ internal sealed class OperationSender(LocalInstance instance, RequestBuilder req
     {
         200 or 404 or 405 or 501 => null,
         { } status when ServiceStatus.IsRefusal(status) => read,
-        _ => new ServiceReply(ReplyKind.Unreachable, null, $"what is to be replaced cannot be read: {read.Describe()}"),
+        _ => new ServiceReply(ReplyKind.Unreachable, null, $"the resource to replace cannot be read: {read.Describe()}"),
     };
 
     private async Task<ServiceReply> SendFittedAsync(ExecutionJob job, IExecutionContext execution, CancellationToken cancellation)

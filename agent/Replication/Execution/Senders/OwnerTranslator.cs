@@ -18,7 +18,7 @@ internal sealed class OwnerTranslator(string site, ResourceIndex index)
         foreach (var owner in operation.References.Owners(operation.IsJsonPatch()))
         {
             if (Find(operation, owner) is { } record && !record.LocalIds.ContainsKey(site) && index.IsAwaitedHere(record))
-                return $"its owner {owner.Kind} {owner.Name} is not made here yet";
+                return $"the owner {owner.Kind} {owner.Name} is not created here yet";
         }
 
         return null;

@@ -80,7 +80,7 @@ internal sealed class ReplicaCopier(
         var (site, key) = (context.Site, record.Key);
         template = ReplicaContents.AsCopy(template);
         if (!record.LocalIds.TryGetValue(site, out var localId))
-            return new(template, record, null, $"{site} has no replica of {key}: what has that name there is the site's own");
+            return new(template, record, null, $"{site} has no replica of {key}: the resource of that name is the site's own");
         if (ReplicaContents.WhyNoPath(localId) is { } noPath) return new(template, record, null, $"{key} at {site}: {noPath}");
 
         var query = new ContentQuery(template, localId)
@@ -92,7 +92,7 @@ internal sealed class ReplicaCopier(
         var status = FinalResponse(read.Reply, key).Status;
         if (read.Content is null)
         {
-            var refusal = $"{key.Service} at {site} answered {status} when it was asked for {key}{Explained(read.Reply)}";
+            var refusal = $"{key.Service} at {site} responded with {status} to a read of {key}{Explained(read.Reply)}";
             return new(template, record, read, refusal) { IsGone = read.IsGone };
         }
 
@@ -100,7 +100,7 @@ internal sealed class ReplicaCopier(
         var scope = Reliances?.ScopeOf(key) is { Length: > 0 } recorded ? recorded : Workflows?.LendersOf(key, localId);
         if (scope is { Length: > 0 } && OperationHeaders.ScopeOf(template).Length == 0) template = template.Within(scope);
         return read.IsOtherThan(record, site)
-            ? new(template, record, read, $"the replica of {key} at {site} is gone, and another resource has its name") { IsGone = true }
+            ? new(template, record, read, $"the replica of {key} at {site} is missing, and another resource has its name") { IsGone = true }
             : new(template, record, read);
     }
 
@@ -110,9 +110,9 @@ internal sealed class ReplicaCopier(
         if (original.Refusal.Length > 0) return original.Refusal;
         var (key, content, resource) = (original.Record.Key, original.Content, context.ResourceOf(original.Record));
         if (!original.IsNew && Notes?.Of(key).Has(NoteMarks.OtherForm) == true)
-            return $"{key} cannot be copied: {ReplicationProblems.OtherForm}. Create it anew, with a scope that names the sites";
+            return $"{key} cannot be copied: {ReplicationProblems.OtherForm}. Create it again, with a scope that names the sites";
         if (!content.IsJson && FileOf(original) is null && resource is not ({ Copy.Refused.Length: > 0 } or { IsVerbatim: true }))
-            return $"{key} is not represented in JSON at {context.Site}: create it anew, with a scope that names the sites";
+            return $"{key} is not represented in JSON at {context.Site}: create it again, with a scope that names the sites";
         if (resource is null) return "";
 
         var (copy, body) = (resource.Copy, original.Read!.Reply.Response!.Body);
@@ -121,10 +121,10 @@ internal sealed class ReplicaCopier(
                 ? "its path does not say in which collection it was created"
             : Termination.IsTerminating(resource.Rules.Resources, body) ? "it is being deleted"
             : resource.Rest is { } rest && ResourceReadiness.Of(rest, body) is { Kind: not ReadinessKind.Ready } state
-                ? $"it is {state.Said}. Repeat this when its service has finished it"
+                ? $"it is {state.Said}. Retry when its service has finished"
             : HiddenItems.IsHidden(resource, content.Item) ? "its value is deleted. Restore it, or write a new one, first"
             : copy.RefusedWith.FirstOrDefault(content.Has) is { } value
-                ? $"no request gives a copy {value.Field}={value.Value}. Change that first"
+                ? $"no request gives a copy {value.Field}={value.Value}. Change that field first"
             : copy.Parts.FirstOrDefault(part => part.Add.IsEmpty && content.ElementsOf(part).Count > 0) is { } part
                 ? $"it has {part.Name}, and the profile names no request that adds them (copy.parts.{part.Name}.add)"
             : "";
@@ -153,7 +153,8 @@ internal sealed class ReplicaCopier(
             var (reply, hash, size) = await ReadDataAsync(template, localPath + part.Action, lease, cancellation);
             if (reply.Status is 204 or 404 or 405 or 410) continue;
             if (reply.Status != 200)
-                return new([], $"{served} cannot be copied: {served.Service} at {context.Site} answers {reply.Status} for {part.Action}");
+                return new([], $"{served} cannot be copied: "
+                    + $"{served.Service} at {context.Site} responded with {reply.Status} to {part.Action}");
             if (resource!.Copy.Compares.IsEmpty && ReplicaContents.IsBytes(reply)) original.Content.SetHash(part.Action, hash.Span);
             copies.Add(Derive(template, copies.Count, MediaTypeOf(reply)) with
             {
@@ -167,7 +168,7 @@ internal sealed class ReplicaCopier(
         }
 
         return copies.Count + (NeedsCompletion(resource, original.Content) ? 1 : 0) > Bounds.MoveCopiesMax
-            ? new([], $"{served} cannot be copied: it has data at more paths than a copy carries. Create it anew, with the scope")
+            ? new([], $"{served} cannot be copied: it has data at more paths than a copy carries. Create it again, with the scope")
             : new(copies.ToImmutable(), "") { Completion = await RepairOfAsync(original, copies.Count, lease, cancellation) };
     }
 
@@ -301,7 +302,7 @@ internal sealed class ReplicaCopier(
     private BufferedResponse FinalResponse(ServiceReply reply, ReplicantKey key) =>
         reply.Response is not { } response ? throw new IOException(reply.Detail)
         : !ServiceStatus.IsTransient(response.Status) ? response
-        : throw new IOException($"{key.Service} at {context.Site} answered {response.Status}{Explained(reply)}");
+        : throw new IOException($"{key.Service} at {context.Site} responded with {response.Status}{Explained(reply)}");
 
     // A service that chooses its ids must not get another site's. In a document that is put under a name, any other id is the user's.
     private static byte[] WithoutId(Original original, ResourceProfile? resource, string? name)

@@ -39,8 +39,8 @@ internal sealed class ClientCredentials(RequestHead head, ReadOnlySpan<byte> tar
     {
         var hasHeader = Headers(isActing: false).Exists(static name => Plain(name) != "cookie");
         return Parameters.FirstOrDefault(name => Plain(name) != "sudo" && (hasHeader || !OfUsers.Contains(Plain(name)))) is { } unclear
-            ? $"the parameter '{unclear}' may be a credential, which a site with {StandIn.Variable} must not get, and may be a part of "
-                + "the request, which cannot be left out. Send the credential in a header, and the request without that parameter"
+            ? $"the parameter '{unclear}' may be a credential, so a site with {StandIn.Variable} must not get it. "
+                + "It may also be part of the request, so the agent cannot drop it. Send the credential in a header, and omit the parameter"
             : null;
     }
 

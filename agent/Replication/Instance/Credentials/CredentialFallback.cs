@@ -22,10 +22,10 @@ namespace Cheops.Agent.Replication.Instance.Credentials;
 /// </remarks>
 internal sealed class CredentialFallback(string site, IServiceCredentials credentials, ProfileSet profiles, TimeProvider time)
 {
-    private const string ByOperator =
-        "with 'cheops operations retry', by which the site carries it out itself, in its own name; 'skip' leaves it out";
+    private const string ByAdministrator =
+        "'cheops operations retry' to execute the operation with the site's own credential, or 'skip' to drop it";
 
-    private const string Advice = $"It goes on when the same user changes it again, or {ByOperator}";
+    private const string Advice = $"The operation continues when the same user changes the resource again. Or run {ByAdministrator}";
 
     /// <summary>Finds the caller as whom an operation is sent again.</summary>
     /// <param name="operation">The operation.</param>
@@ -47,7 +47,7 @@ internal sealed class CredentialFallback(string site, IServiceCredentials creden
             {
                 return mayUseSiteCredential
                     ? (await SiteCallerAsync(service, cancellation), "")
-                    : (null, $"{site} does not take the user's credential. It goes on {ByOperator}");
+                    : (null, $"{site} refuses the user's credential. Run {ByAdministrator}");
             }
 
             var user = await credentials.FindUserAsync(service, token, cancellation);
@@ -59,7 +59,7 @@ internal sealed class CredentialFallback(string site, IServiceCredentials creden
             }
 
             var reason = user is null
-                ? $"the identity service of {site} does not know the user's token: it was withdrawn, or the user is none there"
+                ? $"the identity service of {site} does not know the user's token: the token was revoked, or the user does not exist there"
                 : WhyNotDelegated(user, operation);
             if (!mayUseSiteCredential) return (null, $"{reason}. {Advice}");
 
@@ -67,8 +67,8 @@ internal sealed class CredentialFallback(string site, IServiceCredentials creden
             if (operation.Kind != OperationKind.Create) return (await SiteCallerAsync(service, cancellation), "");
             if (user is { Project.Length: > 0 })
                 return (Caller.Site(await credentials.GetForAsync(service, user.Project, cancellation)), "");
-            var advice = "make it by hand and say 'cheops operations done', or 'skip'";
-            return (null, $"{reason}, so that what {site} made itself would belong to somebody else; {advice}");
+            var advice = "Create the resource by hand and run 'cheops operations done', or run 'cheops operations skip'";
+            return (null, $"{reason}. With the credential of {site}, the new resource would have the wrong owner. {advice}");
         }
         catch (IOException e)
         {
@@ -80,12 +80,14 @@ internal sealed class CredentialFallback(string site, IServiceCredentials creden
     private string? WhyNotDelegated(UserToken user, Operation operation)
     {
         var now = time.GetUtcNow();
-        if (user.IsRestricted) return "the user's token is good for some requests only, which is not looked at once it has expired";
+        if (user.IsRestricted)
+            return "the user's token is restricted to some requests, "
+                + "and the service does not check that restriction once the token has expired";
         var identity = IdentityOf(operation.Replicant.Service);
         if (identity.WhyNotDelegated(operation.Method, operation.Target, operation.Body) is { } reason) return reason;
         return now <= user.CarriedUntil ? null : string.Create(
             CultureInfo.InvariantCulture,
-            $"the user's token expired at {user.ExpiresAt.UtcDateTime:u}, which is too long ago to be sure that it was not withdrawn");
+            $"the user's token expired at {user.ExpiresAt.UtcDateTime:u}, which is too long ago to be sure that it was not revoked");
     }
 
     private async Task<Caller?> FindNewerAsync(

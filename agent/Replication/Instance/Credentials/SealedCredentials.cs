@@ -99,7 +99,7 @@ internal sealed class SealedCredentials(
         if (named.IsEmpty || !Encoding.UTF8.GetString(named[Unsealed.Length..]).TrimEnd().Split(',').Contains(site)) return null;
 
         var bytes = CredentialSeal.Seal(opened.Span, signer.KeyOf(site), operation.Id)
-            ?? throw new IOException($"{site} has not told yet by which key credentials are sealed for it");
+            ?? throw new IOException($"{site} has not announced its key for sealing credentials yet");
         var completed = operation with { Credentials = operation.Credentials.Add((site, bytes)) };
         return (completed with { Body = default }).ExceededLimit() is null ? completed : null;
     }

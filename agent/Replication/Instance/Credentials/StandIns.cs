@@ -106,7 +106,7 @@ internal sealed class StandIns(ReplicationContext context, NameSignatures signat
     {
         if (context.Mesh.WhyNot(needed, service, string.Join(',', user.Way()), _site) is { } notAllowed) return (null, notAllowed);
         if (!context.Mesh.Policy.StandIns.TryGetValue(service, out var table))
-            return (null, $"{_site} has got no credential of {user.Who}, and has no {StandIn.Variable} for {service}");
+            return (null, $"{_site} has received no credential of {user.Who}, and has no {StandIn.Variable} for {service}");
         return table.Find(user.Site, user.Name) is { } found
             ? (found, null)
             : (null, $"{StandIn.Variable} at {_site} has no line for {user.Who}");

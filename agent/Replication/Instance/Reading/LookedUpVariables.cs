@@ -36,8 +36,8 @@ internal sealed class LookedUpVariables(ReplicationContext context, ReplicaReade
             if (response.Status == 200 && JsonFields.Read(source.Field, response.Body.Span) is { Length: > 0 } own
                 && RecordedValue(create, name) is { Length: > 0 } meant && !own.Equals(meant, StringComparison.OrdinalIgnoreCase))
             {
-                return new(409, $"it would be made for '{own}' at {context.Site}, not for '{meant}': {source.Read} gives that "
-                    + $"'{source.Field}' for its credential there. Give the user a credential of the same account");
+                return new(409, $"the resource would be created for '{own}' at {context.Site}, not for '{meant}': {source.Read} gives that "
+                    + $"'{source.Field}' for the user's credential there. Give the user a credential of the same account");
             }
         }
 

@@ -122,22 +122,22 @@ internal sealed class NumberedReferences(ReplicationContext context, ReplicaRead
 
             // A create may make its parent, and a scope may give another service to another site.
             if (response.Status is 404 or 410 && referent.Field != None && service == operation.Replicant.Service)
-                missing ??= new(422, Reason(operation, referent, "none of that number"));
+                missing ??= new(422, Reason(operation, referent, "no resource with that number"));
         }
 
         return missing;
     }
 
     private string Differs(DecodedOperation operation, Referent referent, Likeness theirs) =>
-        Reason(operation, referent, "another one under that number")
-        + (theirs.IsByKey ? "" : ". If they are the same, a profile's \"naturalKey\" says by which fields");
+        Reason(operation, referent, "a different resource with that number")
+        + (theirs.IsByKey ? "" : ". If the two are the same, name their identifying fields as \"naturalKey\" in the profile");
 
     private string Reason(DecodedOperation operation, Referent referent, string found)
     {
         var (path, place) = (referent.Key.DisplayPath(), referent.Field == None ? "the path" : $"'{referent.Field}'");
         var advice = operation.Operator == Operation.OfFleet
-            ? "write that one with the fleet's scope, and then this one again"
-            : $"say {referent.Key.Advice("add-site", context.Site)} at {operation.Origin} first";
+            ? "write that resource with the fleet's scope, then write this one again"
+            : $"run {referent.Key.Advice("add-site", context.Site)} at {operation.Origin} first";
         return $"{place} names {path} of {operation.Origin}, and {context.Site} has {found}; "
             + context.AdviseCopy(referent.Key, referent.Resource, advice);
     }

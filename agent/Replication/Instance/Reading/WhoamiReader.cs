@@ -50,7 +50,7 @@ internal sealed class WhoamiReader(
         if (reply.Response is not { } response || ServiceStatus.IsBusy(response.Status))
             return (null, CallProblems.NotConnected(context.Site, service, new IOException($"{whoami.Target}: {reply.Describe()}")));
 
-        var answers = $"{service} at {context.Site} answers {whoami.Target} with";
+        var answers = $"{service} at {context.Site} responded to {whoami.Target} with";
         if (response.Status != 200)
         {
             var refusal = $"{answers} {response.Status}: the credential must be valid there, and allowed to read that path";

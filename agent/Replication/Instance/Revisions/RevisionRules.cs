@@ -42,7 +42,8 @@ internal static class RevisionRules
             ? !OwnRevision.IsInBody(profile, operation) && JsonTree.TryParse(operation.Body.Span) is null && Mentions(operation, profile)
             : operation.IsJsonPatch() || (!operation.IsJson() && !OwnRevision.IsIn(profile, operation, hasFields: false)));
         return !isUnfit ? null
-            : $"each site needs its own '{field}' in the body, which it can put only into plain JSON or a small form; send the change as "
+            : $"each site needs its own '{field}' in the body, and the agent can set that field only in plain JSON or a small form. "
+                + "Send the change as "
             + "application/json without a Content-Encoding";
     }
 

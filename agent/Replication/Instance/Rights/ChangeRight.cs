@@ -54,7 +54,7 @@ internal sealed class ChangeRight(ReplicationContext context, InstanceClient cli
             var added = Encoding.ASCII.GetBytes($"Accept: application/json\r\nContent-Type: application/{mediaType}\r\n");
             var reply = await client.SendAsync(user, mayFallBack: true, Build, cancellation);
             if (reply.Response is not { } response || (response.Status != 501 && ServiceStatus.IsBusy(response.Status)))
-                throw new IOException($"whether the user may change {path} cannot be told: {reply.Describe()}");
+                throw new IOException($"the user's right to change {path} cannot be checked: {reply.Describe()}");
             if (response.Status is 401 or 403) refusal ??= response;
             else if (response.Status is not (404 or 405 or 415 or 501)) return null;
 

@@ -39,7 +39,7 @@ internal sealed class DeclaredResults(TimeProvider time)
     {
         if (reply.Response is not { Status: >= 200 and < 300 } response) return reply;
         if (IsRefusal(kind, response.Body.Span))
-            return Refused(reply, $"its service answers {response.Status}, and reports a failure: {Excerpts.Of(response).Trim()}");
+            return Refused(reply, $"the service responded with {response.Status}, but reports a failure: {Excerpts.Of(response).Trim()}");
         if (kind.Task?.TargetIn(response.Status, response.Header("Location"), response.Body.Span) is not { } target) return reply;
 
         var (task, begun) = (kind.Task, time.GetTimestamp());
@@ -52,7 +52,7 @@ internal sealed class DeclaredResults(TimeProvider time)
             if (shown is { Status: 200 or 202 } && Ended(task, reply, shown) is { } ended) return ended;
             pauseMs = Math.Min(pauseMs, PauseMaxMs);
             await Task.Delay(TimeSpan.FromMilliseconds(pauseMs), time, cancellation).IgnoringErrors();
-            if (cancellation.IsCancellationRequested) return new(ReplyKind.Lost, null, $"its task {target} has not ended");
+            if (cancellation.IsCancellationRequested) return new(ReplyKind.Lost, null, $"the service's task {target} has not ended");
         }
 
         // The status makes the check of replicas wait for the result.
@@ -99,7 +99,7 @@ internal sealed class DeclaredResults(TimeProvider time)
 
         if (!task.Failed.Contains(status)) return null;
         var reason = task.Reason is { } field && JsonFields.Read(field, shown.Body.Span) is { } said ? $": {said}" : "";
-        return Refused(reply, $"its task has ended as '{status}'{reason}");
+        return Refused(reply, $"the service's task has ended as '{status}'{reason}");
     }
 
     private static ServiceReply Refused(ServiceReply reply, string reason) => reply with

@@ -35,9 +35,10 @@ internal sealed class InstanceClient(
     StandIns standIns,
     OperationWorkflows? workflows)
 {
-    private const string SiteCredentialRefused = "it does not take this site's own credential";
-    private const string MendStandIn = $"Mend the file of {StandIn.Variable} there and reload the agent, and it goes on as its user";
-    private const string StillInFlight = "an earlier request for it has no response, and the service may still execute that";
+    private const string SiteCredentialRefused = "the service refuses this site's own credential";
+    private const string FixStandIn =
+        $"Fix the file of {StandIn.Variable} at that site and reload the agent, and the operation continues as its user";
+    private const string StillInFlight = "the service has not responded to an earlier attempt, and may still execute it";
 
     private readonly CredentialFallback _fallback = new(context.Site, credentials, context.Profiles, context.Time);
 
@@ -121,7 +122,8 @@ internal sealed class InstanceClient(
         if (reply.Response is not { Status: 401 or 403 } refusal) return reply;
         if (user.StandsFor is { } who)
             return reply with { Detail = $"the credential for {who} in {StandIn.Variable} at {context.Site} is refused" };
-        if (IsSealedForFormerKey(operation)) return UnknownUser($"{context.Site} has a new sealing key, which opens no earlier credential");
+        if (IsSealedForFormerKey(operation))
+            return UnknownUser($"{context.Site} has a new sealing key, which cannot open credentials that were sealed before");
         var isStranger = refusal.Status == 403 && await IsStrangerAsync(operation, user, cancellation);
         return isStranger ? UnknownUser(UserProblems.UnknownAt(context.Site, 403)) : reply;
     }
@@ -161,7 +163,7 @@ internal sealed class InstanceClient(
 
         var (found, reason) = await _fallback.FindAsync(
             operation, user.IsByName ? default : user, operation.Options.Fallback, CallerOf, cancellation);
-        if (found is not { } fallback) return reply with { Detail = user.IsByName ? $"{MendStandIn}. Otherwise: {reason}" : reason };
+        if (found is not { } fallback) return reply with { Detail = user.IsByName ? $"{FixStandIn}. Otherwise: {reason}" : reason };
         reply = await SendAsAsync(operation, fallback, build, receive, cancellation);
         return reply.Response is not { Status: 401 } ? reply : reply with
         {
@@ -243,7 +245,7 @@ internal sealed class InstanceClient(
             request = request with { TakesOutline = true, Spools = request.Spools ?? operation.Options.Spools };
         await using (body)
         {
-            if (caller.AsFrontProxy && !request.IsOneRequest) return Refusal("the operation is no valid HTTP request");
+            if (caller.AsFrontProxy && !request.IsOneRequest) return Refusal("the operation is not a valid HTTP request");
             if (needsSlash || TrailingSlash.IsInProfile(operation, request.Target.Span))
                 request = TrailingSlash.AddTo(request);
             var trace = Spans is null ? OperationTrace.PassedOnFrom(operation) : OperationSpans.ContextOf(operation);

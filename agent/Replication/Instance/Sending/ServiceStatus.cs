@@ -34,6 +34,6 @@ internal static class ServiceStatus
     /// <summary>Describes a reply for a person.</summary>
     public static string Describe(this ServiceReply reply) =>
         reply is not { Response: { } response, IsOfAgent: false } ? reply.Detail
-        : reply.Detail.Length > 0 ? $"the service answered {response.Status}; {reply.Detail}"
-        : $"the service answered {response.Status}";
+        : reply.Detail.Length > 0 ? $"the service responded with {response.Status}; {reply.Detail}"
+        : $"the service responded with {response.Status}";
 }

@@ -33,7 +33,7 @@ internal sealed class Roster(ReplicationContext context, RecordStore store, Immu
     public ImmutableArray<string> Remaining => IsOut(store.Site) ? store.Remaining.Remove(store.Site) : store.Remaining;
 
     /// <summary>What is wrong with the membership, for a person; null for nothing.</summary>
-    public string? Problem => IsOut(store.Site) ? $"{store.Site} was removed from it"
+    public string? Problem => IsOut(store.Site) ? $"{store.Site} was removed from the group"
         : store.Read(() => store.Remaining.FirstOrDefault(site => _told.GetValueOrDefault(site) is { Agrees: false })) is { } refusing
             ? $"{refusing} and {store.Site} disagree on the removal of a site (CHEOPS_ADMINS)"
         : null;
@@ -107,7 +107,7 @@ internal sealed class Roster(ReplicationContext context, RecordStore store, Immu
         foreach (var site in store.Sites.Where(IsOut))
         {
             var reason = context.Mesh.WhyNotAmong(null, site, store.Remaining)
-                ?? (StatusIfUp(site) is not null || (site == store.Site && Up().Length > 0) ? null : "it is not reached");
+                ?? (StatusIfUp(site) is not null || (site == store.Site && Up().Length > 0) ? null : $"{site} is down");
             if (reason is not null)
             {
                 left.Add((site, reason));

@@ -85,7 +85,9 @@ internal sealed class RosterCalls(ReplicationContext context, Func<IEnumerable<R
     {
         var client = context.ClientOf(LinkService, new(Bounds.MergePartSize, Timeouts.MergeFlushMs));
         var response = await client.PostAsync(site, path, request.Written);
-        return response.Status == 200 ? response.Body : throw new IOException($"{site} answers {response.Status}: {Excerpts.Of(response)}");
+        return response.Status == 200
+            ? response.Body
+            : throw new IOException($"{site} responded with {response.Status}: {Excerpts.Of(response)}");
     }
 
     private async Task<AgentResponse> HandleExchangeAsync(string from, ReadOnlyMemory<byte> request)
@@ -93,7 +95,7 @@ internal sealed class RosterCalls(ReplicationContext context, Func<IEnumerable<R
         var reader = new EntryReader(request);
         var (sites, epochs) = (StoreFrames.ReadSites(ref reader), reader.Bytes(Bounds.MergePartSize));
         if (!reader.IsWhole || !sites.SequenceEqual(sites.Distinct().Order(StringComparer.Ordinal))) return new(400);
-        if (!sites.Contains(from) || !sites.Contains(context.Site)) return AgentResponse.Text(403, "it is of other sites");
+        if (!sites.Contains(from) || !sites.Contains(context.Site)) return AgentResponse.Text(403, "the group belongs to other sites");
         var roster = open(sites);
         roster.Read(from, epochs, isResponse: false);
         await roster.Store.SyncAsync();
@@ -107,7 +109,7 @@ internal sealed class RosterCalls(ReplicationContext context, Func<IEnumerable<R
         if (!reader.IsWhole) return new(400);
         var isHeard = !evenIfUp && context.Mesh.Sites.Any(known => known is { State: SiteState.Up, IsIdle: false } && known.Name == site);
         var refusal = !context.Mesh.Honours(from) ? $"{context.Site} does not honour removals by {from} (CHEOPS_ADMINS)"
-            : isHeard ? $"{context.Site} still hears {site}"
+            : isHeard ? $"{context.Site} still has a link to {site}"
             : "";
         var removals = await RemoveHereAsync(site, _ => refusal);
         var writer = new EntryWriter().List([.. removals], static (to, one) => to.Texts(one.Sites).Text(one.Reason));
@@ -120,7 +122,7 @@ internal sealed class RosterCalls(ReplicationContext context, Func<IEnumerable<R
         foreach (var roster in all().Where(roster => roster.Store.Sites.Contains(site)))
         {
             // Its word would count when it is taken back, against sites that have never gone.
-            var refusal = roster.IsOut(context.Site) ? $"{context.Site} was removed from it itself" : whyNot(roster.Store.Sites);
+            var refusal = roster.IsOut(context.Site) ? $"{context.Site} was itself removed from the group" : whyNot(roster.Store.Sites);
             if (refusal.Length == 0) roster.Set(site, isOut: true);
             await roster.Store.SyncAsync();
             removals.Add(new(roster.Store.Sites, roster.IsOut(site) ? "" : refusal));

@@ -63,7 +63,7 @@ internal static class ActionOrder
                 if (other.Deviates(Deviation.Yields) && !own.Deviates(Deviation.Yields)) continue;
 
                 var lost = other.Observed.First(field => field.Path == kept.Path);
-                edit.Add(new ConflictNote(ConflictKind.Field, lost, AuthorAt(other), "the sites have run changes in different orders")
+                edit.Add(new ConflictNote(ConflictKind.Field, lost, AuthorAt(other), "the sites have executed changes in different orders")
                 {
                     Kept = kept.Content,
                     KeptBy = AuthorAt(own),

@@ -11,6 +11,9 @@ namespace Cheops.Agent.Replication.Merging.Records;
 /// <param name="Sources">What ends it. Equal conflicts show once, so there may be several.</param>
 internal sealed record Conflict(ReplicantKey Key, ConflictNote Note, List<Removal> Sources)
 {
+    /// <summary>The reason of a field's conflict with a concurrent change. Records store it.</summary>
+    public const string Overruled = "another change has won";
+
     /// <summary>Its name for people. It is not made of the value, which could then be guessed.</summary>
     public string Id => field ??= Convert.ToHexStringLower(
         SHA256.HashData(new EntryWriter().Number(Note.Dot.Writer).Number(Note.Dot.Number).Text(Note.Lost.Path).Written.Span).AsSpan(0, 6));
@@ -27,9 +30,17 @@ internal sealed record Conflict(ReplicantKey Key, ConflictNote Note, List<Remova
     {
         get
         {
-            var what = Note.Kind switch { ConflictKind.Field => FieldName, ConflictKind.Document => "the document", _ => "an action" };
+            var site = Note.Author.Site;
             var at = DateTimeOffset.FromUnixTimeMilliseconds(Note.Author.AtUnixMs).ToString("u", CultureInfo.InvariantCulture);
-            return $"{what} from {Note.Author.Site} at {at} has lost: {Reason}";
+            var loss = Note switch
+            {
+                { Kind: ConflictKind.Field, Reason: Overruled, KeptBy: { } winner } =>
+                    $"{site}'s change of {FieldName} ({at}) was overwritten by a concurrent change at {winner.Site}",
+                { Kind: ConflictKind.Field } => $"{site}'s change of {FieldName} ({at}) was discarded: {Note.Reason}",
+                { Kind: ConflictKind.Document } => $"{site}'s version of the resource ({at}) was discarded: {Note.Reason}",
+                _ => $"{site}'s action ({at}) may not have the same effect at all sites: {Note.Reason}",
+            };
+            return Advice is null ? loss : $"{loss}; {Advice}";
         }
     }
 
@@ -97,7 +108,7 @@ internal sealed record Conflict(ReplicantKey Key, ConflictNote Note, List<Remova
         var winner = (shown ?? above)?.Change ?? merged.Base;
         var reason = isDeleted || winner is null ? "the resource was deleted"
             : winner.Kind == ChangeKind.Reassertion ? $"{winner.Site} could not take it"
-            : "another change has won";
+            : Overruled;
         return new(ConflictKind.Field, field, change.Author, reason)
         {
             Dot = change.Dot,

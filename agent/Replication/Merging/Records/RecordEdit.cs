@@ -198,7 +198,7 @@ internal sealed class RecordEdit(MergeRecord record, string site, Dot last)
     {
         Remove(new(earlier.Dot, removal.Path));
         var shown = Seen.At(removal.Path);
-        Add(new ConflictNote(ConflictKind.Field, removal, earlier.Author, "another change has won")
+        Add(new ConflictNote(ConflictKind.Field, removal, earlier.Author, Conflict.Overruled)
         {
             Kept = shown?.Field.Content,
             KeptBy = shown?.Change.Author,

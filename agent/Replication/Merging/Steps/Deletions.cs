@@ -125,7 +125,8 @@ internal sealed class Deletions(StepParts parts, Func<IEnumerable<RecordSlot>> o
 
         var unshared = UnsharedIn(edit.Record).LastOrDefault();
         if (unshared is not null && edit.Record.LiveReplicaOf(_site) is not null)
-            edit.Add(parts.DocumentNote(edit, null, unshared.Author, $"it has gone at {_site} with another resource, or by a controller"));
+            edit.Add(parts.DocumentNote(edit, null, unshared.Author, $"the resource was deleted at {_site} along with another resource, "
+                + "or by a controller"));
         edit.Replica = null;
     });
 

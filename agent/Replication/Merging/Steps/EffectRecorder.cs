@@ -30,7 +30,7 @@ internal sealed class EffectRecorder(StepParts parts, Deletions deletions, Actio
     public void End(RecordSlot slot, bool isInDoubt) => _store.Transact(() =>
     {
         var request = slot.Intent!.Request;
-        var reason = $"it may have run at {_site}, and no other site runs it";
+        var reason = $"the action may have been executed at {_site}, and no other site executes it";
         if (isInDoubt)
             _store.Edit(slot.Key, edit => edit.Add(StepParts.ActionNote(parts.Context.Decode(request), parts.AuthorOf(request), reason)));
         release(request);

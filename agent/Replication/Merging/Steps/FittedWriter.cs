@@ -110,7 +110,7 @@ internal sealed class FittedWriter(
 
         var references = parts.Instance.References;
         if (await references.CompareAsync(request, isQuiet: false, ReadOptions.WithFallback, parts.Context.Closing) is { } other)
-            return new(null, $"what it refers to: {other.Reason}");
+            return new(null, $"a reference: {other.Reason}");
 
         var form = await parts.Documents.FormOfAsync(request, _store.Remaining);
         return replicant.IsUnconfirmedAt(parts.Site) ? new() : await write(form, read);

@@ -41,7 +41,7 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
         if (change.Kind == ChangeKind.Deletion) return await DeleteAsync(attempt);
         if (change.Request is null || change.Replicant?.LocalIds.ContainsKey(_site) == true) return attempt.Pass();
         if (attempt.Replica is null && !change.Creates.IsEmpty)
-            return attempt.Skip(ServiceResult.NoReplica, $"{_site} has no replica of it");
+            return attempt.Skip(ServiceResult.NoReplica, $"{_site} has no replica");
 
         if (attempt.Replicant?.IsUnconfirmedAt(_site) == true) return attempt.Skip(0, Containers.Describe(attempt.Slot.Key, _site));
 
@@ -72,7 +72,8 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
         {
             if (outcome is { Kind: OutcomeKind.Done }) Tie(edit, change, outcome.Result.LocalId, outcome.Result.Identity);
             if (outcome is { Kind: OutcomeKind.InDoubt })
-                edit.Add(StepParts.ActionNote(attempt.Request!, change.Author, $"it was deleted, and may have left a resource at {_site}"));
+                edit.Add(StepParts.ActionNote(attempt.Request!, change.Author, "the replicant was deleted, "
+                    + $"but the request may have left a resource at {_site}"));
         });
     }
 
@@ -85,7 +86,7 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
         if (slot.Begun?.Dot == change.Dot) _store.SaveUnderWay(slot, slot.Intent, null);
         if (ruling.How == Resolve.Retry && change.Request is { } request) parts.Shared.Journal.Forget(request.Id);
         var kind = ruling.How == Resolve.Retry ? UnappliedState.Retried : UnappliedState.Skipped;
-        edit.Pass(change, ruling.How == Resolve.Done ? null : new(change.Dot, kind, new(0, "", "by decision of a person")));
+        edit.Pass(change, ruling.How == Resolve.Done ? null : new(change.Dot, kind, new(0, "", "by decision of an administrator")));
         if (ruling.How == Resolve.Retry) return;
 
         if (change.Kind == ChangeKind.Action) edit.Mark(Deviation.Reordered | Deviation.Yields);
@@ -111,7 +112,7 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
                 return true;
             }
 
-            if (own.IsTerminating) throw new IOException("an earlier resource of its name is still being deleted");
+            if (own.IsTerminating) throw new IOException("an earlier resource of that name is still being deleted");
         }
 
         if (attempt.Replica is not null)
@@ -121,11 +122,12 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
         {
             return attempt.Age.TotalMilliseconds < Bounds.FollowFreshMs
                 ? false
-                : attempt.Fail(409, $"what has its name at {_site} is replicated with other sites, or by another operator");
+                : attempt.Fail(409, $"the resource of that name at {_site} is replicated with other sites, or with another operator");
         }
 
         if (tied is not null) return attempt.Pass(edit => Tie(edit, change, tied, made.Identities.GetValueOrDefault(_site, "")));
-        if (attempt.Request is not { } request) return attempt.Skip(ServiceResult.NoReplica, $"{_site} has got no copy of it");
+        if (attempt.Request is not { } request)
+            return attempt.Skip(ServiceResult.NoReplica, $"{_site} has received no copy of the resource");
 
         // By a clock that is ahead of this site's, the replica would seem older than its create, and a lookup would not take it.
         var author = change.Author with { AtUnixMs = Math.Min(change.Author.AtUnixMs, parts.Instance.Operations.NowUnixMs) };
@@ -163,11 +165,11 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
     {
         var (change, request) = (attempt.Change, attempt.Request!);
         if ((!change.Creates.IsEmpty && !attempt.IsOfReplica) || attempt.MayRevive)
-            return attempt.Skip(0, "it was deleted before this could be carried out");
+            return attempt.Skip(0, "the resource was deleted before the operation was executed");
         if (request.IsRepair() && request.RepairsAt(_site) && attempt.IsConcurrent)
-            return attempt.Fail(409, $"{_site} has changes that the repair did not know; repeat it");
+            return attempt.Fail(409, $"{_site} has changes that the repair did not know. Run the repair again");
         if (attempt.IsForgotten && parts.Shared.Journal.Find(request.Id) is null && !request.IsRepair())
-            return Note($"{_site} has lost data and may have run it before, so it does not run it", 0, Deviation.Yields);
+            return Note($"{_site} has lost data and may have executed the action before, so it skips the action", 0, Deviation.Yields);
 
         // After a crash the earlier changes must not be written again, over what the action has done.
         await _store.SyncAsync();
@@ -176,7 +178,7 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
         {
             return attempt.Replica is { Replicant.IsTerminating: true }
                 ? attempt.Pass(null, UnappliedState.Skipped, outcome.Result)
-                : Note($"{_site} has refused it with {outcome.Result.Status}", outcome.Result.Status, Deviation.None);
+                : Note($"{_site} has refused the action with {outcome.Result.Status}", outcome.Result.Status, Deviation.None);
         }
 
         var overwritten = outcome is { Kind: OutcomeKind.Done } ? await FindOverwrittenAsync(attempt) : [];

@@ -129,7 +129,8 @@ internal sealed class RemoteValues(StepParts parts)
         {
             var isShown = _store.Read(() => new MergedDocument(slot.Record).Shows(latest, data));
             if (!isShown) return attempt.Pass(edit => Merged(attempt, edit));
-            if (request.Method != "PUT") return attempt.Fail(409, $"{_site} has made one of that name too", edit => Merged(attempt, edit));
+            if (request.Method != "PUT")
+                return attempt.Fail(409, $"{_site} has created a resource of that name too", edit => Merged(attempt, edit));
 
             return attempt.End(await attempt.SendAsync(request with { Kind = OperationKind.Update }), edit => Merged(attempt, edit));
         }
@@ -146,7 +147,8 @@ internal sealed class RemoteValues(StepParts parts)
         });
         if (hasNoAuthor && result is { IsDone: true } && written.Exists(static value => !value.IsQuiet))
         {
-            var reason = $"{latest.Site} has adopted a different one meanwhile; say {slot.Key.Advice("repair")} where it is right";
+            var reason = $"{latest.Site} has adopted a different resource meanwhile. "
+                + $"Run {slot.Key.Advice("repair")} at the site whose replica is right";
             return attempt.Fail(409, reason, edit => Merged(attempt, edit));
         }
 
@@ -190,7 +192,7 @@ internal sealed class RemoteValues(StepParts parts)
 
         var isLasting = TransientRefusals.IsLasting(attempt.Retry, parts.Context.Time);
         if ((!isLasting && TransientRefusals.MayBeOfStartup(refusal)) || await attempt.IsBlockedAsync(refusal))
-            throw new IOException($"its service answers {refusal.Status}");
+            throw new IOException($"the service responded with {refusal.Status}");
 
         var refused = new ServiceResult(refusal.Status, "", Excerpts.Of(refusal));
         var isInvalid = refusal.Status is 400 or 409 or 422;
@@ -227,7 +229,7 @@ internal sealed class RemoteValues(StepParts parts)
 
         void Merge(RecordEdit edit) => Merged(attempt, edit);
 
-        bool Lost() => attempt.End(ExecutionOutcome.NoReplica($"the replica at {_site} is gone"));
+        bool Lost() => attempt.End(ExecutionOutcome.NoReplica($"the replica at {_site} is missing"));
     }
 
     // The replica's own values in the fields that the service has refused to change; none when the site has reasserted too often.

@@ -76,7 +76,7 @@ internal sealed class ReplicaUpkeep(StepParts parts)
         _store.Edit(slot.Key, edit =>
         {
             edit.Unmark(Deviation.Stale);
-            var reason = $"the replica at {_site} lacks changes; {slot.Key.Advice("repair")} at another site brings them";
+            var reason = $"the replica at {_site} lacks changes: run {slot.Key.Advice("repair")} at another site";
             if (isGone) edit.Replica = null;
             else if (result is not { IsDone: true } && !equal.Any(site => HasAll(edit.Record, site)) && edit.Record.Base is { } create)
                 edit.Pass(create, new(create.Dot, UnappliedState.Failed, new(409, "", reason)));

@@ -127,7 +127,7 @@ internal sealed class StepRunner(StepParts parts, LocalChanges local, RemoteChan
             if (slot.Intent is not null) await local.SettleAsync(slot);
 
             var isOver = await StepAsync(work);
-            slot.Waiting = isOver ? null : slot.Waiting ?? "its service has not finished it";
+            slot.Waiting = isOver ? null : slot.Waiting ?? "the service has not finished the change";
             slot.IsStalled = !isOver && work.Prerequisite is null;
             if (isOver) (work.Step, slot.Sent) = (null, work.Step?.Change is { } over ? slot.Sent.Remove(over.Dot) : slot.Sent);
             return isOver;

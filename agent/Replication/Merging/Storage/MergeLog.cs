@@ -218,7 +218,7 @@ internal sealed class MergeLog(MergeStorage storage, CredentialSeal seal, Random
         {
             throw new IOException(
                 "the data directory's 'merge' was sealed with another 'sealing.key': put that key back, or remove 'merge', "
-                + "and the other sites send what they have of it",
+                + "and the other sites send their records again",
                 e);
         }
     }

@@ -64,7 +64,7 @@ internal sealed class RecordShelf(RecordStore store, MergeLog log)
         catch (IOException e)
         {
             throw log.Fail(
-                $"the record of {slot.Key} cannot be read from the disk ({e.Message}): see to the disk, and restart the agent", e);
+                $"the record of {slot.Key} cannot be read from the disk ({e.Message}): check the disk, and restart the agent", e);
         }
     }
 

@@ -87,7 +87,7 @@ internal static class StoreFrames
             var sites = ReadSites(ref ofGroup);
             if (!ofGroup.Failed) ReadGroup(ref ofGroup, open(sites));
             RequireKnown(ofGroup);
-            if (ofGroup.Failed) throw new InvalidDataException("its own state in 'merge' exceeds a limit");
+            if (ofGroup.Failed) throw new InvalidDataException("a group's state in 'merge' exceeds a limit");
             return null;
         }
 

@@ -62,7 +62,7 @@ internal sealed class TransferService(
             var part = new EntryWriter(256 + end - at).Byte(isPacked ? Packed : Version).Texts(sites).Number(hash)
                 .Small(bytes.Length).Small(at).Bytes(bytes.Span[at..end]);
             var response = await client.PostAsync(to, "/", part.Written);
-            if (response.Status != 200) throw new IOException($"{to} answers {response.Status}: {Excerpts.Of(response)}");
+            if (response.Status != 200) throw new IOException($"{to} responded with {response.Status}: {Excerpts.Of(response)}");
             if (end < bytes.Length) continue;
 
             var reader = new EntryReader(response.Body);
@@ -105,7 +105,8 @@ internal sealed class TransferService(
         var (size, at, bytes) = (reader.Count(Bounds.MergeMessageSizeMax), reader.Small(), reader.Bytes(Bounds.MergePartSize));
         if (!reader.IsWhole || version is not (Version or Packed) || !sites.SequenceEqual(sites.Distinct().Order(StringComparer.Ordinal)))
             return AgentResponse.Text(400, "the transfer is malformed, too large, or of a newer version");
-        if (!sites.Contains(request.Site) || !sites.Contains(context.Site)) return AgentResponse.Text(403, "it is of other sites");
+        if (!sites.Contains(request.Site) || !sites.Contains(context.Site))
+            return AgentResponse.Text(403, "the group belongs to other sites");
         if (context.Mesh.WhyNotWriter(null, request.Site, [context.Site]) is { } barred) return AgentResponse.Text(403, barred);
 
         if (bytes.Length < size)

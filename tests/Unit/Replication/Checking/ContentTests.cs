@@ -212,7 +212,7 @@ public sealed class ContentTests : CheckedShops
         At("Site2").Items["tea"]["rules"]![0]!["all"] = new JsonObject();
         await Sites.PassAsync(RoundMs);
         AssertFindings("Site2 wrong /items/tea rules");
-        Assert.Contains("No repair changes that", (await RepairAsync(Tea)).Told, StringComparison.Ordinal);
+        Assert.Contains("A repair cannot fix the difference: replace", (await RepairAsync(Tea)).Told, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -159,7 +159,7 @@ public sealed class SweepTests : CheckedShops
         var all = string.Concat(names.Select(name => type == "application/xml" ? $"<Key>shelf/{name}</Key>" : $",{{'id':'{name}'}}"));
         var response = await Sites.WithTimeAsync(Sites["Site1"].AskAsync(
             "shop", method, path, $"Content-Type: {type}\r\n", body.Replace("*", all, StringComparison.Ordinal).Replace('\'', '"')));
-        Assert.Contains("which is replicated, is gone", WarningsOf(response), StringComparison.Ordinal);
+        Assert.Contains("is now missing. Only a request", WarningsOf(response), StringComparison.Ordinal);
         await Sites.PassAsync(2 * RoundMs);
         AssertFindings(string.Join("; ", names.Select(static name => $"Site1 differs /items/{name}").Order(StringComparer.Ordinal)));
         Assert.Empty(At("Site1").Items);
@@ -185,7 +185,7 @@ public sealed class SweepTests : CheckedShops
             body = $"{body.Length - 2:x}\r\n{body[..^2]}\r\n2\r\n{body[^2..]}\r\n0\r\n\r\n";
         var response = await Sites.WithTimeAsync(
             Sites["Site1"].AskAsync("shop", "POST", "/batch", $"Content-Type: {type}\r\n{framing}", body));
-        Assert.Contains("which is replicated, is gone", WarningsOf(response), StringComparison.Ordinal);
+        Assert.Contains("is now missing. Only a request", WarningsOf(response), StringComparison.Ordinal);
         await Sites.PassAsync(2 * RoundMs);
         AssertFindings("Site1 differs /items/tea");
         Assert.Equal("- 7 7", Prices());

@@ -48,7 +48,7 @@ public sealed class WritesBesideCreatesTests : CheckedShops
         await CreateAsync(by);
         _released.SetResult();
 
-        Assert.Contains("Send it again", WarningsOf(await Sites.WithTimeAsync(change)), StringComparison.Ordinal);
+        Assert.Contains("Retry the request", WarningsOf(await Sites.WithTimeAsync(change)), StringComparison.Ordinal);
         await Sites.PassAsync(2 * RoundMs);
         AssertFindings("Site2 differs /items/tea price");
         Assert.Equal("7 9 7", Prices());
@@ -60,7 +60,7 @@ public sealed class WritesBesideCreatesTests : CheckedShops
         foreach (var site in Names) Sites[site].Services["shop"] = asked => RespondAsync(site, asked);
         var create = Sites["Site1"].AskAsync("shop", "POST", "/items", Json + "Scope: Site1 & Site2\r\n", """{"name":"tea","price":7}""");
         await Sites.PassAsync(1_000);
-        Assert.Contains("has no response yet", WarningsOf(await SendAsync("PATCH", Tea, "{'price':9}")), StringComparison.Ordinal);
+        Assert.Contains("was still running", WarningsOf(await SendAsync("PATCH", Tea, "{'price':9}")), StringComparison.Ordinal);
         _released.SetResult();
         await Sites.WithTimeAsync(create);
     }

@@ -103,8 +103,8 @@ public sealed class CloudCopyTests : CommandedSites
     }
 
     [Theory]
-    [InlineData($"/v2.1/servers/{ImageId}", "{'name':'web','status':'ACTIVE'}", "no read gives a server's disk")]
-    [InlineData($"/v3/volumes/{ImageId}", "{'name':'data','status':'available'}", "no read gives a volume's data")]
+    [InlineData($"/v2.1/servers/{ImageId}", "{'name':'web','status':'ACTIVE'}", "a server's disk cannot be read")]
+    [InlineData($"/v3/volumes/{ImageId}", "{'name':'data','status':'available'}", "a volume's data cannot be read")]
     [InlineData(Image, "{'name':'debian','status':'saving'}", "it is saving")]
     [InlineData(Flavor, "{'id':'small','OS-FLV-DISABLED:disabled':true}", "no request gives a copy")]
     public async Task What_cannot_be_copied_is_refused_and_becomes_no_replicant(string path, string thing, string reason)
@@ -119,7 +119,7 @@ public sealed class CloudCopyTests : CommandedSites
     public async Task Data_that_are_not_shown_are_not_left_out()
     {
         _first.Refuses = $"GET {Image}/file";
-        await FailsAsync(AddAsync(Image, "Site2"), "answers 400 for /file");
+        await FailsAsync(AddAsync(Image, "Site2"), "responded with 400 to /file");
         Assert.Empty(_second.Things);
     }
 
@@ -127,7 +127,7 @@ public sealed class CloudCopyTests : CommandedSites
     public async Task A_site_that_refuses_the_copy_does_not_become_one_of_its_sites()
     {
         _second.Refuses = _third.Refuses = "POST";
-        await FailsAsync(AddAsync(Flavor, "Site2"), "Site2 has no whole copy: its service answers 400: not here");
+        await FailsAsync(AddAsync(Flavor, "Site2"), "Site2 has no complete copy: the service responded with 400: not here");
         Assert.Equal((0, 0), (await ReplicantsAtAsync("Site1"), await ReplicantsAtAsync("Site2")));
 
         _second.Refuses = null;
@@ -145,7 +145,7 @@ public sealed class CloudCopyTests : CommandedSites
         if (site == "Site3") await SucceedsAsync(AddAsync(Flavor, "Site2"));
         var cloud = site == "Site2" ? _second : _third;
         cloud.Refuses = $"POST {Flavor}/os-extra_specs";
-        await FailsAsync(AddAsync(Flavor, site), "it differs in extra_specs, and the service answers 400: not here");
+        await FailsAsync(AddAsync(Flavor, site), "the replica differs in extra_specs. The service responded with 400: not here");
         await FailsAsync(AddAsync(Flavor, site), $"'cheops replicants repair {Flavor}'");
         cloud.Refuses = null;
         await SucceedsAsync(RepairAsync(Flavor));

@@ -48,7 +48,7 @@ public sealed class RestRepairTests : CommandedSites
     {
         await CreateAsync();
         (_second.Ignores, _second.Only["price"]) = (true, 9);
-        await FailsAsync(RepairAsync(_path), "Site2 is not repaired: it differs in price, which no request has changed");
+        await FailsAsync(RepairAsync(_path), "Site2 is not repaired: the replica differs in price, which no request has changed");
         await QuietAsync();
     }
 
@@ -72,7 +72,7 @@ public sealed class RestRepairTests : CommandedSites
         await CreateAsync();
         _second.Only["price"] = 9;
         _second.AtRead = () => _first.Only["price"] = 8;
-        await FailsAsync(RepairAsync(_path), "it has changed at Site1 since it was read (price)");
+        await FailsAsync(RepairAsync(_path), "the replica has changed at Site1 since it was read (price)");
         Assert.Equal(("8", "9"), (_first.Only["price"]!.ToString(), _second.Only["price"]!.ToString()));
     }
 
@@ -81,7 +81,7 @@ public sealed class RestRepairTests : CommandedSites
     {
         await CreateAsync();
         Sites.Down.Add("Site2");
-        await FailsAsync(RepairAsync(_path), "Site2 is not compared", 503);
+        await FailsAsync(RepairAsync(_path), "Site2 was not compared", 503);
     }
 
     [Fact]
@@ -90,7 +90,7 @@ public sealed class RestRepairTests : CommandedSites
         await CreateAsync();
         _first.Things.Clear();
         Assert.Equal("Site1 missing it is gone", await CheckAsync());
-        await FailsAsync(RepairAsync(_path), "run it at Site2", 404);
+        await FailsAsync(RepairAsync(_path), "run the command at Site2", 404);
         _second.Things.Clear();
         Assert.Equal("", await CheckAsync());
         Assert.Equal((0, 0), (await ReplicantsAtAsync("Site1"), await ReplicantsAtAsync("Site2")));
@@ -110,7 +110,8 @@ public sealed class RestRepairTests : CommandedSites
     {
         await CreateAsync();
         _first.Things.Clear();
-        await FailsAsync(CommandAsync($"{Uri.EscapeDataString(_path)}/sites", "remove=Site2&replica=delete"), "Site2 has the only replica");
+        await FailsAsync(
+            CommandAsync($"{Uri.EscapeDataString(_path)}/sites", "remove=Site2&replica=delete"), "Site2 has the only remaining replica");
         Assert.Single(_second.Things);
     }
 

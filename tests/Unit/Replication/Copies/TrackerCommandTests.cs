@@ -42,7 +42,7 @@ public sealed class TrackerCommandTests : CommandedSites
         await AskAsync("POST", "/repos", Both, "{'title':'tea'}");
         _refusal = static _ => 400;
         for (var times = 0; times < 2; times++)
-            await FailsAsync(RemoveAsync(Repo, "delete"), "has not deleted its replica: its service answers 400: not so");
+            await FailsAsync(RemoveAsync(Repo, "delete"), "has not deleted its replica: the service responded with 400: not so");
     }
 
     [Fact]
@@ -63,7 +63,7 @@ public sealed class TrackerCommandTests : CommandedSites
         await FailsAsync(CommandAsync($"{Uri.EscapeDataString(Repo)}/mode", "operator=%26~"), "\"parts\":2", 200);
         var records = Sites["Site2"].Replication!.Status.Records("", 100).Items;
         Assert.Equal([0, 0, 2, 2, 2], records.Select(record => (int)record.Operator).Order());
-        await FailsAsync(RemoveAsync(Repo, "keep"), "Site2 has left its parts too (2)", 200);
+        await FailsAsync(RemoveAsync(Repo, "keep"), "Site2 was also removed from 2 parts", 200);
         Assert.Equal(2, await ReplicantsAtAsync("Site2"));
     }
 
@@ -79,7 +79,7 @@ public sealed class TrackerCommandTests : CommandedSites
         var leaving = await AskAsync("POST", $"{Repo}/tickets", "", "{'title':'leaving'}");
         var staying = await AskAsync("POST", "/repos/teapot/tickets", "", "{'title':'staying'}");
 
-        await FailsAsync(RemoveAsync(Repo, replica, at), "Site2 has left its parts too (2)", 200);
+        await FailsAsync(RemoveAsync(Repo, replica, at), "Site2 was also removed from 2 parts", 200);
         Assert.Equal(replica == "keep", _two.Items.ContainsKey(Repo));
         Assert.Equal(2, await ReplicantsAtAsync("Site2"));
         await AskAsync("PATCH", $"{Repo}/tickets/{leaving["number"]}", "", "{'state':'closed'}");
@@ -121,7 +121,7 @@ public sealed class TrackerCommandTests : CommandedSites
     {
         _one.PathField = _two.PathField = "id";
         (_one.NewId, _two.NewId) = (() => "11111111-1111-4111-8111-111111111111", () => "22222222-2222-4222-8222-222222222222");
-        await FailsAsync(AddAsync(_one.Add("/notes", "note"), "Site2"), $"from now on, since {_one.NewId()} names it only at Site1", 200);
+        await FailsAsync(AddAsync(_one.Add("/notes", "note"), "Site2"), $", since {_one.NewId()} is valid only at Site1", 200);
     }
 
     private static SimulatedSites NewSites()

@@ -80,8 +80,8 @@ public sealed class HandoverTests : StockedSites
         Assert.EndsWith("upgrade-first", (await Sites.WithTimeAsync(BeginAsync("&~")))["type"]!.ToString(), StringComparison.Ordinal);
         Sites.Old.Clear();
         Cut("Site2");
-        await FailsAsync(ModeAsync("&~"), "Site2 is not reached", 503);
-        await FailsAsync(ModeAsync("&~", "Site2"), "Site1 is not reached", 503);
+        await FailsAsync(ModeAsync("&~"), "Site2 is down", 503);
+        await FailsAsync(ModeAsync("&~", "Site2"), "Site1 is down", 503);
         await SucceedsAsync(ModeAsync("&"));
         await SetPriceAsync("Site1", 2);
         Assert.Equal("& & -", Operators());
@@ -125,7 +125,7 @@ public sealed class HandoverTests : StockedSites
         await SetPriceAsync("Site2", 4);
         Cut("Site2", isCut: false);
         Shops["Site3"].IsBusy = static _ => false;
-        Assert.Contains("called off", (await Sites.WithTimeAsync(command))["detail"]!.ToString(), StringComparison.Ordinal);
+        Assert.Contains("cancelled", (await Sites.WithTimeAsync(command))["detail"]!.ToString(), StringComparison.Ordinal);
         await BecomesAsync("price", "4 4 4");
         Assert.Equal("&~ &~ &~", Operators());
     }
@@ -247,7 +247,7 @@ public sealed class HandoverTests : StockedSites
         await StallAsync("&~", 6);
         var open = Sites["Site2"].Replication!.Index.Handovers.All[0];
         var skipped = await Sites.WithTimeAsync(CallAsync("Site2", $"operations/{open.Handover.Id}/skip"));
-        Assert.Contains("it is decided", skipped["detail"]!.ToString(), StringComparison.Ordinal);
+        Assert.Contains("can no longer be cancelled", skipped["detail"]!.ToString(), StringComparison.Ordinal);
         await Sites.PassAsync(45_000);
         Assert.Equal(HandoverPhase.Bound, open.Phase);
     }
@@ -298,7 +298,7 @@ public sealed class HandoverTests : StockedSites
         await CreateAsync("&~");
         Cut("Site3");
         await SetPriceAsync("Site3", 2);
-        await FailsAsync(RemoveAsync("Site3"), "Site3 is not reached", 503);
+        await FailsAsync(RemoveAsync("Site3"), "Site3 is down", 503);
         Cut("Site3", isCut: false);
         await SucceedsAsync(RemoveAsync("Site3"));
         Assert.Equal("2 2 2", Values("price"));

@@ -146,9 +146,9 @@ public sealed class OwnFieldTests : MergingSites
     }
 
     [Theory]
-    [InlineData("&", Only, "DELETE", Item, 422, "deletes nothing")]
-    [InlineData("&", Only, "POST", "/v1/things", 422, "creates nothing")]
-    [InlineData("&", Only, "PUT", "/v1/things/b", 422, "no replicant")]
+    [InlineData("&", Only, "DELETE", Item, 422, "cannot delete")]
+    [InlineData("&", Only, "POST", "/v1/things", 422, "cannot create")]
+    [InlineData("&", Only, "PUT", "/v1/things/b", 422, "not a replicant")]
     [InlineData("&", "only(Site3)", "PATCH", Item, 422, "Site3")]
     [InlineData("&&", Only, "PATCH", Item, 422, "one copy")]
     [InlineData("&", "Site2", "PATCH", Item, 409, Only)]

@@ -24,7 +24,7 @@ public sealed class SlowDeepAdditionTests : ThreeClusters
 
         var repeated = await TryAddSiteDeeplyAsync(Shop, "Site3");
         Assert.Equal(202, repeated.Status);
-        Says("configmaps/settings: Site3 has no whole copy yet", JsonNode.Parse(repeated.Body.Span)!["problems"]![0]!.ToString());
+        Says("configmaps/settings: Site3 has no complete copy yet", JsonNode.Parse(repeated.Body.Span)!["problems"]![0]!.ToString());
         held.SetResult();
         await AddSiteDeeplyAsync(Shop, "Site3");
     }

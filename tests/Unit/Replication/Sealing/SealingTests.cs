@@ -137,7 +137,7 @@ public sealed class SealingTests : IAsyncLifetime
         await _shops.StartAsync("Site2", away);
 
         await _shops.Sites.UntilAsync("it waits", () =>
-            GroupAt("Site2")?.WhyWaiting(id)?.Contains("which opens no earlier credential", StringComparison.Ordinal) == true);
+            GroupAt("Site2")?.WhyWaiting(id)?.Contains("has a new sealing key, which cannot", StringComparison.Ordinal) == true);
     }
 
     [Fact]
@@ -206,7 +206,7 @@ public sealed class SealingTests : IAsyncLifetime
         else _shops.Sites["Site2"].StoredKeyring = keyring is null ? null : older;
         await _shops.StartAsync("Site2", data);
         await SweepsAsync();
-        Assert.Contains("'keyring' is lost", Assert.Single(_shops.Sites["Site2"].Incidents.All).Summary, StringComparison.Ordinal);
+        Assert.Matches("'keyring' in the data directory is lost", Assert.Single(_shops.Sites["Site2"].Incidents.All).Summary);
 
         _shops.Sites["Site2"].Warnings.Clear();
         await _shops.StartAsync("Site2", await _shops.StopAsync("Site2"));
@@ -257,7 +257,7 @@ public sealed class SealingTests : IAsyncLifetime
         _shops.Sites["Site2"].Incarnation = "new";
         await _shops.StartAsync("Site2", null);
         await _shops.Sites.UntilAsync("Site1 knows", () => _shops.Sites["Site1"].Replication!.Index.Differences.Count == 0);
-        Assert.Matches("that value of .*/tea was its own", Assert.Single(_shops.Sites["Site2"].Incidents.All).Summary);
+        Assert.Matches("own fields of .*/tea: value", Assert.Single(_shops.Sites["Site2"].Incidents.All).Summary);
     }
 
     [Fact]

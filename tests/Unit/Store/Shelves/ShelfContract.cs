@@ -80,8 +80,8 @@ public sealed class FileShelfTests : ShelfContract, IDisposable
     }
 
     [Theory]
-    [InlineData(0, "shorter")]
-    [InlineData(256, "other bytes")]
+    [InlineData(0, "is truncated")]
+    [InlineData(256, "is damaged")]
     public void Bytes_that_the_disk_has_lost_are_an_error(int zeros, string error)
     {
         using var shelf = Make();
