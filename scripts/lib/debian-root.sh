@@ -3,20 +3,33 @@
 
 . scripts/lib/apt-mirror.sh
 
+# copy_bare_root ROOT LOG SUITE: what mmdebstrap makes, which takes a minute or two. It is kept for a day, so the checks of one run share it.
+copy_bare_root() (
+  local cache=${XDG_CACHE_HOME:-$HOME/.cache}/cheops/debian mirror=""
+  mkdir -p "$cache" "$1"
+  exec {turn}<"$cache"
+  flock "$turn"
+  if [ -z "$(find "$cache" -name "$3.tar" -mtime 0)" ]; then
+    need_packages mmdebstrap
+    if [ "$3" != "$(os_release VERSION_CODENAME)" ]; then
+      need_packages debian-archive-keyring
+      # Other systems know no mirror of Debian: there mmdebstrap takes its own.
+      [ "$(os_release ID)" != debian ] || mirror=$(apt_mirror)
+    fi
+    say "a root file system of $3"
+    mmdebstrap --quiet --variant=apt "$3" "$cache/new.tar" ${mirror:+"$mirror"} >"$2" 2>&1 || { tail -20 "$2" >&2; die "mmdebstrap failed"; }
+    mv "$cache/new.tar" "$cache/$3.tar"
+  fi
+  tar --extract --numeric-owner --xattrs --xattrs-include='*' --file "$cache/$3.tar" --directory "$1"
+)
+
 # debian_root ROOT LOG [SUITE]: a suite of Debian, else this machine's own, with apt, devices and processes. What begins with it ends
 # with leave_root.
 debian_root() {
-  local root=$1 log=$2 own suite mirror="" file
-  need_packages mmdebstrap
+  local root=$1 log=$2 own suite file
   own=$(os_release VERSION_CODENAME)
   suite=${3:-$own}
-  if [ "$suite" != "$own" ]; then
-    need_packages debian-archive-keyring
-    # Other systems know no mirror of Debian: there mmdebstrap takes its own.
-    [ "$(os_release ID)" != debian ] || mirror=$(apt_mirror)
-  fi
-  say "a root file system of $suite"
-  mmdebstrap --quiet --variant=apt "$suite" "$root" ${mirror:+"$mirror"} >"$log" 2>&1 || { tail -20 "$log" >&2; die "mmdebstrap failed"; }
+  copy_bare_root "$root" "$log" "$suite"
   # It comes without the archive's settings of this machine; they stand for the network. Another suite keeps its own sources.
   for file in /etc/apt/*; do
     [[ $suite != "$own" && $file == /etc/apt/@(sources.list|preferences)* ]] || cp -a "$file" "$root/etc/apt/"

@@ -1,23 +1,47 @@
-# A box: Debian with systemd as process 1, in namespaces of its own, on a disk that outlasts its boots. Sourced by scripts/check-systemd,
-# whose own network namespace is the box's only neighbour.
-# shellcheck shell=bash disable=SC2154,SC2034 # check-systemd sets work and cache, and reads the addresses
+# A box: Debian with systemd as process 1, in namespaces of its own, on a disk that outlasts its boots. Sourced by scripts/check-systemd
+# and scripts/lib/tutorial/machines, whose own network namespace is all that a box reaches.
+# shellcheck shell=bash disable=SC2154,SC2034 # those set work, step_work, cache and executable, and read the addresses
 
 box_address=192.0.2.2 lan_address=192.0.2.1
+rid=linux-$(dpkg --print-architecture | sed s/amd64/x64/)
+
+# await SECONDS WHAT COMMAND…
+await() {
+  local end=$((SECONDS + $1))
+  until "${@:3}" >"$step_work/last" 2>&1; do
+    [ $SECONDS -lt $end ] || { cat "$step_work/last" >&2 && die "not within $1 s: $2"; }
+    sleep 0.2
+  done
+}
+
+# package_executable FOLDER: the files of scripts/package. How small they are is of no interest here.
+package_executable() {
+  mkdir -p "$1/$rid"
+  cp "$executable" "$1/$rid/cheops"
+  objcopy --only-keep-debug "$executable" "$1/$rid/cheops.dbg"
+  PACKAGE_DIR=$1 DPKG_DEB_COMPRESSOR_LEVEL=0 scripts/package --published "$(dpkg --print-architecture)"
+}
 
 # Sets base: the root file system that all boxes begin with. Made once for each recipe, with the machine's network.
 prepare_base() {
+  base=$cache/root-${BOX_SUITE:-$(os_release VERSION_CODENAME)}-$(declare -f make_base debian_root | sha256sum | cut -c1-12)
+  (
+    flock 9
+    [ -d "$base" ] || make_base 9<&-
+  ) 9<"$cache"
+}
+
+make_base() {
   local packages=(systemd systemd-sysv dbus nftables iproute2 curl ca-certificates procps)
-  base=$cache/root-${BOX_SUITE:-$(os_release VERSION_CODENAME)}-$(declare -f prepare_base debian_root | sha256sum | cut -c1-12)
-  [ ! -d "$base" ] || return 0
   local new=$base.new debs=var/local/debs one
   rm -rf --one-file-system "$new"
   debian_root "$new" "$work/base.log" "${BOX_SUITE:-}"
   mkdir -p "$new/$debs/partial"
-  # nats-server is left for the installation to fetch, from a repository on the box's disk.
+  # nats-server, and what the quick start adds, is left for the installation to fetch, from a repository on the box's disk.
   {
     in_root "$new" apt-get update -q &&
       in_root "$new" apt-get install -q -y --no-install-recommends -o Dpkg::Options::=--force-unsafe-io "${packages[@]}" &&
-      in_root "$new" apt-get install -q -y --no-install-recommends --download-only -o Dir::Cache::archives=/$debs nats-server
+      in_root "$new" apt-get install -q -y --no-install-recommends --download-only -o Dir::Cache::archives=/$debs nats-server python3 jq
   } >>"$work/base.log" 2>&1 || { tail -20 "$work/base.log" >&2 && die "the box's packages cannot be installed"; }
   leave_root "$new"
   for one in "$new/$debs"/*.deb; do
@@ -27,14 +51,25 @@ prepare_base() {
   rm -rf "$new"/etc/apt/{sources.list.d,preferences.d}/* "$new"/var/lib/apt/lists/* "$new/usr/sbin/policy-rc.d"
   echo "deb [trusted=yes] file:/$debs ./" >"$new/etc/apt/sources.list"
   : >"$new/etc/resolv.conf"
-  echo '127.0.0.1 localhost box' >"$new/etc/hosts"
-  echo box >"$new/etc/hostname"
   # These are for a kernel and hardware of one's own, or would run apt beside a step.
   for one in systemd-{sysctl,binfmt,modules-load,random-seed,pstore}.service getty{.target,-static.service} \
     proc-sys-fs-binfmt_misc.automount {apt-daily,apt-daily-upgrade,fstrim,e2scrub_all}.timer e2scrub_reap.service; do
     ln -sf /dev/null "$new/etc/systemd/system/$one"
   done
-  cat >"$new/etc/systemd/system/lan.service" <<END
+  mv "$new" "$base"
+}
+
+# new_box NAME: a new disk, and a control group below this script's own.
+new_box() {
+  local groups host=$1
+  groups=$(findmnt --noheadings --first-only --types cgroup2 --output TARGET) || die "this machine has not mounted cgroup2"
+  box_group=$groups$(sed -n 's/^0:://p' /proc/self/cgroup)/cheops-$host.$BASHPID
+  disk=$step_work/disk
+  mkdir "$box_group" "$disk" "$step_work"/{changes,overlay}
+  mount -t overlay -o "lowerdir=$base,upperdir=$step_work/changes,workdir=$step_work/overlay" overlay "$disk"
+  echo "127.0.0.1 localhost $host" >"$disk/etc/hosts"
+  echo "$host" >"$disk/etc/hostname"
+  cat >"$disk/etc/systemd/system/lan.service" <<END
 [Unit]
 Before=network.target network-online.target
 Wants=network.target
@@ -43,18 +78,7 @@ Type=oneshot
 RemainAfterExit=yes
 ExecStart=/bin/sh -c 'until ip link set eth0 up; do sleep 0.1; done; ip address add $box_address/24 dev eth0'
 END
-  ln -s ../lan.service "$new/etc/systemd/system/multi-user.target.wants/"
-  mv "$new" "$base"
-}
-
-# A new disk, and a control group below this script's own.
-new_box() {
-  local groups
-  groups=$(findmnt --noheadings --first-only --types cgroup2 --output TARGET) || die "this machine has not mounted cgroup2"
-  box_group=$groups$(sed -n 's/^0:://p' /proc/self/cgroup)/cheops-box.$BASHPID
-  disk=$step_work/disk
-  mkdir "$box_group" "$disk" "$step_work"/{changes,overlay}
-  mount -t overlay -o "lowerdir=$base,upperdir=$step_work/changes,workdir=$step_work/overlay" overlay "$disk"
+  ln -s ../lan.service "$disk/etc/systemd/system/multi-user.target.wants/"
 }
 
 boot() {
@@ -89,19 +113,13 @@ drop_box() {
   [ -n "${box_group:-}" ] || return 0
   cut_power
   rmdir "$box_group"
-  umount "$disk"
+  umount --recursive "$disk"
   rm -rf "$step_work"/{changes,overlay}
   box_group=''
 }
 
 # box COMMAND…: as root in the box, without a terminal.
-box() {
-  # Its root's group takes no processes once systemd has made groups below it.
-  # shellcheck disable=SC2016 # the inner shell's
-  timeout 300 setsid --wait sh -c 'echo $$ >"$0/cgroup.procs" && exec "$@"' "$box_group/init.scope" \
-    nsenter --target "${box_init:?}" --all --root --wd \
-    /usr/bin/env -i PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin HOME=/root "$@"
-}
+box() { timeout 300 setsid --wait scripts/systemd.d/enter "$box_group" "${box_init:?}" "$@"; }
 
 # box_sh LINE: as typed there.
 box_sh() { box sh -ec "$1"; }

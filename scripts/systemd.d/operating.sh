@@ -104,7 +104,7 @@ step_restore() {
 
   drop_box
   rmdir "$disk"
-  new_box
+  new_box box
   boot
   installer
   box_sh 'umask 077 && cat >/root/backup' <"$step_work/backup"

@@ -7,15 +7,6 @@ hq_instance=http://$lan_address:9001 shop_instance=http://$lan_address:9002
 shop_services=items@127.0.0.1:8080=$shop_instance
 settings=/etc/cheops/cheops.env
 
-# await SECONDS WHAT COMMAND…
-await() {
-  local end=$((SECONDS + $1))
-  until "${@:3}" >"$step_work/last" 2>&1; do
-    [ $SECONDS -lt $end ] || { cat "$step_work/last" >&2 && die "not within $1 s: $2"; }
-    sleep 0.2
-  done
-}
-
 # says TEXT COMMAND…: whatever its exit code.
 says() {
   local said

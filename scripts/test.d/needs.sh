@@ -4,7 +4,7 @@
 
 declare -A tests_of=(
   [root]="tests with network namespaces or small disks, the package and the image"
-  [systemd]="tests under a real systemd"
+  [systemd]="tests under a real systemd, such as those of the quick start and the Kubernetes page"
   [nats-servers]="tests with other versions of nats-server"
   [releases]="tests with the executables of earlier releases"
   [kubernetes]="tests with Kubernetes and Helm"
@@ -37,7 +37,13 @@ provide() {
     systemd)
       provide root
       [ -n "$(findmnt --noheadings --types cgroup2 --options rw)" ] || unavailable "cgroup2 is not mounted for writing"
-      compgen -G "$XDG_CACHE_HOME/cheops/systemd/root-*" >/dev/null || echo "a Debian with systemd, in $XDG_CACHE_HOME/cheops/systemd"
+      [ "$(stat -f -c %T "$XDG_CACHE_HOME" 2>/dev/null || stat -f -c %T "$HOME")" != overlayfs ] ||
+        unavailable "the boxes' disks cannot lie on an overlay: set XDG_CACHE_HOME to a folder on a real disk"
+      if [ $# = 1 ]; then
+        with_root scripts/lib/tutorial/machines --prepare
+      elif ! compgen -G "$XDG_CACHE_HOME/cheops/systemd/root-*" >/dev/null; then
+        echo "a Debian with systemd, in $XDG_CACHE_HOME/cheops/systemd"
+      fi
       ;;
     arm64)
       [ "$(uname -m)" != aarch64 ] || return 0
@@ -105,7 +111,7 @@ install_packages() {
 install_others() {
   local need
   for need in "${wanted_needs[@]}"; do
-    [[ $need =~ ^(root|arm64|chromium|systemd)$ ]] || job "$need: set up" provide "$need"
+    [[ $need =~ ^(root|arm64|chromium)$ ]] || job "$need: set up" provide "$need"
   done
 }
 
@@ -113,7 +119,7 @@ install_others() {
 drop_what_was_not_set_up() {
   local need
   for need in "${wanted_needs[@]}"; do
-    [[ $need =~ ^(root|arm64|chromium|systemd)$ ]] || succeeded "$need: set up" || lacks[$need]="it could not be set up"
+    [[ $need =~ ^(root|arm64|chromium)$ ]] || succeeded "$need: set up" || lacks[$need]="it could not be set up"
   done
 }
 

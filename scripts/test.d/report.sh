@@ -81,7 +81,7 @@ end_run() {
   fi
   case $tier in
     first) echo "scripts/test --full adds the native executable, Kubernetes, OpenStack, the package and earlier releases." ;;
-    full) echo "scripts/test --long adds soak, fresh worlds, fuzzing, planted faults, arm64, the image and a real systemd." ;;
+    full) echo "scripts/test --long adds soak, fresh worlds, fuzzing, planted faults, arm64, the image, and boots and upgrades under systemd." ;;
     long) echo "CHEOPS_TEST_SEED=$seed repeats this run's choices. docs/internals/testing.md says how to keep a seed that failed." ;;
   esac
 

@@ -2,24 +2,32 @@ using Cheops.Tests.System.Harness;
 
 namespace Cheops.Tests.System;
 
-/// <summary>Every command of the tutorials works, and prints what its page shows. docs/internals/testing.md describes the runner.</summary>
-[Trait("Needs", "root")]
+/// <summary>
+/// Every command of the quick start and of the Kubernetes set-up works on two machines with systemd, and prints what its page shows.
+/// docs/internals/testing.md describes the runner.
+/// </summary>
 public sealed class TutorialTests
 {
     [Fact]
-    public async Task TwoMachinesShareListReplicateAndMergeAsThePageShows() => (await FollowAsync("docs/tutorial.md")).Succeeded();
+    [Trait("Needs", "root")]
+    [Trait("Needs", "systemd")]
+    public async Task TwoMachinesInstallLinkReplicateAndMergeAsThePageShows() => (await FollowAsync("docs/quick-start.md")).Succeeded();
 
     [Fact]
+    [Trait("Needs", "root")]
+    [Trait("Needs", "systemd")]
     [Trait("Needs", "kubernetes")]
-    public async Task TwoClustersShareListReplicateAndMergeAsThePageShows() =>
-        (await FollowAsync("docs/tutorial-kubernetes.md")).Succeeded();
+    public async Task TheUnitLinksClustersWithTheFilesOfKubeadmAndK3sAsThePageShows() =>
+        (await FollowAsync("docs/kubernetes.md")).Succeeded();
 
     [Theory]
     [InlineData("```console\nyou@laptop$ echo price 7\nprice 8\n```", "+price 7")]
-    [InlineData("```console\nyou@laptop$ false\n```", "exit code 1, expected 0")]
-    [InlineData("```console\nyou@site3$ true\n```", "no terminal at site3")]
+    [InlineData("```console\nyou@laptop$ seq 5\n1\n…\n4\n```", "+5")]
+    [InlineData("```console\nyou@laptop$ false\n…\n```", "exit code 1, expected 0")]
+    [InlineData("```console\nyou@site3$ true\n```", "no machine site3")]
     [InlineData("```\ncheops sites\n```", "the test would skip this")]
-    [InlineData("<!-- test: stand-in -->\n```console\nyou@laptop$ cheops sites\n```", "no check for this command")]
+    [InlineData("<!-- test: end -->\n```console\nyou@laptop$ true\n```", "has no commands")]
+    [InlineData("<!-- test: stand-in -->\n```console\nyou@laptop$ cheops sites\n```", "no stand-in for this command")]
     public async Task APageThatIsWrongOrWouldNotBeExecutedFails(string text, string error)
     {
         var page = Path.GetTempFileName();
@@ -38,5 +46,5 @@ public sealed class TutorialTests
     private static Task<Ran> FollowAsync(string page) => Commands.RunAsync(
         ["env", "-C", Places.Repository, "scripts/lib/tutorial/run", page],
         new Dictionary<string, string> { ["CHEOPS_BIN"] = Places.Cheops },
-        TimeSpan.FromMinutes(8));
+        TimeSpan.FromMinutes(10));
 }

@@ -1,19 +1,20 @@
 """Reads the steps of a tutorial from its Markdown, and writes new output back.
 
-Every code block is a console block. A command follows a prompt such as "you@site1$ ", which names its machine, and continues
+Every code block is a console block. A command follows a prompt such as "root@site1# ", which names its machine, and continues
 over here-documents and lines that end in a backslash. The lines up to the next prompt are its output.
-The machine "both" stands for site1 and site2.
+The machine "both" stands for site1 and site2. An output line "…" stands for any number of lines.
 
 Comments tell the test what a reader does not type:
 
   <!-- test: at MACHINE wait for COMMAND -->   repeats a read-only command until it succeeds
   <!-- test: at MACHINE run COMMAND -->        prepares what the page takes for granted
-  <!-- test: include PAGE, HEADING -->         the steps of that section of another page
-  <!-- test: stand-in -->                      the commands of the next block are checked by stand_ins.py, not executed
+  <!-- test: include PAGE, HEADING -->         the steps of that section of another page, whose test compares their output
+  <!-- test: stand-in -->                      the commands of the next block are not executed: stand_ins.py takes their place
   <!-- test: exit N -->                        the last command of the next block exits with N; all others exit with 0
+  <!-- test: end -->                           the rest of the page is not read
 """
 import re
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from enum import Enum, auto
 from pathlib import Path
 
@@ -57,7 +58,7 @@ def read(path: Path) -> list[Step]:
     lines = path.read_text("utf-8").splitlines()
     steps: list[Step] = []
     section, kind, exit_code, at = "", Kind.TYPED, 0, 0
-    while at < len(lines):
+    while at < len(lines) and lines[at] != "<!-- test: end -->":
         line = lines[at]
         if line == "```console" and "```" in lines[at:]:
             end = lines.index("```", at)
@@ -90,12 +91,12 @@ def read_section(path: Path, heading: str) -> list[Step]:
     steps = [step for step in read(path) if step.section == heading]
     if not steps:
         raise Failure(f"{path} has no commands under the heading '{heading}'")
-    return steps
+    return [replace(step, kind=Kind.PREPARATION) if step.kind is Kind.TYPED else step for step in steps]
 
 
 def read_block(path: Path, lines: list[str], start: int, section: str, kind: Kind) -> list[Step]:
     if start == len(lines) or not PROMPT.fullmatch(lines[start]):
-        raise Failure(f"{path}:{start + 1}: a block must begin with a prompt that names the machine, such as 'you@site1$ '")
+        raise Failure(f"{path}:{start + 1}: a block must begin with a prompt that names the machine, such as 'root@site1# '")
     steps: list[Step] = []
     for at in range(start, len(lines)):
         if steps and is_unfinished(steps[-1].command):

@@ -5,41 +5,33 @@ import re
 import select
 import termios
 import time
-from pathlib import Path
 
 from page import Failure
 
 COLUMNS = 132
-COMMAND_SECONDS = 120
+COMMAND_SECONDS = 180
 PROMPT = re.compile(rb"\x1e(\d+)\x1e")
 
-# The shell is root's already. The real sudo would reset HOME, and the shells that it starts would not read this file.
-BASHRC = r"""
-PS1=$'\x1e$?\x1e' PS2='' PROMPT_COMMAND='' HISTFILE=''
-set +o emacs
-sudo() { "$@"; }
-"""
+SHELL = ["PS1=\x1e$?\x1e", "PS2=", "HISTFILE=", "TERM=xterm", "LANG=C.UTF-8", "TZ=UTC", "bash", "--norc", "--noediting"]
 
 
 class Terminal:
-    def __init__(self, directory: Path, environment: dict[str, str]) -> None:
-        Path(environment["HOME"], ".bashrc").write_text(BASHRC, "utf-8")
+    def __init__(self, enter: list[str]) -> None:
+        """Like env, the command `enter` takes variables and a command, which it runs at the machine."""
         pid, self.descriptor = pty.fork()
         if pid == 0:
             termios.tcsetwinsize(0, (50, COLUMNS))
             modes = termios.tcgetattr(0)
             modes[3] &= ~termios.ECHO
             termios.tcsetattr(0, termios.TCSANOW, modes)
-            os.chdir(directory)
-            os.execve("/bin/bash", ["bash"], environment)
+            os.execvp(enter[0], [*enter, *SHELL])
         self.read_to_prompt()
 
-    def type(self, command: str) -> tuple[int, list[str]]:
-        """The exit code of a command, and what it leaves on the screen."""
+    def type(self, command: str) -> None:
         os.write(self.descriptor, command.encode() + b"\n")
-        return self.read_to_prompt()
 
     def read_to_prompt(self) -> tuple[int, list[str]]:
+        """The exit code of the command that was typed, and what it leaves on the screen."""
         received, deadline = b"", time.monotonic() + COMMAND_SECONDS
         while not (prompt := PROMPT.search(received)):
             if not select.select([self.descriptor], [], [], max(0, deadline - time.monotonic()))[0]:

@@ -3,13 +3,11 @@ import re
 
 INVITATION = re.compile(r"cheops1-[\w-]{20,}")
 INVITATION_ON_PAGE = "cheops1-…"
-# A response waits only briefly for the other site, so a busy machine adds this warning. The page says so.
-SLOW_REPLICA = re.compile(r"Warning: \S+ at \w+: still under way there\b")
+# A response waits only briefly for the other site, so on a busy machine kubectl adds a warning to a change. The page says so.
+SLOW_REPLICA = re.compile(r"Warning: .*\bSite2\b")
+OMISSION = "…"
 
 MASKS = [(re.compile(pattern), mask) for pattern, mask in [
-    (r"^\[(\d)\] \d+$", r"[\1] PID"),
-    (r"^Date: .* GMT$", "Date: TIME"),
-    (r"\bPython/[\d.]+", "Python/VERSION"),
     (r"\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:\d\d(\.\d+)?)?|\b\d\d:\d\d:\d\d\b", "TIME"),
     # What Kubernetes appends to the name of a Deployment's pod.
     (r"-[bcdf4-9]{6,10}-[a-z0-9]{5}\b", "-POD"),
@@ -22,9 +20,14 @@ MASKS = [(re.compile(pattern), mask) for pattern, mask in [
 ]]
 
 
-def for_page(lines: list[str]) -> list[str]:
-    """With the invitation shortened, which has hundreds of characters."""
-    return [INVITATION.sub(INVITATION_ON_PAGE, line) for line in lines if not SLOW_REPLICA.match(line)]
+def for_page(lines: list[str], on_page: list[str], changes: bool) -> list[str]:
+    """With the invitation shortened, which has hundreds of characters, and without the lines that the page omits."""
+    lines = [INVITATION.sub(INVITATION_ON_PAGE, line) for line in lines if not (changes and SLOW_REPLICA.match(line))]
+    if OMISSION not in on_page:
+        return lines
+    before = on_page.index(OMISSION)
+    after = len(on_page) - before - 1
+    return [*lines[:before], OMISSION, *lines[max(before, len(lines) - after):]]
 
 
 def masked(lines: list[str]) -> list[str]:

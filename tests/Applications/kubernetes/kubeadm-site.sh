@@ -1,21 +1,9 @@
 #!/usr/bin/env bash
-#
-# kubeadm-site.sh - a control plane with the certificates, kubeconfigs and flags that kubeadm writes, for docs/tutorial-kubernetes.md.
-#
-#   kubeadm-site.sh NODE ADDRESS
-#
-# Runs the commands of kubeadm's static pods as plain processes, with fake-node.sh as scheduler and kubelet, and returns when they
-# are ready. It fills /etc/kubernetes and stops nothing, so it runs only in the namespaces of scripts/lib/tutorial/run.
+# A control plane with the certificates, kubeconfigs and flags that kubeadm writes, for docs/kubernetes.md. See control-plane.sh.
 set -euo pipefail
-node=${1:?the name of the node} address=${2:?the address of the API server}
-state=$HOME/cluster
-
-die() { printf 'kubeadm-site: %s\n' "$*" >&2; exit 1; }
-
-[[ $(findmnt -no SOURCE /etc) == tutorial ]] || die "/etc is this host's own: use scripts/lib/tutorial/run"
-[[ -x $(command -v kubeadm) ]] || die "kubeadm is not in PATH: run scripts/setup-apps kubernetes"
-mkdir -p /etc/kubernetes "$state"
-mount -t tmpfs "$node" /etc/kubernetes
+owner=/etc/kubernetes/super-admin.conf
+# shellcheck source=tests/Applications/kubernetes/control-plane.sh
+. "$(dirname "$0")/control-plane.sh"
 
 cat >"$state/kubeadm.yaml" <<END
 apiVersion: kubeadm.k8s.io/v1beta4
@@ -34,34 +22,19 @@ phase kubeconfig all
 phase etcd local
 phase control-plane all
 
-# start POD: the command of its manifest, which has one argument a line.
-start() {
+# start_pod POD [FLAG…]: the command of its manifest, which has one argument a line.
+start_pod() {
   local command
   mapfile -t command < <(sed -n '/- command:$/,/^    [a-z]/s/^    - //p' "/etc/kubernetes/manifests/$1.yaml")
-  setsid "${command[@]}" "${@:2}" >"$state/$1.log" 2>&1 </dev/null &
-}
-
-as_owner() { kubectl --kubeconfig /etc/kubernetes/super-admin.conf --cache-dir "$state/cache" "$@"; }
-
-# await URL-PATH: gives up at once if the process that was started last has ended.
-await() {
-  local end=$((SECONDS + 100))
-  until as_owner get --raw "$1" >/dev/null 2>&1; do
-    if ((SECONDS >= end)) || ! kill -0 $!; then
-      tail -n 10 "$state"/*.log >&2
-      die "the API server does not serve $1"
-    fi
-    sleep 0.5
-  done
+  start "${command[@]}" "${@:2}"
 }
 
 # These flags are newer than the etcd that scripts/setup-apps installs.
 sed -i -E '/--(feature-gates|watch-progress-notify-interval)=/d' /etc/kubernetes/manifests/etcd.yaml
-start etcd --unsafe-no-fsync
-start kube-apiserver
+start_pod etcd --unsafe-no-fsync
+start_pod kube-apiserver
 await /readyz
-start kube-controller-manager --leader-elect=false --controllers=deployment,replicaset,garbagecollector,serviceaccount,namespace
+start_pod kube-controller-manager "${controllers[@]}"
 # kubeadm init does this after it has started the kubelet.
 as_owner create clusterrolebinding kubeadm:cluster-admins --clusterrole=cluster-admin --group=kubeadm:cluster-admins
-await /api/v1/namespaces/default/serviceaccounts/default
-TMPDIR=$state POLL=1 setsid "$(dirname "$0")/fake-node.sh" /etc/kubernetes/admin.conf "$node" >"$state/node.log" 2>&1 </dev/null &
+start_node
