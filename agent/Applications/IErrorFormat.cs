@@ -19,6 +19,9 @@ public interface IErrorFormat
     /// <summary>The status with which a request's client shows an error.</summary>
     int StatusFor(RequestHead request, Problem problem) => problem.Status;
 
+    /// <summary>The value of a <c>Warning</c> that repeats an error, for a request whose client ignores the body; else null.</summary>
+    string? WarningFor(RequestHead request, Problem problem) => null;
+
     /// <summary>The body of an error.</summary>
     ReadOnlyMemory<byte> Write(Problem problem);
 }

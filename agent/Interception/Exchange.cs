@@ -416,16 +416,18 @@ public sealed class Exchange : ITimed, IInputOwner
     {
         var errors = ErrorForm;
         var body = errors.Write(problem).Span;
-        WriteProblemHead(problem with { Status = errors.StatusFor(Request, problem) }, errors.MediaType, body.Length);
+        var warning = errors.WarningFor(Request, problem);
+        WriteProblemHead(problem with { Status = errors.StatusFor(Request, problem) }, errors.MediaType, body.Length, warning);
         if (Request.Method != Proto.Http.HttpMethod.Head) Output.Write(body);
     }
 
-    private void WriteProblemHead(Problem problem, string mediaType, long size)
+    private void WriteProblemHead(Problem problem, string mediaType, long size, string? warning = null)
     {
         var own = new FieldLines()
             .Add("Cheops-Error"u8, $"stage={Problem.NameOf(problem.Stage)};retry-safe={(problem.RetrySafe ? "?1" : "?0")}");
         if (problem is { RetrySafe: true, RetryAfter: > 0 and var seconds })
             own.Add("Retry-After"u8, seconds.ToString(CultureInfo.InvariantCulture));
+        if (warning is not null) own.Add("Warning"u8, warning);
         WriteOwnHead(problem.Status, mediaType, size, own);
     }
 

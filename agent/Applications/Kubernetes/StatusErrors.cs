@@ -1,3 +1,5 @@
+using Cheops.Agent.Calls.Headers;
+using Cheops.Proto.Http;
 using Cheops.Proto.Problems;
 
 namespace Cheops.Agent.Applications.Kubernetes;
@@ -27,6 +29,19 @@ internal sealed class StatusErrors : IErrorFormat
         var members = problem.Members.Select(member => member.Name == "reason" ? member with { Name = "cause" } : member);
         ProblemDocument.WriteMembers(json, problem with { Members = [.. members] }, withStatus: false);
     });
+
+    /// <inheritdoc/>
+    public string? WarningFor(RequestHead request, Problem problem) => IsReadRaw(TargetParts.PathOf(request.Target))
+        ? WarningHeader.Of(problem.Site.Length > 0 ? problem.Site : "-", ProblemDocument.MessageOf(problem))
+        : null;
+
+    // client-go decodes no Status in response to these, with which most commands begin, and prints "unknown". It does print warnings.
+    private static bool IsReadRaw(ReadOnlySpan<byte> path)
+    {
+        if (path.StartsWith("/@"u8) || path.StartsWith("/%40"u8)) path = path[(path[1..].IndexOf((byte)'/') + 1)..];
+        return path.SequenceEqual("/api"u8) || path.SequenceEqual("/apis"u8) || path.SequenceEqual("/version"u8)
+            || path.StartsWith("/openapi/"u8);
+    }
 
     // client-go retries a conflict for minutes, and takes a 409 with an unknown reason for one. A retry never cures Cheops' other 409s,
     // so they get the reason BadRequest.

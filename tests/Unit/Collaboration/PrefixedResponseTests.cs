@@ -146,6 +146,24 @@ public sealed class PrefixedResponseTests : IAsyncLifetime
         Assert.Contains("it hung up", (string)JsonNode.Parse(error.Content)!, StringComparison.Ordinal);
     }
 
+    // kubectl ignores the body of an error in discovery, and prints only its warnings.
+    [Theory]
+    [InlineData("/api?timeout=32s", "Scope: sites(region=x)\r\n", true)]
+    [InlineData("/@sites(region=x)/api?timeout=32s", "", true)]
+    [InlineData("/@sites(region=x)/openapi/v3", "", true)]
+    [InlineData("/@sites(region=x)/api/v1/namespaces/api", "", false)]
+    public async Task An_error_in_the_discovery_of_Kubernetes_is_repeated_as_a_warning(string target, string headers, bool warns)
+    {
+        await using var sites = new SimulatedSites(BuiltInProfiles.Find("kubernetes")!, new MemoryBodyStore(), "Site1", "Site2")
+        {
+            UsesErrorFormats = true,
+        };
+        var error = await sites["Site1"].AskAsync("kube", "GET", target, headers);
+        var message = (string)JsonNode.Parse(error.Content)!["message"]!;
+        Assert.Contains("no site has the labels region=x", message, StringComparison.Ordinal);
+        Assert.Equal(warns, error.Head.Contains($"Warning: 299 Site1 \"{message}\"", StringComparison.Ordinal));
+    }
+
     private sealed class WithoutProfile : IExchangeHandler
     {
         public ValueTask HandleAsync(Exchange exchange)
