@@ -15,7 +15,7 @@ public static class UserNames
     /// <summary>Why a user cannot be carried; null when it can. Leaving a part out would make it another user.</summary>
     public static string? WhyNotCarried(string name, ImmutableArray<string> groups)
     {
-        const string Reason = "cannot be carried in a header: it has a control character, or a blank at one end, or is no text";
+        const string Reason = "cannot be carried in a header: it has a control character or a space at one end, or is not valid text";
         if (!IsCarried(name)) return $"the user's name {Reason}";
         foreach (var group in groups)
         {
@@ -61,5 +61,5 @@ public static class UserNames
     /// <summary>What to tell a user for whom the agents of some sites are too old.</summary>
     public static string UpgradeFirst(string sites) =>
         $"the agent of {sites} cannot act for a user with more than {PlainGroupCountMax} groups, or with a name or group that is "
-        + $"not ASCII or longer than {PlainNameLengthMax} characters: upgrade it first";
+        + $"not ASCII or longer than {PlainNameLengthMax} characters: upgrade {sites}";
 }

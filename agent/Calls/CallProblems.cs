@@ -28,7 +28,7 @@ internal static class CallProblems
     public static Problem NotConnected(string site, string service, IOException error) => new()
     {
         Kind = "service-unreachable",
-        Title = "The service instance was not reached",
+        Title = "The service does not respond",
         Status = 503,
         Detail = $"{service} at {site}: " is var place && error.Message.StartsWith(place, StringComparison.Ordinal)
             ? error.Message
@@ -41,7 +41,7 @@ internal static class CallProblems
     public static Problem NotAllowed(string reason) => new()
     {
         Kind = NotAllowedKind,
-        Title = "A site does not allow this to another site",
+        Title = "One site does not allow this request from another",
         Status = 403,
         Detail = reason,
         Stage = Stage.Forward,
@@ -51,9 +51,9 @@ internal static class CallProblems
     public static Problem TrialNotRead(string service, string option) => new()
     {
         Kind = "trial-not-read",
-        Title = "The request would delete, though its query says that it is to be tried",
+        Title = "The dry run would really delete",
         Status = 422,
-        Detail = $"{service} reads no query of a DELETE that has a body: say '{option}' in the body, in JSON, or send none",
+        Detail = $"{service} ignores the query of a DELETE that has a body. Put '{option}' into a JSON body, or send no body",
         Stage = Stage.Forward,
         RetrySafe = true,
     };
@@ -62,7 +62,7 @@ internal static class CallProblems
     {
         Kind = error.Error switch { LinkError.LinkLost => "link-lost", LinkError.TooOld => TooOld, _ => "site-unreachable" },
         Title = error.Error == LinkError.TooOld ? "Another site's agent is too old for this request"
-            : error.NothingExecuted ? "The site was not reached" : "The link to the site was lost",
+            : error.NothingExecuted ? "The request could not be forwarded" : "The link to the site was lost",
         Status = error.NothingExecuted ? 503 : 502,
         Detail = error.Message,
         Stage = Stage.Forward,
@@ -70,7 +70,7 @@ internal static class CallProblems
         Members = [("target", error.Site)],
     };
 
-    public static Problem Lost() => Begun("answer-lost", "The answer was lost", 502, "a location may have carried the request out, and its answer was lost", Stage.Forward);
+    public static Problem Lost() => Begun("answer-lost", "The response was lost", 502, "a site may have executed the request, but its response was lost", Stage.Forward);
 
     /// <summary>How an exchange failed that was begun.</summary>
     public static Problem? Of(CallFailure failure, string service, UpstreamConnection connection, HttpRefusal bodyRefusal) => failure switch
@@ -80,15 +80,15 @@ internal static class CallProblems
         _ when connection.Error is { } error && DiskErrors.IsOfDisk(error) => Problems.OfDisk(error),
         CallFailure.BodyRefused => BodyRefused(bodyRefusal),
         CallFailure.AnswerLate => Begun(
-            "answer-late", "The service did not answer in time", 504, $"{service} did not answer within {Bounds.ResponseTimeMaxMs / 1000} s", Stage.Respond),
+            "answer-late", "The service did not respond in time", 504, $"{service} did not respond within {Bounds.ResponseTimeMaxMs / 1000} s", Stage.Respond),
         CallFailure.AnswerInvalid => Begun(
-            "answer-invalid", "The service's answer is not acceptable HTTP", 502, $"{service}: {connection.Detail}", Stage.Respond),
-        _ => Begun("answer-lost", "The service's answer was lost", 502, $"{service}: {connection.Detail}", Stage.Respond),
+            "answer-invalid", "The service's response is not valid HTTP", 502, $"{service}: {connection.Detail}", Stage.Respond),
+        _ => Begun("answer-lost", "The service's response was lost", 502, $"{service}: {connection.Detail}", Stage.Respond),
     };
 
     private static Problem BodyRefused(HttpRefusal refusal)
     {
-        var begun = Begun("bad-request", "The request's body is not acceptable HTTP", refusal.Status(), refusal.Describe(), Stage.Parse);
+        var begun = Begun("bad-request", "The request's body is not valid HTTP", refusal.Status(), refusal.Describe(), Stage.Parse);
         return begun with { Members = [("refusal", refusal.ToString())] };
     }
 

@@ -124,7 +124,7 @@ public sealed class UpstreamPool : IAsyncDisposable, IConnectionKeeper
         }
         catch (OperationCanceledException e)
         {
-            throw new IOException("the client's request before this one is still under way on the connection on which it signed in", e);
+            throw new IOException("the client's previous request is still using the connection on which the client signed in", e);
         }
     }
 

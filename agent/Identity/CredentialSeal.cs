@@ -51,7 +51,7 @@ public sealed class CredentialSeal : IDisposable
         catch (Exception e) when (e is CryptographicException or UnauthorizedAccessException)
         {
             key.Dispose();
-            throw new IOException($"{path} holds no key that can be used ({e.Message}); remove it, and a new one is made", e);
+            throw new IOException($"{path} holds no usable key ({e.Message}). Remove the file, and the agent creates a new key", e);
         }
     }
 

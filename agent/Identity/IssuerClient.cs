@@ -25,7 +25,7 @@ internal sealed class IssuerClient(UpstreamAddress address, Dial dial, Deadlines
         }
         catch (OperationCanceledException e) when (!cancellation.IsCancellationRequested)
         {
-            throw new IOException($"no token: {address} did not answer", e);
+            throw new IOException($"no token: {address} did not respond", e);
         }
 
         await using (connection)

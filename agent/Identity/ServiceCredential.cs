@@ -63,7 +63,7 @@ public sealed class ServiceCredential
 
     private static string? MistakeIn(string[] line) =>
         Reserved.Contains(line[0], StringComparer.OrdinalIgnoreCase) || line[0].StartsWith("Cheops-", StringComparison.OrdinalIgnoreCase)
-            ? $"{line[0]} is no header for a credential"
+            ? $"{line[0]} cannot be used as a credential header"
             : line[1].Length > 0 && line[1].All(c => c is >= ' ' and <= '~') ? null
             : $"the value of {line[0]} is empty, or has characters that a header cannot carry";
 

@@ -100,7 +100,7 @@ internal sealed class ServiceCredentials(ImmutableArray<ICredentialFormat> forma
         catch (UnauthorizedAccessException e)
         {
             var address = UpstreamAddress.Of(account.Issuer);
-            throw new IOException($"the identity service at {address} does not take this site's own credential", e);
+            throw new IOException($"the identity service at {address} refuses this site's own credential", e);
         }
     }
 
@@ -116,7 +116,7 @@ internal sealed class ServiceCredentials(ImmutableArray<ICredentialFormat> forma
     private IssuerClient IssuerOf(IServiceAccount account) => new(UpstreamAddress.Of(account.Issuer), dial, deadlines);
 
     private IServiceAccount AccountOf(string service) => CredentialOf(service).Account
-        ?? throw new IOException($"the credential for {service} is none of an identity service, which could tell whose a token is");
+        ?? throw new IOException($"the credential for {service} is not for an identity service, so it cannot look up tokens");
 
     private ServiceCredential CredentialOf(string service)
     {
@@ -168,7 +168,7 @@ internal static class CredentialFile
             var others = file.StartsWith("/run/credentials/", StringComparison.Ordinal) ? Others & ~UnixFileMode.GroupRead : Others;
             mistake = !File.Exists(file) ? $"{Shown.Of(file)} does not exist"
                 : (File.GetUnixFileMode(file) & others) != 0
-                ? $"{file} holds a secret, and others than its owner may use it: {Shell.Command("chmod 600", Shell.File(file))}"
+                ? $"{file} holds a secret, but other users can access it: {Shell.Command("chmod 600", Shell.File(file))}"
                 : "";
             if (mistake.Length > 0) return null;
             var text = WrittenFile.ReadText(file, sizeMax);

@@ -108,17 +108,17 @@ internal sealed class SiteSecrets : IDisposable
         if (credential is null)
         {
             if (stored is [] && Directory.Exists(Path.Combine(directory, "merge")))
-                throw new IOException($"{file} is missing, and the records of '&~' in 'merge' need it: put it back. {restore}");
+                throw new IOException($"{file} is missing, and the data of '&~' in 'merge' needs it. Put the file back. {restore}");
             if (stored is [] || HasKey(stored)) return;
             throw new IOException(
-                $"the key of {directory} is kept outside it, and the agent has not got the systemd credential '{KeyName}': start it by "
+                $"the key of {directory} is the systemd credential '{KeyName}', which the agent did not get. Start the agent with "
                 + $"a unit that loads that credential. {restore}");
         }
 
         using var given = ReadKey(credential);
         using var former = HasKey(stored) ? ReadKey(file) : null;
         if (stored is [] || stored.SequenceEqual(MarkerOf(given)) || former?.PublicKey == given.PublicKey) return;
-        var advice = former is null ? $"load the one that it had before. {restore}" : $"make the credential from {file}";
+        var advice = former is null ? $"load the previous credential. {restore}" : $"create the credential from {file}";
         throw new IOException($"the systemd credential '{KeyName}' is not the key of {directory}: {advice}");
     }
 
@@ -132,7 +132,7 @@ internal sealed class SiteSecrets : IDisposable
         }
         catch (CryptographicException e)
         {
-            throw new IOException($"{path} holds no private key of P-256 ({e.Message}): it must be the site's {KeyName}", e);
+            throw new IOException($"{path} holds no P-256 private key ({e.Message}). The file must be the site's {KeyName}", e);
         }
     }
 

@@ -31,7 +31,7 @@ public abstract class BodySource
         var all = new ArrayBufferWriter<byte>();
         for (ReadOnlyMemory<byte> piece; !(piece = await ReadAsync()).IsEmpty;)
         {
-            if (all.WrittenCount + piece.Length > sizeMax) throw new IOException($"the answer is larger than {sizeMax} bytes");
+            if (all.WrittenCount + piece.Length > sizeMax) throw new IOException($"the response is larger than {sizeMax} bytes");
             all.Write(piece.Span);
         }
 

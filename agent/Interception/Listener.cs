@@ -73,7 +73,7 @@ public sealed class Listener : IAsyncDisposable
         _own = new ListenerService(options.Service, context);
         _warn = warn;
         _acceptor = TcpAcceptor.Listen(options.Address);
-        if (_acceptor.LacksIpv4) warn($"{options.Service}: {options.Address} serves IPv6 alone, since another program has the port for IPv4");
+        if (_acceptor.LacksIpv4) warn($"{options.Service}: {options.Address} serves only IPv6, since another program has the port for IPv4");
     }
 
     /// <summary>The address listened on.</summary>
@@ -112,7 +112,7 @@ public sealed class Listener : IAsyncDisposable
         if (open >= _options.ConnectionsMax && !_isFull)
         {
             _isFull = true;
-            _warn($"{_options.Service}: {open} connections are open, and all further ones are reset");
+            _warn($"{_options.Service}: {open} connections are open, so new ones are reset");
         }
 
         if (open < _options.ConnectionsMax - _options.ConnectionsMax / 16) _isFull = false;

@@ -11,7 +11,7 @@ internal static class Problems
     public static Problem Refused(HttpRefusal refusal) => new()
     {
         Kind = "bad-request",
-        Title = "The request is not acceptable HTTP",
+        Title = "The request is not valid HTTP",
         Status = refusal.Status(),
         Detail = refusal.Describe(),
         Stage = Stage.Parse,
@@ -24,7 +24,7 @@ internal static class Problems
         Kind = "request-timeout",
         Title = "The request did not arrive in time",
         Status = 408,
-        Detail = $"the head of a request must arrive within {Bounds.HeadTimeMaxMs / 1000} s of its first byte",
+        Detail = $"the headers of a request must arrive within {Bounds.HeadTimeMaxMs / 1000} s of its first byte",
         Stage = Stage.Parse,
         RetrySafe = true,
     };
@@ -34,7 +34,7 @@ internal static class Problems
         Kind = "too-busy",
         Title = "Too many requests are under way",
         Status = 503,
-        Detail = $"{Bounds.ListenerRequestsMax} requests are under way for this service; try again shortly",
+        Detail = $"{Bounds.ListenerRequestsMax} requests are under way for this service. Retry shortly",
         Stage = Stage.Plan,
         RetrySafe = true,
         RetryAfter = 1,
@@ -45,7 +45,7 @@ internal static class Problems
         Kind = "internal",
         Title = "The agent failed",
         Status = 500,
-        Detail = "the agent met an error it did not expect; its log says more",
+        Detail = "the agent had an unexpected error. See its log",
         Stage = Stage.Plan,
         RetrySafe = false,
     };
@@ -67,7 +67,7 @@ internal static class Problems
         Kind = "client-stalled",
         Title = "The client was too slow with its request's body",
         Status = 408,
-        Detail = $"nothing of the body came for {Bounds.BodyStallTimeMaxMs / 1000} s, or for long less than {Bounds.BodyRateMin} bytes per second",
+        Detail = $"the body stalled for {Bounds.BodyStallTimeMaxMs / 1000} s, or stayed below {Bounds.BodyRateMin} bytes per second",
         Stage = Stage.Parse,
         RetrySafe = false,
     };
@@ -75,9 +75,9 @@ internal static class Problems
     public static Problem ReaderStalled() => new()
     {
         Kind = "client-stalled",
-        Title = "The client took no more of its answer",
+        Title = "The client stopped reading the response",
         Status = 408,
-        Detail = $"nothing of the answer was taken for {Bounds.WriteStallTimeMaxMs / 1000} s",
+        Detail = $"the client read nothing for {Bounds.WriteStallTimeMaxMs / 1000} s",
         Stage = Stage.Respond,
         RetrySafe = false,
     };
@@ -85,7 +85,7 @@ internal static class Problems
     public static Problem TunnelIdle() => new()
     {
         Kind = "tunnel-idle",
-        Title = "Nothing passed after the upgrade",
+        Title = "The upgraded connection was idle",
         Status = 408,
         Detail = $"no byte passed either way for {Bounds.TunnelIdleTimeMaxMs / 60_000} min",
         Stage = Stage.Respond,
@@ -95,7 +95,7 @@ internal static class Problems
     public static Problem Cut(string detail) => new()
     {
         Kind = "answer-cut",
-        Title = "The answer broke off",
+        Title = "The response broke off",
         Status = 502,
         Detail = detail,
         Stage = Stage.Respond,
@@ -105,9 +105,9 @@ internal static class Problems
     public static Problem AgentEnds() => new()
     {
         Kind = "agent-ends",
-        Title = "The agent ended before the request did",
+        Title = "The agent stopped before the request finished",
         Status = 503,
-        Detail = "the request was under way when the time to drain was over",
+        Detail = "the request was still under way when the time to drain ran out",
         Stage = Stage.Respond,
         RetrySafe = false,
     };

@@ -273,7 +273,7 @@ public sealed class ServerConnection
     // What of the request's body was not read is read and dropped, or the client might never come to read the answer.
     private async ValueTask FinishAsync()
     {
-        if (_exchange.ClientGone) throw new IOException("the client is gone");
+        if (_exchange.ClientGone) throw new IOException("the client has disconnected");
         _exchange.Arm(Exchange.Phase.Linger, LingerTimeMaxMs);
         if (_exchange.Pump is { IsCompleted: false } pump) await pump;
         try

@@ -143,7 +143,7 @@ internal sealed class Attempts : IDisposable
         if (!(IsComposed || _mayBeAnother) || _step.Index <= 0 || last is not { Kind: AttemptKind.Answered, Status: < 400 }) return null;
         var failed = PlanShape.First(_alternatives[.._step.Index]);
         var another = _mayBeAnother ? $", where {_number} may be another resource" : "";
-        return WarningHeader.Of(_site, $"carried out at {Next}, since it did not work at {failed}{another}");
+        return WarningHeader.Of(_site, $"the request failed at {failed}, so it was executed at {Next}{another}");
     }
 
     private bool OutranksKept(Call last) => last is { HasAnswer: true, Outcome.Kind: AttemptKind.Answered }

@@ -10,9 +10,9 @@ internal static class OtherwiseProblems
     public static Problem BodyNotKept(BodyStoreException error, bool retrySafe, string trail) => new()
     {
         Kind = "body-not-kept",
-        Title = "The request's body could not be kept",
+        Title = "The request's body could not be stored",
         Status = 507,
-        Detail = $"the next location was not tried, since the body could not be kept to be sent again: {error.Message}",
+        Detail = $"the scope's next alternative was not tried, because the body could not be stored for a retry: {error.Message}",
         Stage = Stage.Forward,
         RetrySafe = retrySafe,
         Members = [("plan", trail)],
@@ -24,9 +24,9 @@ internal static class OtherwiseProblems
     private static Problem NoneReached() => new()
     {
         Kind = "no-location-reached",
-        Title = "No location was reached",
+        Title = "No site of the scope responds",
         Status = 503,
-        Detail = "every location of the scope was tried, and none was reached",
+        Detail = "every alternative of the scope was tried. Run 'cheops status' to see which sites are down",
         Stage = Stage.Forward,
         RetrySafe = true,
     };

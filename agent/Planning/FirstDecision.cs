@@ -49,7 +49,7 @@ public enum FirstAction
 public readonly record struct FirstStep(FirstAction Action, int Index, bool RetrySafe);
 
 /// <summary>
-/// Decides when <em>otherwise</em> goes on to the next location (docs/scopes/failover.md): whenever the one before surely
+/// Decides when <em>otherwise</em> goes on to the next location (docs/scopes.md): whenever the one before surely
 /// left nothing behind. That is when it was not reached or the application refused (4xx), and for idempotent methods
 /// (RFC 9110 section 9.2.2) also after 5xx and lost answers. A 5xx or a lost answer to any other method ends it. When
 /// all fail, the first answer that an application gave stands. Not thread-safe: one per request.

@@ -43,7 +43,8 @@ internal sealed class PlanEvaluation(string service, SiteTable table, FastestOrd
         var operators = OperatorsIn(each.Of).Distinct().ToList();
         if (operators is not ([] or [ReplicationOperator.Eventual or ReplicationOperator.Mergeable]))
         {
-            const string Mixed = "'each' joins sites by '&', or by '&~' if that is its only operator: write '&&' without it";
+            const string Mixed = "'each' joins sites with '&', or with '&~' if no other operator is inside. "
+                + "For '&&', list the sites without 'each'";
             return Refuse(new PlanRefusal(PlanRefusalKind.MixedOperators, Mixed));
         }
 
@@ -58,7 +59,7 @@ internal sealed class PlanEvaluation(string service, SiteTable table, FastestOrd
         var sites = table.NearestFirst().RemoveAll(site => !table.LabelsOf(site).Include(labelled.Labels));
         if (!sites.IsEmpty) return EvaluateFitting(sites, EvaluateSite) is { } plans ? PlanShape.Spread(plans) : null;
         return Refuse(
-            new PlanRefusal(PlanRefusalKind.NotOffered, $"no site has the labels {labelled.Labels}; 'cheops sites' shows each site's"));
+            new PlanRefusal(PlanRefusalKind.NotOffered, $"no site has the labels {labelled.Labels}. Run 'cheops sites' to see all labels"));
     }
 
     private string NameOf(SiteLocation site) => site.MentionsHere ? table.Here : site.Name;
@@ -66,7 +67,7 @@ internal sealed class PlanEvaluation(string service, SiteTable table, FastestOrd
     private SitePlan? EvaluateSite(string name)
     {
         if (++_siteCount > Bounds.PlanSiteCountMax)
-            return Refuse(new PlanRefusal(PlanRefusalKind.TooLarge, $"the scope comes to more than {Bounds.PlanSiteCountMax} sites; name fewer"));
+            return Refuse(new PlanRefusal(PlanRefusalKind.TooLarge, $"the scope expands to more than {Bounds.PlanSiteCountMax} sites. Name fewer"));
         if (!table.Knows(name))
             return Refuse(ScopeCheck.RefuseSite(name, table));
         if (name == table.Here)
@@ -81,7 +82,7 @@ internal sealed class PlanEvaluation(string service, SiteTable table, FastestOrd
             return Refuse(ScopeCheck.RefuseSite(center, table));
         var near = table.Around(center, around.Within, out var measured);
         if (!measured)
-            Note($"around({center}, …): no round-trip time from {center} is known yet, so {center} stands alone");
+            Note($"around({center}, …): no round-trip time from {center} is known yet, so only {center} is used");
         return EvaluateFirst([center, .. near], EvaluateSite);
     }
 
@@ -102,7 +103,7 @@ internal sealed class PlanEvaluation(string service, SiteTable table, FastestOrd
     {
         if (table.Knows(SiteLocation.EverywhereName))
         {
-            Note($"a site is called {SiteLocation.EverywhereName}: the scope names that site, and not all of them");
+            Note($"a site is called {SiteLocation.EverywhereName}: the scope means that one site, not all sites");
             return EvaluateSite(SiteLocation.EverywhereName);
         }
 
@@ -164,7 +165,7 @@ internal sealed class PlanEvaluation(string service, SiteTable table, FastestOrd
             return null;
         return new PlanRefusal(
             PlanRefusalKind.VersionMismatch,
-            $"{service} at {site.Name} has version {there}, here it has {here}; sites collaborate only within one major version");
+            $"{service} at {site.Name} has version {there}, but this site has {here}. Both need the same major version");
     }
 
     private static string Offers(SiteStatus site) =>

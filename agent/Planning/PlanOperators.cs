@@ -63,7 +63,7 @@ internal static class PlanOperators
         var other = isStrong && isMergeable ? "&~" : Has(plan, ReplicationOperator.Eventual) ? "&" : Composition.Spreads(plan) ? "%" : null;
         return other is null ? null : new PlanRefusal(
             PlanRefusalKind.MixedOperators,
-            $"'{plan}' has '{(isStrong ? "&&" : "&~")}' beside '{other}', and a replicant has one operator: join all sites by the same");
+            $"'{plan}' mixes '{(isStrong ? "&&" : "&~")}' and '{other}', but a replicant has one operator. Use the same for all sites");
     }
 
     /// <summary>Why a scope asks more of a replicant than its operator promises; null when it does not.</summary>
@@ -73,8 +73,8 @@ internal static class PlanOperators
     /// <summary>The refusal of <c>&amp;&amp;</c> for a replicant of another operator.</summary>
     public static PlanRefusal Weaker(Replicant replicant) => new(
         PlanRefusalKind.WeakerOperator,
-        $"{replicant.MetaId} is replicated with '{ScopePrinter.PrintOperator(replicant.Operator)}', which does not promise what '&&' does; "
-            + "leave the scope out, or change its operator with 'cheops replicants mode'",
+        $"{replicant.MetaId} is replicated with '{ScopePrinter.PrintOperator(replicant.Operator)}', which is weaker than '&&'. "
+            + "Omit the scope, or change the operator with 'cheops replicants mode'",
         409);
 
     private static void Collect(Plan plan, SortedSet<string> found)

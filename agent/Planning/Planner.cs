@@ -172,14 +172,14 @@ public sealed class Planner
         var refusal = new PlanRefusal(
             PlanRefusalKind.OtherSites,
             $"{replicant.MetaId} is replicated at {string.Join($" {ScopePrinter.PrintOperator(replicant.Operator)} ", replicant.Sites)}, "
-            + $"and the scope names {plan}; "
-            + "name those sites or leave the scope out, "
+            + $"but the scope names {plan}. "
+            + "Name the replicant's sites or omit the scope, "
             + (plan is SitePlan { Site: var one } && replicant.Sites.Contains(one)
                 && replicant.Operator is ReplicationOperator.Eventual or ReplicationOperator.Mergeable
-                    ? $"say only({one}) to let that replica differ, "
+                    ? $"use only({one}) to let that replica differ, "
                     : "")
             + (replicant.IsNeverCopied
-                ? "or take a site away with 'cheops replicants remove-site'. No site can be added, since it cannot be copied"
+                ? "or remove a site with 'cheops replicants remove-site'. No site can be added, since the resource cannot be copied"
                 : "or change the sites with 'cheops replicants add-site' and 'remove-site'"),
             409);
         return new PlanResult(null, refusal, []) { Asked = plan };

@@ -33,11 +33,11 @@ public sealed record ScopeExplanation(bool IsPlanned, string Text, string Json)
         var request = new PlanRequest { Service = service, Scope = scope, Origin = RequestOrigin.Client };
         var result = planner.Plan(request, sites);
         var notes = result.Notes;
-        if (result.Plan is { } whole && Composition.Chosen(whole, sites) is var chosen && Composition.WhyNotDivided(chosen) is { } why) notes = notes.Add($"new resources that a number divides are refused: {why.Detail}");
+        if (result.Plan is { } whole && Composition.Chosen(whole, sites) is var chosen && Composition.WhyNotDivided(chosen) is { } why) notes = notes.Add($"new resources that would be divided are refused: {why.Detail}");
         if (result.Plan is AllPlan all && GroupSize.WhyTooLarge(Composition.SitesOf(Composition.Chosen(all, sites)).Length) is { } limit)
             notes = notes.Add($"creates are refused: {limit}");
         if (result.Plan is { } plan && profile is not null) notes = [.. notes, .. new Companions(planner).Explain(profile, service, plan, scope, sites)];
-        if (!defaults.IsDefaultOrEmpty) notes = notes.Add($"what is created in {service} without a scope has {string.Join(", ", defaults)}");
+        if (!defaults.IsDefaultOrEmpty) notes = notes.Add($"creates in {service} without a scope use {string.Join(", ", defaults)}");
         var obstacle = isLive && result.Plan is not null ? PlanObstacle.Of(result.Plan, service, sites) : null;
         if (result.Plan is { } limited && obstacle is null) notes = [.. notes, .. PlanObstacle.Limits(limited, service, sites)];
         var measured = result.Plan is null ? [] : MeasurementsOf(result.Plan, scope.LocationOf(service), planner.Site, sites, now);
@@ -90,7 +90,7 @@ public sealed record ScopeExplanation(bool IsPlanned, string Text, string Json)
         }
 
         if (obstacle is not null)
-            text.Append("now      it cannot work: ").Append(obstacle).Append('\n');
+            text.Append("now      the plan cannot work: ").Append(obstacle).Append('\n');
         foreach (var (from, to, roundTrip, age, state) in measured)
         {
             text.Append("latency  ").Append(from).Append(" - ").Append(to).Append(": ").Append(ScopePrinter.PrintDuration(Round(roundTrip)))

@@ -24,12 +24,12 @@ internal static class ScopeFit
         if (Absent(asked, replicant.Sites) is [var first, ..] absent)
         {
             var advice = Shell.Advice("cheops replicants add-site", mode == ScopeMode.Deep ? ["--deep", path, first] : [path, first]);
-            warnings.Add($"{where}, and not at {string.Join(" or ", absent)}: "
-                + (replicant.IsNeverCopied ? $"it cannot be copied, so {Anew}" : $"{advice} adds a site"));
+            warnings.Add($"{where}, but not at {string.Join(" or ", absent)}. "
+                + (replicant.IsNeverCopied ? $"It cannot be copied, so {Anew}" : $"To add a site, run {advice}"));
         }
 
         if (kind.IsContainer && replicant.Sites.RemoveRange(Composition.SitesOf(asked)) is { IsEmpty: false } more)
-            warnings.Add($"{where}, so a change of it also reaches {string.Join(" and ", more)}");
+            warnings.Add($"{where}, so this change also reaches {string.Join(" and ", more)}");
 
         // Where nothing is divided, '%' asks for no operator.
         var wanted = !Composition.Spreads(asked) ? ((AllPlan)asked).Operator
@@ -39,7 +39,7 @@ internal static class ScopeFit
             return warnings;
         warnings.Add(
             wanted != ReplicationOperator.Divided && has != ReplicationOperator.Divided
-                ? $"{where}, and keeps its operator. To change that, say "
+                ? $"{where}, and keeps its operator. To change the operator, run "
                     + Shell.Advice("cheops replicants mode", [path, ScopePrinter.PrintOperator(wanted)])
             : kind.HoldsOthers ? $"{where}, and keeps the operator with which it was created"
             : has == ReplicationOperator.Divided ? $"{where}, so its numbers are totals. To have it whole at each site, {Anew}"
@@ -53,8 +53,8 @@ internal static class ScopeFit
         string[] others = [.. lacking];
         if (others.Length == 0 || kind is not ({ Divisible.IsEmpty: false } or { Placement: not Placement.Once })) return null;
         var copy = $"{Shell.Advice("cheops replicants add-site", [Uri.UnescapeDataString(path), .. others])} at {site}";
-        return $"{NameOf(path)} is at {site}, and not at {string.Join(" or ", others)}"
-            + (kind.Divisible.IsEmpty ? $": {copy} brings it there" : $". To divide it, {Anew}; {copy} makes whole copies");
+        return $"{NameOf(path)} is at {site}, but not at {string.Join(" or ", others)}"
+            + (kind.Divisible.IsEmpty ? $". To copy it there, run {copy}" : $". To divide it, {Anew}. For whole copies, run {copy}");
     }
 
     /// <summary>The warning for a create, with <c>%</c>, of what is not divided.</summary>
@@ -62,10 +62,10 @@ internal static class ScopeFit
     /// <param name="kind">The kind.</param>
     /// <param name="sites">The sites of the scope, of which the first gets it.</param>
     public static string OfNew(string collection, ResourceProfile kind, ImmutableArray<string> sites) =>
-        $"with this scope, new {collection[(collection.LastIndexOf('/') + 1)..]} are at {sites[0]} alone, "
-        + $"and not at {string.Join(" or ", sites[1..])}: the scope "
+        $"with this scope, new {collection[(collection.LastIndexOf('/') + 1)..]} are created only at {sites[0]}, "
+        + $"not at {string.Join(" or ", sites[1..])}. The scope "
         + (kind.Placement == Placement.Each ? $"deep({string.Join(" + ", sites)})" : string.Join(" & ", sites))
-        + " makes them at each site";
+        + " creates them at each site";
 
     private static string NameOf(string path) => string.Join('/', path.TrimEnd('/').Split('/').TakeLast(2));
 

@@ -12,9 +12,9 @@ internal static class SpeedText
         foreach (var speed in speeds)
         {
             text.Append("speed    ").Append(speed.Site).Append(": ").Append(speed.IsAway ? "takes no requests" : Print(speed.CountedMs));
-            if (speed.Count == 0) text.Append(speed.IsAway ? "" : ", estimated: not asked of late");
-            else text.Append(", by ").Append(speed.Count).Append(speed.Count == 1 ? " request" : " requests");
-            if (speed.Count > 0) text.Append(" until ").Append((int)(speed.AgeMs / 1000)).Append(" s ago");
+            if (speed.Count == 0) text.Append(speed.IsAway ? "" : ", estimated: no recent requests");
+            else text.Append(", from ").Append(speed.Count).Append(speed.Count == 1 ? " request" : " requests");
+            if (speed.Count > 0) text.Append(", the last ").Append((int)(speed.AgeMs / 1000)).Append(" s ago");
             if (speed.Failures > 0) text.Append(", ").Append(speed.Failures).Append(" failed");
             if (speed.StalledMs > 0) text.Append(", no response for ").Append(Print(speed.StalledMs));
             text.Append('\n');

@@ -26,7 +26,7 @@ internal static class TreeText
     /// <summary>What follows the name of a service whose location has a word around it.</summary>
     public static string MeaningOf(ScopeMode mode) => mode switch
     {
-        ScopeMode.Deep => ", with what a resource needs (deep)",
+        ScopeMode.Deep => ", with dependencies (deep)",
         ScopeMode.Only => ", changing one replica alone (only)",
         _ => "",
     };

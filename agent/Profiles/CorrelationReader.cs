@@ -50,7 +50,7 @@ internal static class CorrelationReader
             if (IdFormat.Parse(format) is { } parsed)
                 fields.Add(new CorrelationField(name.ToLowerInvariant(), parsed));
             else
-                document.Mistake(path, $"'{format}' is not a format; one has <uuid> or <hex> in it once, such as req-<uuid>");
+                document.Mistake(path, $"'{format}' is not a format with one <uuid> or <hex>, such as req-<uuid>");
         }
 
         return fields;
@@ -62,7 +62,7 @@ internal static class CorrelationReader
     private static bool CheckName(ProfileObject document, string path, string name)
     {
         if (name.Length is 0 or > 64 || !name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_'))
-            document.Mistake(path, $"'{name}' is not a field name of letters, digits, '-' and '_', at most 64");
+            document.Mistake(path, $"'{name}' is not a header name of letters, digits, '-' and '_', at most 64");
         else if (Reserved.Contains(name.ToLowerInvariant())
             || (KnownFields.Resolve(Encoding.ASCII.GetBytes(name)).Bit() & KnownFields.Credentials) != 0)
             document.Mistake(path, $"'{name}' has another meaning and cannot carry an id");

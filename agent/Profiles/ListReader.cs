@@ -75,7 +75,7 @@ internal static class ListReader
         var (field, links) = (next.Each("field", FieldPath.Parse, ResourceReader.AField), next.Text("links") ?? "");
         var isPath = next.Choice("url", false, ("absolute", false), ("path", true));
         if (field.IsEmpty == (links.Length == 0)) next.Mistake(next.Path, "one of 'field' and 'links' is needed");
-        if (!isMarker && links.Length > 0) next.Mistake(next.PathOf("links"), "links have a marker; a token stands in a field");
+        if (!isMarker && links.Length > 0) next.Mistake(next.PathOf("links"), "'links' works only with a marker; for a token, use 'field'");
         next.Done();
         return new ListContinuation(parameter, isMarker, field.FirstOrDefault(), links, isPath);
     }

@@ -45,7 +45,7 @@ public static class OperationRules
         if (method is [] || IsSafe(method)) return null;
         if (match.Resource is not { } resource)
         {
-            refusal = "the profile names no resource there";
+            refusal = "the profile describes no resource at this path";
             return null;
         }
 
@@ -56,12 +56,12 @@ public static class OperationRules
         if (resource.Visibility == Visibility.Local)
             refusal = $"{resource.Name} belong to their site (the profile says visibility: local)";
         else if (rule == ActionRule.Local)
-            refusal = $"{action} changes one of the {resource.Name} at one site alone (the profile says local); what is done to the resource itself is replicated";
+            refusal = $"{action} changes one of the {resource.Name} at one site only (the profile says local). Changes to the resource itself are replicated";
         else if (resource.Instead.Length > 0 && match.Kind == PathKind.Collection && isPost)
             refusal = resource.Instead;
         else if (match.Kind == PathKind.Collection && !isPost)
-            refusal = $"{Encoding.ASCII.GetString(method)} of a whole collection is no operation on one resource; send one for each"
-                + (method.SequenceEqual("PUT"u8) ? ". If it creates one, the profile needs \"createdBy\": \"PUT\"" : "");
+            refusal = $"{Encoding.ASCII.GetString(method)} of a whole collection is not an operation on one resource. Send one for each"
+                + (method.SequenceEqual("PUT"u8) ? ". If this PUT creates a resource, the profile needs \"createdBy\": \"PUT\"" : "");
         if (refusal is not null) return null;
         if (match.Kind == PathKind.Collection || (match.Kind == PathKind.Convention && isPost)) return Creates;
         var idempotent = method.SequenceEqual("PUT"u8) || method.SequenceEqual("DELETE"u8);

@@ -55,7 +55,7 @@ public sealed record PathTemplate
         }
 
         if (manyAt > 0 && segments[manyAt + 1] == VariableSegment)
-            mistake ??= $"'{text.Split('/')[manyAt + 1]}' is not a variable that may stand there: a literal must show where it ends";
+            mistake ??= $"'{text.Split('/')[manyAt + 1]}' is not allowed there: a literal segment must mark where the variable ends";
         if (variables.Count > PathMatch.VariableCountMax)
             mistake ??= $"at most {PathMatch.VariableCountMax} variables";
         return mistake is null
@@ -85,7 +85,7 @@ public sealed record PathTemplate
         if (mayBeMany && name.EndsWith('+'))
             name = name[..^1];
         if (name.Length == 0 || !char.IsAsciiLetter(name[0]) || !name.All(c => char.IsAsciiLetterOrDigit(c) || c == '_'))
-            return $"'{segment}' is not a variable; one is written {{name}} and fills a whole segment";
+            return $"'{segment}' is not a variable; a variable is written {{name}} and fills a whole segment";
         if (variables.Contains(name))
             return $"the variable '{name}' occurs twice";
         variables.Add(name);

@@ -5,7 +5,7 @@ using Cheops.Agent.Translation.Json;
 
 namespace Cheops.Agent.Profiles;
 
-/// <summary>What Cheops must know of an application's API (docs/profiles.md), with the code that it has chosen. Immutable.</summary>
+/// <summary>What Cheops must know of an application's API (docs/applications.md), with the code that it has chosen. Immutable.</summary>
 /// <param name="Name">The profile's name.</param>
 /// <param name="Services">Its services by name; <c>*</c> stands for every service that no profile names.</param>
 public sealed record Profile(string Name, FrozenDictionary<string, ServiceProfile> Services)

@@ -56,7 +56,7 @@ internal sealed class ProfileObject
     {
         if (Find(member) is not { } element) return null;
         if (element.ValueKind == JsonValueKind.Number && element.TryGetInt32(out var number) && number > 0) return number;
-        Mistake(PathOf(member), "a whole number from 1 on is expected");
+        Mistake(PathOf(member), "a positive whole number is expected");
         return null;
     }
 
@@ -156,7 +156,7 @@ internal sealed class ProfileObject
     {
         if (element.ValueKind == JsonValueKind.String && TryGetString(element, out var text))
             return text;
-        Mistake(path, $"a text is expected, {Describe(element)} was found");
+        Mistake(path, $"a string is expected, {Describe(element)} was found");
         return null;
     }
 
@@ -187,7 +187,7 @@ internal sealed class ProfileObject
     {
         JsonValueKind.Object => "an object",
         JsonValueKind.Array => "a list",
-        JsonValueKind.String => "a text",
+        JsonValueKind.String => "a string",
         JsonValueKind.Number => "a number",
         JsonValueKind.Null => "null",
         _ => "true or false",

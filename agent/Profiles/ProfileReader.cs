@@ -11,7 +11,7 @@ using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Profiles;
 
-/// <summary>Reads a profile's JSON document whole (docs/profiles.md), with all its mistakes at once.</summary>
+/// <summary>Reads a profile's JSON document whole (docs/profile-format.md), with all its mistakes at once.</summary>
 /// <remarks>
 /// <code>
 /// profile  = { "profile": name, "description"?: text, "defaults"?: service, "services": { name: service, … } }
@@ -125,7 +125,7 @@ public sealed class ProfileReader
             Apply = ApplyProfile.Read(document) ?? defaults.Apply,
             Operators = document.Has("operators") ? document.Texts("operators") : defaults.Operators,
             OwnUsers = document.Has("ownUsers") ? document.Texts("ownUsers") : defaults.OwnUsers,
-            OfSite = document.Has("ofSite") ? document.Each("ofSite", static text => text.Length > 1 ? text : null, "a user, or how users begin, with a * at the end") : defaults.OfSite,
+            OfSite = document.Has("ofSite") ? document.Each("ofSite", static text => text.Length > 1 ? text : null, "a user name, or a prefix of user names followed by *") : defaults.OfSite,
             Version = ReadVersion(document) ?? defaults.Version,
             Discovery = DiscoveryProfile.Read(document) ?? defaults.Discovery,
             Lists = ListReader.Read(document, defaults.Lists, _applications) with { Ids = defaults.Rules.Fields.Ids },
@@ -139,7 +139,7 @@ public sealed class ProfileReader
         };
         service = WithStandIns(service, document, defaults);
         if (!isDefaults && service is { Identity: IdentityRule.FrontProxy, FrontProxy: null })
-            document.Mistake(document.PathOf("identity"), "the application of this profile's name has no front proxy");
+            document.Mistake(document.PathOf("identity"), "frontProxy is not supported for the application that this profile names");
         if (!isDefaults)
             service = ReadResources(service, document);
         UploadProfile.Check(service, document);
@@ -187,7 +187,7 @@ public sealed class ProfileReader
         {
             var item = resource.About!.Item;
             if (paths.Match(Encoding.UTF8.GetBytes(item.Text)).Kind != PathKind.Item)
-                document.Mistake($"{document.PathOf("resources")}.{resource.Name}.about.item", $"'{item}' is the item of no resource");
+                document.Mistake($"{document.PathOf("resources")}.{resource.Name}.about.item", $"'{item}' is not the item of any resource");
             service = service with { HasAbout = true };
         }
 
@@ -228,7 +228,7 @@ public sealed class ProfileReader
                 foreach (var made in resource.Makes)
                 {
                     if (!services.TryGetValue(made.Service, out var other) || other.Resources.GetValueOrDefault(made.Resource)?.Visibility != Visibility.Local)
-                        _mistakes.Add(new ProfileMistake($"$.services.{service.Name}.resources.{resource.Name}.makes", $"'{made.Service}/{made.Resource}' is no kind of this profile with visibility: local"));
+                        _mistakes.Add(new ProfileMistake($"$.services.{service.Name}.resources.{resource.Name}.makes", $"'{made.Service}/{made.Resource}' is not a kind of this profile with visibility: local"));
                 }
 
                 foreach (var reference in resource.References)

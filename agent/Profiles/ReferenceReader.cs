@@ -63,7 +63,7 @@ internal sealed class ReferenceReader(Func<string, (string Service, string Resou
     {
         if (!_earlier.TryGetValue(kind, out var embedded))
         {
-            mistakes.Add(new ProfileMistake(path, $"no resource '{kind}' stands before this one in its service"));
+            mistakes.Add(new ProfileMistake(path, $"no resource '{kind}' is defined before this one in its service"));
             return;
         }
 

@@ -264,7 +264,7 @@ public sealed record ResourceProfile
     public string WhyNeverCopied =>
         Copy.Refused.Length > 0 ? Copy.Refused
         : IsVerbatim ? "it is stored byte for byte. Send it again, with a scope"
-        : IsReadOnlyForm ? "what a read shows of it cannot be written back. Send it again, with a scope"
+        : IsReadOnlyForm ? "its read response cannot be written back. Send it again, with a scope"
         : Visibility == Visibility.Local ? $"{Name} belong to their site (the profile says visibility: local)"
         : Instead;
 

@@ -35,7 +35,7 @@ internal sealed class ResourceReader
         var collection = collectionText is null ? null : ReadPath(document, "collection", collectionText);
         if (collection?.Variables.Contains("id") == true)
         {
-            document.Mistake(document.PathOf("collection"), "a collection has no {id}; that is the item's");
+            document.Mistake(document.PathOf("collection"), "a collection has no {id}; only an item has one");
             collection = null;
         }
 
@@ -228,7 +228,7 @@ internal sealed class ResourceReader
             return;
         var known = resource.NaturalKey.Select(field => field.Segments[^1]).Concat(collection.Variables).ToArray();
         foreach (var variable in lookup.Variables.Where(variable => !known.Contains(variable)))
-            document.Mistake(document.PathOf("lookup"), $"'{variable}' is no field of the natural key and no variable of the collection; known are {string.Join(", ", known)}");
+            document.Mistake(document.PathOf("lookup"), $"'{variable}' is neither a field of the natural key nor a variable of the collection; known are {string.Join(", ", known)}");
     }
 
     private static PathTemplate? ReadPath(ProfileObject document, string member, string text)
@@ -254,7 +254,7 @@ internal sealed class ResourceReader
         }
 
         foreach (var field in resource.HandedOn.Except(resource.Sameness))
-            document.Mistake(document.PathOf("handedOn"), $"'{field.Text}' is no field of 'sameness', by which other sites are told");
+            document.Mistake(document.PathOf("handedOn"), $"'{field.Text}' must also be a field of 'sameness'");
     }
 
     private static void CheckPaths(ProfileObject document, ResourceProfile resource, PathTemplate collection, PathTemplate item)
@@ -275,7 +275,7 @@ internal sealed class ResourceReader
         if (resource.ReadAt is { } readAt && (readAt.ManyAt >= 0 || !readAt.Variables.ToHashSet().SetEquals(item.Variables)))
             document.Mistake(document.PathOf("readAt"), $"'{readAt}' does not have the same variables as the item '{item}'");
         foreach (var variable in resource.Variables.Keys.Except(item.Variables[..^1]))
-            document.Mistake(document.PathOf("variables"), $"'{variable}' is no variable of the item '{item}'");
+            document.Mistake(document.PathOf("variables"), $"'{variable}' is not a variable of the item '{item}'");
     }
 
     private (string Service, string Resource) ReadTarget(string target) =>
@@ -330,7 +330,7 @@ internal sealed class ResourceReader
                 all.Mistake(path, $"'{name}' is neither create nor a path below an item, such as /os-interface");
             foreach (var (service, resource) in all.Texts(name).Select(ReadTarget))
             {
-                if (service == _service.Name) all.Mistake(path, $"'{resource}' are of the same service; name those of others, such as neutron/ports");
+                if (service == _service.Name) all.Mistake(path, $"'{resource}' belong to the same service; name resources of other services, such as neutron/ports");
                 made.Add(new MadeKind(name.TrimEnd('/'), service, resource));
             }
         }

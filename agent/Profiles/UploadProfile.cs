@@ -27,11 +27,11 @@ public sealed record UploadProfile(string Of, string IdParameter)
         {
             var path = $"{document.PathOf("resources")}.{kind.Name}";
             if (kind is { IsVerbatim: true, IdChosenBy: not IdChooser.Client })
-                document.Mistake($"{path}.verbatim", "the ids of a verbatim kind are the same at all sites: say idChosenBy: client");
+                document.Mistake($"{path}.verbatim", "the ids of a verbatim kind are the same at all sites: set idChosenBy: client");
             if (kind.Upload is { Of.Length: > 0 } upload)
             {
                 if (service.Resources.GetValueOrDefault(upload.Of) is { IsVerbatim: true } made) CheckVariables(kind, made, "upload.of");
-                else document.Mistake($"{path}.upload.of", $"'{upload.Of}' is no verbatim kind of this service");
+                else document.Mistake($"{path}.upload.of", $"'{upload.Of}' is not a verbatim kind of this service");
             }
 
             foreach (var reference in kind.IsVerbatim ? kind.References : [])

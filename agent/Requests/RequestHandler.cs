@@ -202,7 +202,7 @@ internal sealed class RequestHandler(RequestSteps steps) : IExchangeHandler
                 || (mayNameReplicant && index.IsStrongElsewhere(service, exchange.ResourcePath));
         if (!isStrong || found.Scope?.LocationOf(service) is not SiteLocation { MentionsHere: true }) return isStrong;
         if (planned is { Replicant: not null, Plan: SitePlan { Site: var site } })
-            exchange.ForAdmitted.Add("Warning"u8, WarningHeader.Of(site, $"this is the replica at {site} as it is, and may be outdated"));
+            exchange.ForAdmitted.Add("Warning"u8, WarningHeader.Of(site, $"this is the local replica at {site}, and may be outdated"));
         return false;
     }
 

@@ -18,7 +18,7 @@ internal static class RequestProblems
     public static Problem InvalidScope(ScopeError error) =>
         InvalidScope(error.Message) with { Members = [("column", error.ColumnFromOne), ("found", error.Found), ("expected", error.Expected)] };
 
-    public static Problem TwoScopes() => InvalidScope("the request has more than one Scope field; say all of it in one, such as '{glance: Site2, nova: Site1}'");
+    public static Problem TwoScopes() => InvalidScope("the request has more than one Scope header. Combine them into one, such as '{glance: Site2, nova: Site1}'");
 
     private static Problem InvalidScope(string detail) => new()
     {
@@ -33,7 +33,7 @@ internal static class RequestProblems
     public static Problem Ambiguous(string detail) => new()
     {
         Kind = "ambiguous-workflow",
-        Title = "The request's workflow cannot be told",
+        Title = "The request's workflow cannot be determined",
         Status = 409,
         Detail = detail,
         Stage = Stage.Scope,
@@ -47,7 +47,7 @@ internal static class RequestProblems
     public static Problem Refused(PlanRefusal refusal, IEnumerable<string> sites, IEnumerable<string>? serving = null) => new()
     {
         Kind = "scope-not-possible",
-        Title = "The scope cannot be carried out",
+        Title = "The scope cannot be executed",
         Status = refusal.Status,
         Detail = refusal.Detail,
         Stage = Stage.Plan,
@@ -60,10 +60,10 @@ internal static class RequestProblems
     public static Problem Signed(string consequence, string scopes) => new()
     {
         Kind = "signed-request",
-        Title = "The scope cannot be carried out for a signed request",
+        Title = "The scope cannot be executed for a signed request",
         Status = 422,
-        Detail = $"its signature is good only for the request as it was sent, so {consequence}. Nothing was executed, "
-            + $"and no profile changes that: send it with the scope {scopes}",
+        Detail = $"the signature is valid only for the request as it was sent, so {consequence}. Nothing was executed, "
+            + $"and no profile can change this. Send the request with the scope {scopes}",
         Stage = Stage.Plan,
         RetrySafe = true,
     };
@@ -71,9 +71,9 @@ internal static class RequestProblems
     public static Problem NotBuilt(Plan plan, string operators) => new()
     {
         Kind = "not-implemented",
-        Title = "The scope's operator is not built yet",
+        Title = "The scope's operator is not supported",
         Status = 501,
-        Detail = $"'{operators}' is understood and planned ({plan}), but this version of Cheops does not carry it out",
+        Detail = $"this agent cannot execute '{operators}' in the plan {plan}",
         Stage = Stage.Plan,
         RetrySafe = true,
         Members = [("operator", operators), ("plan", plan.ToString())],
@@ -84,7 +84,7 @@ internal static class RequestProblems
         Kind = "fleet-refused",
         Title = "The request does not fit the fleet",
         Status = 422,
-        Detail = "a fleet needs sites that have joined by invitation, and this site has no other: see 'cheops invite' and 'cheops join'",
+        Detail = "a fleet needs sites that have joined by invitation, but this site knows none. See 'cheops invite' and 'cheops join'",
         Stage = Stage.Plan,
         RetrySafe = true,
     };
@@ -94,7 +94,7 @@ internal static class RequestProblems
         Kind = "body-too-large",
         Title = "The body is too large",
         Status = 413,
-        Detail = $"the body says whether this request changes a resource, and its first {Bounds.BodyMemorySizeMax / 1024} KiB name none",
+        Detail = $"the body must name the resource that this request changes within its first {Bounds.BodyMemorySizeMax / 1024} KiB",
         Stage = Stage.Plan,
         RetrySafe = true,
     };
@@ -113,7 +113,7 @@ internal static class RequestProblems
     public static Problem GroupUnreadable(string detail) => new()
     {
         Kind = "group-unreadable",
-        Title = "The site cannot read its data of this replicant's group",
+        Title = "The site cannot read its data for this replicant's group",
         Status = 503,
         Detail = detail,
         Stage = Stage.Plan,
@@ -123,9 +123,9 @@ internal static class RequestProblems
     public static Problem NoReplicant(string site) => new()
     {
         Kind = "no-replicant",
-        Title = "The path names no replicant of the site",
+        Title = "The site has no such replicant",
         Status = 404,
-        Detail = $"{site} has no replicant of that name; nothing was executed",
+        Detail = $"{site} has no replicant at this path. Nothing was executed",
         Stage = Stage.Plan,
         RetrySafe = true,
     };
@@ -135,20 +135,20 @@ internal static class RequestProblems
         Kind = "loop",
         Title = "The request came back to the agent",
         Status = 508,
-        Detail = $"the request has passed this agent before, for {service} too: is the address of its instance one of the agent's own listeners, or does it ask itself?",
+        Detail = $"this request for {service} has already passed this agent. Check that the service's address is not one of the agent's own listeners, and that the service does not call itself",
         Stage = Stage.Plan,
         RetrySafe = true,
     };
 
     public static Problem UserNotTaken(string site, bool isAsserted) => UserProblems.NotTaken(
-        $"the service at {site} answers 401, though the user is known here: does it " + (isAsserted
-            ? "trust the certificate by which its agent says who asks?"
-            : $"share users and token keys with this site, or has {StandIn.Variable} there a valid credential for the user?"));
+        $"the service at {site} responded with 401, though the user is known here. Check that the service " + (isAsserted
+            ? "trusts its agent's front-proxy certificate"
+            : $"shares users and token keys with this site, or that {StandIn.Variable} at {site} has a valid credential for the user"));
 
     public static Problem IdentityUnknown(string detail) => new()
     {
         Kind = "identity-unknown",
-        Title = "The user could not be established",
+        Title = "The user could not be identified",
         Status = 401,
         Detail = detail,
         Stage = Stage.Plan,
@@ -158,7 +158,10 @@ internal static class RequestProblems
     /// <summary>A refusal of the listener's scope, which the client has never seen.</summary>
     public static Problem OfListener(Problem problem, ExchangeOrigin origin) => problem with
     {
-        Detail = $"{problem.Detail}. The request has no scope of its own; '{origin.Scope}' is that of this listener "
+        Detail = $"{AsSentence(problem.Detail)} The request has no scope of its own, so it got '{origin.Scope}' from this listener "
             + $"({ScopedListener.VariableOf(origin.Service)})",
     };
+
+    /// <summary>Ends a detail, so that another sentence can follow. A hint at a mistyped name ends it already.</summary>
+    public static string AsSentence(string detail) => detail.EndsWith('?') ? detail : detail + ".";
 }

@@ -14,8 +14,8 @@ internal sealed class StartHold(string site)
     /// <summary>What requests are told once they wait no longer.</summary>
     public StandingWarning Warning { get; } = new(site)
     {
-        Text = $"{site} has started without data, and has not learned its replicants from other sites yet: "
-            + "it takes them for local resources",
+        Text = $"{site} started without data, and has not yet learned its replicants from other sites. "
+            + "Until then, it treats them as local resources",
     };
 
     /// <summary>Whether requests wait.</summary>

@@ -28,12 +28,12 @@ internal static class UnsentChanges
         if (ownFields is not null)
         {
             return $"{name} at {site} has its own {string.Join(", ", ownFields.Take(5))}. A client that finds the wanted value here "
-                + "sends no change, and the other sites keep theirs: make that change at another site";
+                + "sends no change, so the other sites keep their values. Send such a change to another site";
         }
 
         return kind is { IsFoundAnywhere: false, Visibility: not Visibility.Local, WhyNeverCopied: "" } && apply.MayCompare(head)
-            ? $"{kind.Name}/{name} is not replicated, and stays at {site} alone unless it is changed: "
-                + $"say {Shell.Advice("cheops replicants add-site", [path, .. sites.Remove(site)])} at {site}"
+            ? $"{kind.Name}/{name} is not replicated, and stays only at {site} unless it is changed. "
+                + $"To replicate it, run {Shell.Advice("cheops replicants add-site", [path, .. sites.Remove(site)])} at {site}"
             : null;
     }
 }

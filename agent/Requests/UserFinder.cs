@@ -33,7 +33,7 @@ internal sealed class UserFinder(string site, TokenUsers tokens)
             var named = await tokens.FindAsync(proxy, exchange.Origin.Service, token, CancellationToken.None);
             return named is not null
                 ? (named, null)
-                : (null, RequestProblems.IdentityUnknown($"{site} does not know the bearer token; nothing was sent to another site"));
+                : (null, RequestProblems.IdentityUnknown($"{site} does not know the bearer token. Nothing was sent to another site"));
         }
         catch (IOException e)
         {

@@ -71,7 +71,7 @@ public sealed class DataDirectory : IDisposable
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new IOException(
-                $"the data directory {path} cannot be made: {e.Message}; make it, owned by the agent's user, or set CHEOPS_DATA", e);
+                $"the data directory {path} cannot be created: {e.Message}; create it, owned by the agent's user, or set CHEOPS_DATA", e);
         }
 
         var @lock = Lock(path);
@@ -152,12 +152,12 @@ public sealed class DataDirectory : IDisposable
         catch (UnauthorizedAccessException e)
         {
             throw new IOException(
-                $"the data directory {path} may not be written by this user; give it to the agent's user, or set CHEOPS_DATA", e);
+                $"the data directory {path} is not writable by this user; make the agent's user its owner, or set CHEOPS_DATA", e);
         }
         catch (IOException e) when (e.HResult == Locked)
         {
             throw new IOException(
-                $"the data directory {path} is in use by another agent; stop that one, or give this one its own in CHEOPS_DATA", e);
+                $"the data directory {path} is in use by another agent; stop that agent, or set CHEOPS_DATA to another directory", e);
         }
         catch (IOException e)
         {
@@ -187,7 +187,7 @@ public sealed class DataDirectory : IDisposable
         if (text.TrimEnd(Closed) is { Length: IncarnationLength } id && id.All(char.IsAsciiHexDigitLower)) return text;
         throw new IOException(
             $"{file} is damaged; restore it from a backup, or remove the whole of {path}: "
-                + "the site then comes back as one whose data were lost");
+                + "the site then starts as after a loss of its data");
     }
 
     /// <summary>Whether an agent has run with a directory.</summary>

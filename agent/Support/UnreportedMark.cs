@@ -18,7 +18,7 @@ internal sealed class UnreportedMark(DataDirectory data, Action<string> warn)
         }
         catch (IOException e)
         {
-            warn($"the file '{FileName}' cannot be written, so an early restart may take replicants for local resources: {e.Message}");
+            warn($"the file '{FileName}' cannot be written, so an early restart may treat replicants as local resources: {e.Message}");
         }
     }
 

@@ -93,7 +93,7 @@ internal sealed class DirectWriter(ByteTransport transport) : PipeWriter
     {
         // From the first byte gathered until it is sent the buffer is in use: a channel that is disposed of meanwhile
         // leaves it to the collector rather than give the pool what is still written to.
-        if (_use.IsReleased || (!_holds && !_use.TryBegin())) throw new IOException("the channel was closed");
+        if (_use.IsReleased || (!_holds && !_use.TryBegin())) throw new IOException("the connection was closed");
         _holds = true;
         if (_buffer.Length - _length >= size) return;
         var larger = BufferPool.Rent(_length + size);

@@ -33,15 +33,15 @@ internal static class TcpDialer
             last = e.SocketErrorCode;
         }
 
-        throw new IOException($"{host}:{port} was not reached: {Describe(last)}");
+        throw new IOException($"cannot connect to {host}:{port}: {Describe(last)}");
     }
 
     private static string Describe(SocketError error) => error switch
     {
         SocketError.ConnectionRefused => "the connection was refused (nothing listens there)",
         SocketError.HostNotFound or SocketError.NoData => "the name is not known",
-        SocketError.HostUnreachable or SocketError.NetworkUnreachable => "there is no route to it",
-        SocketError.TimedOut => "it did not answer",
+        SocketError.HostUnreachable or SocketError.NetworkUnreachable => "there is no route to the host",
+        SocketError.TimedOut => "the connection timed out",
         _ => error.ToString(),
     };
 }
@@ -103,7 +103,7 @@ internal sealed class TcpAcceptor : IDisposable
         catch (SocketException e)
         {
             socket.Dispose();
-            throw new IOException($"{address} cannot be listened on: {e.Message}", e);
+            throw new IOException($"cannot listen on {address}: {e.Message}", e);
         }
     }
 

@@ -33,10 +33,10 @@ public sealed record HostPort(string Host, int Port)
         if (text[0] == '[')
         {
             var end = text.IndexOf("]:", StringComparison.Ordinal);
-            if (end < 0) return $"'{Shown.Of(text)}' is no address: an IPv6 address is written [address]:port";
+            if (end < 0) return $"'{Shown.Of(text)}' is not an address: an IPv6 address is written [address]:port";
             (host, port) = (text[1..end], text[(end + 2)..]);
             if (!IPAddress.TryParse(host, out var v6) || v6.AddressFamily != AddressFamily.InterNetworkV6)
-                return $"'{Shown.Of(host)}' is no IPv6 address";
+                return $"'{Shown.Of(host)}' is not an IPv6 address";
         }
         else
         {
@@ -44,11 +44,11 @@ public sealed record HostPort(string Host, int Port)
             if (colon < 0) return $"'{Shown.Of(text)}' has no port: write address:port";
             (host, port) = (text[..colon], text[(colon + 1)..]);
             if (host.Contains(':', StringComparison.Ordinal))
-                return $"'{Shown.Of(text)}' is no address: an IPv6 address is written [address]:port";
+                return $"'{Shown.Of(text)}' is not an address: an IPv6 address is written [address]:port";
             if (!IsIpv4(host) && !IsHostName(host)) return $"'{Shown.Of(host)}' is neither an address nor a host name";
         }
 
-        if (ParsePort(port) is not { } number) return $"'{Shown.Of(port)}' is no port: expected a number from 1 to 65535";
+        if (ParsePort(port) is not { } number) return $"'{Shown.Of(port)}' is not a port: expected a number from 1 to 65535";
         address = new HostPort(host, number);
         return null;
     }

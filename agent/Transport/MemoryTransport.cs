@@ -72,7 +72,7 @@ public sealed class MemoryTransport : ByteTransport
                 Task wait;
                 lock (_gate)
                 {
-                    if (_failed) throw new IOException("the channel was reset");
+                    if (_failed) throw new IOException("the connection was reset");
                     if (_bytes.Count > 0 || _ended) return Take(buffer.Span);
                     wait = Changed();
                 }
@@ -97,7 +97,7 @@ public sealed class MemoryTransport : ByteTransport
                 Task wait;
                 lock (_gate)
                 {
-                    if (_failed || _ended) throw new IOException("the channel was reset");
+                    if (_failed || _ended) throw new IOException("the connection was reset");
                     var count = Math.Min(capacity - _bytes.Count, data.Length);
                     _bytes.AddRange(data.Span[..count]);
                     data = data[count..];
@@ -114,7 +114,7 @@ public sealed class MemoryTransport : ByteTransport
         {
             lock (_gate)
             {
-                if (_failed) throw new IOException("the channel was reset");
+                if (_failed) throw new IOException("the connection was reset");
                 _ended = true;
                 Signal();
             }

@@ -87,7 +87,7 @@ internal sealed class PullReader(ByteTransport transport) : PipeReader, IValueTa
         return false;
     }
 
-    private static IOException Closed() => new("the channel was closed");
+    private static IOException Closed() => new("the connection was closed");
 
     [SuppressMessage("Reliability", "CA2012", Justification = "The awaiter is kept until its one completion, and its result taken once.")]
     private void OnReceived()

@@ -32,13 +32,13 @@ internal sealed unsafe class Reactor
     private Reactor(int index)
     {
         _epoll = Native.EpollCreate(Native.CloseOnExec);
-        if (_epoll < 0) throw new IOException($"epoll cannot be had: error {Marshal.GetLastPInvokeError()}");
+        if (_epoll < 0) throw new IOException($"epoll is not available: error {Marshal.GetLastPInvokeError()}");
         _pings = Native.EventDescriptor(0, Native.CloseOnExec | Native.NonBlocking);
         var one = stackalloc byte[16];
         *(uint*)one = Native.In | Native.EdgeTriggered;
         *(ulong*)(one + DataOffset) = Ping;
         if (_pings < 0 || Native.EpollControl(_epoll, Native.Add, _pings, one) != 0)
-            throw new IOException($"a reactor cannot be made: error {Marshal.GetLastPInvokeError()}");
+            throw new IOException($"an I/O thread cannot be set up: error {Marshal.GetLastPInvokeError()}");
         new Thread(Run) { IsBackground = true, Name = $"reactor {index}" }.Start();
     }
 
@@ -54,7 +54,7 @@ internal sealed unsafe class Reactor
         var ping = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var pending = Interlocked.CompareExchange(ref _pinged, ping, null) ?? ping;
         var one = 1UL;
-        if (Native.Write(_pings, (byte*)&one, sizeof(ulong)) < 0) throw new IOException($"a reactor cannot be pinged: error {Marshal.GetLastPInvokeError()}");
+        if (Native.Write(_pings, (byte*)&one, sizeof(ulong)) < 0) throw new IOException($"an I/O thread cannot be woken: error {Marshal.GetLastPInvokeError()}");
         return pending.Task;
     }
 

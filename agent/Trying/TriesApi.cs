@@ -22,13 +22,13 @@ internal sealed class TriesApi(string site, Tries tries, TimeProvider time) : IA
     public async ValueTask<ApiAnswer> AnswerAsync(ApiRequest request) => (request.Method, request.Path[Path.Length..].Split('/')) switch
     {
         (HttpMethod.Post, _) when !request.MayChange => ApiAnswer.Failure(
-            site, 403, "not-from-elsewhere", "Changes are made on the machine itself", $"run the command at {site}"),
+            site, 403, "not-from-elsewhere", "Changes are accepted only from the agent's own machine", $"run the command at {site}"),
         (HttpMethod.Post, [""]) => Begin(request.Query.GetValueOrDefault("scope", "")),
         (HttpMethod.Post, ["", var id]) when tries.Find(id) is { } run => ApiAnswer.Json(200, run.Take()),
         (HttpMethod.Post, ["", var id, "end"]) when tries.Find(id) is { } run => await EndAsync(run),
         (HttpMethod.Post, ["", _] or ["", _, "end"]) => ApiAnswer.Failure(
-            site, 404, "no-try", "There is no such run here", "the run has ended, or the agent has restarted; run the command again"),
-        _ => ApiAnswer.Failure(site, 404, "not-found", "There is nothing here", $"{Path} takes POST, also at /ID and /ID/end"),
+            site, 404, "no-try", "There is no such run here", "the run has ended, or the agent has restarted. Run the command again"),
+        _ => ApiAnswer.Failure(site, 404, "not-found", "The path does not exist", $"{Path} takes POST, also at /ID and /ID/end"),
     };
 
     private ApiAnswer Begin(string text)
@@ -39,8 +39,8 @@ internal sealed class TriesApi(string site, Tries tries, TimeProvider time) : IA
             ? ApiAnswer.Json(200, run.Take())
             : ApiAnswer.Failure(
                 site, 409, "try-running", "Another run is under way",
-                "another 'cheops profile try' watches this scope, or too many run; "
-                + $"one that was killed ends after {Tries.SilenceMaxMs / 1000} s");
+                "another 'cheops profile try' watches this scope, or too many are running. "
+                + $"A run that was killed ends after {Tries.SilenceMaxMs / 1000} s");
     }
 
     private async Task<ApiAnswer> EndAsync(TryRun run)

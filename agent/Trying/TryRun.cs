@@ -91,12 +91,12 @@ internal sealed class TryRun(string id, string scope, TimeProvider time)
                 catch (InvalidOperationException)
                 {
                     notes.Add(
-                        $"{requests.Key}: a body has a string that is no Unicode text, so no lines are derived. Leave that request out");
+                        $"{requests.Key}: a body has a string that is not valid Unicode, so no lines are derived. Leave that request out");
                 }
             }
 
             if (_left > 0)
-                notes.Add($"the last {_left} requests did not fit into memory, and no line stands for them. Try them in another run");
+                notes.Add($"memory ran out, so no lines are derived from the last {_left} of the requests. Try those in another run");
             response.Notes = [.. notes.Distinct()];
             if (services.Count > 0)
                 response.Profile = new JsonObject { ["profile"] = services.First().Key, ["services"] = services }.ToJsonString();

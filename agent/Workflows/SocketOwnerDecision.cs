@@ -25,8 +25,8 @@ public static class SocketOwnerDecision
             return default;
         return new WorkflowMatch(
             MatchKind.Ambiguous,
-            Detail: $"{caller} has requests of different scopes under way ({Scopes(underWay)}) and sent no id that tells them apart; "
-                + $"let it carry one on ('propagate' in its profile), or set 'ambiguous' to 'local' for {addressed.Name}");
+            Detail: $"{caller} has requests of different scopes under way ({Scopes(underWay)}) and sent no id that tells them apart. "
+                + $"Make {caller} pass an id on ('propagate' in its profile), or set 'ambiguous' to 'local' for {addressed.Name}");
     }
 
     /// <summary>The newest of some workflows if all have the same scope, else null.</summary>

@@ -164,7 +164,7 @@ internal sealed class WorkflowMatcher
             if (_workflows is null)
             {
                 return IsGone
-                    ? new WorkflowMatch(MatchKind.Gone, Detail: "the workflow that this request belongs to is not remembered any more, so its scope is unknown; raise 'keep' in the service's profile if this is work long after the answer")
+                    ? new WorkflowMatch(MatchKind.Gone, Detail: "this request's workflow has expired, so its scope is unknown. If the service works long after it has responded, raise 'keep' in its profile")
                     : new WorkflowMatch(IsCarried ? MatchKind.Foreign : MatchKind.None);
             }
 

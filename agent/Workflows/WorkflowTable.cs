@@ -5,7 +5,7 @@ using Cheops.Proto.Scopes;
 namespace Cheops.Agent.Workflows;
 
 /// <summary>
-/// The workflows that this agent knows (docs/scopes/service-calls.md): begun here by a client's scoped request, or adopted from
+/// The workflows that this agent knows (docs/scopes.md): begun here by a client's scoped request, or adopted from
 /// another site over a link. Bounded: when it is full, the finished one that would expire first is forgotten, or else
 /// the oldest in flight; that is counted, and its ids are remembered as gone. Safe from any thread; matching takes no
 /// lock unless an id was found nowhere.

@@ -27,7 +27,7 @@ public enum HttpRefusal : byte
     TooManyFields,
     /// <summary>A line begins with white space: obsolete folding, or a field before the first (RFC 9112 2.2, 5.2).</summary>
     LineFolding,
-    /// <summary>White space between a field's name and its colon (RFC 9112 5.1).</summary>
+    /// <summary>White space between a header's name and its colon (RFC 9112 5.1).</summary>
     SpaceBeforeColon,
     /// <summary>A field's name is no token, or there is no colon (RFC 9110 5.1).</summary>
     InvalidFieldName,
@@ -60,7 +60,7 @@ public enum HttpRefusal : byte
     CodingInOldVersion,
     /// <summary>Connection is no list of tokens (RFC 9110 7.6.1).</summary>
     InvalidConnection,
-    /// <summary>Connection names a field that no hop may take away.</summary>
+    /// <summary>Connection names a header that no hop may take away.</summary>
     ConnectionNamesProtectedField,
     /// <summary>An expectation other than <c>100-continue</c> (RFC 9110 10.1.1).</summary>
     UnknownExpectation,
@@ -104,18 +104,18 @@ public static class HttpRefusals
         HttpRefusal.BareCarriageReturn => "a carriage return stands alone; lines end in CR LF",
         HttpRefusal.InvalidRequestLine => "the request line is not 'METHOD target HTTP/1.1', with one space between them",
         HttpRefusal.InvalidMethod => "the method is not a token of at most 32 characters",
-        HttpRefusal.ConnectRefused => "CONNECT is not served: the agent stands in front of services and is no tunnel",
+        HttpRefusal.ConnectRefused => "CONNECT is not supported: the agent is not a tunnel",
         HttpRefusal.InvalidTarget => "the request target is not a path, an absolute http(s) URL, or '*' with OPTIONS, or has characters that must be percent-encoded",
         HttpRefusal.TargetTooLong => $"the request target is longer than {Bounds.TargetSizeMax} bytes",
         HttpRefusal.UnsupportedVersion => "the version is not HTTP/1.0 or HTTP/1.1",
-        HttpRefusal.HeadTooLarge => $"the head is larger than {Bounds.HeadSizeMax} bytes",
-        HttpRefusal.TooManyFields => $"there are more than {Bounds.FieldCountMax} fields",
-        HttpRefusal.LineFolding => "a field line begins with white space (line folding is obsolete)",
-        HttpRefusal.SpaceBeforeColon => "white space stands between a field's name and its colon",
-        HttpRefusal.InvalidFieldName => "a field's name is not a token followed by a colon",
-        HttpRefusal.LookalikeFieldName => "a field's name differs from one that matters only by '_' in place of '-'",
-        HttpRefusal.InvalidFieldValue => "a field's value has a control character",
-        HttpRefusal.MissingHost => "an HTTP/1.1 request needs a Host field",
+        HttpRefusal.HeadTooLarge => $"the headers are larger than {Bounds.HeadSizeMax} bytes",
+        HttpRefusal.TooManyFields => $"there are more than {Bounds.FieldCountMax} headers",
+        HttpRefusal.LineFolding => "a header line begins with white space (line folding is obsolete)",
+        HttpRefusal.SpaceBeforeColon => "white space stands between a header's name and its colon",
+        HttpRefusal.InvalidFieldName => "a header's name is not a token followed by a colon",
+        HttpRefusal.LookalikeFieldName => "a header's name has '_' for '-', and could be mistaken for a header that the agent uses",
+        HttpRefusal.InvalidFieldValue => "a header's value has a control character",
+        HttpRefusal.MissingHost => "an HTTP/1.1 request needs a Host header",
         HttpRefusal.RepeatedHost => "Host is given more than once",
         HttpRefusal.InvalidHost => "Host is not a host name or address with an optional port",
         HttpRefusal.HostConflict => "Host and the host of the request target differ",
@@ -126,7 +126,7 @@ public static class HttpRefusals
         HttpRefusal.UnsupportedTransferCoding => "a transfer coding other than 'chunked' is asked for",
         HttpRefusal.CodingInOldVersion => "Transfer-Encoding does not exist in HTTP/1.0",
         HttpRefusal.InvalidConnection => "Connection is not a list of tokens",
-        HttpRefusal.ConnectionNamesProtectedField => "Connection names a field that must reach the service",
+        HttpRefusal.ConnectionNamesProtectedField => "Connection names a header that must reach the service",
         HttpRefusal.UnknownExpectation => "Expect is not '100-continue'",
         HttpRefusal.InvalidMaxForwards => "Max-Forwards is not one decimal number",
         HttpRefusal.InvalidChunkSize => "a chunk's size is not a hexadecimal number of at most 15 digits",
@@ -134,7 +134,7 @@ public static class HttpRefusals
         HttpRefusal.ChunkExtensionTooLarge => $"a chunk has more than {Bounds.ChunkExtensionSizeMax} bytes of extensions",
         HttpRefusal.InvalidChunkEnd => "a chunk's data is not followed by CR LF",
         HttpRefusal.TrailersTooLarge => $"the trailer section is larger than {Bounds.TrailerSizeMax} bytes",
-        HttpRefusal.ForbiddenTrailer => "a trailer field may only stand in a head",
+        HttpRefusal.ForbiddenTrailer => "a trailer has a name that is allowed only as a header",
         HttpRefusal.InvalidStatusLine => "the status line is not 'HTTP/1.1 status reason'",
         _ => throw new ArgumentOutOfRangeException(nameof(refusal)),
     };

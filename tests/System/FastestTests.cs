@@ -15,7 +15,7 @@ public sealed class FastestTests
 
         await GoesToAsync("Site2");
         var explained = (await mesh[1].CheopsAsync("scope", "explain", "fastest(everywhere)")).Succeeded().Output;
-        Assert.Matches(@"speed    Site2: \S+, by .*\nspeed    Site1: \S+, by ", explained);
+        Assert.Matches(@"speed    Site2: \S+, from .*\nspeed    Site1: \S+, from ", explained);
         first = 0;
         await GoesToAsync("Site1");
 

@@ -48,7 +48,7 @@ public sealed class JoinedListTests : IAsyncLifetime
         await _mesh[1].SeesAsync("Site2", "down");
         var rest = await Client.GetAsync(shop, "/things", "everywhere");
         Assert.Equal("""{"things":[{"id":"Site1"},{"id":"Site3"}]}""", rest.Body);
-        Assert.Contains("Site2 is missing from this list", rest.Fields["Warning"], StringComparison.Ordinal);
+        Assert.Contains("this list omits Site2", rest.Fields["Warning"], StringComparison.Ordinal);
         (await Client.GetAsync(shop, "/things", "everywhere", ("Cheops-Partial", "refuse"))).Problem(503, "forward", true);
     }
 }

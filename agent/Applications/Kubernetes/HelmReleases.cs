@@ -16,7 +16,7 @@ internal static class HelmReleases
         var end = name.LastIndexOf(".v", StringComparison.Ordinal);
         if (!name.StartsWith(Prefix, StringComparison.Ordinal) || end <= Prefix.Length) return null;
         var (release, revision) = (name[Prefix.Length..end], name[(end + 2)..]);
-        return $"sites have changed the Helm release {release} apart (revision {revision}), so its objects may mix their versions. "
+        return $"sites have changed the Helm release {release} independently (revision {revision}), so its objects may mix their versions. "
             + $"Run 'helm rollback {release} REVISION -n {space}' or an upgrade with the release's scope, then dismiss the conflict";
     }
 

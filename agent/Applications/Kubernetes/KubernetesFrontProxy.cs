@@ -62,7 +62,7 @@ internal sealed class KubernetesFrontProxy : IFrontProxy
         var request = new ServiceRequest(service, "POST", TokenReview.Target) { Json = TokenReview.Ask(token), User = Reviewer };
         var response = await client.CallAsync(request, cancellation);
         if (response.Status is not (200 or 201))
-            throw new IOException($"the API server answered the review of a token with {response.Status}");
+            throw new IOException($"the API server responded to a TokenReview with {response.Status}");
         try
         {
             return TokenReview.Read(response.Body);
@@ -79,7 +79,7 @@ internal sealed class KubernetesFrontProxy : IFrontProxy
         if (AccessReview.AskToCreate(create.Target) is not { } review) return true;
         var response = await client.CallAsync(create with { Target = AccessReview.Target, Json = review }, CancellationToken.None);
         return response.Status is 429 or >= 500
-            ? throw new IOException($"the API server answered the review of an access with {response.Status}")
+            ? throw new IOException($"the API server responded to an access review with {response.Status}")
             : response.Status == 404 || AccessReview.IsAllowed(response.Body);
     }
 

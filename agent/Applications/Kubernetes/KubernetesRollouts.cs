@@ -40,7 +40,7 @@ internal static class KubernetesRollouts
 
         // During a rolling update, the new pods that do not come up are the surplus.
         return Number(status, "replicas") - wanted is > 0 and var surplus
-            ? $"it has {wanted + surplus} pods for {wanted} replicas, so new ones are not ready or old ones have not ended"
+            ? $"it has {wanted + surplus} pods instead of {wanted}, so new ones are not ready or old ones have not ended"
             : null;
     }
 

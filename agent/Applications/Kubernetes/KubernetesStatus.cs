@@ -97,7 +97,7 @@ internal sealed class KubernetesStatus : IStatusRules
         if (Number(theirs, "replicas") - wantedThere is > 0 and var surplus && wanted + surplus > (Number(status, "replicas") ?? 0))
         {
             status["replicas"] = wanted + surplus;
-            why = $"{site} has still to end {surplus} replicas";
+            why = $"{site} has yet to stop {surplus} {(surplus == 1 ? "replica" : "replicas")}";
         }
 
         if (why.Length > 0) HoldUnfinished(whole, why);

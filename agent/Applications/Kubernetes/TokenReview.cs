@@ -54,7 +54,7 @@ internal static class TokenReview
         }
         catch (Exception e) when (e is JsonException or KeyNotFoundException or InvalidOperationException)
         {
-            throw new FormatException("the API server's answer is no TokenReview", e);
+            throw new FormatException("the API server's response is not a TokenReview", e);
         }
     }
 
@@ -64,13 +64,13 @@ internal static class TokenReview
         if (user.Extra.Length > Bounds.UserExtraCountMax
             || user.Extra.Sum(one => one.Key.Length + one.Value.Length) > Bounds.UserExtraSizeMax)
             throw new FormatException(
-                "more is known of the user beyond name and groups than can be carried: "
+                "the user's extra attributes exceed the limit: "
                 + $"{Bounds.UserExtraCountMax} values, {Bounds.UserExtraSizeMax} characters");
 
         // These values become headers. Refuse one that a header cannot carry, because it must be neither cut nor smuggled.
         if (user.Uid.Length > Bounds.UserUidLengthMax || !UserNames.IsCarried(user.Uid)
             || user.Extra.Any(one => one.Key.Length == 0 || one.Key.Any(char.IsControl) || one.Value.Any(char.IsControl)))
-            throw new FormatException("the user's uid, or what else is known of the user, cannot be carried in a field");
+            throw new FormatException("the user's uid or extra attributes cannot be sent in a header");
         return user;
     }
 }

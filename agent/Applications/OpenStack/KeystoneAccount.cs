@@ -30,14 +30,15 @@ internal sealed class KeystoneAccount(Uri authUrl, Func<string, string> valueOf,
         {
             throw new IOException(
                 $"no token: the credential's user has no role in the project {project}, "
-                + $"or the identity service at {_address} does not take the credential");
+                + $"or the identity service at {_address} refuses the credential");
         }
 
-        if (response.Status != 201) throw new IOException($"no token: the identity service at {_address} answered {response.Status}");
+        if (response.Status != 201)
+            throw new IOException($"no token: the identity service at {_address} responded with {response.Status}");
         var token = HeaderLines.ValueOf(response.Headers.Span, KeystoneIdentity.SubjectHeader);
         var isUsable = token.Length is > 0 and <= Bounds.CredentialSizeMax && token.All(c => c is > ' ' and <= '~');
         if (!isUsable || ReadToken(response.Body, static one => (DateTimeOffset?)ExpiryOf(one)) is not { } expiresAt)
-            throw new IOException($"no token: what {_address} answered holds none");
+            throw new IOException($"no token: the response from {_address} has no usable token");
         return new IssuedCredential(Encoding.ASCII.GetBytes($"{KeystoneIdentity.AuthHeader}: {token}\r\n"), expiresAt);
     }
 
@@ -50,11 +51,11 @@ internal sealed class KeystoneAccount(Uri authUrl, Func<string, string> valueOf,
         var response = await issuer.CallAsync(request, cancellation);
         return response.Status switch
         {
-            200 => ReadToken(response.Body, UserOf) ?? throw new IOException($"what {_address} answered tells nothing of the user's token"),
+            200 => ReadToken(response.Body, UserOf) ?? throw new IOException($"the response from {_address} does not describe the token"),
             404 => null,
             401 => throw new UnauthorizedAccessException(),
-            403 => throw new IOException($"the credential's user may not look at tokens at {_address}: it needs the role service"),
-            var other => throw new IOException($"the identity service at {_address} answered {other}"),
+            403 => throw new IOException($"the credential's user needs the role 'service' to validate tokens at {_address}"),
+            var other => throw new IOException($"the identity service at {_address} responded with {other}"),
         };
     }
 

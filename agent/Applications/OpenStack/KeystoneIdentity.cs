@@ -29,8 +29,8 @@ internal sealed class KeystoneIdentity : IIdentityProvider
 
     /// <inheritdoc/>
     public string DelegationAdvice =>
-        "it does not take the user's token beside a service token of this site: "
-        + "the credential's user needs the role service, and the token's key must still be known";
+        "the service refuses the user's token together with this site's service token: "
+        + "the credential's user needs the role 'service', and the token's key must still be known";
 
     /// <inheritdoc/>
     public async Task<bool> AcceptsAsync(IServiceClient client, string token, CancellationToken cancellation) =>
@@ -63,7 +63,7 @@ internal sealed class KeystoneIdentity : IIdentityProvider
     {
         var response = await ValidateAsync(client, token, cancellation);
         if (response.Status is 401 or 404) return [];
-        if (response.Status != 200) throw new IOException($"it answered {response.Status} when it was asked for the project of a token");
+        if (response.Status != 200) throw new IOException($"the lookup of a token's project got status {response.Status}");
         try
         {
             using var document = JsonDocument.Parse(response.Body);
@@ -72,7 +72,7 @@ internal sealed class KeystoneIdentity : IIdentityProvider
         }
         catch (Exception e) when (e is JsonException or KeyNotFoundException or InvalidOperationException)
         {
-            throw new IOException("what it tells of a token cannot be read", e);
+            throw new IOException("the response to a token lookup cannot be read", e);
         }
     }
 
@@ -85,7 +85,7 @@ internal sealed class KeystoneIdentity : IIdentityProvider
     {
         var isAttachment = target.Split('?')[0].Split('/').Any(segment => segment.EndsWith("attachments", StringComparison.Ordinal));
         var detaches = (isAttachment && method == "DELETE") || DetachActions.Any(action => body.Span.IndexOf(action) >= 0);
-        return detaches ? "the user's token has expired, and a volume is not detached on its behalf" : null;
+        return detaches ? "the user's token has expired, and a volume is not detached without a valid one" : null;
     }
 
     // Every user may validate their own token, so this needs no credential of the site.

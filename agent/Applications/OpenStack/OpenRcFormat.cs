@@ -40,22 +40,22 @@ internal sealed class OpenRcFormat : ICredentialFormat
         if (missing.Length > 0)
         {
             return $"{string.Join(" and ", missing)} {(missing.Length == 1 ? "is" : "are")} missing; "
-                + "it is either OS_ variables as in an openrc file, or one line Authorization: …";
+                + "expected OS_ variables as in an openrc file, or one line Authorization: …";
         }
 
         // A script from OpenStack's dashboard prompts for the password when it runs.
         var indirect = Needed.FirstOrDefault(name => valueOf(name) is ['$', ..] value && value.Contains("OS_", StringComparison.Ordinal));
         if (indirect is not null)
-            return $"{indirect} is to be taken from another variable, which is not known here; write its value itself";
+            return $"{indirect} refers to another variable, which is not known here; write the value itself";
         if (!Uri.TryCreate(valueOf("OS_AUTH_URL"), UriKind.Absolute, out var url)
             || url.Scheme is not ("http" or "https") || url.UserInfo.Length + url.Query.Length + url.Fragment.Length > 0)
-            return "OS_AUTH_URL is no URL such as http://127.0.1.1:5000/v3";
+            return "OS_AUTH_URL is not a URL such as http://127.0.1.1:5000/v3";
         var buffer = ExpirationBufferS;
         if (valueOf("CHEOPS_EXPIRATION_BUFFER") is { Length: > 0 } given
             && !(int.TryParse(given, NumberStyles.None, CultureInfo.InvariantCulture, out buffer) && buffer <= ExpirationBufferMaxS))
         {
-            return $"CHEOPS_EXPIRATION_BUFFER is no number of seconds up to {ExpirationBufferMaxS}; "
-                + "it says what expiration_buffer is in the section [revoke] of keystone.conf";
+            return $"CHEOPS_EXPIRATION_BUFFER is not a number of seconds up to {ExpirationBufferMaxS}; "
+                + "set it to expiration_buffer from the section [revoke] of keystone.conf";
         }
 
         account = new KeystoneAccount(url, valueOf, TimeSpan.FromSeconds(buffer));

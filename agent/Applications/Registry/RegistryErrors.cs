@@ -30,7 +30,7 @@ internal sealed class RegistryErrors : IErrorFormat
     });
 
     private static string AdviceFor(Problem problem) => problem.Members.Any(static member => member.Name == Problem.ProfileLacks)
-        ? ". The built-in profile has that: set CHEOPS_PROFILES=oci-registry, and call the service 'registry'"
+        ? ". The built-in profile has this member: set CHEOPS_PROFILES=oci-registry, and call the service 'registry'"
         : "";
 
     // Clients take the codes about manifests for a reason to convert the image and push it again.

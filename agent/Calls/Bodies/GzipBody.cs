@@ -42,7 +42,7 @@ internal sealed class GzipBody(BodySource body) : BodySource
         }
         catch (InvalidDataException e)
         {
-            throw new IOException("the response is not in gzip, as its Content-Encoding says", e);
+            throw new IOException("the response has Content-Encoding: gzip, but is not valid gzip", e);
         }
         finally
         {

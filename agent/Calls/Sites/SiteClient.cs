@@ -302,7 +302,7 @@ internal sealed class SiteClient(
                 && !known.Has(PeerFeature.ScopeWords) && NeededAccess.WhyNoRead(exchange.Request) is not null)
             {
                 var word = ScopePrinter.PrintMode(request.Mode);
-                throw new LinkException(there, LinkError.TooOld, $"{there} does not know '{word}(...)' in a scope: upgrade it first");
+                throw new LinkException(there, LinkError.TooOld, $"{there} does not know '{word}(...)' in a scope: upgrade {there}");
             }
 
             channel = mesh.OpenStream(there, OpeningOf(request, there, known, named));

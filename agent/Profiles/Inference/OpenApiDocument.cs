@@ -40,7 +40,7 @@ internal sealed class OpenApiDocument
     {
         _root = root;
         if (Member(root, "paths") is not { ValueKind: JsonValueKind.Object } paths)
-            throw new FormatException("the document has no 'paths': it is no OpenAPI document");
+            throw new FormatException("the document has no 'paths': it is not an OpenAPI document");
         Base = BaseOf(root);
         foreach (var path in paths.EnumerateObject())
         {

@@ -28,7 +28,7 @@ internal static class OpenApiText
         {
             // An InvalidOperationException is a text with half of a surrogate pair.
             var place = e is JsonException { LineNumber: { } number } ? $" at line {number + 1}" : "";
-            throw new FormatException($"the document is no JSON{place}: {e.Message.Split(" LineNumber:")[0]}", e);
+            throw new FormatException($"the document is not JSON{place}: {e.Message.Split(" LineNumber:")[0]}", e);
         }
     }
 

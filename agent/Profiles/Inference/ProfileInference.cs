@@ -42,7 +42,7 @@ public static class ProfileInference
 
         return ProfileReader.TryRead(Encoding.UTF8.GetBytes(json), applications, out _, out var mistakes)
             ? json
-            : throw new FormatException($"the document's paths make no profile: {string.Join("; ", mistakes.Take(3))}");
+            : throw new FormatException($"the document's paths give no valid profile: {string.Join("; ", mistakes.Take(3))}");
     }
 
     private static string Write(string name, string service, List<InferredKind> kinds)

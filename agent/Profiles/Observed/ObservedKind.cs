@@ -70,14 +70,14 @@ internal sealed class ObservedKind
     {
         if (!_writes.Exists(static write => write is { Method: "DELETE", Here.Status: 200 } && write.Item == write.Path.TrimEnd('/')))
             return;
-        Notes.Add($"{Name}: a read still shows it after its DELETE, which ends its replication. If it can be changed again afterwards, "
+        Notes.Add($"{Name}: a resource is still readable after its DELETE, which ends its replication. If it can be changed later, "
             + "add \"operations\": {\"stop\": {\"method\": \"DELETE\", \"keeps\": true}}");
     }
 
     private void NoteRenaming()
     {
         if (_writes.Exists(static write => write is { Method: "PATCH" or "PUT", Before.Status: 200, Here.Status: 404 }))
-            Notes.Add($"{Name}: after a change it is gone from its path. If a field of the request moves it, name that in \"renamedBy\"");
+            Notes.Add($"{Name}: a resource left its path after a change. If a request field renames it, name the field in \"renamedBy\"");
     }
 
     private void AddCreates()
@@ -175,7 +175,7 @@ internal sealed class ObservedKind
         if (orders["remove"] is null)
         {
             orders["remove"] = "DELETE";
-            Notes.Add($"{Name}: no PATCH has removed an element. Check that \"remove\" in \"orders\" is the service's word for that");
+            Notes.Add($"{Name}: no PATCH has removed an element. Check that \"remove\" in \"orders\" is the service's word for removal");
         }
 
         Members["orders"] = orders;
@@ -186,7 +186,7 @@ internal sealed class ObservedKind
         if (fields.IsMostlyOwn && _known is not { Copy.Fields.IsEmpty: false } && fields.Written is [_, ..] written)
         {
             Members["copy"] = new JsonObject { ["fields"] = ListOf(written) };
-            Notes.Add($"{Name}: reads show many values of the site's own. Add to \"fields\" in \"copy\" all others that users may set");
+            Notes.Add($"{Name}: reads show many site-specific values. Add all other fields that users may set to \"fields\" in \"copy\"");
         }
         else
         {
@@ -200,7 +200,8 @@ internal sealed class ObservedKind
         {
             Members["write"] = "none";
             Notes.Add(
-                $"{Name}: no read shows '{hidden}', so they are neither copied nor repaired. Remove \"write\" if a copy can do without it");
+                $"{Name}: no read shows '{hidden}', so these resources are neither copied nor repaired. "
+                + "Remove \"write\" if a copy can do without that field");
         }
     }
 

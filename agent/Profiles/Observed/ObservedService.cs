@@ -150,8 +150,8 @@ internal sealed class ObservedService
         }
         else
         {
-            Notes.Add($"POST {path}: no read shows what it makes. If it makes a resource, give it a kind with \"item\" and \"id\". "
-                + "If each site is only to repeat it, say \"items\": \"none\". If it signs in or searches, say \"visibility\": \"none\"");
+            Notes.Add($"POST {path}: no read shows its result. If it creates a resource, give it a kind with \"item\" and \"id\". "
+                + "If each site should just repeat it, set \"items\": \"none\". If it signs in or searches, set \"visibility\": \"none\"");
             if (ObservedLinks.IdSentBack(write, After(write)) is { } id)
             {
                 Notes.Add($"POST {path}: later requests send its '{id}' in a body or a query, where no site translates it. They may "
@@ -212,7 +212,7 @@ internal sealed class ObservedService
             return;
         }
 
-        Notes.Add($"{creates.Key}: no request shows the path of what it makes. Read one in the script, or give \"item\" and \"id\"");
+        Notes.Add($"{creates.Key}: no request shows a created resource's path. Read one in the script, or give \"item\" and \"id\"");
     }
 
     private IEnumerable<Observation> After(Observation write) => _requests.SkipWhile(other => other != write);
@@ -264,7 +264,7 @@ internal sealed class ObservedService
             if (collection.Length == 0 || theirs.Length != segments.Length) continue;
             if (segments.Zip(theirs).Where(static pair => pair.First != pair.Second).ToArray() is not [var (one, other)]) continue;
             if (!$"{one}{other}".Any(char.IsAsciiDigit)) continue;
-            Notes.Add($"{name}: {collection} differs from {known.Collection.Text} only in '{one}' and '{other}'. If those are names, "
+            Notes.Add($"{name}: {collection} differs from {known.Collection.Text} only in '{one}' and '{other}'. If these are names, "
                 + "keep one kind, and write a variable such as {name} in their place");
             return;
         }
@@ -277,7 +277,7 @@ internal sealed class ObservedService
         {
             Notes.Add($"{request.Method} {request.Path}: the profile has no resource there. To have its lines derived, add the kind "
                 + $"\"{ByConvention}\": {{\"collection\": \"/{{path+}}\", \"item\": \"/{{path+}}/{{id}}\"}} and run this again. "
-                + "'cheops profile show NAME' prints a built-in profile, for a file that takes its place");
+                + "'cheops profile show NAME' prints a built-in profile, which you can edit and use instead");
         }
     }
 
@@ -288,8 +288,9 @@ internal sealed class ObservedService
         var id = Leaves.Of(JsonTree.TryParse(write.Response.Span)).Select(static leaf => Leaves.TextOf(leaf.Path)).FirstOrDefault(
             static field => ((string[])["task", "job", "operation"]).Any(word => field.Contains(word, StringComparison.OrdinalIgnoreCase)));
         Notes.Add(id is null
-            ? "the service answers 202. Give those kinds \"task\" or \"rest\", so that a change counts only when it has ended"
-            : $"the service answers 202 with '{id}'. Give those kinds \"task\": {{\"read\": \"/PATH/{{{id}}}\", \"status\": FIELD, "
+            ? "the service responds with 202. Give the affected kinds \"task\" or \"rest\", so that a change counts only when it has ended"
+            : $"the service responds with 202 and '{id}'. Give the affected kinds "
+                + $"\"task\": {{\"read\": \"/PATH/{{{id}}}\", \"status\": FIELD, "
                 + "\"succeeded\": [VALUES], \"failed\": [VALUES]}, or put that into the service's \"defaults\"");
     }
 

@@ -206,7 +206,7 @@ internal sealed class Aggregate(ServiceProfile profile, byte[] path, ImmutableAr
         if (IsEnding) return;
         Warnings.AddRange(rules.FindHolding(sites).Select(one => $"{Name} is held back by {one.Site}: {one.Why}"));
         if (Division is null && rules.LeaveOutDisputed(aggregate, sites) is { } disputed)
-            Warnings.Add($"the sites disagree on {Name}, so this shows no one site's value: {disputed}");
+            Warnings.Add($"the sites disagree on {Name}, so this status matches no single site: {disputed}");
     }
 
     private void AddOtherSites(JsonNode aggregate, JsonNode? cells, string site, IStatusRules? rules, TableColumns? columns)
@@ -301,7 +301,7 @@ internal sealed class Aggregate(ServiceProfile profile, byte[] path, ImmutableAr
             var kind = Parts.GetValueOrDefault(other)?.Kind;
             var isLost = kind == PartKind.None && ShouldHavePart(other, aggregate);
             if (WhyUnfinished(other, kind, isLost) is not { } why) continue;
-            if (isLost && NeedsRepair(other)) Warnings.Add($"{why}: 'cheops replicants repair' brings one there");
+            if (isLost && NeedsRepair(other)) Warnings.Add($"{why}. Run 'cheops replicants repair' to create one");
             rules?.HoldUnfinished(aggregate, why, evenIfFailed: other == site);
             (IsHeld, IsUnsure) = (true, IsUnsure || !IsKnown || kind == PartKind.Silent);
         }
@@ -313,7 +313,7 @@ internal sealed class Aggregate(ServiceProfile profile, byte[] path, ImmutableAr
     private string? WhyUnfinished(string site, PartKind? kind, bool isLost)
     {
         if (IsPending(site)) return $"{site} has yet to execute the latest change";
-        if (kind == PartKind.Silent && Division is null) return $"{site} does not say how far it is";
+        if (kind == PartKind.Silent && Division is null) return $"{site} does not report its status";
         return isLost ? $"{Name} has no replica at {site}" : null;
     }
 

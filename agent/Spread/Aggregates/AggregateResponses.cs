@@ -38,7 +38,8 @@ internal static class AggregateResponses
             using var others = await aggregate.NeedsPartsAsync(siteClient.Documents, response.Body) ? await ask() : null;
             if (others is not null) await ReadPartsAsync(aggregate, others, chosen.Site);
             var body = await aggregate.CombineAsync(siteClient.Documents, response.Body, chosen.Site, here);
-            var missing = others?.Warnings(here, aggregate.Division is null ? "status" : "sum") ?? OfAway(aggregate, chosen.Site, here);
+            var missing = others?.Warnings(here, aggregate.Division is null ? "status" : "resource's total")
+                ?? OfAway(aggregate, chosen.Site, here);
             ReadResponder.Warn(exchange, missing.Concat(aggregate.Warnings.Select(text => WarningHeader.Of(here, text))));
             await ReadResponder.SendAsync(exchange, response with { Body = body }, version);
         }
@@ -111,5 +112,5 @@ internal static class AggregateResponses
     // Where no other site is asked, only the states show which are away.
     private static IEnumerable<string> OfAway(Aggregate aggregate, string showing, string here) => aggregate.Sites
         .Where(site => site != showing && aggregate.Is(site, ReplicaState.Unreachable))
-        .Select(away => WarningHeader.Of(here, $"{away} is missing from this status: it is away"));
+        .Select(away => WarningHeader.Of(here, $"this status omits {away}, which is down"));
 }

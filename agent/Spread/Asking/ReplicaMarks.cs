@@ -52,7 +52,7 @@ internal static class ReplicaMarks
     {
         var text = wrapped.Span;
         var length = text.StartsWith("[\""u8) && text[^1] == ']' ? text[2..].IndexOf("\","u8) : -1;
-        if (length < 0) throw new IOException("an element of a list lacks the mark that its site's agent announced");
+        if (length < 0) throw new IOException("another site's agent sent a list with a malformed element");
         mark = Encoding.ASCII.GetString(text.Slice(2, length));
         return wrapped[(length + 4)..^1];
     }

@@ -47,44 +47,52 @@ internal class SiteObservations(ImmutableArray<SiteObservation> all, ImmutableAr
     }
 
     /// <summary>Which sites are missing and why, for a person.</summary>
-    public string WhoIsMissing() => string.Join("; ", Missing.Select(site => $"{site.Site}: {WhyMissing(site)}"));
+    public string WhoIsMissing() => string.Join("; ", Missing.Select(WhyMissing));
 
     /// <summary>The values of the <c>Warning</c> headers that name the missing sites.</summary>
     /// <param name="here">The site that warns.</param>
-    /// <param name="from">What they are missing from, such as <c>list</c>.</param>
+    /// <param name="from">What omits them, such as <c>list</c>.</param>
     public IEnumerable<string> Warnings(string here, string from)
     {
         foreach (var missing in Missing.Take(WarningsMax))
-            yield return WarningHeader.Of(here, $"{missing.Site} is missing from this {from}: {WhyMissing(missing)}");
+            yield return WarningHeader.Of(here, $"this {from} omits {NameWithReason(missing)}");
         if (Missing.Skip(WarningsMax).Count() is > 0 and var more)
-            yield return WarningHeader.Of(here, $"{more} more sites are missing from this {from}");
+            yield return WarningHeader.Of(here, $"this {from} omits {more} more {(more == 1 ? "site" : "sites")}");
     }
 
     /// <summary>Whether a missing site is up and has been reached, and neither has responded nor refuses the user.</summary>
     public bool IsSilent(SiteObservation site) => known.Named(site.Site) is { } status && Nearness.IsThere(status)
         && (site.IsLate || site.Status is 408 or 429 or >= 500 || (site.Status == 0 && site.Outcome.Kind == AttemptKind.Lost));
 
-    /// <summary>Why a site is missing, and since when, for a person.</summary>
-    public string WhyMissing(SiteObservation site)
+    /// <summary>A missing site's name with the reason as a clause, to end a sentence with: <c>Site2, which is down</c>.</summary>
+    public string NameWithReason(SiteObservation site) => WhyMissing(site)[site.Site.Length..] switch
     {
-        var invariant = CultureInfo.InvariantCulture;
+        ['\'', 's', ' ', .. var owned] => $"{site.Site}, whose {owned}",
+        [' ', .. var predicate] => $"{site.Site}, which {predicate}",
+        var other => site.Site + other,
+    };
+
+    // Why a site is missing, and since when. It begins with the site's name.
+    private string WhyMissing(SiteObservation site)
+    {
+        var (invariant, name) = (CultureInfo.InvariantCulture, site.Site);
         var why = site switch
         {
-            { IsLate: true } => $"it did not answer within {Timeouts.ListHeadsMs / 1000} s",
-            { Status: 401 } => $"its service answers 401; if each site issues its own tokens, see {StandIn.Variable} there",
-            { Status: > 0 } => string.Create(invariant, $"its service answers {site.Status}"),
-            { ResponseStatus: 403 } => WhyNotAllowed(site.Site),
-            { HasResponse: true } =>
-                string.Create(invariant, $"its service was not reached there (its agent answers {site.ResponseStatus})"),
-            { Problem: { Detail.Length: > 0 } problem } => problem.Detail,
-            _ => "it did not answer",
+            { IsLate: true } => $"{name} did not respond within {Timeouts.ListHeadsMs / 1000} s",
+            { Status: 401 } => $"{name}'s service responded with 401 (if each site issues its own tokens, see {StandIn.Variable} there)",
+            { Status: > 0 } => string.Create(invariant, $"{name}'s service responded with {site.Status}"),
+            { ResponseStatus: 403 } => WhyNotAllowed(name),
+            { HasResponse: true } => string.Create(invariant, $"{name}'s service does not respond (status {site.ResponseStatus})"),
+            { Problem.Detail: { Length: > 0 } detail } =>
+                detail.StartsWith($"{name} ", StringComparison.Ordinal) ? detail : $"{name}: {detail}",
+            _ => $"{name} did not respond",
         };
-        return known.Named(site.Site) is { State: SiteState.Down, HeardAt: { } heard }
-            ? string.Create(invariant, $"{why}; last heard from at {heard.UtcDateTime:yyyy-MM-dd HH:mm:ss} UTC")
+        return known.Named(name) is { State: SiteState.Down, HeardAt: { } heard }
+            ? string.Create(invariant, $"{why} (last heard from at {heard.UtcDateTime:yyyy-MM-dd HH:mm:ss} UTC)")
             : why;
     }
 
     private string WhyNotAllowed(string site) => known.Named(site) is { UserServices.Length: > 0 }
-        ? $"{StandIn.Variable} or {Grant.Variable} there does not allow it; the scope {site} tells why"
-        : $"{Grant.Variable} there does not allow it";
+        ? $"{site} does not allow the request (see {StandIn.Variable} and {Grant.Variable} there, or use the scope {site} to see why)"
+        : $"{site} does not allow the request (see {Grant.Variable} there)";
 }

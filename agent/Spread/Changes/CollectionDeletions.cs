@@ -93,9 +93,9 @@ internal sealed class CollectionDeletions(string site, SiteClient siteClient, IB
                 if (one.HasNone && name == site && having.Count > 1) continue;
                 if (!waiting.Add(one.Take()).Has) break;
             }
-            else if (WhyNotDeleted(request, one, waiting) is { } why)
+            else if (WhereNotDeleted(request, one, waiting) is { } failed)
             {
-                return Reply.Refuse(SpreadProblems.PartlyDeleted(string.Join(", ", done), $"{name}: {why}", sites.Trail.ToString()));
+                return Reply.Refuse(SpreadProblems.PartlyDeleted(string.Join(", ", done), failed, sites.Trail.ToString()));
             }
             else
             {
@@ -121,8 +121,8 @@ internal sealed class CollectionDeletions(string site, SiteClient siteClient, IB
         && RequestMarks.AnyIn(kind, Encoding.ASCII.GetString(TargetParts.QueryOf(request.Exchange.Target)));
 
     // A collection that has gone at a site since it was asked needs no deletion there.
-    private static string? WhyNotDeleted(in PlannedRequest request, SiteObservation one, SiteObservations sites) =>
-        request.Kept?.NotKept?.Message ?? (one.IsMissing ? sites.WhyMissing(one) : null);
+    private static string? WhereNotDeleted(in PlannedRequest request, SiteObservation one, SiteObservations sites) =>
+        request.Kept?.NotKept is { } lost ? $"{one.Site}: {lost.Message}" : one.IsMissing ? sites.NameWithReason(one) : null;
 
     // A collaboration responds to its exchange, and the client's response must wait for the other sites.
     private sealed class Within(PlannedRequest outer, Func<PlannedRequest, ValueTask> run) : IExchangeHandler

@@ -76,7 +76,7 @@ internal sealed class DividedTrials(string site, SiteClient siteClient, IBodySto
         {
             await AggregateResponses.ReadPartsAsync(look, asked, site);
             aggregate = await look.CombineAsync(siteClient.Documents, answer.Body, site, site);
-            ReadResponder.Warn(exchange, asked.Warnings(site, "sum"));
+            ReadResponder.Warn(exchange, asked.Warnings(site, "resource's total"));
         }
 
         // 3. What replaces a resource says all of them, in whatever encoding, or means the defaults.

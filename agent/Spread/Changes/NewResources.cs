@@ -50,7 +50,7 @@ internal sealed class NewResources(string site, ICollaboration? replicated, Make
 
         if (exchange.Origin.Link is null && sites.RemoveRange(Composition.SitesOf(replicas)) is { IsEmpty: false } others)
         {
-            var text = $"this is for {replicas} alone: requests at {string.Join(" and ", others)} need the scope to find it";
+            var text = $"this resource goes to {replicas} only. Requests at {string.Join(" and ", others)} need the scope to find it";
             ReadResponder.Add(exchange, ResponseNote.Warning(site, text));
         }
 

@@ -68,7 +68,7 @@ internal sealed class ItemChoice
     {
         if (NamesakesOf(holder) is { Length: > 0 } others)
         {
-            if (!_facts.IsRead) return ItemDecision.Refuse(SpreadProblems.Several($"{holder.Site}, {others}"));
+            if (!_facts.IsRead) return ItemDecision.Refuse(SpreadProblems.Several($"{holder.Site}, {others}", _facts.Id));
             _notes.Add(ResponseNote.AnotherAt(holder.Site, others));
         }
 
@@ -108,7 +108,7 @@ internal sealed class ItemChoice
 
         if (_facts.IsRead || IdShape.IsUnique(_facts.Id) || !_sites.Missing.Any()) return;
         _notes.Add(Warning(
-            $"the request goes to {holder.Site}; a site that is missing may have another {_facts.Id}: {_sites.WhoIsMissing()}"));
+            $"the request went to {holder.Site}, but another site may have its own {_facts.Id}: {_sites.WhoIsMissing()}"));
     }
 
     private ItemDecision WhereNoneHas()
@@ -116,7 +116,7 @@ internal sealed class ItemChoice
         if (IsUniqueParent) return new(ItemAction.Create);
         if (_sites.WhyNone() is { Status: 403 or 429 } refusing)
         {
-            NoteOfSites(Warning($"this is {refusing.Site}'s response; the resource may be there"));
+            NoteOfSites(Warning($"this response is from {refusing.Site}, which may have the resource"));
             return new(ItemAction.Relay, refusing);
         }
 
@@ -124,7 +124,7 @@ internal sealed class ItemChoice
         if (_sites.Missing.Any(one => !_facts.IsParent || one.Status is not (405 or 501)))
         {
             if (!GoesOnWithoutMissing()) return ItemDecision.Refuse(SpreadProblems.SitesMissing(_sites.WhoIsMissing(), _trail));
-            NoteOfSites(Warning($"it may be at a site that is missing: {_sites.WhoIsMissing()}"));
+            NoteOfSites(Warning($"the resource may be at a site that could not be searched: {_sites.WhoIsMissing()}"));
         }
 
         if (_facts.MayCreate) return new(ItemAction.Create);

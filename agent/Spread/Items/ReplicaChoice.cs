@@ -96,7 +96,7 @@ internal static class ReplicaChoice
         if (IsMeant(facts, search, found)) return new(search.HasAggregate ? ItemAction.AskAndAggregate : ItemAction.Forward, found);
         var (at, planned) = (search.First.Site, AsPlanned(facts, search.First));
         if (!facts.IsRead && found.HasReplica) return planned;
-        var text = $"{at} has no {facts.Id}, but {found.Site} has one of its own: the scope {found.Site} reaches it";
+        var text = $"{at} has no {facts.Id}, but {found.Site} has one of its own. Use the scope {found.Site} to reach it";
         return planned with { Notes = [ResponseNote.Warning(at, text)] };
     }
 
@@ -107,10 +107,10 @@ internal static class ReplicaChoice
     {
         var (first, others, ending) = search;
         if (ending is not null && others.Missing.FirstOrDefault(IsStillToDelete) is { } late)
-            return ItemDecision.Refuse(SpreadProblems.NotGoneYet(late.Site, others.WhyMissing(late)));
+            return ItemDecision.Refuse(SpreadProblems.NotGoneYet(late.Site, others.NameWithReason(late)));
         if (facts.IsRead && ending is null && others.All.FirstOrDefault(static one => one.Outcome.RefusesReader) is { } refusing)
         {
-            var warning = ResponseNote.Warning(first.Site, $"this is {refusing.Site}'s response; the resource may be there");
+            var warning = ResponseNote.Warning(first.Site, $"this response is from {refusing.Site}, which may have the resource");
             return new(ItemAction.Relay, refusing) { Notes = [warning] };
         }
 

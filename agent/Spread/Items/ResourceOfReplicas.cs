@@ -107,8 +107,8 @@ internal sealed class ResourceOfReplicas(
 
         // A client that has chosen by a selector deletes by name, and may have seen only one of them.
         string OfNamesakes(List<string> deleting) =>
-            $"{string.Join(" and ", deleting)} each have their own {observer.Facts.Id}, and this deletion reaches each of them; "
-            + $"the scope {string.Join(" or ", deleting)} reaches only one";
+            $"{string.Join(" and ", deleting)} each have their own {observer.Facts.Id}, and this request deletes all of them. "
+            + $"The scope {string.Join(" or ", deleting)} deletes only one";
     }
 
     // This site comes first. The client is warned of the namesakes that stay.
@@ -120,7 +120,7 @@ internal sealed class ResourceOfReplicas(
         ImmutableArray<string> having = [site];
         foreach (var one in others.Each.Where(static one => one.Has))
         {
-            var stays = $"{one.Site} has another one of that name, which is not deleted; the scope {one.Site} reaches it";
+            var stays = $"{one.Site} has its own resource of this name, which was not deleted. Use the scope {one.Site} to delete it";
             if (isOwned && await ReplicaObserver.IsOwnedAsync(kind, one)) having = having.Add(one.Site);
             else ReadResponder.Add(exchange, ResponseNote.Warning(site, stays));
         }

@@ -131,8 +131,8 @@ internal sealed class AggregateElements : IAsyncDisposable
             foreach (var missing in asked.Missing)
             {
                 NoteSilence(asked, missing);
-                var from = aggregate.Division is null ? "status in" : "sums of";
-                Warn(missing.Site, $"{missing.Site} is missing from the {from} this list: {asked.WhyMissing(missing)}");
+                var what = aggregate.Division is null ? "statuses" : "totals";
+                Warn(missing.Site, $"the {what} in this list omit {asked.NameWithReason(missing)}");
             }
 
             await AggregateResponses.ReadPartsAsync(aggregate, asked, site);

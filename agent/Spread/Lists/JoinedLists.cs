@@ -112,6 +112,6 @@ internal sealed class JoinedLists(string site, SiteClient siteClient, IReplicant
         places = [.. sites.Names.Where(name => joint?.Of(name) is { Shown: Shown.All })
             .Select(name => new ListPlace(name) { Version = joint!.Of(name)!.Value.Number.ToString(CultureInfo.InvariantCulture) })];
         return places.Length == sites.Names.Length
-            ? null : SpreadProblems.TooOld("the version that the request names is not of these sites");
+            ? null : SpreadProblems.TooOld("the requested version belongs to a list of other sites");
     }
 }

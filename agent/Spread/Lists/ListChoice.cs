@@ -14,7 +14,7 @@ internal static class ListChoice
     {
         // The site's list does not go on where it was left: clients begin anew.
         if (lists.Events is not null && sites.All.FirstOrDefault(static one => one.Status == 410) is { } expired)
-            return SpreadProblems.TooOld($"{expired.Site} has not kept its list as it was when this one was begun");
+            return SpreadProblems.TooOld($"{expired.Site} no longer has the version at which this list began");
 
         // A site that does not know another site's marker has elements all the same.
         return query is { MarkedId.Length: > 0, HasPlaces: false } && sites.Having.Any()
@@ -44,7 +44,7 @@ internal static class ListChoice
     {
         var names = joined.SelectMany(static survey => survey.OtherArrays.Keys).Where(name => name != lists.Table?.Columns);
         return names.FirstOrDefault(Differs) is { } other
-            ? $"only '{joined[0].Name}' is joined: '{other}' differs between the sites, and shows one site's elements. "
+            ? $"only '{joined[0].Name}' is joined: '{other}' differs between the sites and shows only one site's elements. "
                 + "Name one site in the scope to read it"
             : null;
 
@@ -58,13 +58,13 @@ internal static class ListChoice
     {
         var (list, other) = (Find(ListVerdict.List), Find(ListVerdict.One));
         if (list is not null && other is not null)
-            return SpreadProblems.Broken($"{list.Place.Site} has a list, and {other.Place.Site} something else");
+            return SpreadProblems.Broken($"{list.Place.Site} responded with a list, but {other.Place.Site} did not");
         if ((Find(ListVerdict.Unclear) is not { } unclear) || surveys.All(survey => survey == nearest || survey.IsSameAs(nearest)))
             return null;
-        var advice = unclear.Candidate.Length == 0 ? "" : $", or give a profile the path as a 'collection' with \"lists\": {{\"elements\": "
-            + $"\"{unclear.Candidate}\"}}, or as an 'item'";
+        var advice = unclear.Candidate.Length == 0 ? "" : ", or add the path to a profile as a 'collection' with "
+            + $"\"lists\": {{\"elements\": \"{unclear.Candidate}\"}}, or as an 'item'";
         return SpreadProblems.NotJoined(
-            $"the sites' responses differ, and {unclear.Place.Site}'s cannot be joined: {unclear.Why}. "
+            $"the sites' responses differ, and the response from {unclear.Place.Site} cannot be joined: {unclear.Why}. "
             + $"Name one site in the scope{advice}");
 
         ListSurvey? Find(ListVerdict verdict) => surveys.FirstOrDefault(survey => survey.Verdict == verdict);

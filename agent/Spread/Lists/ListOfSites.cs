@@ -176,8 +176,8 @@ internal sealed class ListOfSites(string site, SiteClient siteClient, IReplicant
         foreach (var survey in _joined)
         {
             if (ListHeaders.TokenHeaderOf(survey.Body) is not { } header) continue;
-            var reason = $"{survey.Place.Site} has further pages, which only its header {header} leads to; "
-                + "ask for a page that holds all elements, or name one site";
+            var reason = $"{survey.Place.Site} has more pages, but links to them only in the header {header}. "
+                + "Ask for a page that holds all elements, or name one site in the scope";
             if (Query.Limit is null) throw new NotJoinedException(reason);
             ReadResponder.Add(request.Exchange, ResponseNote.Warning(site, reason));
             return;

@@ -36,8 +36,8 @@ internal sealed class ListsBelowReplicants(string site, SiteClient siteClient, I
         var surveys = await Task.WhenAll(asked.Each.Where(static one => one.Has).Select(SurveyAsync));
         if (Array.Find(surveys, static one => one is { Verdict: ListVerdict.List }) is not { } list) return;
         if (Array.TrueForAll(surveys, other => other is null || other == list || other.IsSameAs(list))) return;
-        ReadResponder.Add(exchange, ResponseNote.Warning(site, "this list is one site's, and differs at another. "
-            + "Name one site in the scope, or give a profile its path as a 'collection'"));
+        ReadResponder.Add(exchange, ResponseNote.Warning(site, "this list is from one site only, and another site's list differs. "
+            + "Name one site in the scope, or add the path to a profile as a 'collection'"));
 
         async Task<ListSurvey?> SurveyAsync(AskedSite one)
         {

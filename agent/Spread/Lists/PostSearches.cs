@@ -80,7 +80,7 @@ internal sealed class PostSearches(string site, SiteClient siteClient, IBodyStor
 
         if (!MayHaveFound(next) || next.IsSameAs(before)) return before;
         throw new NotJoinedException(
-            $"{before.Place.Site} and {next.Place.Site} find different things, and only the lists of a GET are joined. "
+            $"{before.Place.Site} and {next.Place.Site} return different results, and only the lists of a GET are joined. "
             + "Name one site in the scope");
 
         // The elements of a nested list are not counted.

@@ -42,8 +42,8 @@ internal sealed class ShownOnce(
         var name = Encoding.Latin1.GetString(path);
         if (_firstSites.TryGetValue(name, out var first) && first != list.Site)
         {
-            OfNamesakes = $"{first} and {list.Site} each have their own {list.Id()}. A read by that name, as of wait or logs, "
-                + "reaches only one of them: name one site in the scope";
+            OfNamesakes = $"{first} and {list.Site} each have their own {list.Id()}. A read by name, such as wait or logs, "
+                + "reaches only one of them. Name one site in the scope";
         }
 
         if (_firstSites.Count < NamesakesComparedMax) _firstSites[name] = list.Site;
@@ -56,7 +56,7 @@ internal sealed class ShownOnce(
         var outliving = await shared.SitesOutlivingAsync(list);
         if (outliving.Contains(list.Site))
         {
-            OfNamesakes = $"{list.Site} has a {list.Id()} of its own, which is not the deleted one: the scope {list.Site} reaches it";
+            OfNamesakes = $"{list.Site} has its own {list.Id()}, which is not the deleted one. Use the scope {list.Site} to reach it";
             return null;
         }
 

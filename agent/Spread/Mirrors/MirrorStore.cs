@@ -135,7 +135,7 @@ internal sealed class MirrorStore
         }
         catch (IOException e)
         {
-            _warn($"what {mirror.Site} has told of {mirror.Path} cannot be read: {e.Message}");
+            _warn($"the cached copy of {mirror.Path} from {mirror.Site} cannot be read: {e.Message}");
             return null;
         }
     }
@@ -168,7 +168,7 @@ internal sealed class MirrorStore
         {
             if (Volatile.Read(ref _ownCount) + Volatile.Read(ref _othersCount) >= MirrorsMax
                 && !All.Any(one => one.Name == mirror.Name))
-                throw new IOException($"{MirrorsMax} are known already");
+                throw new IOException($"the limit of {MirrorsMax} cached resources is reached");
             if (AddressOf(mirror.Service, Encoding.ASCII.GetBytes(mirror.Path)) is null) return false;
             _files.Write(mirror.Name, mirror.Write().Span);
             Replace(mirror, mirror);
@@ -176,7 +176,7 @@ internal sealed class MirrorStore
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            if (!_hasWarned) _warn($"resources that were made for several sites are not known at all of them: {e.Message}");
+            if (!_hasWarned) _warn($"resources created for several sites cannot be shown at all of those sites: {e.Message}");
             _hasWarned = true;
             return false;
         }
@@ -193,7 +193,7 @@ internal sealed class MirrorStore
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            _warn($"what was known of {mirror.Path} cannot be removed: {e.Message}");
+            _warn($"the cached copy of {mirror.Path} cannot be removed: {e.Message}");
         }
     }
 

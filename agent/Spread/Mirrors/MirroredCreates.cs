@@ -74,9 +74,11 @@ internal sealed class MirroredCreates(string site, SiteClient siteClient, IMesh 
         void Warn(ImmutableArray<string> unknowing)
         {
             if (unknowing.IsEmpty) return;
-            var text = isMade ? $"this is at {first} alone, and not known at {string.Join(" and ", unknowing)}" : $"only {first} was asked";
+            var text = isMade
+                ? $"the new resource is only at {first}, and is not visible at {string.Join(" and ", unknowing)}"
+                : $"the request went only to {first}";
             if (mayBeSearch)
-                text += ". If this POST is a search, the other sites' results are missing: give a profile its path as a 'collection' "
+                text += ". If this POST is a search, the other sites' results are missing: add its path to a profile as a 'collection' "
                     + "with 'visibility': 'none'";
             ReadResponder.Add(exchange, ResponseNote.Warning(site, text));
         }
@@ -99,7 +101,8 @@ internal sealed class MirroredCreates(string site, SiteClient siteClient, IMesh 
         refusing = refusing.AddRange(there.Where(other => known.Sender.IsRefused(mirror, other)));
         if (!refusing.IsEmpty)
         {
-            var text = $"this is at {site} alone, and not known at {string.Join(" and ", refusing)}, where you may not create it";
+            var text = $"the new resource is only at {site}, and is not visible at {string.Join(" and ", refusing)}, "
+                + "where you may not create it";
             ReadResponder.Add(request.Exchange, ResponseNote.Warning(site, text));
         }
 

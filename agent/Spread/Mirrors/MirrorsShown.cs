@@ -83,7 +83,7 @@ internal sealed class MirrorsShown(string site, MirrorStore mirrors, MirrorReade
         var text = TakesMirror(request) && May(request, client, user, away) ? mirrors.TextOf(away) : default;
         return text.IsEmpty
             ? Reply.Refuse(SpreadProblems.Away(away.Site, why))
-            : Reply.Document(text, ResponseNote.Warning(site, $"this is {away.Site}'s, as it was heard at {TimeOf(away)}. {why}"));
+            : Reply.Document(text, ResponseNote.Warning(site, $"this is a cached copy from {away.Site}, as of {TimeOf(away)}. {why}"));
     }
 
     /// <inheritdoc/>
@@ -107,7 +107,7 @@ internal sealed class MirrorsShown(string site, MirrorStore mirrors, MirrorReade
             lists.Add(open(away.Key, new MirroredList(
                 texts, like, request.Profile.Paths.Match(request.Exchange.Path).Resource, request.Profile)));
             var oldest = readable.MinBy(static mirror => mirror.HeardUnixMs)!;
-            var warning = $"what this list has of {away.Key} is as it was heard last, at {TimeOf(oldest)} or later";
+            var warning = $"this list shows cached copies of {away.Key}'s resources, as of {TimeOf(oldest)} or later";
             ReadResponder.Add(request.Exchange, ResponseNote.Warning(site, warning));
         }
 

@@ -74,10 +74,10 @@ public sealed class AnswerReader(ImmutableArray<string> names)
             if (token.Kind == JsonTokenKind.None)
             {
                 Keep(input[copied..token.Start]);
-                return IsComplete && !_tokens.Held.IsEmpty && Fail("has something after its end");
+                return IsComplete && !_tokens.Held.IsEmpty && Fail("has data after the end of its JSON");
             }
 
-            if (IsComplete) return Fail("has something after its end");
+            if (IsComplete) return Fail("has data after the end of its JSON");
             if (_listDepth > 0 ? FollowInList(input, token, ref copied) : FollowOutside(input, token, ref copied)) return _isGiven = true;
         }
 
@@ -193,7 +193,7 @@ public sealed class AnswerReader(ImmutableArray<string> names)
         if (_listDepth > 0 && !_inElement) return;
         var (kept, max) = _inElement ? (_element, Bounds.ListElementSizeMax) : (_frame, Bounds.ListFrameSizeMax);
         if (kept.WrittenCount + bytes.Length > max)
-            Fail(_inElement ? $"has an element of more than {max} bytes" : $"has more than {max} bytes beside its elements");
+            Fail(_inElement ? $"has an element of more than {max} bytes" : $"has more than {max} bytes outside its elements");
         else kept.Write(bytes);
     }
 

@@ -47,7 +47,7 @@ public static class Continuation
     /// <exception cref="IOException">It would be too long.</exception>
     public static string WriteOrRefuse(IReadOnlyList<ListPlace> places) => Write(places)
         ?? throw new NotJoinedException(
-            "the list goes on at more sites than a continuation can name; ask for fewer sites, or for larger pages");
+            "the list continues at more sites than fit in a continuation token. Name fewer sites, or ask for larger pages");
 
     /// <summary>Reads a continuation.</summary>
     /// <returns>False when it is none that an agent has written.</returns>

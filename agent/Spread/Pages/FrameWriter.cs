@@ -136,7 +136,7 @@ internal sealed class FrameWriter(ListProfile lists, bool isByConvention)
     /// <summary>Parses a frame.</summary>
     /// <exception cref="IOException">It is not UTF-8.</exception>
     public static JsonDocument Parse(byte[] frame) =>
-        Utf8.IsValid(frame) ? JsonDocument.Parse(frame, Deep) : throw new IOException("a site's answer is not UTF-8");
+        Utf8.IsValid(frame) ? JsonDocument.Parse(frame, Deep) : throw new IOException("a site's response is not UTF-8");
 
     private bool IsLate(string name) =>
         (isByConvention && (JoinedPage.MayEdit(name) || IsRevision(name)))

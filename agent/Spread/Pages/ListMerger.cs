@@ -326,7 +326,7 @@ internal sealed class ListMerger(ImmutableArray<SiteList> lists, MergeRules rule
                 }
 
                 if (!list.HasElement) continue;
-                if (list.Name != lists[0].Name) throw new IOException($"{list.Site} answers in another form than {lists[0].Site}");
+                if (list.Name != lists[0].Name) throw new IOException($"{list.Site} responded in a different format than {lists[0].Site}");
                 if (first is null || ComesBefore(list, first)) first = list;
 
                 // The columns of all sites are needed before the first row is written.

@@ -75,7 +75,7 @@ internal sealed class ListQuestions(SiteClient siteClient, PlannedRequest reques
     }
 
     private static PageRefusedException Refused(AskedSite asked) => new(
-        $"{asked.Site} does not go on with its list: {asked.Problem?.Detail ?? $"its service answers {asked.Outcome.Status}"}",
+        $"{asked.Site} did not return its next page: {asked.Problem?.Detail ?? $"its service responded with {asked.Outcome.Status}"}",
         asked.Outcome.Status,
         asked.HasResponse ? HeaderLines.ValueOf(BufferedResponse.HeadersOf(asked.Call.Answer).Span, "Retry-After") : "");
 
@@ -88,7 +88,7 @@ internal sealed class ListQuestions(SiteClient siteClient, PlannedRequest reques
         if ((_counts[site] = _counts.GetValueOrDefault(site) + 1) > ListFollowsMax)
         {
             throw new NotJoinedException(
-                $"this page needs more than {ListFollowsMax} pages of {site}; ask for larger pages, or follow the list's links");
+                $"this page needs more than {ListFollowsMax} pages from {site}. Ask for larger pages, or follow the list's links");
         }
 
         var asked = new AskedSite(site, await siteClient.AskAsync(request, site, question));

@@ -128,7 +128,7 @@ internal sealed class ListSurvey(ListPlace place, HeldBody body)
         (Frame, Name) = (reader.Frame, reader.IsList ? reader.Name : "");
         if (reader.IsBare)
         {
-            (Verdict, Why) = (signs.OfArray(Count, FirstId is not null), "nothing shows whether it is a list, or a document's content");
+            (Verdict, Why) = (signs.OfArray(Count, FirstId is not null), "it may be either a list or the content of one document");
             return;
         }
 
@@ -147,13 +147,13 @@ internal sealed class ListSurvey(ListPlace place, HeldBody body)
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
-            throw new IOException($"what {place.Site} answers is not JSON in UTF-8", e);
+            throw new IOException($"the response from {place.Site} is not JSON in UTF-8", e);
         }
 
         if (Verdict == ListVerdict.Unclear && signs.IsDocument(body)) Verdict = ListVerdict.One;
         Why = reader.IsList
-            ? $"nothing shows whether '{Name}' has the elements of a list, or is a part of one resource"
-            : "its elements are not in the member where they are looked for";
+            ? $"'{Name}' may be either the elements of a list or a part of one resource"
+            : "its elements are not in the expected member";
     }
 
     private async Task<AnswerReader> ReadAsync(ListProfile lists, ResourceProfile? resource, int sizeMax)

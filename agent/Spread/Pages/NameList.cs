@@ -29,7 +29,7 @@ internal sealed class NameList(string? after)
         _lastOfSite[list.Site] = name;
         if (isName && !_firstSite.TryAdd(name, list.Site) && _firstSite[name] != list.Site) return false;
         _size += list.Element.Length + 128;
-        if (_size > NameListSizeMax) throw new NotJoinedException("the sites have too many names for one list; name fewer sites");
+        if (_size > NameListSizeMax) throw new NotJoinedException("the sites have too many names for one list. Name fewer sites");
         _elements.Add(new NamedElement(name, list.Element.ToArray(), sites));
         return true;
     }

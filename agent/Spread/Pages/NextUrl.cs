@@ -76,13 +76,13 @@ public static class NextUrl
 
     /// <summary>The refusal of a list that continues by <paramref name="word"/>, which is no URL with a query.</summary>
     internal static NotJoinedException Unknown(string site, string word) => new(
-        $"{site}'s list continues by '{word}', which is no URL with a query. Name one site in the scope, or let a profile say how lists "
-        + "continue: 'next', 'page' or 'offset' in 'lists'");
+        $"{site}'s list continues by '{word}', which is not a URL with a query. Name one site in the scope, or set "
+        + "'next', 'page' or 'offset' in the profile's 'lists'");
 
     /// <summary>The refusal of a marker that a site does not continue after, where no profile has <c>next</c>.</summary>
     internal static NotJoinedException UnknownMarker(string site) => new(
-        $"{site}'s list does not continue after that marker. Follow the list's links, name one site in the scope, or let a profile say "
-        + "how lists continue: 'next' in 'lists'");
+        $"{site}'s list does not continue after the given marker. Follow the list's links, name one site in the scope, or set "
+        + "'next' in the profile's 'lists'");
 
     /// <summary>The fields of an answer that lead to other pages of one site, where the next one stands at a place.</summary>
     public static IEnumerable<ImmutableArray<string>> OfOneSite(ImmutableArray<string> place) =>

@@ -30,7 +30,7 @@ internal sealed class PagePlanner(ListQuery query, ListProfile lists, ListSurvey
     public async Task<ListQuery?> CorrectionAsync(IEnumerable<string> answering)
     {
         if (query.HasTwoPositions && surveys.Length > 0)
-            throw new NotJoinedException($"the request has '{query.PositionName}' with two numbers; send one of them");
+            throw new NotJoinedException($"the request has '{query.PositionName}' with two numbers. Send only one");
         if (query is { SitesPosition: not null, HasPlaces: false, IsCorrected: false } && surveys.Length > 0
             && await WithoutSitesPositionAsync(answering) is { } plain) return plain;
         if (query is not { IsByPage: true, Position: { } page, IsCorrected: false }) return null;
@@ -51,7 +51,7 @@ internal sealed class PagePlanner(ListQuery query, ListProfile lists, ListSurvey
         var largest = surveys.MaxBy(static survey => survey.Count)!;
         if (await HasUnknownOffsetAsync(largest.Place.Site))
             throw new NotJoinedException(
-                $"each site would pass over '{query.PossibleOffset}' elements of its own. Follow the list's links, name one site in the "
+                $"each site would skip '{query.PossibleOffset}' elements of its own. Follow the list's links, name one site in the "
                 + $"scope, or put \"lists\": {{\"offset\": \"{query.PossibleOffset}\"}} into a profile");
 
         var (limit, seen) = await FindLimitAsync(largest);
@@ -125,7 +125,7 @@ internal sealed class PagePlanner(ListQuery query, ListProfile lists, ListSurvey
     {
         var size = SizeOfSites() ?? (hasLinks ? null : await SecretSizeAsync(largest));
         if (size is null && query.PagesBefore > 0 && !surveys.All(static survey => survey.IsComplete))
-            throw new NotJoinedException($"the sites' pages are too large to be counted; name a size, such as '{lists.Limit[0]}=100'");
+            throw new NotJoinedException($"the sites' pages are too large to be counted. Give a page size, such as '{lists.Limit[0]}=100'");
         return size;
     }
 
@@ -152,8 +152,8 @@ internal sealed class PagePlanner(ListQuery query, ListProfile lists, ListSurvey
 
         if (!matters) return plain;
         return having < 2 ? null : throw new NotJoinedException(
-            $"'{query.SitesPosition}' is another place in each site's list. Follow the list's links, ask by one offset or page number, "
-            + "or name one site in the scope. For a cursor, a profile needs 'next' in 'lists'");
+            $"'{query.SitesPosition}' means a different position in each site's list. Follow the list's links, "
+                + "ask by one offset or page number, or name one site in the scope. For a cursor, a profile needs 'next' in 'lists'");
     }
 
     // A marker and the place of a cell have to mean the same at all sites.
@@ -162,7 +162,7 @@ internal sealed class PagePlanner(ListQuery query, ListProfile lists, ListSurvey
         if (surveys.Length < 2) return;
         if (query.Marker is { } marker && surveys.Any(static survey => survey.HasNumbers))
             throw new NotJoinedException(
-                $"'{marker}' has a number that is another element's at each site; use the list's links, offsets or pages");
+                $"'{marker}' is a number that means a different element at each site. Use the list's links, offsets or pages");
 
         // Only a service that sorts by ids can continue after an id that another site has.
         if (query is { MarkedId.Length: > 0, HasPlaces: false } && surveys.FirstOrDefault(BeginsBeforeMarker) is { } restarted)
@@ -170,7 +170,7 @@ internal sealed class PagePlanner(ListQuery query, ListProfile lists, ListSurvey
 
         var tables = lists.Table is null ? surveys.Where(static survey => survey.HasCells) : [];
         if (tables.Select(ColumnsOf).Distinct().Skip(1).Any())
-            throw new NotJoinedException("the sites' tables have different columns; name one site in the scope");
+            throw new NotJoinedException("the sites' tables have different columns. Name one site in the scope");
     }
 
     // A filter, such as a year, gives the same first element for 1 and for 2.

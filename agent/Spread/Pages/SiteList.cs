@@ -9,7 +9,7 @@ using Cheops.Agent.Translation.Json;
 namespace Cheops.Agent.Spread.Pages;
 
 /// <summary>A site answers with something else than a list.</summary>
-internal sealed class NoListException(string site) : IOException($"what {site} answers is no list");
+internal sealed class NoListException(string site) : IOException($"the response from {site} is not a list");
 
 /// <summary>An element of a list, or a change of one, as a site tells it.</summary>
 internal interface IListed
@@ -211,11 +211,11 @@ internal sealed class SiteList : IListed
                 return true;
             }
 
-            if (Reader.Mistake is { } mistake) throw new IOException($"what {Site} answers {mistake}");
+            if (Reader.Mistake is { } mistake) throw new IOException($"the response from {Site} {mistake}");
             if (Reader.IsResource) throw new NoListException(Site);
             (_piece, _at) = (await _answer.ReadAsync(), 0);
             if (!_piece.IsEmpty) continue;
-            if (!Reader.IsComplete && Reader.IsOpen) throw new IOException($"what {Site} answers ends too early");
+            if (!Reader.IsComplete && Reader.IsOpen) throw new IOException($"the response from {Site} ends too early");
             if (!Reader.IsList) throw new NoListException(Site);
             return false;
         }
@@ -233,7 +233,7 @@ internal sealed class SiteList : IListed
         // The elements of a list across parents may have equal ids.
         if (!Pages.IsShortOfTotal) return true;
         return Element.Span.SequenceEqual(earlier)
-            ? throw new NotJoinedException($"{Site} has further elements, and its next page begins like the one before. "
+            ? throw new NotJoinedException($"{Site} has more elements, but its next page repeats the previous one. "
                 + "Ask for a page that holds all elements, or name one site")
             : false;
     }
@@ -299,7 +299,7 @@ internal sealed class SiteList : IListed
         var next = _lists.Next is { } own ? FrameWriter.NextOf(Reader.Frame, Reader.Name, own) : null;
         if (_isUnlimited && (next is not null || _beginsAfter.Length > 0))
             throw new NotJoinedException(
-                $"{Site} ignores '{_lists.Next!.Parameter}', and does not give its whole list at once; name one site");
+                $"{Site} ignores '{_lists.Next!.Parameter}', and does not return its whole list at once. Name one site in the scope");
 
         // A service that cuts a list at the limit need not say so.
         if (next is null && _lists.Next is { IsMarker: true } && !_isUnlimited && _inPage == Limit && Place.From.Length > 0)

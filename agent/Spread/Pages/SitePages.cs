@@ -60,7 +60,7 @@ internal sealed class SitePages(ListQuery query, bool hasLinks)
         {
             // Only the query of a link is followed, and that of the first page would give that page again.
             if (linked.Split('&').ToHashSet().SetEquals(query.FirstQuery.Split('&')))
-                throw new NotJoinedException($"{site}'s list has its next page at another path; name one site in the scope");
+                throw new NotJoinedException($"{site}'s list has its next page at another path. Name one site in the scope");
             return new ListPlace(site) { From = linked };
         }
 

@@ -21,7 +21,7 @@ internal readonly record struct ResponseNote(bool IsPlan, string Value)
 
     /// <summary>The warning that other sites have another resource at the same path.</summary>
     public static ResponseNote AnotherAt(string chosen, string others) =>
-        Warning(chosen, $"this is {chosen}'s; there is another one of that name at {others}");
+        Warning(chosen, $"this resource is from {chosen}. Another one of the same name exists at {others}");
 }
 
 /// <summary>

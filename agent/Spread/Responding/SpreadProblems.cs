@@ -10,7 +10,7 @@ internal static class SpreadProblems
     public static Problem SitesMissing(string missing, string trail) => new()
     {
         Kind = "sites-missing",
-        Title = "Not all sites of the scope answer",
+        Title = "Not all sites of the scope respond",
         Status = 503,
         Detail = missing,
         Stage = Stage.Forward,
@@ -18,15 +18,15 @@ internal static class SpreadProblems
         Members = [("plan", trail)],
     };
 
-    public static Problem NotGoneYet(string site, string why) =>
-        SitesMissing($"it is gone here, but {site} has yet to delete it: {why}", site) with { RetryAfter = 1 };
+    public static Problem NotGoneYet(string site, string siteWithReason) =>
+        SitesMissing($"the resource is deleted here, but not yet at {siteWithReason}", site) with { RetryAfter = 1 };
 
     public static Problem TooOld(string detail) => new()
     {
         Kind = "version-too-old",
         Title = "The version is too old",
         Status = 410,
-        Detail = $"{detail}; list anew",
+        Detail = $"{detail}. Request the list again from its start",
         Stage = Stage.Forward,
         RetrySafe = true,
     };
@@ -34,9 +34,9 @@ internal static class SpreadProblems
     public static Problem NoWatch(string sites, string why) => new()
     {
         Kind = "no-joined-watch",
-        Title = "Several sites cannot be watched together so",
+        Title = "The sites cannot be watched together",
         Status = 422,
-        Detail = $"{why}: name one of {sites} in the scope",
+        Detail = $"{why}. Name one of {sites} in the scope",
         Stage = Stage.Plan,
         RetrySafe = true,
         Members = [("operator", "%")],
@@ -47,18 +47,18 @@ internal static class SpreadProblems
         Kind = "partly-deleted",
         Title = "Not all sites have executed the deletion",
         Status = 502,
-        Detail = $"it was deleted at {done}, and not at {failed}; send the request again",
+        Detail = $"the deletion was executed at {done}, but not at {failed}. Retry the request",
         Stage = Stage.Forward,
         RetrySafe = false,
         Members = [("plan", trail)],
     };
 
-    public static Problem Several(string sites) => new()
+    public static Problem Several(string sites, string name) => new()
     {
         Kind = "several-resources",
         Title = "Several sites have a resource of this name",
         Status = 409,
-        Detail = $"{sites} each have one of their own, and nothing was changed; name the site in the scope",
+        Detail = $"{sites} each have their own {name}, so nothing was changed. Name one site in the scope",
         Stage = Stage.Plan,
         RetrySafe = true,
     };
@@ -66,9 +66,9 @@ internal static class SpreadProblems
     public static Problem Away(string site, string why) => new()
     {
         Kind = "site-away",
-        Title = "The site that has it is away",
+        Title = "The resource's site does not respond",
         Status = 503,
-        Detail = $"it is at {site} alone, and nothing was changed. {why}",
+        Detail = $"the resource exists only at {site}, and nothing was changed. {why}",
         Stage = Stage.Forward,
         RetrySafe = true,
     };
@@ -78,7 +78,7 @@ internal static class SpreadProblems
         Kind = "name-taken",
         Title = "The name is taken",
         Status = 409,
-        Detail = $"{name} already exists at {site}, and people see what is there as one place with this site",
+        Detail = $"{name} already exists at {site}, whose resources are also shown at this site. Choose another name",
         AlreadyExists = true,
         Stage = Stage.Plan,
         RetrySafe = true,
@@ -88,10 +88,10 @@ internal static class SpreadProblems
     public static Problem BadContinuation() => new()
     {
         Kind = "bad-continuation",
-        Title = "The list does not go on there",
+        Title = "The continuation token is not valid",
         Status = 400,
-        Detail = "what the request goes on after is not what a list of several sites was ended with, "
-            + $"at most {Bounds.ListContinuationSizeMax} bytes; begin anew",
+        Detail = "the request's token or marker does not come from a list of several sites, or is longer than "
+            + $"{Bounds.ListContinuationSizeMax} bytes. Request the list again from its start",
         Stage = Stage.Parse,
         RetrySafe = true,
     };
@@ -116,7 +116,7 @@ internal static class SpreadProblems
     public static Problem Broken(string detail) => new()
     {
         Kind = "answer-invalid",
-        Title = "The sites' answers cannot be made one",
+        Title = "The sites' responses cannot be joined",
         Status = 502,
         Detail = detail,
         Stage = Stage.Respond,

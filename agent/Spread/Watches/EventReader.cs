@@ -44,7 +44,7 @@ public sealed class EventReader
                     Keep(input[copied..token.End]);
                     return _isGiven = Mistake is null;
                 case var _ when !_isInside:
-                    Mistake = "has something else than objects";
+                    Mistake = "has a value that is not an object";
                     return false;
             }
         }

@@ -31,8 +31,8 @@ internal sealed class JoinedWatches(string site, SiteClient siteClient, IMesh me
     public static ValueTask RefuseAsync(Exchange exchange, TargetSites sites)
     {
         var why = exchange.Request.IsUpgrade
-            ? "changes of several sites are told without an upgrade alone"
-            : "the profile does not say how changes are told ('events')";
+            ? "a watch that upgrades the connection, as a WebSocket does, works at one site only"
+            : "the profile does not describe the service's watch events ('events')";
         return ReadResponder.RefuseAsync(exchange, SpreadProblems.NoWatch(string.Join(", ", sites.Names), why));
     }
 
@@ -59,7 +59,7 @@ internal sealed class JoinedWatches(string site, SiteClient siteClient, IMesh me
 
         // 3.
         ReadResponder.Add(exchange, ResponseNote.Plan(sites.Trail.ToString()));
-        ReadResponder.Warn(exchange, asked.Warnings(site, "watch until it is back"));
+        ReadResponder.Warn(exchange, asked.Warnings(site, "watch currently"));
         var warnings = WatchWarnings.For(request, query, sites.Aggregates);
         ReadResponder.Add(exchange, (warnings?.Told ?? []).Select(text => ResponseNote.Warning(site, text)));
         await StreamAsync(request, query, questions, from, asked, sites, warnings);

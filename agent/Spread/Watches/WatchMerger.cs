@@ -142,7 +142,7 @@ internal sealed class WatchMerger(WatchRules rules, IEventWriter writer)
         // A client that gets the 410 event during its initial events would repeat the request without its version, and accept a part.
         if (_tellsState) return;
         var forgot = string.Join(", ", _forgot.Order(StringComparer.Ordinal));
-        writer.WriteExpired(rules.HasOtherSites ? "the scope has other sites than this version" : $"too old for {forgot}", output);
+        writer.WriteExpired(rules.HasOtherSites ? "this version belongs to a list of other sites" : $"too old for {forgot}", output);
     }
 
     // Up to null: the client has a part, after which it cannot go on.

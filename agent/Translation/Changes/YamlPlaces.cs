@@ -57,7 +57,7 @@ internal static class YamlPlaces
             case MappingStart:
                 while (Next(parser) is not MappingEnd)
                 {
-                    var name = (parser.Current as Scalar)?.Value ?? throw new FormatException("a key is no text");
+                    var name = (parser.Current as Scalar)?.Value ?? throw new FormatException("a key is not a string");
                     Next(parser);
                     var inside = Array.FindAll(fields, one => one.Segments.Length > depth && one.Segments[depth] == name);
                     Find(parser, inside, depth + 1, places);

@@ -84,7 +84,7 @@ public sealed class ListenerTests(TestAuthority authority) : IClassFixture<TestA
         other.Start();
         var listener = Start(tls: false, address: new IPEndPoint(IPAddress.IPv6Any, ((IPEndPoint)other.LocalEndpoint).Port));
         Assert.EndsWith("http nobody ::1", await AskAtAsync(IPAddress.IPv6Loopback, listener), StringComparison.Ordinal);
-        Assert.Contains("IPv6 alone", Assert.Single(_warnings), StringComparison.Ordinal);
+        Assert.Contains("only IPv6", Assert.Single(_warnings), StringComparison.Ordinal);
     }
 
     private static async Task<TcpClient> DialAsync(Listener listener)
@@ -278,7 +278,7 @@ public sealed class ListenerTests(TestAuthority authority) : IClassFixture<TestA
         using var second = await DialAsync(listener);
         for (var i = 0; i < 3; i++) await IsRefusedAsync(listener);
         Assert.Equal(3, _counters.ConnectionsRefused);
-        lock (_warnings) Assert.Equal("shop: 2 connections are open, and all further ones are reset", Assert.Single(_warnings));
+        lock (_warnings) Assert.Equal("shop: 2 connections are open, so new ones are reset", Assert.Single(_warnings));
         first.Dispose();
         var answer = "";
         while (answer.Length == 0)

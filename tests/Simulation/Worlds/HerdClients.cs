@@ -110,8 +110,9 @@ internal sealed class HerdClients(World world, Farms farms, HerdOperators operat
             world.Tell(ask.Site, null, $"somebody lists {scope}, page {page + 1}, and {Clients.Describe(answer)}");
             if (answer is not { Status: 200 } || Parse(answer.Body) is not { } body) break;
             var warnings = answer.Fields.Where(field => field.Name.Equals("Warning", StringComparison.OrdinalIgnoreCase)).Select(field => field.Value).ToArray();
-            missing.UnionWith(ask.Scope.Where(site => warnings.Any(one => one.Contains($"\"{site} is missing from", StringComparison.Ordinal))));
-            if (warnings.Any(one => one.Contains("more sites are missing", StringComparison.Ordinal))) missing.UnionWith(ask.Scope);
+            missing.UnionWith(ask.Scope.Where(site => warnings.Any(one => one.Contains($" omits {site},", StringComparison.Ordinal)
+                || one.Contains($" omits {site}:", StringComparison.Ordinal))));
+            if (warnings.Any(one => one.Contains("more site", StringComparison.Ordinal))) missing.UnionWith(ask.Scope);
             foreach (var one in body["herds"]!.AsArray())
             {
                 names.Add(one!["name"]!.ToString());

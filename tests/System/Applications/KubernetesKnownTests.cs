@@ -29,9 +29,9 @@ public sealed partial class KubernetesReplicationTests
             await sites.Mesh[2].SeesAsync("Site1", "down");
             var read = (await sites.RunAsync(2, "admin", "", "get", "configmap", "colours", "-o", "jsonpath={.data.sky}")).Succeeded();
             Assert.Equal("grey", read.Output);
-            Assert.Contains("this is Site1's, as it was heard at", read.Error, StringComparison.Ordinal);
+            Assert.Contains("a cached copy from Site1, as of", read.Error, StringComparison.Ordinal);
             Assert.Matches(@"colours +<unknown> +<unknown> +Site1\s", (await sites.RunAsync(2, "admin", "", "get", "configmaps")).Succeeded().Output);
-            Assert.Contains("it is at Site1 alone", (await sites.RunAsync(2, "admin", "", "label", "configmap", "colours", "a=b")).Error, StringComparison.Ordinal);
+            Assert.Contains("exists only at Site1", (await sites.RunAsync(2, "admin", "", "label", "configmap", "colours", "a=b")).Error, StringComparison.Ordinal);
         }
         finally
         {

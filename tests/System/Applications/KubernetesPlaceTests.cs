@@ -41,7 +41,7 @@ public sealed partial class KubernetesReplicationTests
         {
             await sites.Mesh[1].SeesAsync("Site2", "down");
             var listed = (await sites.RunAsync(1, "admin", "", "-n", "shop", "get", "pods")).Succeeded();
-            Assert.Contains("Site2 is missing from this list", listed.Error, StringComparison.Ordinal);
+            Assert.Contains("this list omits Site2", listed.Error, StringComparison.Ordinal);
             (await sites.RunWithAsync(Pod("pod-2"), 1, "admin", "", "-n", "shop", "create", "-f", "-")).Succeeded();
         }
         finally

@@ -143,7 +143,7 @@ public sealed partial class OpenStackTests(OpenStackSites sites) : IAsyncLifetim
 
         // The token is worth nothing at Site2 any more, and neither is Site2's own credential yet: it waits, and says why.
         await sites.StartAsync();
-        await SaysAsync($"401; no token: the identity service at http://{sites.Mesh[2].Address}:5000 answered 401");
+        await SaysAsync($"401; no token: the identity service at http://{sites.Mesh[2].Address}:5000 responded with 401");
         sites.WriteCredential(2, "secret");
         var operations = await SaysAsync("does not know the user's token");
         await AnswersAsync(2, image, 404);

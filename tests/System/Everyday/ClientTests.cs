@@ -34,7 +34,7 @@ public sealed class StockClientTests(StockServers servers)
         await sites.Mesh[2].EndAsync();
         var list = $"{sites.Agent(1)}api/products/";
         var ran = await sites.RunAsync(Places.Cheops, "run", "--scope", "everywhere", "--", "curl", "-su", "admin:admin", list);
-        Assert.StartsWith("Warning: Site2 is missing", ran.Succeeded().Error, StringComparison.Ordinal);
+        Assert.StartsWith("Warning: this list omits Site2", ran.Succeeded().Error, StringComparison.Ordinal);
 
         async Task<string?> LinkAsync(string path, string name) =>
             (await sites.SendAsync(1, null, "GET", path)).Json.GetProperty(name).GetString();

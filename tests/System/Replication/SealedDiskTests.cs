@@ -137,7 +137,7 @@ public sealed class SealedDiskTests : ShopSites
         await Mesh[1].EndAsync();
         var without = await Mesh[1].CheopsAsync("agent");
         Assert.True(without.ExitCode == 1, without.All);
-        Assert.Contains("has not got the systemd credential 'sealing.key'", without.All, StringComparison.Ordinal);
+        Assert.Contains("'sealing.key', which the agent did not get", without.All, StringComparison.Ordinal);
     }
 
     private static string Body(string word) => $$"""{"stock":4,"note":"{{Secret}}-{{word}}"}""";

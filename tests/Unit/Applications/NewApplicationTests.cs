@@ -123,7 +123,7 @@ public sealed class NewApplicationTests
 
     [Theory]
     [InlineData("\"errors\": \"libary\"", "did you mean 'library'")]
-    [InlineData("\"identity\": \"frontProxy\"", "has no front proxy")]
+    [InlineData("\"identity\": \"frontProxy\"", "frontProxy is not supported")]
     public void A_profile_cannot_choose_a_part_that_no_application_offers(string member, string expected)
     {
         var document = Document.Replace("\"errors\": \"library\"", member, StringComparison.Ordinal);

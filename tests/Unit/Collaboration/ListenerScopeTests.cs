@@ -75,6 +75,6 @@ public sealed class ListenerScopeTests : IAsyncLifetime
     {
         var answer = await AskAsync("shop", "Site9");
         Assert.Contains(" 422 ", answer.FirstLine, StringComparison.Ordinal);
-        Assert.Contains("is that of this listener (CHEOPS_SCOPED_LISTENERS_SHOP)", answer.Body, StringComparison.Ordinal);
+        Assert.Contains("from this listener (CHEOPS_SCOPED_LISTENERS_SHOP)", answer.Body, StringComparison.Ordinal);
     }
 }

@@ -118,7 +118,7 @@ public sealed class ServiceCredentialsTests : IDisposable
         Write(OpenRc);
         _status = 401;
         var refused = await Assert.ThrowsAsync<IOException>(() => GetAsync());
-        Assert.Equal("no token: the identity service at http://127.0.1.1:5000 answered 401", refused.Message);
+        Assert.Equal("no token: the identity service at http://127.0.1.1:5000 responded with 401", refused.Message);
         Assert.Equal(refused.Message, (await Assert.ThrowsAsync<IOException>(() => GetAsync())).Message);
         Assert.Single(_asked);
         _status = 201;
@@ -133,7 +133,7 @@ public sealed class ServiceCredentialsTests : IDisposable
         await Assert.ThrowsAsync<IOException>(() => GetAsync());
         Write(OpenRc);
         _status = 401;
-        Assert.EndsWith("answered 401", (await Assert.ThrowsAsync<IOException>(() => GetAsync())).Message, StringComparison.Ordinal);
+        Assert.EndsWith("responded with 401", (await Assert.ThrowsAsync<IOException>(() => GetAsync())).Message, StringComparison.Ordinal);
 
         Write(OpenRc.Replace("glance agent", "glance", StringComparison.Ordinal));
         _status = 201;
@@ -177,9 +177,9 @@ public sealed class ServiceCredentialsTests : IDisposable
     [InlineData("Authorization:", "is empty")]
     [InlineData("Authorization: \u00e9s3cret", "cannot carry")]
     [InlineData("s3cret", "are missing")]
-    [InlineData("OS_AUTH_URL=http://h/\nOS_USERNAME=u\nread -sr OS_PASSWORD_INPUT\nexport OS_PASSWORD=$OS_PASSWORD_INPUT\nOS_PROJECT_NAME=p", "OS_PASSWORD is to be taken from another variable")]
-    [InlineData("OS_AUTH_URL=s3cret\nOS_USERNAME=u\nOS_PASSWORD=s3cret\nOS_PROJECT_NAME=p", "OS_AUTH_URL is no URL")]
-    [InlineData("OS_AUTH_URL=http://u:s3cret@h/\nOS_USERNAME=u\nOS_PASSWORD=s3cret\nOS_PROJECT_NAME=p", "OS_AUTH_URL is no URL")]
+    [InlineData("OS_AUTH_URL=http://h/\nOS_USERNAME=u\nread -sr OS_PASSWORD_INPUT\nexport OS_PASSWORD=$OS_PASSWORD_INPUT\nOS_PROJECT_NAME=p", "OS_PASSWORD refers to another variable")]
+    [InlineData("OS_AUTH_URL=s3cret\nOS_USERNAME=u\nOS_PASSWORD=s3cret\nOS_PROJECT_NAME=p", "OS_AUTH_URL is not a URL")]
+    [InlineData("OS_AUTH_URL=http://u:s3cret@h/\nOS_USERNAME=u\nOS_PASSWORD=s3cret\nOS_PROJECT_NAME=p", "OS_AUTH_URL is not a URL")]
     public void A_mistake_is_told_without_the_secret(string text, string told)
     {
         Assert.False(ServiceCredential.TryParse(text, Formats, out _, out var mistake));

@@ -84,13 +84,13 @@ public sealed class TokenUsersTests
     }
 
     [Theory]
-    [InlineData(403, Known, "answered the review of a token with 403")]
-    [InlineData(201, "<html>", "no TokenReview")]
-    [InlineData(201, """{"status":{"authenticated":true,"user":{}}}""", "no TokenReview")]
+    [InlineData(403, Known, "responded to a TokenReview with 403")]
+    [InlineData(201, "<html>", "not a TokenReview")]
+    [InlineData(201, """{"status":{"authenticated":true,"user":{}}}""", "not a TokenReview")]
     [InlineData(201, """{"status":{"authenticated":true,"user":{"username":""}}}""", "names no user")]
     [InlineData(201, """{"status":{"authenticated":true,"user":{"username":"a\r\nX-Remote-User: b"}}}""", "cannot be carried")]
-    [InlineData(201, """{"status":{"authenticated":true,"user":{"username":"a","extra":{"b":["c\r\nX-Remote-User: b"]}}}}""", "cannot be carried")]
-    [InlineData(201, """{"status":{"authenticated":"yes"}}""", "no TokenReview")]
+    [InlineData(201, """{"status":{"authenticated":true,"user":{"username":"a","extra":{"b":["c\r\nX-Remote-User: b"]}}}}""", "cannot be sent in a header")]
+    [InlineData(201, """{"status":{"authenticated":"yes"}}""", "not a TokenReview")]
     public async Task An_answer_that_cannot_be_believed_is_an_error(int status, string body, string reason)
     {
         _server.Answer = new(status, Encoding.UTF8.GetBytes(body));

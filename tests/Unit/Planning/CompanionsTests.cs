@@ -37,7 +37,7 @@ public class CompanionsTests
         var fitted = new Companions(Planner).Fit("nova", made, plan, scope, Mesh);
         Assert.Equal(expected, fitted.Plan?.ToString());
         if (expected is not null) Assert.Equal(carriedOutIn, fitted.Scope.ToString());
-        else Assert.Contains("of use at their own site only: name the same site for both", fitted.Refusal!.Detail, StringComparison.Ordinal);
+        else Assert.Contains("work only at their own site. Name the same site for both", fitted.Refusal!.Detail, StringComparison.Ordinal);
     }
 
     [Fact]

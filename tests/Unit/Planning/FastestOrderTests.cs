@@ -95,9 +95,9 @@ public sealed class FastestOrderTests
         var explained = ScopeExplanation.Explain("fastest(here, everywhere)", "s", _planner, Mesh, Sites.Now);
         Assert.Contains(
             """
-            speed    B: 30ms, by 7 requests until 0 s ago
-            speed    fastest: 90ms, estimated: not asked of late
-            speed    A: 5002ms, by 3 requests until 0 s ago, 1 failed
+            speed    B: 30ms, from 7 requests, the last 0 s ago
+            speed    fastest: 90ms, estimated: no recent requests
+            speed    A: 5002ms, from 3 requests, the last 0 s ago, 1 failed
             speed    Down: takes no requests
             """, explained.Text, StringComparison.Ordinal);
         using var json = JsonDocument.Parse(explained.Json);

@@ -74,18 +74,18 @@ public class PlannerTests
 
     [Theory]
     [InlineData("only(everywhere)", "'only' takes one site")]
-    [InlineData("each(Site1 && Site2)", "'each' joins sites by '&'")]
-    [InlineData("each((Site3 & Site4); Site1 &~ Site2)", "'each' joins sites by '&'")]
+    [InlineData("each(Site1 && Site2)", "'each' joins sites with '&'")]
+    [InlineData("each((Site3 & Site4); Site1 &~ Site2)", "'each' joins sites with '&'")]
     public void A_word_that_would_overrule_its_location_is_refused(string scope, string reason) =>
         Assert.Contains(reason, Plan(scope).Refusal?.Detail, StringComparison.Ordinal);
 
     [Fact]
     public void Everywhere_leaves_out_who_cannot_and_is_a_site_where_one_is_called_so()
     {
-        Assert.Equal("left out: glance at Site5 has version 3.0, here it has 2.1; sites collaborate only within one major version", Assert.Single(Plan("everywhere").Notes));
+        Assert.Equal("left out: glance at Site5 has version 3.0, but this site has 2.1. Both need the same major version", Assert.Single(Plan("everywhere").Notes));
         var named = Planner.Plan(new PlanRequest { Service = "glance", Scope = ScopeParserTests.Parse("everywhere") }, [.. Mesh, Sites.Of("everywhere", 9, "glance")]);
         Assert.Equal("everywhere", named.Plan?.ToString());
-        Assert.Equal("a site is called everywhere: the scope names that site, and not all of them", Assert.Single(named.Notes));
+        Assert.Equal("a site is called everywhere: the scope means that one site, not all sites", Assert.Single(named.Notes));
         Assert.Equal(PlanRefusalKind.UnknownSite, Plan("around(everywhere, 1s)").Refusal?.Kind);
     }
 
@@ -118,7 +118,7 @@ public class PlannerTests
     [InlineData("around(Paris, 1s)", PlanRefusalKind.UnknownSite, "no site 'Paris'")]
     [InlineData("nova: Site1 & (Site2 % Paris)", PlanRefusalKind.UnknownSite, "no site 'Paris'")]
     [InlineData("glnace: Site1", PlanRefusalKind.UnknownService, "no service 'glnace' is known; known services: cinder, glance, heat, nova; did you mean 'glance'?")]
-    [InlineData("Site5", PlanRefusalKind.VersionMismatch, "glance at Site5 has version 3.0, here it has 2.1")]
+    [InlineData("Site5", PlanRefusalKind.VersionMismatch, "glance at Site5 has version 3.0, but this site has 2.1")]
     [InlineData("Site2 & Site5", PlanRefusalKind.VersionMismatch, "Site5")]
     [InlineData("Site5; Site5", PlanRefusalKind.VersionMismatch, "Site5")]
     public void Refuses_what_cannot_be(string scope, PlanRefusalKind kind, string detail)
@@ -156,7 +156,7 @@ public class PlannerTests
     {
         var result = Plan("around(Site3, 10ms)");
         Assert.Equal("Site3", result.Plan?.ToString());
-        Assert.Equal("around(Site3, …): no round-trip time from Site3 is known yet, so Site3 stands alone", Assert.Single(result.Notes));
+        Assert.Equal("around(Site3, …): no round-trip time from Site3 is known yet, so only Site3 is used", Assert.Single(result.Notes));
     }
 
     [Fact]

@@ -17,9 +17,9 @@ public class ScopeExplanationTests
     [InlineData("Site1 &~ (Site2 ; Site3)", null)]
     [InlineData("(Site1 & Site2) ; (Site2 && Site3)", null)]
     [InlineData("Site1 % (Site2 &~ Site3)", "has '&~' beside '%'")]
-    [InlineData("Site1 && everywhere", "has '&&' beside '%'")]
-    [InlineData("Site1 ; (Site1 & Site2 && Site3)", "has '&&' beside '&'")]
-    [InlineData("Site1 &~ Site2 && Site3", "has '&&' beside '&~'")]
+    [InlineData("Site1 && everywhere", "mixes '&&' and '%'")]
+    [InlineData("Site1 ; (Site1 & Site2 && Site3)", "mixes '&&' and '&'")]
+    [InlineData("Site1 &~ Site2 && Site3", "mixes '&&' and '&~'")]
     public void Says_which_operators_do_not_go_together(string scope, string? refusal)
     {
         var explanation = ScopeExplanation.Explain(scope, "glance", Planner, Mesh, Sites.Now);
@@ -30,10 +30,10 @@ public class ScopeExplanationTests
     [Theory]
     [InlineData("Site2", "Site2 is down (nothing heard for 3 s)")]
     [InlineData("Site2 ; Site3", null)]
-    [InlineData("Site2 ; Site4", "Site2 is down (nothing heard for 3 s); glance at Site4 does not answer (refused)")]
+    [InlineData("Site2 ; Site4", "Site2 is down (nothing heard for 3 s); glance at Site4 does not respond (refused)")]
     [InlineData("Site1 & Site2", null)] // with a witness
     [InlineData("Site1 & Site2 & Site3", null)]
-    [InlineData("Site1 & Site2 & Site5", "no change can be decided: Site2 is down (nothing heard for 3 s); Site5 is not known to be up")]
+    [InlineData("Site1 & Site2 & Site5", "changes have no quorum: Site2 is down (nothing heard for 3 s); Site5 is not known to be up")]
     [InlineData("Site3 & Site4", null)] // what its service has missed follows
     public void Says_when_the_plan_cannot_work_now(string scope, string? expected)
     {
@@ -45,7 +45,7 @@ public class ScopeExplanationTests
         ];
         using var json = JsonDocument.Parse(ScopeExplanation.Explain(scope, "glance", Planner, sites, Sites.Now).Json);
         Assert.Equal(expected, json.RootElement.TryGetProperty("obstacle", out var obstacle) ? obstacle.GetString() : null);
-        Assert.DoesNotContain("it cannot work", ScopeExplanation.Explain(scope, "glance", Planner, sites, Sites.Now, isLive: false).Text, StringComparison.Ordinal);
+        Assert.DoesNotContain("cannot work", ScopeExplanation.Explain(scope, "glance", Planner, sites, Sites.Now, isLive: false).Text, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -49,11 +49,11 @@ public sealed class OperationRulesTests
     }
 
     [Theory]
-    [InlineData("kube", "POST", "/api/v1/namespaces/a/pods/p/eviction", "/eviction changes one of the pods at one site alone")]
+    [InlineData("kube", "POST", "/api/v1/namespaces/a/pods/p/eviction", "/eviction changes one of the pods at one site only")]
     [InlineData("kube", "DELETE", "/api/v1/namespaces/a/pods", "a whole collection")]
     [InlineData("kube", "POST", "/api/v1/nodes", "nodes belong to their site")]
     [InlineData("kube", "POST", "/apis/certificates.k8s.io/v1/certificatesigningrequests", "belong to their site")]
-    [InlineData("kube", "POST", "/version", "names no resource")]
+    [InlineData("kube", "POST", "/version", "describes no resource")]
     [InlineData("kube", "POST", "/api/v1/namespaces/a/pods/p/exec", null)]
     [InlineData("kube", "GET", "/version", null)]
     [InlineData("keystone", "POST", "/v3/users", "share one identity")]

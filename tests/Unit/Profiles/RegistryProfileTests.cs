@@ -31,10 +31,10 @@ public sealed class RegistryProfileTests
 
     [Theory]
     [InlineData("""{"collection": "/a/{b+}/c/{d+}/e"}""", "'{d+}' is not a variable")]
-    [InlineData("""{"collection": "/a/{b+}/{c}/d"}""", "a literal must show where it ends")]
-    [InlineData("""{"collection": "/a", "verbatim": "*/*"}""", "say idChosenBy: client")]
+    [InlineData("""{"collection": "/a/{b+}/{c}/d"}""", "must mark where the variable ends")]
+    [InlineData("""{"collection": "/a", "verbatim": "*/*"}""", "set idChosenBy: client")]
     [InlineData("""{"collection": "/a", "idChosenBy": "client", "verbatim": "json"}""", "is not a media type")]
-    [InlineData("""{"collection": "/a", "upload": {"of": "r", "idParameter": "id"}}""", "'r' is no verbatim kind")]
+    [InlineData("""{"collection": "/a", "upload": {"of": "r", "idParameter": "id"}}""", "'r' is not a verbatim kind")]
     [InlineData("""{"collection": "/a", "upload": {"of": "files", "idParameter": "id"}}""", "does not have the same variables")]
     [InlineData("""{"collection": "/{x}/a", "upload": {"of": "files", "idParameter": "a&b"}}""", "is not the name of a query parameter")]
     [InlineData("""{"collection": "/a", "places": "/{x}"}""", "is not a field, a path below an item")]

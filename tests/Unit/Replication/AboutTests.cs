@@ -131,7 +131,7 @@ public sealed class AboutTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("\"about\": { \"item\": \"/nowhere/{id}\" }", "is the item of no resource")]
+    [InlineData("\"about\": { \"item\": \"/nowhere/{id}\" }", "is not the item of any resource")]
     [InlineData("\"about\": { \"item\": \"note\" }", "is not the path of an item")]
     [InlineData("\"about\": { \"suffix\": \".txt\" }", "'item' is missing")]
     [InlineData("\"readAt\": \"/public/{name}\"", "does not have the same variables")]

@@ -9,7 +9,7 @@ namespace Cheops.Tests.Unit.Replication;
 public sealed class EmptyStartTests : IAsyncLifetime
 {
     private const string Lamp = "/v1/herds/lamp";
-    private const string Unknown = "has started without data";
+    private const string Unknown = "started without data";
 
     private readonly HashSet<string> _cutOff = [];
     private RestorableShops _shops = null!;

@@ -28,7 +28,7 @@ public sealed class SharedStandInTests : TokenSites
     {
         Users("Site2", line);
         Has(await SendAsync("Site2", $"GET {Things}"), 403, "user-not-taken", reason);
-        Has(await SendAsync("Site1 + Site2", $"GET {Things}"), 200, "Site2 is missing from this list: CHEOPS_USERS");
+        Has(await SendAsync("Site1 + Site2", $"GET {Things}"), 200, "this list omits Site2, which does not allow", "CHEOPS_USERS");
         Has(await CreateAsync("Site2 ; Site1"), 201);
         Assert.Empty(Got("Site2"));
     }

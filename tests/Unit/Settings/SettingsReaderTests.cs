@@ -65,7 +65,7 @@ public sealed class SettingsReaderTests
     [InlineData("/srv/$SITE/data")]
     [InlineData("/srv/${SITE}")]
     public void A_folder_that_nobody_means_is_told(string path) =>
-        Assert.Contains("names another variable", Assert.Single(Mistakes(("CHEOPS_DATA", path))).Message, StringComparison.Ordinal);
+        Assert.Contains("refers to a variable", Assert.Single(Mistakes(("CHEOPS_DATA", path))).Message, StringComparison.Ordinal);
 
     [Fact]
     public void The_examples_of_the_design_are_read()
@@ -114,17 +114,17 @@ public sealed class SettingsReaderTests
 
     [Theory]
     [InlineData("CHEOPS_SITE", "", "required")]
-    [InlineData("CHEOPS_SITE", "1site", "no site's name")]
-    [InlineData("CHEOPS_SITE", "Si te", "no site's name")]
-    [InlineData("CHEOPS_SITE", "here", "word of scopes")]
+    [InlineData("CHEOPS_SITE", "1site", "not a valid site name")]
+    [InlineData("CHEOPS_SITE", "Si te", "not a valid site name")]
+    [InlineData("CHEOPS_SITE", "here", "reserved word in scopes")]
     [InlineData("CHEOPS_SERVICES", "", "required")]
     [InlineData("CHEOPS_SERVICES", "glance", "expected name@listen=instance")]
     [InlineData("CHEOPS_SERVICES", "glance=http://127.0.0.1:1@127.0.0.1:2", "expected name@listen=instance")]
-    [InlineData("CHEOPS_SERVICES", "9@127.0.0.1:1=http://127.0.0.1:2", "no service's name")]
+    [InlineData("CHEOPS_SERVICES", "9@127.0.0.1:1=http://127.0.0.1:2", "not a valid service name")]
     [InlineData("CHEOPS_SERVICES", "glance@localhost:1=http://127.0.0.1:2", "host name; the agent listens at IP addresses")]
     [InlineData("CHEOPS_SERVICES", "glance@127.0.0.1=http://127.0.0.1:2", "has no port")]
-    [InlineData("CHEOPS_SERVICES", "glance@127.0.0.1:0=http://127.0.0.1:2", "no port")]
-    [InlineData("CHEOPS_SERVICES", "glance@127.0.0.1:65536=http://127.0.0.1:2", "no port")]
+    [InlineData("CHEOPS_SERVICES", "glance@127.0.0.1:0=http://127.0.0.1:2", "is not a port")]
+    [InlineData("CHEOPS_SERVICES", "glance@127.0.0.1:65536=http://127.0.0.1:2", "is not a port")]
     [InlineData("CHEOPS_SERVICES", "glance@::1:80=http://127.0.0.1:2", "[address]:port")]
     [InlineData("CHEOPS_SERVICES", "glance@127.0.0.1:80=ftp://127.0.0.1:2", "http:// or https://")]
     [InlineData("CHEOPS_SERVICES", "glance@127.0.0.1:80=http://127.0.0.1:2/v2", "has a path")]
@@ -141,8 +141,8 @@ public sealed class SettingsReaderTests
     [InlineData("CHEOPS_PEERS", "Site1@127.0.0.1:1", "is this site")]
     [InlineData("CHEOPS_PEERS", "Site2@127.0.0.1:1,Site2@127.0.0.1:2", "named twice")]
     [InlineData("CHEOPS_PEERS", "Site2@127.0.0.1:1,Site3@127.0.0.1:1", "same address")]
-    [InlineData("CHEOPS_PEERS", "Site2@10.0.0.2:7422", "no loopback address")]
-    [InlineData("CHEOPS_PEERS", "Site2@edge.example:7422", "no loopback address")]
+    [InlineData("CHEOPS_PEERS", "Site2@10.0.0.2:7422", "not a loopback address")]
+    [InlineData("CHEOPS_PEERS", "Site2@edge.example:7422", "not a loopback address")]
     [InlineData("CHEOPS_PEERS", "Site2@", "address is empty")]
     [InlineData("CHEOPS_PEERS", "Site2@1.2.3:7422", "neither an address nor a host name")]
     [InlineData("CHEOPS_PEERS", "Site2", "set CHEOPS_MESH_LISTEN")]
@@ -152,15 +152,15 @@ public sealed class SettingsReaderTests
     [InlineData("CHEOPS_HEARTBEAT", "30", "from 1s to 5m, such as 30s")]
     [InlineData("CHEOPS_HEARTBEAT", "0s", "from 1s to 5m, such as 30s")]
     [InlineData("CHEOPS_HEARTBEAT", "6m", "from 1s to 5m, such as 30s")]
-    [InlineData("CHEOPS_LINKS", "0", "is no number from 1 to")]
+    [InlineData("CHEOPS_LINKS", "0", "is not a number from 1 to")]
     [InlineData("CHEOPS_JOIN", "hello", "not an invitation")]
     [InlineData("CHEOPS_PROOF", "yes", "is not optional or required")]
     [InlineData("CHEOPS_ADMIT", "Site2", "such as listed:Site2,Site3")]
-    [InlineData("CHEOPS_ADMIT", "listed:Site2,", "'' is no site's name")]
+    [InlineData("CHEOPS_ADMIT", "listed:Site2,", "'' is not a valid site name")]
     [InlineData("CHEOPS_ADMIT", "listed:Site1", "is this site")]
     [InlineData("CHEOPS_MESH_CERT", "/a.crt", "all three")]
     [InlineData("CHEOPS_NATS_URL", "http://127.0.0.1:4222", "expected the URL of a NATS server")]
-    [InlineData("CHEOPS_DATA", "var/lib", "no absolute path")]
+    [InlineData("CHEOPS_DATA", "var/lib", "not an absolute path")]
     [InlineData("CHEOPS_PROFILES", "openstack,openstack", "named twice")]
     [InlineData("CHEOPS_TLS_CERT", "/a.crt", "set CHEOPS_TLS_KEY too")]
     [InlineData("CHEOPS_TLS_KEY", "/a.key", "set CHEOPS_TLS_CERT too")]
@@ -185,7 +185,7 @@ public sealed class SettingsReaderTests
         var listen = ("CHEOPS_MESH_LISTEN", "0.0.0.0:7422");
         var mistake = Assert.Single(Mistakes(listen, ("CHEOPS_PEERS", "Site2")));
         Assert.Equal("CHEOPS_MESH_LISTEN", mistake.Variable);
-        Assert.Contains("no loopback address", mistake.Message, StringComparison.Ordinal);
+        Assert.Contains("not a loopback address", mistake.Message, StringComparison.Ordinal);
         Assert.Equal(listen.Item2, Read(listen).Mesh.Listen!.ToString());
     }
 

@@ -104,8 +104,9 @@ public sealed class SpreadRequestsTests : IAsyncLifetime
         Says("Site3", "kube", 403);
         var answer = await AskAsync("everywhere", Pods);
         Assert.Equal("site1-0@Site1 site1-1@Site1 site1-2@Site1 site1-3@Site1", NamesIn(answer));
-        Assert.Contains("Warning: 299 Site1 \"Site2 is missing from this list: Site2 is down\"", answer.Head, StringComparison.Ordinal);
-        Assert.Contains("Warning: 299 Site1 \"Site3 is missing from this list: its service answers 403\"", answer.Head, StringComparison.Ordinal);
+        Assert.Contains("Warning: 299 Site1 \"this list omits Site2, which is down\"", answer.Head, StringComparison.Ordinal);
+        Assert.Contains(
+            "Warning: 299 Site1 \"this list omits Site3, whose service responded with 403\"", answer.Head, StringComparison.Ordinal);
         Assert.Equal("Site1;outcome=answered;status=200, Site2;outcome=unreached, Site3;outcome=refused;status=403", answer.Field("Cheops-Plan"));
 
         var refused = await AskAsync("everywhere", Pods, "Cheops-Partial: refuse\r\n");
@@ -133,7 +134,7 @@ public sealed class SpreadRequestsTests : IAsyncLifetime
         };
         var answer = await AskAsync("Site1 % Site2", Pods);
         Assert.Equal(4, NamesIn(answer).Split(' ').Length);
-        Assert.Contains("Site2 is missing", answer.Field("Warning"), StringComparison.Ordinal);
+        Assert.Contains("omits Site2", answer.Field("Warning"), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -143,7 +144,7 @@ public sealed class SpreadRequestsTests : IAsyncLifetime
         _sites["Site2"].Services["kube"] = _ => Task.FromResult<string?>("HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nTransfer-Encoding: chunked\r\n\r\n12\r\n{\"items\":[{\"a\":1},\r\n0\r\n\r\n");
         var answer = await AskAsync("Site1 % Site2", Pods);
         Assert.Equal(502, Status(answer));
-        Assert.Contains("what Site2 answers ends too early", answer.Body, StringComparison.Ordinal);
+        Assert.Contains("the response from Site2 ends too early", answer.Body, StringComparison.Ordinal);
 
         // Past what is held back, the response breaks off.
         var many = string.Join(',', Enumerable.Repeat($$"""{"a":"{{new string('a', 100_000)}}"}""", 30));
@@ -157,7 +158,7 @@ public sealed class SpreadRequestsTests : IAsyncLifetime
         foreach (var name in Names) Says(name, "kube", name == "Site1" ? 404 : 200, $"\"{name}\"");
         var answer = await AskAsync("everywhere", $"{Pods}/web");
         Assert.Equal((200, "\"Site2\"", "Site2"), (Status(answer), answer.Body, answer.Field("Cheops-Site")));
-        Assert.Contains("there is another one of that name at Site3", answer.Field("Warning"), StringComparison.Ordinal);
+        Assert.Contains("Another one of the same name exists at Site3", answer.Field("Warning"), StringComparison.Ordinal);
         Says("Site1", "kube", 200, "\"Site1\"");
         Assert.Equal("\"Site1\"", (await AskAsync("everywhere", $"{Pods}/web")).Body);
     }
@@ -192,7 +193,7 @@ public sealed class SpreadRequestsTests : IAsyncLifetime
         _sites["Site2"].Services["kube"] = asked => Task.FromResult<string?>(Answer(asked.FirstLine.StartsWith("GET", StringComparison.Ordinal) ? 200 : 403, "{}"));
         answer = await AskAsync("everywhere", Pods, method: "DELETE");
         Assert.Equal(502, Status(answer));
-        Assert.Contains("deleted at Site1, and not at Site2: its service answers 403", answer.Body, StringComparison.Ordinal);
+        Assert.Contains("executed at Site1, but not at Site2, whose service responded with 403", answer.Body, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -202,7 +203,8 @@ public sealed class SpreadRequestsTests : IAsyncLifetime
         var answer = await AskAsync("Site2 % Site1", Pods, method: "POST", body: "{}");
         Assert.Equal(200, Status(answer));
         Assert.Equal("Site2", answer.Field("Cheops-Plan"));
-        Assert.Contains("this is at Site2 alone, and not known at Site1", answer.Field("Warning"), StringComparison.Ordinal);
+        Assert.Contains(
+            "the new resource is only at Site2, and is not visible at Site1", answer.Field("Warning"), StringComparison.Ordinal);
         Assert.Equal(["Site2"], Names.Where(name => _sites[name].Log.Count > 0));
     }
 

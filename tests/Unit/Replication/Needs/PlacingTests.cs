@@ -15,7 +15,7 @@ public sealed class PlacingTests : ThreeClusters
     {
         Assert.Empty(await CreateAsync(Deep, $"{Core}/configmaps", Named("settings")));
         await CreateAsync(Deep, "/apis/apps/v1/namespaces/default/daemonsets", Named("logs"));
-        Says("at Site1 alone", await CreateAsync(Deep, "/apis/batch/v1/namespaces/default/cronjobs", Named("nightly")));
+        Says("only at Site1", await CreateAsync(Deep, "/apis/batch/v1/namespaces/default/cronjobs", Named("nightly")));
         await CreateAsync(Deep, Deployments, Deployment("", """ "replicas":5, """));
         Assert.Equal("configmaps/settings daemonsets/logs cronjobs/nightly deployments/web", ObjectsOf(One));
         Assert.Equal("configmaps/settings daemonsets/logs deployments/web", ObjectsOf(Two));
@@ -109,7 +109,8 @@ public sealed class PlacingTests : ThreeClusters
     }
 
     [Theory]
-    [InlineData("Site1 & Site2", "each(everywhere)", "is at Site1 & Site2, but not at Site3. To add a site, run 'cheops replicants add-site /apis")]
+    [InlineData("Site1 & Site2", "each(everywhere)",
+        "is at Site1 & Site2, but not at Site3. To add a site, run 'cheops replicants add-site /apis")]
     [InlineData("Site1 & Site2", "deep(everywhere)", "but not at Site3. To add a site, run 'cheops replicants add-site --deep /apis")]
     [InlineData("Site1 & Site2", "Site1 + Site2", "whole at each site. To divide it, delete it")]
     [InlineData("Site1 + Site2", "Site1 & Site2", "so its numbers are totals")]

@@ -204,7 +204,7 @@ public sealed class AggregateTests : IAsyncLifetime
         _clusters["Site2"].Fault = Fault.OnAll(403);
         var read = await AskAsync("Site1", "GET", Web, Both);
         Assert.True(IsFinished(JsonNode.Parse(read.Content)!));
-        Assert.Contains("Site2 is missing", read.Field("Warning"), StringComparison.Ordinal);
+        Assert.Contains("omits Site2", read.Field("Warning"), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -241,7 +241,7 @@ public sealed class AggregateTests : IAsyncLifetime
         var watch = await AskAsync("Site1", "GET", $"{Deployments}{query}&watch=true&timeoutSeconds=2", Both + fields);
         Assert.Equal(isShown, list.Content.Contains(UidAt("Site2"), StringComparison.Ordinal));
         Assert.Equal(isShown, watch.Content.Contains(UidAt("Site2"), StringComparison.Ordinal));
-        Assert.Equal(!isShown, list.Head.Contains("Site2 has a web of its own", StringComparison.Ordinal));
+        Assert.Equal(!isShown, list.Head.Contains("Site2 has its own web", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -287,7 +287,7 @@ public sealed class AggregateTests : IAsyncLifetime
         _sites["Site2"].Services["kube"] = _ => Task.FromResult<string?>(SimulatedSites.Answer(200, isOwnedThere ? Owned : "{}", Json));
         var deleted = await AskAsync("Site1", "DELETE", path, Both + Json, Options);
         Assert.Contains(
-            isOwnedThere ? "reaches each of them; the scope Site1 or Site2 reaches only one" : "Site2 has another one of that name",
+            isOwnedThere ? "deletes all of them. The scope Site1 or Site2 deletes only one" : "Site2 has its own resource",
             deleted.Field("Warning"),
             StringComparison.Ordinal);
         Assert.Equal((Options, isOwnedThere ? Options : ""), (Deletions("Site1"), Deletions("Site2")));
@@ -304,7 +304,7 @@ public sealed class AggregateTests : IAsyncLifetime
         _clusters["Site2"].Fault = Fault.OnAll(503);
         var deleted = await AskAsync("Site1", "DELETE", "/api/v1/namespaces/a/pods/db-0", Both);
         Assert.Contains(" 200 ", deleted.FirstLine, StringComparison.Ordinal);
-        Assert.Contains("Site2 is missing from this deletion", deleted.Field("Warning"), StringComparison.Ordinal);
+        Assert.Contains("this deletion omits Site2", deleted.Field("Warning"), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -314,7 +314,7 @@ public sealed class AggregateTests : IAsyncLifetime
         await AskAsync("Site1", "DELETE", Web, Both);
         var read = await AskAsync("Site1", "GET", Web, Both);
         Assert.Contains(" 503 ", read.FirstLine, StringComparison.Ordinal);
-        Assert.Contains("Site2 has yet to delete it", read.Content, StringComparison.Ordinal);
+        Assert.Contains("but not yet at Site2", read.Content, StringComparison.Ordinal);
         Assert.Contains(" 404 ", (await AskAsync("Site1", "GET", Web, "")).FirstLine, StringComparison.Ordinal);
 
         _clusters["Site2"].Fault = null;

@@ -11,13 +11,13 @@ public sealed class ItemChoiceTests
     private const string Uuid = "0f8fad5b-d9cb-469f-a165-70867728950e";
 
     [Theory]
-    [InlineData("404 200 200", true, "Relay Site2", "another one of that name at Site3")]
+    [InlineData("404 200 200", true, "Relay Site2", "of the same name exists at Site3")]
     [InlineData("404 200 200", false, "Refuse", null)]
-    [InlineData("404 200 500", false, "Forward Site2", "a site that is missing may have another web")]
+    [InlineData("404 200 500", false, "Forward Site2", "another site may have its own web")]
     [InlineData("404 replica replica", true, "Relay Site2", null)]
     [InlineData("404 replica replica", false, "ForwardToMember Site2", null)]
-    [InlineData("404 404 403", true, "Relay Site3", "the resource may be there")]
-    [InlineData("404 404 500", true, "Relay Site1", "it may be at a site that is missing")]
+    [InlineData("404 404 403", true, "Relay Site3", "which may have the resource")]
+    [InlineData("404 404 500", true, "Relay Site1", "the resource may be at a site that could not be searched")]
     [InlineData("404 404 500", false, "Refuse", null)]
     [InlineData("404 404 404", false, "Create", null)]
     public void A_read_is_warned_where_a_change_is_refused(string statuses, bool isRead, string expected, string? warning)
@@ -46,9 +46,9 @@ public sealed class ItemChoiceTests
     [Theory]
     [InlineData("web", "404 404 200", "Relay Site1", "Site3 has one of its own")]
     [InlineData(Uuid, "404 404 200", "Forward Site3", null)]
-    [InlineData("web", "404 403 404", "Relay Site2", "the resource may be there")]
+    [InlineData("web", "404 403 404", "Relay Site2", "which may have the resource")]
     [InlineData("web", "404 500 404", "Relay Site1", null)]
-    [InlineData(Uuid, "404 500 404", "Relay Site1", "Site2 is missing from this search")]
+    [InlineData(Uuid, "404 500 404", "Relay Site1", "this search omits Site2")]
     public void Among_replicas_a_404_stands_unless_the_id_means_one_resource(string id, string statuses, string expected, string? warning)
     {
         var all = Observe(statuses).All;

@@ -46,7 +46,7 @@ public sealed class CompleteListsTests : ListingSites
         Says("Site2", "items", """[{"id":"b"}]""", fields: Json + "X-Nomad-NextToken: c\r\n");
         var answer = await GetAsync($"/v1/vars{query}");
         Assert.Equal(status, Status(answer));
-        Assert.Contains("Site2 has further pages", answer.Head + answer.Content, StringComparison.Ordinal);
+        Assert.Contains("Site2 has more pages", answer.Head + answer.Content, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -206,13 +206,13 @@ public sealed class CompleteListsTests : ListingSites
     [InlineData("/bucket", "<Contents>SITE</Contents>", Xml, "only JSON")]
     [InlineData("/v1/orders", "SITE", "Content-Type: text/csv\r\n", "only JSON")]
     [InlineData("/v1/report", """{"unit":"kWh","values":["SITE"]}""", Json, "'values'")]
-    [InlineData("/v1/things", """{"data":{"items":["SITE"]}}""", Json, "not in the member")]
+    [InlineData("/v1/things", """{"data":{"items":["SITE"]}}""", Json, "not in the expected member")]
     [InlineData("/v1/things", """{"data":["SITE"],"has_more":true}""", Json, "has_more")]
     [InlineData("/v1/things?since_id=4", """[{"id":5}]""", Json, "since_id")]
-    [InlineData("/v1/things?marker=b", """[{"id":"a"}]""", Json, "after that marker")]
+    [InlineData("/v1/things?marker=b", """[{"id":"a"}]""", Json, "after the given marker")]
     [InlineData("/v1/things", "<a>SITE</a>", Xml + "ETag: \"SITE\"\r\n", "only JSON")]
-    [InlineData("/v1/things", """{"_embedded":{"thingList":[{"id":"SITE"}]}}""", Json, "not in the member")]
-    [InlineData("/v1/things", """{"SITE":{"id":"SITE"}}""", Json, "not in the member")]
+    [InlineData("/v1/things", """{"_embedded":{"thingList":[{"id":"SITE"}]}}""", Json, "not in the expected member")]
+    [InlineData("/v1/things", """{"SITE":{"id":"SITE"}}""", Json, "not in the expected member")]
     [InlineData("/v1/things", """{"columns":["SITE"],"rows":[[1]]}""", Json, "different columns")]
     [InlineData("/v1/things", """{"errors":[],"result":{"items":["SITE"]}}""", Json, "'result.items'")]
     [InlineData("/v1/things", """{"errors":[],"messages":[],"found":["SITE"]}""", Json, "'found'")]

@@ -128,8 +128,8 @@ public sealed class PlacesShownTests : IAsyncLifetime
         // A clash that a cut has made possible is shown, and each site changes its own.
         _sites.Down.Add("Site2");
         Assert.Equal(201, await DoAsync("Site1", "POST", Maps, Named("site2")));
-        Assert.Contains("Site2 is missing", (await AskAsync("Site1", "GET", Maps)).Field("Warning"), StringComparison.Ordinal);
-        Assert.Contains("Site2 is missing", (await AskAsync("Site1", "GET", $"{Maps}/none")).Field("Warning"), StringComparison.Ordinal);
+        Assert.Contains("omits Site2", (await AskAsync("Site1", "GET", Maps)).Field("Warning"), StringComparison.Ordinal);
+        Assert.Contains("omits Site2", (await AskAsync("Site1", "GET", $"{Maps}/none")).Field("Warning"), StringComparison.Ordinal);
         _sites.Down.Clear();
         Assert.Equal("new@Site1 site1@Site1 site2@Site1 site2@Site2 site3@Site1", await ListAsync("Site2", Maps));
         Assert.Equal(200, await DoAsync("Site2", "PATCH", $"{Maps}/site2", """{"data":{"of":"2"}}""", Merge));
@@ -144,7 +144,7 @@ public sealed class PlacesShownTests : IAsyncLifetime
         var answer = await AskAsync("Site1", "GET", $"{Maps}/site2");
         Assert.InRange(_sites.Time.GetUtcNow() - begun, TimeSpan.Zero, TimeSpan.FromSeconds(8));
         Assert.Equal(404, StatusOf(answer));
-        Assert.Contains("Site2 is missing from this search: it did not answer within 5 s", answer.Field("Warning"),
+        Assert.Contains("this search omits Site2, which did not respond within 5 s", answer.Field("Warning"),
             StringComparison.Ordinal);
     }
 
@@ -178,7 +178,7 @@ public sealed class PlacesShownTests : IAsyncLifetime
     {
         _sites.Down.Add("Site2");
         var response = await AskAsync("Site1", "DELETE", Maps);
-        Assert.Contains("Site2 is missing from this deletion", response.Field("Warning"), StringComparison.Ordinal);
+        Assert.Contains("this deletion omits Site2", response.Field("Warning"), StringComparison.Ordinal);
     }
 
     [Fact]
