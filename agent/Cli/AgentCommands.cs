@@ -12,23 +12,25 @@ namespace Cheops.Agent.Cli;
 /// <summary><c>cheops agent</c>, <c>check</c> and <c>health</c>.</summary>
 internal static partial class AgentCommands
 {
-    private const string SettingsHelp = """
-        Settings are environment variables, checked whole before anything is bound. Required:
-          CHEOPS_SITE=Site1
-          CHEOPS_SERVICES=glance@127.0.1.1:19292=http://127.0.1.1:9292    (name@listen=instance, by commas)
-        For clients that can send no scope: CHEOPS_SCOPED_LISTENERS_GLANCE='127.0.1.1:19293=here ; Site2'    (listen=scope, by commas)
-        To link sites: CHEOPS_PEERS, CHEOPS_MESH_LISTEN, CHEOPS_MESH_CERT, _KEY, _CA. docs/settings.md lists them all.
-        """;
-
     public static readonly Command Agent = new()
     {
         Name = "agent",
         Summary = "run this site's agent",
-        Details = SettingsHelp + "\n" + """
-            SIGTERM and SIGINT drain: nothing new is taken, what is under way finishes, exit code 0.
-            SIGHUP reads certificates again, and settings from the file of --env-file.
+        Details = """
+            The settings are environment variables. docs/reference/settings.md lists them all. Two are required:
+              CHEOPS_SITE      The site's name, such as Site1.
+              CHEOPS_SERVICES  NAME@LISTEN=INSTANCE for each service, separated by commas, such as
+                               glance@127.0.1.1:19292=http://127.0.1.1:9292.
+
+            The agent reads /etc/cheops/cheops.env only with --env-file. It does not start if a setting has an
+            error.
+
+            Signals:
+              SIGTERM, SIGINT  The agent accepts no new requests, gives running ones 25 s to finish, and exits
+                               with 0. A second signal ends it at once.
+              SIGHUP           The agent reloads its certificates, and the settings of --env-file.
             """,
-        Options = [CommonOptions.EnvFile with { Help = "read CHEOPS_* variables from this file too; those of the environment come first" }],
+        Options = [CommonOptions.EnvFile with { Help = "also read settings from this file; the environment takes precedence" }],
         Examples =
         [
             "cheops agent --env-file /etc/cheops/cheops.env",
@@ -40,12 +42,20 @@ internal static partial class AgentCommands
     public static readonly Command Check = new()
     {
         Name = "check",
-        Summary = "check the settings, with all mistakes at once",
-        Details = SettingsHelp + "\n" + """
-            Files, keys and programs that the settings name are looked at too, also as the user and the sandbox
-            of cheops.service would see them, and the nats-server that the agent will start checks the
-            configurations that it will get. Lines without effect, taken ports, missing addresses and a wrong
-            password in CHEOPS_NATS_URL are warnings. Nothing is changed.
+        Summary = "check the settings, and report all errors at once",
+        Details = """
+            The command changes nothing. Run it as root, since other users cannot see into closed directories.
+            It checks:
+              - every setting, and the files, keys, profiles and programs that the settings name
+              - whether the user and the sandbox of cheops.service can use those files and the data directory
+              - whether nats-server accepts the configuration that the agent will give it
+
+            The indented lines below an error fix it. They are commands for root, or comments on what to change
+            in the settings.
+
+            A setting without effect, a port in use, an address that this machine lacks and a wrong password in
+            CHEOPS_NATS_URL are only warnings. The exit code is 2 if there is an error. To check replicas, run
+            'cheops replicants check'.
             """,
         Options = [CommonOptions.EnvFile, CommonOptions.Output],
         Examples = ["cheops check", "cheops check --env-file site2.env", "cheops check --output json"],
@@ -55,8 +65,11 @@ internal static partial class AgentCommands
     public static readonly Command Health = new()
     {
         Name = "health",
-        Summary = "tell whether the agent takes requests",
-        Details = "For health checks of containers and scripts: exit code 0 when it does, 1 when it does not, 3 when it is not reached.",
+        Summary = "show whether the agent accepts requests",
+        Details = """
+            Use it as the health check of a container or a script. The exit code is 0 if the agent accepts
+            requests, 1 if it is not ready, and 3 if it does not respond. 'cheops status' also reports alerts.
+            """,
         Options = [CommonOptions.Api, CommonOptions.EnvFile],
         Examples = ["cheops health", "cheops health --api 127.0.1.1:7070"],
         Run = RunHealthAsync,
@@ -88,13 +101,13 @@ internal static partial class AgentCommands
         return settings;
     }
 
-    [LoggerMessage(EventId = 10, EventName = "NotReloaded", Level = LogLevel.Error, Message = "the settings were not read again, the old ones hold: {Mistake}")]
+    [LoggerMessage(EventId = 10, EventName = "NotReloaded", Level = LogLevel.Error, Message = "the settings were not reloaded, so the old ones still apply: {Mistake}")]
     private static partial void NotReloaded(ILogger log, string mistake);
 
     internal static int FailAll(Invocation invocation, IReadOnlyCollection<string> mistakes, params string[] warnings)
     {
         foreach (var line in mistakes.Concat(warnings)) invocation.Error.WriteLine(line);
-        return invocation.Fail(ExitCode.Mistake, mistakes.Count == 1 ? "1 mistake in the settings" : $"{mistakes.Count} mistakes in the settings");
+        return invocation.Fail(ExitCode.Mistake, $"{Screen.Count(mistakes.Count, "error")} in the settings");
     }
 
     private static async Task<int> RunCheckAsync(Invocation invocation)
@@ -119,7 +132,7 @@ internal static partial class AgentCommands
         foreach (var warning in warnings) await invocation.Error.WriteLineAsync(warning);
         invocation.Out.Write(Summary(settings, found));
         if (report.OfOtherUnit.Length == 0) return ExitCode.Ok;
-        await invocation.Out.WriteLineAsync($"\n{UnitFile.Name} has other settings. If it is to run these:");
+        await invocation.Out.WriteLineAsync($"\n{UnitFile.Name} has other settings. To run it with these:");
         foreach (var note in report.OfOtherUnit) await invocation.Out.WriteLineAsync(note);
         return ExitCode.Ok;
     }
@@ -133,14 +146,14 @@ internal static partial class AgentCommands
         var named = settings with { Mesh = settings.Mesh with { Peers = settings.Mesh.Peers.RemoveAll(peer => found.Invited.Contains(peer.Site)) } };
         var links = $"{LinksOf(named.Mesh, found.Invited.Count)}\n{DialingOf(named)}{found.Server}";
         var own = string.Join(", ", settings.Services.Where(service => !service.TakesPathScopes).Select(service => service.Name));
-        var paths = own.Length == 0 ? "" : $"paths that begin with /@ are the service's own, and give no scope: {own}\n";
-        var defaults = string.Concat(settings.Services.Where(service => !service.DefaultScopes.IsEmpty).Select(service => $"{service.Name}: what is created without a scope has {string.Join(", ", service.DefaultScopes)}\n"));
+        var paths = own.Length == 0 ? "" : $"a path that begins with /@ gives no scope, and reaches the service unchanged, at: {own}\n";
+        var defaults = string.Concat(settings.Services.Where(service => !service.DefaultScopes.IsEmpty).Select(service => $"{service.Name}: creates without a scope get {string.Join(", ", service.DefaultScopes)}\n"));
         var scoped = string.Concat(settings.Services.SelectMany(service => service.ScopedListeners.Select(one =>
             $"{service.Name}: requests at {one.Address}{(service.Tls is null ? "" : " (TLS)")} have the scope {one.Scope}\n")));
-        var proxies = settings.TrustedProxies.Equals(TrustedProxies.Loopback) ? "" : $"proxies that are believed what they say of clients: {(settings.TrustedProxies.ToString() is { Length: > 0 } some ? some : "none")}\n";
+        var proxies = settings.TrustedProxies.Equals(TrustedProxies.Loopback) ? "" : $"trusted proxies: {(settings.TrustedProxies.ToString() is { Length: > 0 } some ? some : "none")}\n";
         var table = TextTable.Format(["SERVICE", "LISTEN", "INSTANCE"], rows);
         var traces = settings.Tracing is { } tracing ? $"traces are exported to {tracing.Url}\n" : "";
-        return $"site {settings.Site}: the settings are right\n{table}{links}\n{paths}{scoped}{defaults}{proxies}{traces}"
+        return $"site {settings.Site}: the settings are valid\n{table}{links}\n{paths}{scoped}{defaults}{proxies}{traces}"
             + PolicyOf(settings);
     }
 
@@ -163,7 +176,7 @@ internal static partial class AgentCommands
     {
         var named = mesh.Peers.IsEmpty ? null
             : mesh.NeedsProof ? "only invited sites are linked"
-            : $"{Sites(mesh.Peers.Length, "other")}, {(mesh.NatsUrl is { } url ? $"over {url}" : mesh.Tls is null ? "in the clear, on loopback only" : "with mutual TLS")}";
+            : $"{Sites(mesh.Peers.Length, "other")}, {(mesh.NatsUrl is { } url ? $"over {url}" : mesh.Tls is null ? "unencrypted, on loopback only" : "with mutual TLS")}";
         var members = invited == 0 ? null : $"{Sites(invited, "invited")}, with mutual TLS";
         return named is not null && members is not null ? $"{named}; {members}" : named ?? members ?? "no other sites";
 

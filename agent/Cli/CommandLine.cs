@@ -15,14 +15,14 @@ internal static class CommandLine
         if (parsed.Mistake is not null)
         {
             await context.Error.WriteLineAsync($"cheops: {parsed.Mistake}");
-            await context.Error.WriteLineAsync("cheops --help lists the commands; cheops COMMAND --help tells their options.");
+            await context.Error.WriteLineAsync("'cheops --help' lists the commands, and 'cheops COMMAND --help' their options.");
             return ExitCode.Mistake;
         }
 
         if (parsed.Invocation is { } invocation) return await RunAsync(invocation);
         if (HelpText.For(CommandTable.All, parsed.HelpFor ?? "") is not { } help)
         {
-            await context.Error.WriteLineAsync($"cheops: there is no command '{parsed.HelpFor}'; cheops --help lists them");
+            await context.Error.WriteLineAsync($"cheops: there is no command '{parsed.HelpFor}'. 'cheops --help' lists them");
             return ExitCode.Mistake;
         }
 

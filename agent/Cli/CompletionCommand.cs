@@ -39,7 +39,11 @@ internal static class CompletionCommand
         commands.Where(one => one.Name.Contains(' ', StringComparison.Ordinal)).GroupBy(one => one.Name.Split(' ')[0], one => one.Name.Split(' ')[1]);
 
     private static IEnumerable<string> WordsOf(Command command) =>
-        command.Positionals.SelectMany(one => one.Choices).Concat(command.Options.Select(one => one.Name)).Append("--help");
+        command.Positionals.SelectMany(one => one.Choices).Concat(SuggestionsOf(command))
+            .Concat(command.Options.Select(one => one.Name)).Append("--help");
+
+    private static IEnumerable<string> SuggestionsOf(Command command) =>
+        command.Positionals.SelectMany(one => one.Suggestions?.Invoke() ?? []);
 
     private static string Bash(ImmutableArray<Command> commands)
     {
@@ -101,6 +105,12 @@ internal static class CompletionCommand
         {
             var seen = string.Join("; and ", command.Name.Split(' ').Select(word => $"__fish_seen_subcommand_from {word}"));
             if (Groups(commands).FirstOrDefault(one => one.Key == command.Name) is { } below) seen += $"; and not __fish_seen_subcommand_from {string.Join(' ', below)}";
+
+            // A command's name may be the second word of another one, as in 'scope explain'.
+            if (Groups(commands).FirstOrDefault(one => one.Contains(command.Name)) is { } above)
+                seen += $"; and not __fish_seen_subcommand_from {above.Key}";
+            if (string.Join(' ', SuggestionsOf(command)) is { Length: > 0 } suggested)
+                text.Append("complete -c cheops -n '").Append(seen).Append("' -a '").Append(suggested).Append("'\n");
             foreach (var choice in command.Positionals.SelectMany(one => one.Choices))
                 text.Append("complete -c cheops -n '").Append(seen).Append("' -a ").Append(choice).Append('\n');
             foreach (var option in command.Options)

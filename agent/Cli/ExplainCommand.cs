@@ -18,11 +18,13 @@ internal static class ExplainCommand
     public static readonly Command Command = new()
     {
         Name = "scope explain",
-        Summary = "print a scope's tree, and the plan as this site would carry it out now",
+        Summary = "show what a scope would do at this site now",
         Details = """
-            The agent of this site is asked, so that the plan rests on what it knows now: sites, services and latencies.
-            When the plan cannot work now, that is said with the reason.
-            A scope with a mistake, or that cannot be planned, is explained too; the exit code is then 2.
+            The command prints the scope's tree and its plan, and executes nothing. The plan uses the sites,
+            services and latencies that the agent knows now. If the plan cannot work now, the output gives the
+            reason.
+
+            The exit code is 2 for a scope that has an error, or cannot be planned.
             """,
         Positionals = [new("SCOPE", "a scope, such as '{glance: Site2}' or 'around(here, 10ms)'")],
         Options = [Service, Offline, CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
@@ -55,7 +57,7 @@ internal static class ExplainCommand
         if (invocation.Value(Service) is { } given) return given;
         if (SettingsLoader.Read(invocation, out mistake, out _) is not { } variables) return null;
         if (SettingsReader.TryRead(variables, out var settings, out _) && settings.Services.Length == 1) return settings.Services[0].Name;
-        mistake = "say --service SERVICE: a scope is explained for the service that a client addresses";
+        mistake = "give --service SERVICE, the service to which the client would send its request";
         return null;
     }
 

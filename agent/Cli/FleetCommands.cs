@@ -20,15 +20,28 @@ internal static class FleetCommands
 
     private static readonly Option Wait = new("--wait", "", "wait until the newest edition is stable, or its roll-out stands still");
 
-    private static readonly Option Timeout = new("--timeout", "TIME", "with --wait: give up after this long, such as 30m");
+    private static readonly Option Timeout = new("--timeout", "TIME", "with --wait: give up after this time, such as 30m");
 
     public static readonly Command List = new()
     {
         Name = "fleets",
         Summary = "list the fleets, or show how far one has rolled out",
         Details = """
-            With a name, the fleet's author is asked, and each wave's sites are counted by their reports on the newest edition.
-            With --wait, the exit code is 0 when that edition is stable, and 1 when its roll-out stands still.
+            With NAME, an admin site also shows the waves, and counts their sites by state:
+              ready      The site has applied the newest edition, its workloads run, and its Jobs have
+                         succeeded.
+              working    The site is applying the edition.
+              failed     The site's service refuses the edition, or the site has worked for 10 minutes. The site
+                         retries by itself.
+              differs    A resource was changed or lost at the site. Run 'cheops replicants repair --site SITE'.
+              not heard  The site is down, or has not begun.
+
+            A wave passes when one site is ready and none is working. The roll-out halts when more than a tenth
+            of a wave has failed, and in the last wave at least three sites. An edition is stable once it has
+            passed the last wave.
+
+            With --wait, the exit code is 0 when the newest edition is stable. It is 1 when the roll-out stands
+            still or the time is up.
             """,
         Positionals = [Name with { IsOptional = true }],
         Options = [Wait, Timeout, CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
@@ -39,7 +52,12 @@ internal static class FleetCommands
     public static readonly Command Proceed = new()
     {
         Name = "fleets proceed",
-        Summary = "pass a fleet's open wave whatever its reports say, and end any halt",
+        Summary = "let a fleet's roll-out pass its open wave, and end any halt",
+        Details = """
+            The wave passes even if its sites have failed. The command also releases an edition that is halted
+            before its first wave, because it deletes more than half of the fleet's resources. Run it at an
+            admin site.
+            """,
         Positionals = [Name],
         Options = [CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
         Examples = ["cheops fleets proceed till"],
@@ -51,9 +69,15 @@ internal static class FleetCommands
         Name = "fleets take",
         Summary = "make this admin site the author of a fleet whose author is lost",
         Details = """
-            This site goes on from the newest edition that it can get, and writes it into its own service, without the Jobs of hooks.
-            No site goes back. Writes that the edition lacks become conflicts at the admin sites that have them.
-            The exit code is 1 when this site's service has not taken the edition.
+            This site continues from the newest edition that it can get. It writes that edition into its own
+            service, without the Jobs of hooks. No site goes back to an earlier edition.
+
+            An edition that was not stable stays halted until 'cheops fleets proceed' or the next write. Writes
+            that the edition lacks become conflicts at the admin sites that have them. The former author stops
+            when it learns of the new one.
+
+            A backup has no editions, so keep a second admin site. The exit code is 1 if this site's service
+            refuses the edition.
             """,
         Positionals = [Name],
         Options = [CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
@@ -67,8 +91,11 @@ internal static class FleetCommands
         Name = "sites label",
         Summary = "give sites labels, by which fleets and sites(…) choose them",
         Details = """
-            KEY= removes a label, and a site's other labels stay. Only admin sites label (CHEOPS_ADMINS), also sites that are off.
-            The labels wave=1 to wave=9 order a fleet's sites. A site that stops matching a fleet keeps its resources.
+            Run it at an admin site (CHEOPS_ADMINS), since labels decide which sites get a fleet's Secrets. The
+            labelled sites may be down.
+              - KEY= removes a label. The site's other labels stay.
+              - wave=1 to wave=9 order a fleet's roll-out. All other sites are the last wave.
+              - A site that no longer matches a fleet keeps the fleet's resources.
             """,
         Positionals = [new("SITE… KEY=VALUE,…", "the sites, and then the labels") { IsRepeated = true }],
         Options = [CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
@@ -134,7 +161,7 @@ internal static class FleetCommands
         await invocation.Out.WriteAsync(invocation.WantsJson ? reply.Body : string.Concat(lines));
         if (labelled.NotHonouredBy.Length > 0)
             await invocation.Error.WriteLineAsync(
-                $"this site's labels do not count at {FleetScreen.Some(labelled.NotHonouredBy)} (CHEOPS_ADMINS there)");
+                $"the labels do not count at {FleetScreen.Some(labelled.NotHonouredBy)}, where CHEOPS_ADMINS lacks this site");
         return ExitCode.Ok;
     }
 }

@@ -37,12 +37,12 @@ internal static class FleetScreen
     {
         var fleet = taken.Fleet;
         if (taken.FormerAuthor.Length == 0) return $"{Text(fleet.Author)} is the author already\n\n{Of(fleet)}";
-        var from = fleet.Edition == 0 ? "from nothing: apply its resources again" : $"from edition {fleet.Edition}";
-        return $"{Text(fleet.Author)} is the author now, and goes on {from}\n"
+        var from = fleet.Edition == 0 ? "without an edition: apply the fleet's resources again" : $"from edition {fleet.Edition}";
+        return $"{Text(fleet.Author)} is the author now, and continues {from}\n"
             + (taken.Unavailable > 0
-            ? $"no site that is up has edition {taken.Unavailable}; sites that have it keep it until the next one\n" : "")
+            ? $"no site that is up has edition {taken.Unavailable}. Sites that have it keep it until the next edition\n" : "")
             + (taken.NotHonouredBy.Length > 0
-                ? $"{Screen.Count(taken.NotHonouredBy.Length, "site")} will not follow, since CHEOPS_ADMINS there lacks this one: "
+                ? $"{Screen.Count(taken.NotHonouredBy.Length, "site")} will not follow, since CHEOPS_ADMINS there lacks this site: "
                     + $"{Some(taken.NotHonouredBy)}\n"
                 : "")
             + $"\n{Of(fleet)}";

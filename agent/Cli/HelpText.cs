@@ -7,7 +7,7 @@ namespace Cheops.Agent.Cli;
 /// <summary>Help, made from the table of commands.</summary>
 internal static class HelpText
 {
-    private const string ExitCodes = "Exit codes: 0 done; 1 failed; 2 a mistake in arguments, settings or scope; 3 the agent was not reached.";
+    private const string ExitCodes = "Exit codes: 0 done; 1 failed; 2 error in arguments, settings or scope; 3 agent does not respond.";
 
     /// <summary>Help for a command, a group or everything.</summary>
     /// <param name="commands">The table.</param>
@@ -15,10 +15,28 @@ internal static class HelpText
     /// <returns>Null when there is neither.</returns>
     public static string? For(ImmutableArray<Command> commands, string name)
     {
+        if (name == GeneralHelp.Topic) return GeneralHelp.Text + "\n";
         if (commands.FirstOrDefault(one => one.Name == name) is { } command) return Of(command);
         var group = name.Length == 0 ? commands : [.. commands.Where(one => one.Name.StartsWith(name + " ", StringComparison.Ordinal))];
         return group.IsEmpty ? null : Overview(group, isAll: name.Length == 0);
     }
+
+    public static string UsageOf(Command command)
+    {
+        var text = new StringBuilder("cheops ").Append(command.Name);
+        if (!command.Options.IsEmpty) text.Append(" [OPTIONS]");
+        foreach (var positional in command.Positionals)
+        {
+            var name = positional.IsRepeated && !positional.Name.EndsWith('…') ? positional.Name + "…" : positional.Name;
+            text.Append(' ').Append(positional.IsOptional ? $"[{name}]" : name);
+        }
+
+        if (command.Rest.Length > 0) text.Append(" -- ").Append(command.Rest);
+        return text.ToString();
+    }
+
+    public static string UsageOf(Option option) =>
+        (option.Short.Length > 0 ? option.Short + ", " : "") + option.Name + (option.IsFlag ? "" : " " + option.Value);
 
     private static string Overview(ImmutableArray<Command> commands, bool isAll)
     {
@@ -32,17 +50,15 @@ internal static class HelpText
             text.Append('\n');
         }
 
-        text.Append("cheops COMMAND --help tells more, with examples.\n").Append(ExitCodes).Append('\n');
+        text.Append("'cheops COMMAND --help' describes a command, with examples.\n")
+            .Append($"'cheops help {GeneralHelp.Topic}' describes permissions, output formats, abbreviated ids and --wait.\n")
+            .Append(ExitCodes).Append('\n');
         return text.ToString();
     }
 
     private static string Of(Command command)
     {
-        var text = new StringBuilder("Usage: cheops ").Append(command.Name);
-        if (!command.Options.IsEmpty) text.Append(" [OPTIONS]");
-        foreach (var positional in command.Positionals)
-            text.Append(' ').Append(positional.IsRepeated ? $"[{positional.Name}…]" : positional.IsOptional ? $"[{positional.Name}]" : positional.Name);
-        if (command.Rest.Length > 0) text.Append(" -- ").Append(command.Rest);
+        var text = new StringBuilder("Usage: ").Append(UsageOf(command));
         text.Append("\n\n").Append(command.Summary).Append('\n');
         if (command.Details.Length > 0) text.Append('\n').Append(command.Details.TrimEnd()).Append('\n');
         if (!command.Positionals.IsEmpty)
@@ -54,7 +70,7 @@ internal static class HelpText
         if (!command.Options.IsEmpty)
         {
             text.Append("\nOptions:\n");
-            AppendColumns(text, command.Options.Select(one => ((one.Short.Length > 0 ? one.Short + ", " : "") + one.Name + (one.IsFlag ? "" : " " + one.Value), one.Help)));
+            AppendColumns(text, command.Options.Select(one => (UsageOf(one), one.Help)));
         }
 
         text.Append("\nExamples:\n");

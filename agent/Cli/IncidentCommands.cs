@@ -18,7 +18,33 @@ internal static class IncidentCommands
     {
         Name = "incidents",
         Summary = "list damaged data and interrupted changes at this site",
-        Details = "Each may have cost a change. It stays, also over restarts, until 'cheops incidents dismiss'.",
+        Details = """
+            An incident is an event that may have cost an acknowledged change. It raises the alert
+            CheopsIncident, and stays until you dismiss it. After any incident, run
+            'cheops replicants check --wait', repair the replicas that differ, and run
+            'cheops incidents dismiss'.
+
+            Some kinds need more:
+              damaged operation log  The other sites send the lost part. Resolve the operations that are in
+                                     doubt.
+              damaged table          The agent rebuilds the table. Set this site's own fields again, with the
+                                     scope only(SITE).
+              damaged log of &~      Do not restart the agent until all sites have been up. If a resource that
+                                     the incident names has stayed local, run 'cheops replicants add-site'.
+              lost keyring           Set the own fields again, or move the data away and run 'cheops restore'.
+                                     Check the changes of &~ that no other site had yet.
+              lost own fields        Repair the replicants, and then set the own fields again.
+              damaged stored body    The agent fetches the body from another site. If no site has it, skip the
+                                     operation and repair the replicant.
+              data changed on disk   Restart the agent, and check the disk.
+              interrupted change     Check the replicant. Report the stack trace in the log as a bug.
+              unrecorded change      No other site knows of the change. Repeat it, or repair the replicant.
+              this site was removed  The site now serves alone. Invite it again.
+              unreadable group       The group's replicants get 503 here. Report it as a bug, and upgrade. To
+                                     give the data up instead, stop the agent, and move the folder log (for &~,
+                                     merge) out of the data directory. That loses the changes that only this
+                                     site had, in all groups.
+            """,
         Options = [CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
         Examples = ["cheops incidents", "cheops incidents -o json | jq '.incidents[].summary'"],
         Run = static invocation => ReplicationRequests.ShowAsync<IncidentsResponse>(invocation, IncidentsApi.Path, Describe),
@@ -28,8 +54,10 @@ internal static class IncidentCommands
     public static readonly Command Dismiss = new()
     {
         Name = "incidents dismiss",
-        Summary = "end an incident, and with the last one its alert",
-        Details = "It repairs nothing. Run 'cheops replicants check --wait' first.",
+        Summary = "dismiss an incident; the alert ends with the last one",
+        Details = """
+            The command repairs nothing. Run 'cheops replicants check --wait' first.
+            """,
         Positionals = [new("ID", "the incident's id, as 'cheops incidents' lists it") { IsOptional = true }],
         Options = [All, CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
         Examples = ["cheops incidents dismiss 5c1e0a7b93d2", "cheops incidents dismiss --all"],

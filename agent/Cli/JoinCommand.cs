@@ -17,14 +17,20 @@ internal static class JoinCommand
     public static readonly Command Command = new()
     {
         Name = "join",
-        Summary = "join other sites, with the line that cheops invite printed at one of them",
+        Summary = "join other sites with an invitation from 'cheops invite'",
         Details = """
-            Works before the agent was started, too; then the settings must be found: in the environment, in --env-file, or in
-            /etc/cheops/cheops.env. Without LINE, or with -, it is read from standard input, where no list of processes shows it.
-            CHEOPS_JOIN=LINE does the same when the agent starts first, for images; later it does no harm.
-            --wait ends only when the agent runs, and its links to the other sites are up.
+            You can join before or after the agent has started. Before, the command needs the site's settings.
+            Without LINE, or with -, it reads the invitation from standard input, which keeps it out of process
+            lists.
+
+            For a machine image, set CHEOPS_JOIN=LINE instead. The agent then joins at its first start, and you
+            can leave the variable set.
+
+            Without --wait, the command waits 15 s for the links, and names the sites that have none yet. Exit
+            code 0 then means that this site is a member. With --wait, it ends when the agent runs and every
+            site is up or needs no link. The exit code is 1 if a site cannot be linked.
             """,
-        Positionals = [new("LINE", "the line") { IsOptional = true }],
+        Positionals = [new("LINE", "the invitation") { IsOptional = true }],
         Options = [MembershipCommands.Address, WaitOptions.Wait, WaitOptions.Timeout, CommonOptions.Api, CommonOptions.EnvFile],
         Examples = ["cheops join 'cheops1-…'", "cheops join --wait --timeout 5m < invitation"],
         Run = RunAsync,
@@ -47,7 +53,7 @@ internal static class JoinCommand
                 return exit;
             isOffline = true;
             command.Show(new(Phase.Waiting) { Sites = ["the agent to start"] });
-            command.Afterwards = $"{WhoOf(line)} has joined, and links when its agent starts; 'cheops sites' then shows the links";
+            command.Afterwards = $"{WhoOf(line)} has joined, and links when its agent starts. 'cheops sites' then shows the links";
             while (await WhyNoAgentAsync(command) is not null) await command.PauseAsync(Bounds.ProgressIntervalMs);
         }
 
@@ -55,24 +61,24 @@ internal static class JoinCommand
         var reply = await new LongRequest(command, target, Bounds.JoinTimeMaxMs + Bounds.JoinTalkTimeMaxMs)
         {
             Body = line.Text(),
-            Afterwards = "The agent goes on joining. Repeat the command with the same line and --wait to follow it",
+            Afterwards = "The agent continues to join. Repeat the command with the same line and --wait to follow it",
         }.SendAsync();
         if (reply.Status != 200) return MembershipCommands.Failed(invocation, reply);
         var joined = reply.Read<JoinResponse>();
 
-        command.Afterwards = $"{WhoOf(line)} has joined, and its agent goes on linking; 'cheops sites' shows the links";
+        command.Afterwards = $"{WhoOf(line)} has joined, and its agent continues to link. 'cheops sites' shows the links";
         var links = await AwaitLinksAsync(command, joined.Sites, joined.Barred ?? []);
         command.Clear();
         SitesCommand.Print(invocation, links.Reply);
-        var unlinked = $"It has no link with {string.Join(", ", links.Unlinked)} yet: the table or the agent's log says why";
+        var unlinked = $"There is no link to {string.Join(", ", links.Unlinked)} yet: the table or the agent's log says why";
         var next = links.Unlinked.Count > 0 ? unlinked
-            : Screen.IsUsedBy(invocation) ? $"Requests can name other sites now, such as by the header 'Scope: {line.Inviter}'."
-            : $"Requests may name the sites now, such as with the field Scope: SERVICE: {line.Inviter}";
+            : Screen.IsUsedBy(invocation) ? $"Requests can now name other sites, as with the header 'Scope: {line.Inviter}'."
+            : $"Requests can now name other sites, as with the header 'Scope: {line.Inviter}'";
         await invocation.Out.WriteLineAsync(isOffline || joined.New
             ? $"{WhoOf(line)} has joined. {next}"
             : $"{WhoOf(line)} had joined already; nothing was changed{(links.Unlinked.Count > 0 ? $". {unlinked}" : "")}");
         if (links.Unlinked.Count == 0) return ExitCode.Ok;
-        command.SuggestWaiting("The agent goes on linking. Repeat the command with --wait to follow it");
+        command.SuggestWaiting("The agent continues to link. Repeat the command with --wait to follow it");
         return command.Waits ? ExitCode.Failed : ExitCode.Ok;
     }
 
@@ -123,13 +129,13 @@ internal static class JoinCommand
         command.Clear();
         if (SettingsLoader.Load(invocation, out var mistakes) is not { } settings)
         {
-            await invocation.Error.WriteLineAsync($"{unreached}; so the settings are needed, and they have mistakes:");
+            await invocation.Error.WriteLineAsync($"{unreached}\nJoining without an agent needs the settings, which have errors:");
             return AgentCommands.FailAll(invocation, mistakes);
         }
 
         var progress = new CommandProgress(invocation.Context.Time);
         command.View = progress.View;
-        command.Afterwards = "The join does not go on, since no agent runs here. Repeat the command: the line stays good for this site";
+        command.Afterwards = "The join has stopped, since no agent runs here. Repeat the command: the invitation is still valid";
         using var stop = new CancellationTokenSource();
         var joining = OfflineJoin.RunAsync(
             settings, invocation.Context, line, invocation.Value(MembershipCommands.Address), command.Note, progress, stop.Token);
@@ -152,8 +158,8 @@ internal static class JoinCommand
         command.Clear();
         var others = string.Join(", ", (await joining).Others.Select(one => one.Site).Order(StringComparer.Ordinal));
         await invocation.Out.WriteLineAsync(
-            $"{WhoOf(line)} has joined {others}, and links when its agent starts: systemctl enable --now cheops, or cheops agent; "
-            + "then cheops sites tells who is there");
+            $"{WhoOf(line)} has joined {others}, and links when its agent starts. Run 'systemctl enable --now cheops' or 'cheops agent'. "
+            + "'cheops sites' then shows the links");
         return ExitCode.Ok;
     }
 

@@ -9,29 +9,40 @@ namespace Cheops.Agent.Cli;
 /// <summary><c>cheops invite</c>, <c>invites</c> and <c>leave</c>: how sites come to know each other.</summary>
 internal static class MembershipCommands
 {
-    private static readonly Option For = new("--for", "TIME", "how long the invitation is good: 30m, 1h, 7d (default: 24h)");
+    private static readonly Option For = new("--for", "TIME", "how long the invitation is valid, such as 1h or 7d (default: 24h; at most 31d)");
     internal static readonly Option Address =
-        new("--address", "HOST:PORT", "where others reach this site, if not at an address of this machine; several by commas");
-    private static readonly Option Again = new("--again", "", "for a site that is known, and was away until its certificates ended: the machine that it is comes back in");
+        new("--address", "HOST:PORT", "the addresses that others dial, separated by commas (default: this machine's)");
+    private static readonly Option Again = new("--again", "", "reconnect a member, as after its certificates have expired");
     private static readonly Option Count = new("--count", "N", "let up to N sites join whose names fit the pattern SITE, such as 'shop-*'");
 
-    private static readonly Option Label = new("--label", "KEY=VALUE,…", "the new site's labels (default: those that its name has)");
+    private static readonly Option Label = new("--label", "KEY=VALUE,…", "the new site's labels (default: the labels that its name had)");
 
-    private static readonly Option Force = new("--force", "", "leave although no other site can be told, or a group of replicas still needs this one");
+    private static readonly Option Force = new("--force", "", "leave even if all other sites are down, or a group still needs this site");
 
     public static readonly Command Invite = new()
     {
         Name = "invite",
-        Summary = "let another site join: prints the line for it",
+        Summary = "print the invitation with which a new site joins",
         Details = """
-            Prints one line. At the machine that is to be the new site: cheops join 'THAT LINE'. It is good once, for that name,
-            and a secret until it was used. Any site of a mesh can invite; nothing is edited at the others. The new machine must reach
-            this one at TCP port 7422 (or that of CHEOPS_MESH_LISTEN). If others do not reach this site (NAT, a firewall), it has
-            up to three others take the new one in, of which one must be up then. They are named, and 'cheops invites' there lists it.
-            A site of CHEOPS_PEERS may be invited, too: it keeps all that it has, and proves its name from then on.
-            Sites whose CHEOPS_ADMINS leaves this one out will not link the new one; they are named.
-            With --count, one disk image can carry the line in CHEOPS_JOIN. Each box then takes its host name, and
-            gets the labels of --label. This site must be reachable, and must have CHEOPS_ADMINS and CHEOPS_ALLOW.
+            At the new site, run 'cheops join' with the printed line. The invitation works once, for the named
+            site. Keep it secret until it is used. A new invitation for the same name replaces the old one. The
+            other sites need no change.
+
+            The new site must reach this one at TCP port 7422, or at the port of CHEOPS_MESH_LISTEN. If this
+            site is behind NAT, up to three other sites accept the new site on its behalf. The command names
+            them, and one of them must be up.
+
+            A site whose CHEOPS_ADMINS lacks this site will not link with the new one. The command names such
+            sites.
+
+            You can also invite:
+              a site of CHEOPS_PEERS    It keeps its replicants, and proves its name from then on. It can never
+                                        go back to an unproven link.
+              a member, with --again    This reconnects a site whose certificates have expired, or that has lost
+                                        the others' addresses. Only the same machine can use the invitation.
+              many sites, with --count  Put the line into a disk image as CHEOPS_JOIN, and leave CHEOPS_SITE
+                                        out. Each machine takes its host name, which must fit the pattern. This
+                                        site must be reachable, and must have CHEOPS_ADMINS and CHEOPS_ALLOW.
             """,
         Positionals = [new("SITE", "the new site's name (its CHEOPS_SITE)")],
         Options = [For, Count, Label, Address, Again, CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
@@ -44,7 +55,11 @@ internal static class MembershipCommands
     public static readonly Command Invites = new()
     {
         Name = "invites",
-        Summary = "list the invitations that this site gave",
+        Summary = "list this site's invitations",
+        Details = """
+            The list also has the invitations that this site accepts on behalf of a site behind NAT. For an
+            invitation with --count, it shows how many sites have joined.
+            """,
         Options = [CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
         Examples = ["cheops invites"],
         Run = ListAsync,
@@ -53,7 +68,10 @@ internal static class MembershipCommands
     public static readonly Command Withdraw = new()
     {
         Name = "invites withdraw",
-        Summary = "let nobody in any more with an invitation that is open",
+        Summary = "withdraw an open invitation",
+        Details = """
+            Sites that have already joined stay members. To remove one, run 'cheops sites remove'.
+            """,
         Positionals = [new("SITE", "the site that was invited, or the pattern of an invitation for many")],
         Options = [CommonOptions.Api, CommonOptions.EnvFile],
         Examples = ["cheops invites withdraw Site2"],
@@ -65,8 +83,15 @@ internal static class MembershipCommands
         Name = "leave",
         Summary = "let this site leave the mesh of invited sites",
         Details = """
-            Its groups of replicas let it go, and nobody links it any more; it keeps its application's data. Sites that are away hear of it
-            when they are back. To come back it needs a new invitation. For a site that is gone: cheops sites remove SITE, at one of the others.
+            The command waits until this site's groups have removed it. The other sites then drop their links to
+            it. Sites that are down learn of it later.
+
+            The command is refused while a group has no quorum, or while only this site has some changes of &~.
+            --force leaves anyway.
+
+            The application keeps its data. Restart the agent afterwards: until then it refuses changes of its
+            former replicas. To come back, the site needs a new invitation. To remove a site that is lost, run
+            'cheops sites remove' at another site.
             """,
         Options = [Force, CommonOptions.Api, CommonOptions.EnvFile],
         Examples = ["cheops leave"],
@@ -98,7 +123,7 @@ internal static class MembershipCommands
         if (invited.Takers.Length > 0)
         {
             await invocation.Error.WriteLineAsync(
-                $"others do not reach this site: {site} enters by {invited.Takers}, where 'cheops invites' lists it");
+                $"other sites cannot dial this site, so {site} joins through {invited.Takers}. 'cheops invites' lists it there");
         }
 
         if (invited.Note is { } note) await invocation.Error.WriteLineAsync(note);
@@ -106,14 +131,15 @@ internal static class MembershipCommands
         {
             var names = string.Join(", ", dissenting);
             await invocation.Error.WriteLineAsync(
-                $"{site} will not be linked with {names}, where this site's invitations do not count (CHEOPS_ADMINS there)");
+                $"{site} will not be linked with {names}, where CHEOPS_ADMINS lacks this site");
         }
 
         await invocation.Error.WriteLineAsync(
             invocation.Value(Count) is { } count
-                ? $"good for {count} sites like {site}, until {invited.Until:yyyy-MM-dd HH:mm} UTC; in their image: "
-                    + "CHEOPS_JOIN=THE LINE ABOVE"
-                : $"good once, for {site}, until {invited.Until:yyyy-MM-dd HH:mm} UTC; at that machine: cheops join 'THE LINE ABOVE'");
+                ? $"Sites named {site} can join with this invitation until {invited.Until:yyyy-MM-dd HH:mm} UTC, at most {count}.\n"
+                    + "In their image, set: CHEOPS_JOIN=THE LINE ABOVE"
+                : $"{site} can use this invitation once, until {invited.Until:yyyy-MM-dd HH:mm} UTC.\n"
+                    + $"At {site}, run: cheops join 'THE LINE ABOVE'");
         return ExitCode.Ok;
     }
 
@@ -166,7 +192,7 @@ internal static class MembershipCommands
         if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
         var reply = await client.PostAsync($"{MembersApi.WithdrawnPath}?site={Uri.EscapeDataString(invocation.Positionals[0])}");
         if (reply.Status != 200) return Failed(invocation, reply);
-        await invocation.Out.WriteLineAsync($"nobody joins as {invocation.Positionals[0]} with that line any more");
+        await invocation.Out.WriteLineAsync($"the invitation for {invocation.Positionals[0]} is withdrawn");
         return ExitCode.Ok;
     }
 
@@ -176,7 +202,8 @@ internal static class MembershipCommands
         var reply = await client.PostAsync($"{MembersApi.LeftPath}{(invocation.Has(Force) ? "?force=1" : "")}", Bounds.SiteRemovalAnswerTimeMaxMs + Bounds.JoinTimeMaxMs);
         if (reply.Status != 200) return Failed(invocation, reply);
         var away = string.Join(", ", reply.Read<LeaveResponse>().Away);
-        await invocation.Out.WriteLineAsync($"this site has left the mesh, and serves alone; to come back it needs a new invitation{(away.Length > 0 ? $". Away now, and told when they are back: {away}" : "")}");
+        await invocation.Out.WriteLineAsync("this site has left the mesh, and serves alone. To come back, it needs a new invitation");
+        if (away.Length > 0) await invocation.Out.WriteLineAsync($"sites that are down learn of it later: {away}");
         return ExitCode.Ok;
     }
 }

@@ -15,11 +15,18 @@ internal static class MeshCommands
         Name = "mesh config",
         Summary = "print the configuration for a nats-server of your own",
         Details = """
-            The agent starts and configures a nats-server by itself, unless CHEOPS_NATS_URL names one that you run. That
-            server needs what this prints: an account for each other site and lane, and the leaf links to them. The
-            address for the agent and the password come from CHEOPS_NATS_URL; CHEOPS_MESH_LISTEN is where the server
-            takes other sites' links; CHEOPS_MESH_CERT, _KEY and _CA are read by the server, so it must be able to.
-            When CHEOPS_PEERS changes, print it anew, and restart the server before the agent gets its SIGHUP.
+            You need this only if CHEOPS_NATS_URL names a server that you run. Otherwise the agent starts and
+            configures nats-server by itself. For invited sites it always does.
+
+            The configuration works with nats-server 2.9 and newer. It comes from these settings:
+              CHEOPS_NATS_URL     The address and the password for the agent.
+              CHEOPS_PEERS        The other sites. After a change, print the configuration again, restart the
+                                  server, and then reload the agent.
+              CHEOPS_MESH_LISTEN  Where the server accepts links.
+              CHEOPS_MESH_CERT    The server must be able to read this file, CHEOPS_MESH_KEY and CHEOPS_MESH_CA.
+
+            A site that is dialed by host name needs that name in its certificate. For a site that is dialed by
+            IP address, the server logs that it cannot connect to SITE.cheops.internal. That is harmless.
             """,
         Options = [CommonOptions.EnvFile],
         Examples =
@@ -30,15 +37,21 @@ internal static class MeshCommands
         Run = invocation => Task.FromResult(RunConfig(invocation)),
     };
 
-    private static readonly Option NewKey = new("--new-key", "", "new keys, too, as after a leak: whoever has the former ones is removed from the mesh for ever");
+    private static readonly Option NewKey = new("--new-key", "", "also replace the keys, and shut out everyone who has the old ones");
 
     public static readonly Command Renew = new()
     {
         Name = "mesh renew",
         Summary = "renew the certificates of the links with invited sites now",
         Details = """
-            They are renewed by themselves, half-way through their 90 days. Links stay up; --new-key interrupts them for a moment, and ends
-            the invitations that this site gave and that are open. Certificates of CHEOPS_MESH_CERT are yours: replace the files, then reload the agent.
+            Certificates are valid for 90 days, and the agent renews them by itself after 45. Links stay up.
+
+            Use --new-key after a key has leaked. It shuts out everyone who has the old keys, and withdraws this
+            site's open invitations. Another site must be up, and links drop for about a second. If they do not
+            come back, run 'cheops invite SITE --again' at another site, and join again. Take a new backup
+            afterwards.
+
+            The command does not renew CHEOPS_MESH_CERT. Replace those files yourself, and reload the agent.
             """,
         Options = [NewKey, CommonOptions.Api, CommonOptions.EnvFile],
         Examples = ["cheops mesh renew", "cheops mesh renew --new-key"],
@@ -52,9 +65,11 @@ internal static class MeshCommands
         var reply = await client.PostAsync($"{MembersApi.RenewedPath}{(isKey ? "?key=1" : "")}", Bounds.JoinTimeMaxMs);
         if (reply.Status != 200) return MembershipCommands.Failed(invocation, reply);
         var missing = string.Join(", ", reply.Read<RenewResponse>().Missing);
-        await invocation.Out.WriteLineAsync(isKey ? "this site has new keys, and whoever has the former ones is removed" : "the certificates were renewed");
-        if (isKey) await invocation.Out.WriteLineAsync("earlier backups have the former keys; take a new one: cheops backup FILE");
-        if (missing.Length > 0) await invocation.Out.WriteLineAsync($"not reached: {missing}; {(isKey ? "they learn of it from the others" : "what they gave stays good until they are asked again")}");
+        await invocation.Out.WriteLineAsync(isKey ? "this site has new keys, and the old ones are refused from now on" : "the certificates were renewed");
+        if (isKey) await invocation.Out.WriteLineAsync("earlier backups have the old keys. Take a new one: cheops backup FILE");
+        if (missing.Length > 0) await invocation.Out.WriteLineAsync(isKey
+            ? $"sites that are down learn of the new keys from the others: {missing}"
+            : $"the certificates from sites that are down were not renewed, and stay valid: {missing}");
         return ExitCode.Ok;
     }
 

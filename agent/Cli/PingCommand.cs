@@ -12,16 +12,28 @@ internal static class PingCommand
     /// <summary>How long the command waits for all steps.</summary>
     private const int PingTimeMaxMs = 180_000;
 
-    private static readonly Option NoRate = new("--no-rate", "", "measure no rate: some 20 kB pass in all");
+    private static readonly Option NoRate = new("--no-rate", "", "do not measure the rates; the test then transfers about 20 kB");
 
     public static readonly Command Command = new()
     {
         Name = "ping",
-        Summary = "try the link to a site: its way, round trip and rate, or the step that fails",
+        Summary = "test the link to a site: its route, round trip and rate, or the step that fails",
         Details = """
-            The steps are: name, connection, TLS, packet size, agent. If one fails, the exit code is 1.
-            Of a link through another site it also tells why there is no direct one.
-            Rates cost 100 to 250 kB on a slow line, and 2 MB on a fast one.
+            If a step fails, the exit code is 1:
+              name         The site's host name does not resolve. Check DNS.
+              connection   The mesh port does not respond. Check the other site's agent, the address and the
+                           firewalls.
+              TLS          One site refuses the other's certificate. Run 'cheops check' at both sites, and
+                           compare their clocks.
+              packet size  Full-size packets are dropped. Check ICMP filters, MSS clamping and the MTU of
+                           tunnels.
+              agent        The other agent does not respond, or one site does not admit the other. Run
+                           'cheops sites' there, and read its log.
+
+            For a link through another site, "not direct" names the step at which a direct link fails. Only one
+            site of a pair dials, so the command may ask you to run it at the other site.
+
+            Measuring the rates transfers 100 to 250 kB on a slow line, and about 2 MB on a fast one.
             """,
         Positionals = [new("SITE", "the other site")],
         Options = [NoRate, CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
@@ -35,7 +47,7 @@ internal static class PingCommand
         var query = $"site={Uri.EscapeDataString(invocation.Positionals[0])}{(invocation.Has(NoRate) ? "&rate=0" : "")}";
         var reply = await client.PostAsync($"{PingApi.Path}?{query}", PingTimeMaxMs);
         if (reply.Status != 200) return MembershipCommands.Failed(invocation, reply);
-        var ping = reply.Read<PingResponse>("what answers is no agent: it tells of no link");
+        var ping = reply.Read<PingResponse>("the server is not an agent: it reports no link");
         await invocation.Out.WriteAsync(invocation.WantsJson ? reply.Body : Lines(ping));
         return ping.Ok ? ExitCode.Ok : ExitCode.Failed;
     }

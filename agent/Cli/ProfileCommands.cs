@@ -24,10 +24,16 @@ internal static class ProfileCommands
         Name = "profile infer",
         Summary = "write a profile from an OpenAPI document",
         Details = """
-            What can be told from the document is written: collections, items, ids and who chooses them, fields that only
-            the service sets, actions below items. What cannot is left for you: dependencies (references), natural keys,
-            visibility. Paths of which the profile says nothing are listed. The document is OpenAPI 3 or Swagger 2, in JSON or
-            YAML.
+            The document is OpenAPI 3 or Swagger 2, in JSON or YAML. The command finds collections, items, ids,
+            parts, actions, and fields that only the service sets. It lists the paths that it cannot classify.
+
+            An OpenAPI document cannot express these members, so add them by hand:
+              naturalKey            Finds out whether a create was executed, if its response was lost.
+              references            Translates the ids of other resources in bodies.
+              visibility            Marks kinds that belong to one site.
+              lists                 Joins sorted or paginated lists of several sites.
+              divisible             Marks kinds that can be divided between sites.
+              propagate, correlate  Carries scopes through services that have request ids of their own.
             """,
         Positionals = [new("OPENAPI", "the document; - for standard input") { IsFile = true }],
         Options = [Name, Service],
@@ -38,7 +44,11 @@ internal static class ProfileCommands
     public static readonly Command Check = new()
     {
         Name = "profile check",
-        Summary = "check a profile, with all mistakes at once",
+        Summary = "check a profile, and report all errors at once",
+        Details = """
+            Each error has its JSON path, and the exit code is then 2. For a valid profile, the command names
+            the kinds that cannot be divided between sites.
+            """,
         Positionals = [new("PROFILE.JSON", "the file, or the name of a built-in profile") { IsFile = true }],
         Options = [OpenApi],
         Examples = ["cheops profile check /etc/cheops/shop.json", "cheops profile check /etc/cheops/shop.json --openapi shop-openapi.yaml"],
@@ -48,7 +58,7 @@ internal static class ProfileCommands
     public static readonly Command Show = new()
     {
         Name = "profile show",
-        Summary = "print a profile that is built in, to begin one's own from",
+        Summary = "print a built-in profile, as a start for your own",
         Positionals = [new("NAME", "its name") { Choices = BuiltInProfiles.Names }],
         Examples = ["cheops profile show openstack"],
         Run = invocation =>
@@ -63,15 +73,15 @@ internal static class ProfileCommands
         var file = invocation.Positionals[0];
         var name = invocation.Value(Name) ?? invocation.Value(Service) ?? (file == "-" ? "" : Path.GetFileName(file).Split('.')[0]);
         var service = invocation.Value(Service) ?? name;
-        if (!ScopeParser.IsName(name)) return invocation.Fail(ExitCode.Mistake, $"'{name}' is no service's name; say --service SERVICE, as in CHEOPS_SERVICES");
-        if (!ScopeParser.IsName(service)) return invocation.Fail(ExitCode.Mistake, $"--service: '{service}' is no service's name");
+        if (!ScopeParser.IsName(name)) return invocation.Fail(ExitCode.Mistake, $"'{name}' is not a valid service name. Give --service SERVICE, as in CHEOPS_SERVICES");
+        if (!ScopeParser.IsName(service)) return invocation.Fail(ExitCode.Mistake, $"--service: '{service}' is not a valid service name");
         try
         {
             var inferred = ProfileInference.Infer(KnownApplications.Catalog, Read(file), name, service, out var leftOut);
             await invocation.Out.WriteAsync(inferred);
             if (invocation.Value(Service) is null)
-                await invocation.Error.WriteLineAsync($"the profile is for a service called '{service}' in CHEOPS_SERVICES; --service NAME says another");
-            if (!leftOut.IsEmpty) await invocation.Error.WriteLineAsync($"left out, since they are no collection's:\n  {string.Join("\n  ", leftOut)}");
+                await invocation.Error.WriteLineAsync($"the profile is for a service called '{service}' in CHEOPS_SERVICES. --service NAME chooses another");
+            if (!leftOut.IsEmpty) await invocation.Error.WriteLineAsync($"these paths belong to no collection, and were left out:\n  {string.Join("\n  ", leftOut)}");
             return ExitCode.Ok;
         }
         catch (FormatException e)
@@ -119,14 +129,14 @@ internal static class ProfileCommands
         if (ProfileLoader.TryRead(
             isBuiltIn ? BuiltInProfiles.Json(file) : WrittenFile.Read(file, Bounds.ProfileSizeMax), out var profile, out var mistakes))
         {
-            invocation.Out.WriteLine($"{profile.Name}: the profile is right; services: {string.Join(", ", profile.Services.Keys.Order(StringComparer.Ordinal))}");
+            invocation.Out.WriteLine($"{profile.Name}: the profile is valid; services: {string.Join(", ", profile.Services.Keys.Order(StringComparer.Ordinal))}");
             var whole = profile.Services.Values.Select(service => (service.Name, Kinds: NotDivisible(service))).Where(static one => one.Kinds.Length > 0).OrderBy(static one => one.Name, StringComparer.Ordinal).ToArray();
-            if (whole.Length > 0) invocation.Out.WriteLine("not divided between sites, since no number in them says how much there is ('divisible'): 'Site1 % Site2' makes them at Site1");
+            if (whole.Length > 0) invocation.Out.WriteLine("these kinds have no 'divisible' number, so 'Site1 % Site2' creates them at Site1 and does not divide them:");
             foreach (var (service, kinds) in whole) invocation.Out.WriteLine($"  {service}: {kinds}");
             return invocation.Value(OpenApi) is { } document ? PrintCoverage(invocation, profile, document) : ExitCode.Ok;
         }
 
         foreach (var mistake in mistakes) invocation.Error.WriteLine($"{file}: {mistake}");
-        return invocation.Fail(ExitCode.Mistake, mistakes.Length == 1 ? "1 mistake" : $"{mistakes.Length} mistakes");
+        return invocation.Fail(ExitCode.Mistake, Screen.Count(mistakes.Length, "error"));
     }
 }

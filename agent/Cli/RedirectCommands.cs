@@ -14,25 +14,38 @@ internal static class RedirectCommands
 {
     private static readonly Option ExceptUser = new("--except-user", "USER", "the agent's user, whose connections pass to the instances");
     private static readonly Option ExceptControlGroup = new("--except-cgroup", "PATH", "the agent's control group (cgroup2), in place of its user");
-    private static readonly Option Services = new("--service", "NAMES", "only these services, by commas (default: all)") { Short = "-s" };
+    private static readonly Option Services =
+        new("--service", "NAMES", "only these services, separated by commas (default: all)") { Short = "-s" };
     private static readonly Option Print = new("--print", "", "print the rules and change nothing");
-    private static readonly Option Hold = new("--hold", "", "stay, and remove the rules on SIGTERM or SIGINT");
+    private static readonly Option Hold = new("--hold", "", "keep running, and remove the rules on SIGTERM or SIGINT");
 
     public static readonly Command Install = new()
     {
         Name = "redirect install",
-        Summary = "have what is sent to service instances come to the agent (nftables, as root)",
+        Summary = "redirect the services' connections to the agent (nftables, as root)",
         Details = """
-            For each service in CHEOPS_SERVICES, connections to its instance's address go to the agent's listener,
-            from this host and from others; applications need no change. The agent's own connections must pass, so say
-            whose they are. The rules are in a table of their own, put in place at once; doing it again replaces them.
-            Host names of instances are looked up now: do it again when they move. Connections that are open stay as
-            they are. Where the agent listens on a loopback address, other hosts' connections reach it by the kernel's
-            setting route_localnet (IPv4 alone has one): it is put on with the rules and off with them, and rules keep
-            other hosts away from all else that listens there. Rules of your own may send several services' connections
-            to one listener: the agent tells by the address that a client meant to reach which service it is for.
-            A file in CHEOPS_DATA tells the agent to alert whenever the rules are gone, until redirect remove.
-            The rules last until the next boot. 'systemctl enable --now cheops-redirect' installs them at each boot.
+            Connections to each instance's address in CHEOPS_SERVICES then go to the agent's listener, from this
+            host and from others. The application needs no change. The agent's own connections must pass, so
+            give --except-user or --except-cgroup.
+
+            The rules last until the next boot. To install them at each boot, run
+            'systemctl enable --now cheops-redirect' instead. A second run replaces the rules.
+              - The rules match only that address. Have the instance listen on no other.
+              - Host names are resolved now. Run the command again when an address changes.
+              - Connections that are already open bypass the agent until they end.
+              - The rules stay while the agent is stopped, so clients get an error instead of changing one site
+                alone.
+              - A firewall that drops by default must accept the redirected connections, as with
+                'ct status dnat accept'.
+              - The rules come back after 'systemctl reload nftables', but not after 'nft flush ruleset'. The
+                agent raises an alert while they are missing.
+
+            For a listener on an IPv4 loopback address, the command also sets net.ipv4.conf.all.route_localnet,
+            and keeps other hosts away from the rest of loopback. IPv6 has no such setting, so listen on one of
+            the host's addresses instead of [::1].
+
+            Rules of your own may send several services to one listener. The agent tells them apart by the
+            original address.
             """,
         Options = [ExceptUser, ExceptControlGroup, Services, Print, Hold, CommonOptions.EnvFile],
         Examples =
@@ -47,7 +60,11 @@ internal static class RedirectCommands
     public static readonly Command Remove = new()
     {
         Name = "redirect remove",
-        Summary = "undo redirect install",
+        Summary = "remove the rules of 'cheops redirect install'",
+        Details = """
+            The command also ends the agent's alert on missing rules, and turns route_localnet off if it was off
+            before. Run 'systemctl disable cheops-redirect' too, or the rules come back.
+            """,
         Options = [CommonOptions.EnvFile],
         Examples = ["cheops redirect remove --env-file /etc/cheops/cheops.env", "CHEOPS_SITE=Site1 cheops redirect remove"],
         Run = RemoveAsync,
@@ -56,7 +73,7 @@ internal static class RedirectCommands
     public static readonly Command Show = new()
     {
         Name = "redirect show",
-        Summary = "print the rules that are in place, with their counters",
+        Summary = "print the installed rules with their counters",
         Options = [CommonOptions.EnvFile],
         Examples = ["CHEOPS_SITE=Site1 cheops redirect show"],
         Run = ShowAsync,
@@ -148,11 +165,11 @@ internal static class RedirectCommands
         var user = invocation.Value(ExceptUser);
         var group = invocation.Value(ExceptControlGroup)?.Trim('/');
         if (user is null == group is null)
-            mistake = "say whose connections are the agent's own: either --except-user USER or --except-cgroup PATH";
+            mistake = "give either --except-user USER or --except-cgroup PATH, so that the agent's own connections pass";
         else if (user is not null && (user.Length is 0 or > 32 || !user.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '-' or '.')))
-            mistake = $"--except-user: '{Shown.Of(user)}' is no user's name or number";
+            mistake = $"--except-user: '{Shown.Of(user)}' is not a user's name or number";
         else if (group is not null && (group.Length is 0 or > 1024 || !group.All(c => char.IsAsciiLetterOrDigit(c) || "_-.@:/".Contains(c, StringComparison.Ordinal))))
-            mistake = $"--except-cgroup: '{Shown.Of(group)}' is no path below the root of cgroup2";
+            mistake = $"--except-cgroup: '{Shown.Of(group)}' is not a path below the root of cgroup2";
         return mistake.Length > 0 ? null : user is not null ? new OwnTraffic.OfUser(user) : new OwnTraffic.OfControlGroup(group!);
     }
 
@@ -177,7 +194,7 @@ internal static class RedirectCommands
         if (SettingsLoader.Variables(invocation, out mistake) is not { } variables) return null;
         var site = variables.GetValueOrDefault("CHEOPS_SITE", "").Trim();
         if (Proto.Scopes.ScopeParser.IsName(site)) return site;
-        mistake = "CHEOPS_SITE: this site's name tells which rules are meant; set it, or give --env-file";
+        mistake = "CHEOPS_SITE is needed to find this site's rules. Set it, or give --env-file";
         return null;
     }
 }

@@ -9,23 +9,34 @@ namespace Cheops.Agent.Cli;
 /// <summary><c>cheops sites remove</c>: a site that will not come back leaves every group.</summary>
 internal static class RemoveSiteCommand
 {
-    private static readonly Option Force = new("--force", "", "remove it although it is up; it has no part in its groups any more");
+    private static readonly Option Force = new("--force", "", "remove the site even if it is up");
 
-    private static readonly Option Key = new("--key", "KEY", "only one of several machines that joined as SITE; 'cheops sites' and the log tell their keys");
+    private static readonly Option Key = new("--key", "KEY", "if two machines joined as SITE: the key of the one to remove, from 'cheops sites'");
 
     public static readonly Command Command = new()
     {
         Name = "sites remove",
-        Summary = "let a site that will not come back leave every group",
+        Summary = "remove a lost site from the mesh and from every group",
         Details = """
-            The remaining members of each group decide it; from then on the site's vote and acknowledgement count no more, and
-            nothing waits for it. Each group is told with what became of it.
-            A site that joined by invitation is removed from the mesh at once, for good, whoever is away. Sites that hear of it later
-            then take it out of their groups by themselves. For a site of CHEOPS_PEERS, say it again once all are up.
-            The exit code is 1 when a group could not decide it yet, a site of CHEOPS_PEERS was not asked, or an invited site does
-            not honour the removals of this one (CHEOPS_ADMINS).
-            Only for a site that is gone: one that comes back has no part in the groups it was removed from. For one that is
-            up it takes --force.
+            Use it for a site that will not come back. The site no longer counts for any quorum, and no
+            operation waits for it. The remaining sites of each group decide on the removal, and the command
+            lists each group's result.
+              an invited site         It loses its links and its membership at once. Sites that are down, and
+                                      groups without a quorum, follow later by themselves. Its name is free for
+                                      a new invitation.
+              a site of CHEOPS_PEERS  Repeat the command until it succeeds, when the other sites are up. Then
+                                      delete the site from their CHEOPS_PEERS.
+
+            Changes of &~ that only the removed site has are not passed on. A removal counts only at sites that
+            have this site in CHEOPS_ADMINS, so run it at an admin site.
+
+            The exit code is 1 in these cases:
+              - A group has no quorum yet.
+              - The site is of CHEOPS_PEERS, and another site is down.
+              - Another site does not honour this site's removals.
+
+            Each replicant still lists the removed site, until 'cheops replicants remove-site'. To bring the
+            site back, let a machine join under its name, and run 'cheops replicants repair --site SITE --wait'.
             """,
         Positionals = [new("SITE", "the site")],
         Options = [Force, Key, CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
@@ -41,8 +52,10 @@ internal static class RemoveSiteCommand
         if (reply.Status == 422) return invocation.Fail(ExitCode.Mistake, reply.Reason());
         if (reply.Status != 200) return invocation.Fail(ExitCode.Failed, reply.Reason());
         var removal = reply.Read<SiteRemovalResponse>();
-        var names = removal.ForGood ? Dissenting(await client.GetAsync(AgentApi.SitesPath)) : "";
-        var (text, isDone) = Tell(removal, isDisputed: names.Length > 0);
+        var sites = removal.ForGood ? SitesIn(await client.GetAsync(AgentApi.SitesPath)) : [];
+        var names = string.Join(", ", sites.Where(static one => one.HonoursThisSite == false).Select(static one => one.Name));
+        var following = sites.Where(static one => one.HonoursThisSite != false && SiteStates.IsReachable(one.State));
+        var (text, isDone) = Tell(removal, isDisputed: names.Length > 0, [.. following.Select(static one => one.Name)]);
         await invocation.Out.WriteAsync(invocation.WantsJson ? reply.Body : text);
         var invitations = await client.GetAsync($"{MembersApi.InvitationsPath}?site={Uri.EscapeDataString(removal.Site)}");
         if (invitations.Status == 200 && invitations.Read<InvitationsResponse>().Warning is { } open)
@@ -50,17 +63,15 @@ internal static class RemoveSiteCommand
         if (names.Length == 0) return isDone ? ExitCode.Ok : ExitCode.Failed;
 
         await invocation.Error.WriteLineAsync(
-            $"{invocation.Positionals[0]} stays a member at {names}, where this site's removals do not count "
-            + "(CHEOPS_ADMINS there), unless the command is also run there or at one of their admin sites");
+            $"{invocation.Positionals[0]} stays a member at {names}, where CHEOPS_ADMINS lacks this site. "
+            + "Run the command there too, or at one of their admin sites");
         return ExitCode.Failed;
     }
 
-    private static string Dissenting(ApiReply sites) => sites.Status != 200
-        ? ""
-        : string.Join(", ", sites.Read<SitesResponse>().Sites.Where(one => one.HonoursThisSite == false).Select(one => one.Name));
+    private static SiteInfo[] SitesIn(ApiReply reply) => reply.Status == 200 ? [.. reply.Read<SitesResponse>().Sites] : [];
 
-    /// <summary>What is said for people, and whether all was done.</summary>
-    internal static (string Text, bool IsDone) Tell(SiteRemovalResponse removal, bool isDisputed = false)
+    /// <summary>The text for people, and whether all was done. The sites of <c>following</c> are up and honour the removal.</summary>
+    internal static (string Text, bool IsDone) Tell(SiteRemovalResponse removal, bool isDisputed = false, params string[] following)
     {
         var (site, isDone, isForGood) = (removal.Site, removal.Done, removal.ForGood);
         var isDecided = removal.Groups.All(one => one.Removed);
@@ -68,17 +79,23 @@ internal static class RemoveSiteCommand
         {
             string.Join(" & ", one.Sites), one.Removed ? "removed" : isForGood ? "not yet" : "refused", one.Reason ?? "-",
         });
-        var others = removal.WithoutAnswer
-            .Select(one => new[] { $"others of {one.Site}", isForGood ? "not yet" : "not known", one.Reason });
+
+        // Why such a site could not be asked would mislead: a link that the removal has interrupted, or a CHEOPS_ALLOW that must stay.
+        var others = removal.WithoutAnswer.Select(one => new[]
+        {
+            $"others of {one.Site}",
+            isForGood ? "not yet" : "not known",
+            following.Contains(one.Site) ? $"{one.Site} is up, and follows by itself" : one.Reason,
+        });
         string[][] rows = [.. groups, .. others];
         var table = rows.Length == 0 ? "" : TextTable.Format(["GROUP", "RESULT", "REASON"], rows);
         var end = (isForGood, isDone) switch
         {
-            (true, _) when isDisputed => $"{site} is removed for good at this site, and at those that honour its removals",
+            (true, _) when isDisputed => $"{site} is removed for good here, and at the sites that honour this site's removals",
             (true, true) => $"{site} is removed for good, and counts in no group any more",
-            (true, false) => $"{site} is removed for good; who has not heard of it, or cannot decide yet, takes it out of its groups by itself",
+            (true, false) => $"{site} is removed for good. The groups marked 'not yet' remove it by themselves as soon as they can",
             (false, true) => $"{site} counts in no group any more",
-            _ => $"{site} still counts where it was not removed; say it again when that can be decided",
+            _ => $"{site} still counts in the groups that did not remove it. Fix the reasons above, and repeat the command",
         };
         return ($"{table}{end}\n", isDone || (isForGood && isDecided));
     }

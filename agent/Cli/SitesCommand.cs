@@ -12,15 +12,24 @@ internal static class SitesCommand
     public static readonly Command Command = new()
     {
         Name = "sites",
-        Summary = "list the sites: who is there, how far, heard from when",
+        Summary = "list the sites with their states, links and services",
         Details = """
-            States: up; draining; down (not heard from within the bound); silent (was up, and the last word is too old to
-            count); unknown (never heard from); incompatible (speaks a newer protocol); idle (has no link now, since one is
-            made when it is needed).
-            A site that is not reached directly is linked through another one, which cannot read what passes.
-            A site of CHEOPS_PEERS is unproven: its link does not prove its name. To change that: cheops invite SITE.
-            Where CHEOPS_ALLOW narrows a site's rights, REASON says what that site allows this one, and what it is allowed here.
-            A service that does not answer is shown with the reason within seconds.
+            The states of a site:
+              up            The link works.
+              idle          The site has no link now. A link is opened when a request needs one.
+              draining      The site's agent is stopping, and accepts no new requests.
+              down          This site has no working link to the site. 'cheops ping SITE' shows why.
+              silent        The site's last heartbeat is too old. A terminal shows this as down.
+              unknown       The site has not been heard from since this agent started.
+              incompatible  The site has a newer link protocol. Upgrade this site.
+
+            LINK is direct, through another site, or none. A site that relays a link cannot read it. A link to a
+            site of CHEOPS_PEERS is unproven: it does not prove the site's name. 'cheops invite SITE' changes
+            that.
+
+            The lines below a site give the reason for its state, its labels, services that do not respond, and
+            restrictions by CHEOPS_ALLOW. In a pipe, the column REASON has them. -o wide adds the versions of
+            services and agents.
             """,
         Options = [CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
         Examples = ["cheops sites", "cheops sites --api 127.0.1.1:7070", "cheops sites -o json | jq '.sites[] | select(.state != \"up\")'"],
@@ -52,7 +61,7 @@ internal static class SitesCommand
         var unreachable = "";
         foreach (var site in list.Sites)
         {
-            var (name, state, isSelf) = (site.Name, site.State, site.Self);
+            var (name, state, isSelf) = (site.Name, SiteStates.WordFor(site.State, screen.IsTerminal), site.Self);
             var isReachable = SiteStates.IsReachable(state);
             var row = table.Add(screen.Columns<Styled>(
                 6,
@@ -73,7 +82,7 @@ internal static class SitesCommand
         screen.Add(table, "No sites.");
         if (unreachable.Length == 0) return;
         screen.Text.Line();
-        screen.Advise($"To see why {unreachable} is unreachable:", screen.Command("ping", unreachable));
+        screen.Advise($"To see why there is no link to {unreachable}:", screen.Command("ping", unreachable));
     }
 
     private static string LinkOf(SiteInfo site, bool isLinked) =>
@@ -87,14 +96,14 @@ internal static class SitesCommand
     }
 
     private static IEnumerable<string> TroublesOf(SiteInfo site) =>
-        site.NotAnswering is { } reasons ? reasons.Keys.Select(service => $"{service} does not answer: {reasons[service]}") : [];
+        site.NotAnswering is { } reasons ? reasons.Keys.Select(service => $"{service} does not respond: {reasons[service]}") : [];
 
     private static string[] RightsOf(SiteInfo site) =>
         [.. Narrowed(site.Allows, "allows this site"), .. Narrowed(site.AllowedHere, "allowed here")];
 
     internal static string Table(ApiReply reply) => TextTable.Format(
         ["SITE", "STATE", "ROUND TRIP", "HEARD", "SERVICES", "AGENT", "REASON"],
-        [.. reply.Read<SitesResponse>("what answers is no agent: it lists no sites").Sites.Select(Row)]);
+        [.. reply.Read<SitesResponse>("the server is not an agent: it lists no sites").Sites.Select(Row)]);
 
     private static string[] Row(SiteInfo site) =>
     [

@@ -13,9 +13,14 @@ internal static class StatusCommand
         Name = "status",
         Summary = "show whether all is well at this site, and what to do if not",
         Details = """
-            The first line says whether all is well. The sites, the operations that wait and the alerts follow,
-            each with its command. The agent answers from what it knows, and asks no service or site.
-            Exit code 0: no alert holds. 1: one of the alerts of prometheus-alerts.yml holds. 3: no agent responds.
+            The first line says whether all is well. The sites, the waiting operations and the alerts follow,
+            each with the command to run next. The agent reports what it already knows, and asks no service or
+            other site.
+
+            The exit code suits a monitor:
+              0  There is no alert.
+              1  There is an alert. The alerts are those of prometheus-alerts.yml.
+              3  The agent does not respond.
             """,
         Options = [CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
         Examples = ["cheops status", "cheops status -o wide", "cheops status -o json | jq '.alerts[].summary'"],

@@ -41,7 +41,8 @@ internal sealed class StatusScreen(Screen screen, bool isWhole)
             site => (site.Self ? "a " : troubled.Contains(site.Name) ? "b " : "c ") + site.Name, NaturalOrder.Instance);
         foreach (var site in shown.Take(Most(SitesMax)))
         {
-            var state = new Styled(site.State, site.State is "up" or "idle" ? Style.Plain : Style.Error);
+            var word = SiteStates.WordFor(site.State, screen.IsTerminal);
+            var state = new Styled(word, word is "up" or "idle" ? Style.Plain : Style.Error);
             table.Add(site.Name, state, LinkOf(site), ServicesOf(site));
         }
 

@@ -11,7 +11,7 @@ internal static class VersionCommand
     public static readonly Command Command = new()
     {
         Name = "version",
-        Summary = "print which cheops this is",
+        Summary = "print the version",
         Options = [CommonOptions.Output],
         Examples = ["cheops version", "cheops version --output json"],
         Run = Run,

@@ -29,7 +29,7 @@ public sealed class BackupTests : ShopSites
         await SendAsync(2, "PATCH", Mate, "{'price':8}", "only(Site2)");
         await HasAsync(2, Tea, "price=7 stock=11");
         await SettledAsync();
-        Assert.Contains("an agent runs", (await Mesh[2].CheopsAsync("restore", Backup)).Error, StringComparison.Ordinal);
+        Assert.Contains("an agent is running", (await Mesh[2].CheopsAsync("restore", Backup)).Error, StringComparison.Ordinal);
         await Mesh[2].KillAsync();
         await Mesh[1].SeesAsync("Site2", "down");
         await PutAsync(1, "mate", "{'price':3,'stock':12}");

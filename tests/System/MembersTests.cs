@@ -13,7 +13,7 @@ public sealed class MembersTests() : HostsTest(4)
     {
         await Task.WhenAll(StartAsync(1), StartAsync(2));
         var joined = (await CheopsAsync(2, "join", await InviteAsync(1, "Site2"))).Succeeded();
-        Assert.Contains("Site2 has joined. Requests may name the sites now", joined.Output, StringComparison.Ordinal);
+        Assert.Contains("Site2 has joined. Requests can now name other sites", joined.Output, StringComparison.Ordinal);
         Assert.Matches("Site1 +up", joined.Output);
         Assert.Equal("Site2", await WhoAsync(1, "Site2"));
         Assert.Equal("Site1", await WhoAsync(2, "Site1"));
@@ -42,7 +42,7 @@ public sealed class MembersTests() : HostsTest(4)
         await Wait.UntilAsync("the port is taken", async () => (await _network.RunAsync(2, "curl", "-s", "http://127.0.0.1:7422/")).ExitCode == 0);
         await Task.WhenAll(StartAsync(1), StartAsync(2));
         var joined = await CheopsAsync(2, "join", await InviteAsync(1, "Site2"));
-        Assert.Contains("Site2 has joined. It has no link with Site1 yet", joined.Output, StringComparison.Ordinal);
+        Assert.Contains("Site2 has joined. There is no link to Site1 yet", joined.Output, StringComparison.Ordinal);
         Assert.Contains("address already in use", _agents[2]!.Log, StringComparison.Ordinal);
     }
 
@@ -126,7 +126,7 @@ public sealed class MembersTests() : HostsTest(4)
 
         // Who is behind NAT invites by a site that others reach.
         var invited = await CheopsAsync(2, "invite", "Site4");
-        await Wait.UntilAsync("Site2 has Site1 take the newcomer", async () => (invited = await CheopsAsync(2, "invite", "Site4")).Error.Contains("Site4 enters by Site1", StringComparison.Ordinal), more: () => invited.All + _agents[2]!.Log);
+        await Wait.UntilAsync("Site2 has Site1 take the newcomer", async () => (invited = await CheopsAsync(2, "invite", "Site4")).Error.Contains("Site4 joins through Site1", StringComparison.Ordinal), more: () => invited.All + _agents[2]!.Log);
         (await CheopsAsync(4, "join", invited.Output.Trim())).Succeeded();
         await SeesAsync(2, "Site1 up Site4 up Site3 idle");
         await SeesAsync(3, "Site1 up Site4 up Site2 idle");

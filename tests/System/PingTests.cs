@@ -45,7 +45,7 @@ public sealed class PingTests() : HostsTest(3)
         _agents[1]!.Signal(Daemon.SigCont);
         await StopAsync(2);
         await SaysAsync(1, "Site2", 1, "fails at    connection: nothing listens at 10.77.0.2:7422.*'cheops ping Site1' there");
-        await SaysAsync(2, "Site1", 3, "no agent answers");
+        await SaysAsync(2, "Site1", 3, "no agent responds");
     }
 
     [Fact]

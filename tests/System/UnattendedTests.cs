@@ -28,8 +28,8 @@ public sealed class UnattendedTests() : HostsTest(2)
         var status = await CheopsAsync(1, "status", "-o", "wide");
         Assert.Equal(1, status.ExitCode);
         foreach (var setting in (string[])["SERVICES", "SCOPED_LISTENERS", "MESH_LISTEN"])
-            Assert.Contains($"10.77.0.51 of CHEOPS_{setting} is no address", status.Output, StringComparison.Ordinal);
-        Assert.Contains("fd77::51 of CHEOPS_SERVICES is no address", _agents[1]!.Log, StringComparison.Ordinal);
+            Assert.Contains($"10.77.0.51 of CHEOPS_{setting} is not an address", status.Output, StringComparison.Ordinal);
+        Assert.Contains("fd77::51 of CHEOPS_SERVICES is not an address", _agents[1]!.Log, StringComparison.Ordinal);
 
         await AddressAsync("add", "10.77.0.51/24");
         await AddressAsync("add", "fd77::51/64");
@@ -48,7 +48,7 @@ public sealed class UnattendedTests() : HostsTest(2)
         await Wait.UntilAsync("the service is served", async () => await CurlAsync("127.0.0.1:8080/who") == "Site1");
         string[] status = ["ip", "netns", "exec", _network.Of(1), Places.Cheops, "status"];
         var before = await Commands.RunAsync(status, settings);
-        Assert.Contains("10.78.0.1 of CHEOPS_API_LISTEN is no address", before.Error, StringComparison.Ordinal);
+        Assert.Contains("10.78.0.1 of CHEOPS_API_LISTEN is not an address", before.Error, StringComparison.Ordinal);
         await AddressAsync("add", "10.78.0.1/32");
         await Wait.UntilAsync("all is well", async () => (await Commands.RunAsync(status, settings)).ExitCode == 0);
     }
@@ -118,7 +118,7 @@ public sealed class UnattendedTests() : HostsTest(2)
         var members = Path.Combine(DataOf(1), "members");
         var known = await File.ReadAllTextAsync(members);
         var renewed = (await CheopsAsync(2, "mesh", "renew", "--new-key")).Succeeded();
-        Assert.Contains("take a new one: cheops backup", renewed.Output, StringComparison.Ordinal);
+        Assert.Contains("Take a new one: cheops backup", renewed.Output, StringComparison.Ordinal);
         await Wait.UntilAsync("Site1 has the new keys", async () => await File.ReadAllTextAsync(members) != known);
         await AllLinkedAsync(2);
         await RestoreAsync();

@@ -83,19 +83,19 @@ internal sealed record Backup
         for (var left = reader.Count(CountMax); left > 0; left--) backup.OwnFields.Add(reader.Bytes(SizeMax));
         if (!reader.IsWhole) throw new InvalidDataException("is malformed; use another backup");
         return backup.DataFiles.Keys.Except(DataFilesOf(site)).FirstOrDefault() is { } stranger
-            ? throw new InvalidDataException($"has the file '{stranger}', which no backup has; 'cheops backup' has not made it")
+            ? throw new InvalidDataException($"has the file '{stranger}', which no backup has. 'cheops backup' did not create it")
             : backup;
     }
 
     private static ReadOnlyMemory<byte> ContentOf(ReadOnlyMemory<byte> file)
     {
-        if (!file.Span.StartsWith(Magic)) throw new InvalidDataException("is no file of 'cheops backup'");
+        if (!file.Span.StartsWith(Magic)) throw new InvalidDataException("is not a file of 'cheops backup'");
         var (start, end) = (file.Span.IndexOf((byte)'\n') + 1, file.Length - SHA256.HashSizeInBytes);
         var version = 0;
         if (start > 0) _ = int.TryParse(file.Span[Magic.Length..(start - 1)], NumberStyles.None, CultureInfo.InvariantCulture, out version);
-        if (version > Version) throw new InvalidDataException($"is of a newer Cheops (format {version}); install that version first");
+        if (version > Version) throw new InvalidDataException($"is from a newer Cheops (format {version}). Install that version first");
         if (version < 1 || end < start || !file.Span.EndsWith(SHA256.HashData(file.Span[..end])))
-            throw new InvalidDataException("is damaged or cut: its checksum is wrong. Copy it again, or use another backup");
+            throw new InvalidDataException("is damaged or truncated: its checksum is wrong. Copy it again, or use another backup");
         return file[start..end];
     }
 

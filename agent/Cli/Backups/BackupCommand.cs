@@ -23,12 +23,26 @@ internal static class BackupCommand
     public static readonly Command Command = new()
     {
         Name = "backup",
-        Summary = "write this site's settings, identity and values of 'only' into one file",
+        Summary = "save this site's settings, identity and own fields in one file",
         Details = """
-            The file has what no other site can give back: the settings and the files that they name, the site's keys,
-            and the fields that were changed with only(SITE). It is a secret, and has mode 600. It has neither the
-            application's data nor changes of &~ that have reached no other site. The agent may run, or be stopped.
-            Take a new one after a change of the settings, after 'cheops mesh renew --new-key', and at least monthly.
+            A site recovers its replicants from the other sites. The backup has the rest:
+              - the settings, and the certificates, keys, profiles and credentials that they name
+              - the site's identity
+              - the site's own fields, which were changed with only(SITE)
+
+            It does not have:
+              - the application's data
+              - changes of &~ that have reached no other site
+              - conflicts, incidents and the editions of fleets
+              - the unit's drop-ins, and a sealing.key that is a systemd credential
+
+            The file is a secret: whoever has it can act as this site. Keep it on another machine.
+
+            Run the command as root. The agent may be running or stopped. If the command fails, an earlier
+            backup in FILE stays.
+
+            Take a new backup at least monthly. Also take one after a change of the settings or of own fields,
+            and after 'cheops mesh renew --new-key'.
             """,
         Positionals = [new("FILE", "the file to write; an earlier backup is replaced") { IsFile = true }],
         Options = [CommonOptions.EnvFile],
@@ -53,8 +67,8 @@ internal static class BackupCommand
         if (Path.GetFullPath(path).StartsWith(Path.GetFullPath(settings.DataDirectory).TrimEnd('/') + "/", StringComparison.Ordinal))
             await invocation.Error.WriteLineAsync($"warning: {path} is in the data directory, and would be lost with it");
         if (File.GetUnixFileMode(path) != PrivateFile.OwnerOnly)
-            await invocation.Error.WriteLineAsync($"warning: the file system of {path} keeps no mode 600, so other users may read it");
-        await invocation.Out.WriteLineAsync($"{path} has {Describe(backup)}. It is a secret: keep it away from this machine");
+            await invocation.Error.WriteLineAsync($"warning: the file system of {path} ignores mode 600, so other users may read it");
+        await invocation.Out.WriteLineAsync($"{path} has {Describe(backup)}. It is a secret: keep it on another machine");
         return ExitCode.Ok;
     }
 
@@ -71,8 +85,8 @@ internal static class BackupCommand
         if (earlier.DataFiles.ContainsKey(KeptMembership.FileName) && !backup.DataFiles.ContainsKey(KeptMembership.FileName))
         {
             throw new IOException(
-                $"{path} stays, since it has the identity of {earlier.Site} and the data directory has none: restore that backup. "
-                + "If the site has left its mesh, name another file");
+                $"{path} was not replaced: it has the identity of {earlier.Site}, which the data directory lacks. "
+                + "Restore that backup. If the site has left its mesh, name another file");
         }
 
         if (earlier.OwnFields.Count == 0 || backup.OwnFields.Count > 0) return;
@@ -96,9 +110,9 @@ internal static class BackupCommand
     private static string? WhyNotWritten(string path)
     {
         if (path is "" or "-" || FileFacts.Of(path) is { IsRegular: false })
-            return $"'{path}' is no regular file; name the file to write";
+            return $"'{path}' is not a regular file. Name the file to write";
         return File.Exists(path) && WrittenFile.Read(path, Backup.Magic.Length).Span is [_, ..] start && !start.StartsWith(Backup.Magic)
-            ? $"{path} exists, and is no backup; name another file"
+            ? $"{path} exists, and is not a backup. Name another file"
             : null;
     }
 
@@ -156,7 +170,7 @@ internal static class BackupCommand
 
         if (DataOwner.MistakeOf(directory, site) is { } mistake) throw new IOException(mistake);
         if (!DataDirectory.WasUsed(directory) && !File.Exists(Path.Combine(directory, DataOwner.Name)))
-            throw new IOException($"no agent has run with {directory}, so it has no identity: is it mounted, and is it CHEOPS_DATA?");
+            throw new IOException($"no agent has run with {directory}, so it has no identity. Check the mount and CHEOPS_DATA");
     }
 
     private static Dictionary<string, ReadOnlyMemory<byte>> ReadData(string directory, string site)
@@ -199,16 +213,16 @@ internal static class BackupCommand
     private static async Task<OnlyValues> AskAgentAsync(Invocation invocation, AgentSettings settings)
     {
         var client = (settings.ApiListen is null ? null : ApiClient.From(invocation, out _)) ?? throw new IOException(
-            "the agent runs without an API, by which it would give the values of 'only': stop it, or set CHEOPS_API_LISTEN");
+            "the running agent has no API, so the site's own fields cannot be read: stop the agent, or set CHEOPS_API_LISTEN");
         var values = new OnlyValues([], []);
         for (var after = ""; after is not null;)
         {
             var reply = await client.PostAsync($"{OnlyValuesApi.Path}?after={Uri.EscapeDataString(after)}");
-            if (reply.Status == 404) throw new IOException("the agent that runs is older than this command: restart it, or stop it");
-            if (reply.Status != 200) throw new IOException($"the agent does not give the values of 'only': {reply.Reason()}");
+            if (reply.Status == 404) throw new IOException("the running agent is older than this command: restart it, or stop it");
+            if (reply.Status != 200) throw new IOException($"the agent did not return the site's own fields: {reply.Reason()}");
             var page = reply.Read<OnlyValuesResponse>();
             if (page.Incarnation != File.ReadAllText(Path.Combine(settings.DataDirectory, "incarnation")).Trim())
-                throw new IOException($"the agent at {settings.ApiListen} is not the one of {settings.DataDirectory}: check the settings");
+                throw new IOException($"the agent at {settings.ApiListen} does not use {settings.DataDirectory}: check the settings");
             values.Entries.AddRange(page.Entries.Select(static entry => (ReadOnlyMemory<byte>)Convert.FromBase64String(entry)));
             values.Unrecorded.AddRange(page.Unrecorded);
             after = page.Next;

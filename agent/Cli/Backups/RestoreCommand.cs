@@ -11,13 +11,13 @@ namespace Cheops.Agent.Cli.Backups;
 /// <summary><c>cheops restore</c>.</summary>
 internal static class RestoreCommand
 {
-    private static readonly Option Settings = new("--settings", "HOW", "where the machine has other settings: keep or replace them")
+    private static readonly Option Settings = new("--settings", "HOW", "if this machine has other settings: keep or replace them")
     {
         Choices = ["keep", "replace"],
     };
 
     private static readonly Option OtherFiles = new(
-        "--other-files", "HOW", "missing files that the settings name outside their own directory: write or skip them")
+        "--other-files", "HOW", "if missing files lie outside the settings' directory: write or skip them")
     {
         Choices = ["write", "skip"],
     };
@@ -28,12 +28,29 @@ internal static class RestoreCommand
     public static readonly Command Command = new()
     {
         Name = "restore",
-        Summary = "make this machine the site of a backup",
+        Summary = "restore a site from a backup on this machine",
         Details = """
-            Writes the settings, the files that they name, and the site's identity and values of 'only'. The agent must
-            be stopped, and the data directory empty. Started afterwards, the agent gets the rest from the other sites.
-            Settings that somebody has made here are replaced only with --settings replace, which keeps a copy.
-            Never restore a site whose old machine may come back with its data.
+            The command writes the settings, the files that they name, the site's identity and its own fields.
+            The agent must be stopped, and the data directory must be empty. Never restore a site whose old
+            machine may come back with its data.
+
+            If this machine already has other settings, choose with --settings. A replaced file is kept with the
+            suffix .before-restore. If the restore is interrupted, no agent starts until you repeat it.
+
+            Afterwards:
+              - Run 'systemctl enable --now cheops'. The agent gets its replicants from the other sites.
+              - If the site had redirection, run 'systemctl enable --now cheops-redirect'.
+              - Resolve the operations that are in doubt.
+              - If the application has lost its data too, run 'cheops replicants repair --site SITE --wait'.
+
+            An old backup may need more:
+              - After 45 days, its certificates may have expired. If links stay down, run
+                'cheops invite SITE --again' at another site, and join again.
+              - If the site has since got new keys, left or been removed, the others refuse it. Remove it there
+                if it is still listed, invite it, join, and repair it.
+              - A field that became the site's own after the backup counts as a difference. Set it again with
+                only(SITE).
+              - An own field that was reset after the backup comes back. Repeat 'cheops replicants reset'.
             """,
         Positionals = [new("FILE", "a file of cheops backup") { IsFile = true }],
         Options = [Settings, OtherFiles, Owner, CommonOptions.EnvFile with { Help = "write the settings here, not to the installed file" }],
@@ -76,7 +93,7 @@ internal static class RestoreCommand
     private static UnixOwner? OwnerOf(Invocation invocation, RestoreChoices choices, RestorePlan plan)
     {
         if (Posix.EffectiveUser() != 0)
-            return invocation.Has(Owner) ? throw new RestoreRefusedException("--owner: only root can give files away") : null;
+            return invocation.Has(Owner) ? throw new RestoreRefusedException("--owner: only root can set the owner") : null;
         if (invocation.Value(Owner) is { } user)
             return AgentUser.Named(user) ?? throw new RestoreRefusedException($"--owner: there is no user '{user}'");
         var isInstalled = choices.SettingsFile is { } file && Path.GetFullPath(file) == invocation.Context.InstalledSettings;
@@ -93,14 +110,14 @@ internal static class RestoreCommand
         if (SettingsLoader.Load(invocation, out var mistakes) is null)
         {
             foreach (var mistake in mistakes) invocation.Error.WriteLine(mistake);
-            return invocation.Fail(ExitCode.Failed, "the agent will not start until these are mended; the restore need not be repeated");
+            return invocation.Fail(ExitCode.Failed, "the backup is restored, but the agent will not start until you fix these errors");
         }
 
         invocation.Out.WriteLine("Start the agent, which gets the rest from the other sites: systemctl enable --now cheops");
         if (backup.DataFiles.ContainsKey(RedirectMark.FileNameOf(backup.Site)))
-            invocation.Out.WriteLine("The site had redirection, and alerts until it is on: systemctl enable --now cheops-redirect");
+            invocation.Out.WriteLine("The site had redirection. Turn it on again: systemctl enable --now cheops-redirect");
         invocation.Out.WriteLine(
-            $"If the application has lost its data too, then afterwards: cheops replicants repair --site {backup.Site} --wait");
+            $"If the application has lost its data too, then run: cheops replicants repair --site {backup.Site} --wait");
         if (backup.DataFiles.ContainsKey(KeptMembership.FileName))
             invocation.Out.WriteLine($"If {backup.Site} has got new keys since, or was removed, it needs a new invitation");
         return ExitCode.Ok;
@@ -110,7 +127,7 @@ internal static class RestoreCommand
     private static IEnumerable<string> WarningsOf(Backup backup, DateTimeOffset now) =>
         backup.DataFiles.ContainsKey(KeptMembership.FileName)
         && (now - backup.TakenAt).Days is var days and >= Bounds.SiteCertificateDays / 2
-            ? [$"the backup is {days} days old, so its certificates may have ended. If links stay down, run "
+            ? [$"the backup is {days} days old, so its certificates may have expired. If links stay down, run "
                 + $"'cheops invite {backup.Site} --again' at another site, and join with that line"]
             : [];
 }

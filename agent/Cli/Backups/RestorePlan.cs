@@ -30,9 +30,9 @@ internal sealed class RestorePlan
         PresentDataDirectory = WithEnvironment(present ?? []).GetValueOrDefault(Variables.Data);
         var chosen = ChooseSettings(saved, present);
         if (!SettingsReader.TryRead(WithEnvironment(chosen), out var settings, out var mistakes))
-            throw new RestoreRefusedException($"the settings that would hold have mistakes: {string.Join("; ", mistakes)}");
+            throw new RestoreRefusedException($"the resulting settings would have errors: {string.Join("; ", mistakes)}");
         if (settings.Site != backup.Site)
-            throw new RestoreRefusedException($"the backup is of {backup.Site}, and {Variables.Site} would be {settings.Site}");
+            throw new RestoreRefusedException($"the backup is of {backup.Site}, but {Variables.Site} would be {settings.Site}");
         DataDirectory = settings.DataDirectory;
         ChooseFiles(settings);
     }
@@ -68,7 +68,7 @@ internal sealed class RestorePlan
         if (!mistakes.IsEmpty) throw new InvalidDataException($"has settings that this version refuses: {string.Join("; ", mistakes)}");
         var named = SavedSettings.FilesOf(settings).Concat(SavedSettings.OptionalFilesOf(settings));
         if (backup.NamedFiles.Keys.Except(named).FirstOrDefault() is { } stranger)
-            throw new InvalidDataException($"has the file '{stranger}', which its settings do not name; 'cheops backup' has not made it");
+            throw new InvalidDataException($"has the file '{stranger}', which its settings do not name. 'cheops backup' did not create it");
         if (backup.DataFiles.TryGetValue(KeptMembership.FileName, out var members)
             && MemberState.Read(Encoding.ASCII.GetString(members.Span))?.Own.Site != backup.Site)
         {
@@ -94,7 +94,7 @@ internal sealed class RestorePlan
         var how = differing is null ? "cannot be read" : $"differ from the backup's in {string.Join(", ", differing)}";
         if (_choices.ReplacesSettings == false)
         {
-            Notes.Add($"the settings are kept; they {how}");
+            Notes.Add($"the settings were kept. They {how}");
             return present ?? throw new RestoreRefusedException($"the settings in {file} {how}, so they cannot be kept");
         }
 
@@ -112,12 +112,12 @@ internal sealed class RestorePlan
         }
 
         if (SavedSettings.Differing(saved, WithEnvironment(saved)) is [_, ..] overridden)
-            Notes.Add($"this restore follows the environment's {string.Join(", ", overridden)}, which {file} does not");
+            Notes.Add($"this restore used {string.Join(", ", overridden)} from the environment, but {file} has other values");
         SettingsText = _backup.Settings;
         return saved;
     }
 
-    // A backup must not be able to put a file anywhere, unless the operator has seen the paths.
+    // A backup must not be able to put a file anywhere, unless the administrator has seen the paths.
     private void ChooseFiles(AgentSettings settings)
     {
         var elsewhere = new List<string>();
@@ -146,7 +146,7 @@ internal sealed class RestorePlan
     private void ChooseForExisting(string path, ReadOnlyMemory<byte> content)
     {
         if (WrittenFile.Read(path, content.Length).Span.SequenceEqual(content.Span)) return;
-        if (_choices.ReplacesSettings != true || !IsBesideSettings(path)) Notes.Add($"{path} is kept; it differs from the backup's");
+        if (_choices.ReplacesSettings != true || !IsBesideSettings(path)) Notes.Add($"{path} was kept. It differs from the backup's");
         else if (NamedFiles.TryAdd(path, content)) Replaced.Add(path);
     }
 }

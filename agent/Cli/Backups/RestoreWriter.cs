@@ -73,7 +73,7 @@ internal sealed class RestoreWriter(RestorePlan plan, string site, string? setti
     {
         var (table, mounted) = (AgentUnit.TextOf("/etc/fstab"), AgentUnit.TextOf("/proc/self/mounts"));
         if (MountCheck.MissingMountOf(PathWalk.Real(Path.GetFullPath(_data)), table, mounted) is { } point)
-            throw new IOException($"{point} of /etc/fstab is not mounted, and would hide the data in {_data}; mount it, and repeat this");
+            throw new IOException($"{point} of /etc/fstab is not mounted, and would hide the data in {_data}. Mount it, and retry");
     }
 
     private static void RequireStopped(string directory)
@@ -82,7 +82,7 @@ internal sealed class RestoreWriter(RestorePlan plan, string site, string? setti
     }
 
     private static IOException Running(string directory) =>
-        new($"an agent runs with {directory}; stop it first, as with 'systemctl stop cheops'");
+        new($"an agent is running with {directory}. Stop it first, as with 'systemctl stop cheops'");
 
     // Returns what an interrupted restore has left.
     private string[] RequireEmpty()

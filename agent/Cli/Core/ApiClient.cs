@@ -25,7 +25,7 @@ internal sealed class ApiClient(HostPort address, TimeProvider time)
 
     // An agent that waits for this address cannot tell of it itself.
     private string AbsenceHint => Listen is not null && LocalAddress.IsAbsent(Listen)
-        ? $"\n{Listen} of CHEOPS_API_LISTEN is no address of this machine. An agent here responds as soon as it is: see 'ip address'"
+        ? $"\n{Listen} of CHEOPS_API_LISTEN is not an address of this machine. The agent responds once it is: see 'ip address'"
         : "";
 
     /// <summary>Finds the agent to ask from <c>--api</c>, else from the settings.</summary>
@@ -45,7 +45,7 @@ internal sealed class ApiClient(HostPort address, TimeProvider time)
         if (SettingsLoader.Read(invocation, out mistake, out var unread) is not { } variables) return null;
         var listen = SettingsReader.ReadApiListen(variables, out var wrongSetting);
         if (wrongSetting is not null) mistake = wrongSetting.ToString();
-        else if (listen is null) mistake = "CHEOPS_API_LISTEN is empty: the agent of this site has no API; say --api HOST:PORT";
+        else if (listen is null) mistake = "CHEOPS_API_LISTEN is empty, so this site's agent has no API. Give --api HOST:PORT";
         if (listen is null || wrongSetting is not null) return null;
         var host = listen.Address.Equals(IPAddress.Any) ? "127.0.0.1"
             : listen.Address.Equals(IPAddress.IPv6Any) ? "::1" : listen.Address.ToString();
@@ -81,12 +81,12 @@ internal sealed class ApiClient(HostPort address, TimeProvider time)
         }
         catch (OperationCanceledException e)
         {
-            throw new ApiUnreachableException($"the agent at {address} did not answer within {timeMaxMs / 1000} s{AbsenceHint}", e);
+            throw new ApiUnreachableException($"the agent at {address} did not respond within {timeMaxMs / 1000} s{AbsenceHint}", e);
         }
         catch (Exception e) when (e is SocketException or IOException and not ApiUnreachableException)
         {
             throw new ApiUnreachableException(
-                $"no agent answers at {address} ({e.Message}); is it running? --api or CHEOPS_API_LISTEN says where it is"
+                $"no agent responds at {address} ({e.Message}). Start the agent, or give its address with --api or CHEOPS_API_LISTEN"
                 + (UnreadSettings.Length > 0 ? $"\nThe installed settings may have another address. {UnreadSettings}" : "") + AbsenceHint,
                 e);
         }
@@ -102,7 +102,7 @@ internal sealed class ApiClient(HostPort address, TimeProvider time)
         while (await stream.ReadAsync(buffer, cancellation) is > 0 and var read)
         {
             all.Write(buffer, 0, read);
-            if (all.Length > Bounds.ApiAnswerSizeMax) throw new IOException("the answer is too large");
+            if (all.Length > Bounds.ApiAnswerSizeMax) throw new IOException("the response is too large");
         }
 
         return all.ToArray();
@@ -112,15 +112,15 @@ internal sealed class ApiClient(HostPort address, TimeProvider time)
     {
         var head = new ResponseHead { RequestMethod = Proto.Http.HttpMethod.Get };
         if (new HeadParser().Parse(all.Span, head, out var consumed, out _) != ParseStatus.Done)
-            throw new ApiUnreachableException($"what answers at {address} is no agent: its answer is no HTTP");
+            throw new ApiUnreachableException($"the server at {address} is not an agent: its response is not HTTP");
         var body = all[(int)consumed..];
         return head.Framing switch
         {
             BodyFraming.Length when body.Length < head.ContentLength =>
-                throw new ApiUnreachableException($"the answer from {address} is incomplete"),
+                throw new ApiUnreachableException($"the response from {address} is incomplete"),
             BodyFraming.Length => new ApiReply(head.Status, Encoding.UTF8.GetString(body.Span[..(int)head.ContentLength])),
             BodyFraming.Chunked =>
-                throw new ApiUnreachableException($"what answers at {address} is no agent: an agent's answers are not chunked"),
+                throw new ApiUnreachableException($"the server at {address} is not an agent: its response is chunked"),
             _ => new ApiReply(head.Status, Encoding.UTF8.GetString(body.Span)),
         };
     }

@@ -6,7 +6,7 @@ namespace Cheops.Agent.Cli.Core;
 /// <summary>A response of an agent's API. <c>-o json</c> prints its body as it is, with the members that no record has.</summary>
 internal sealed record ApiReply(int Status, string Body)
 {
-    private const string NoAgent = "what answers is no agent that replicates";
+    private const string NoAgent = "the server is not an agent, or has another version: its response cannot be read";
 
     /// <summary>The error for a body that is not what its route gives.</summary>
     public static ApiUnreachableException Malformed(string message = NoAgent) => new(message) { IsMalformed = true };
@@ -23,5 +23,5 @@ internal sealed record ApiReply(int Status, string Body)
     /// <summary>Why the request has failed, as the agent says it.</summary>
     public string Reason() => TryRead<ErrorResponse>() is { } error && (error.Reason ?? error.Detail ?? error.Error) is { } reason
         ? Printable.Line(reason)
-        : $"the agent answered {Status}";
+        : $"the agent responded with {Status}";
 }

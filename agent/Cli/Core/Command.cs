@@ -36,6 +36,9 @@ internal sealed record Positional(string Name, string Help)
     /// <summary>Whether it is a file, for completion.</summary>
     public bool IsFile { get; init; }
 
+    /// <summary>Gives values for completion, where others are taken too. Only <c>cheops completion</c> calls it.</summary>
+    public Func<IEnumerable<string>>? Suggestions { get; init; }
+
     public bool IsOptional { get; init; }
 
     /// <summary>Whether there may be several; only of the last one.</summary>
@@ -136,14 +139,14 @@ internal static class CommonOptions
 {
     public static readonly Option Api = new("--api", "HOST:PORT", "the agent to ask (default: CHEOPS_API_LISTEN, else 127.0.0.1:7070)");
 
-    public static readonly Option Output = new("--output", "FORMAT", "table (the default); wide, with whole ids; json for programs")
+    public static readonly Option Output = new("--output", "FORMAT", "table (the default), wide (more columns, whole ids) or json")
     {
         Short = "-o",
         Choices = ["table", "wide", "json"],
     };
 
     public static readonly Option EnvFile = new(
-        "--env-file", "FILE", "read CHEOPS_* variables from this file instead of the installed one; those of the environment come first")
+        "--env-file", "FILE", "read the settings from this file instead of the installed one; the environment takes precedence")
     {
         IsFile = true,
     };

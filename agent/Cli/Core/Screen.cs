@@ -11,6 +11,8 @@ internal sealed class Screen(Invocation invocation)
 
     public StyledText Text { get; } = new();
 
+    public bool IsTerminal => invocation.Context.OutTerminal is not null;
+
     /// <summary>Whether all columns and whole ids are shown, and nothing is cut.</summary>
     public bool IsWide => invocation.Context.OutTerminal is null || invocation.Value(CommonOptions.Output) == "wide";
 

@@ -97,7 +97,7 @@ internal static class SettingsLoader
     public static AgentSettings Examine(
         CliContext context, SettingsSource source, IReadOnlyDictionary<string, string> variables, out ImmutableArray<SettingMistake> wrong)
     {
-        // Files, programs and profiles are looked at also when there is a mistake elsewhere: whoever mends it must not find the next.
+        // Files, programs and profiles are looked at also when there is a mistake elsewhere: whoever fixes it must not find the next.
         var settings = SettingsReader.ReadWhatIsRight(variables, out wrong);
         var isWhole = wrong.IsEmpty;
         wrong = [.. CommentsIn(context.Environment), .. wrong, .. SettingsFiles.Check(settings, wrong, context.Time, context.SearchPath)];
@@ -125,6 +125,6 @@ internal static class SettingsLoader
         .Order()
         .Select(name => new SettingMistake(
             name,
-            "the value holds a comment (#), since whatever read the file of variables took it for a part of it; "
+            "the value contains a comment (#), which systemd and Docker pass on as part of the value; "
             + "put the comment on a line of its own"));
 }

@@ -42,7 +42,7 @@ internal sealed class LongCommand
     {
         var given = invocation.Value(WaitOptions.Timeout) ?? "0";
         if (WaitOptions.DurationOf(given) is not { } timeout)
-            return invocation.Fail(ExitCode.Mistake, $"--timeout: '{given}' is no duration; write it as 90s, 10m or 1h30m, or 0 for none");
+            return invocation.Fail(ExitCode.Mistake, $"--timeout: '{given}' is not a duration. Write 90s, 10m or 1h30m, or 0 for none");
         if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
         var command = new LongCommand(invocation, client, timeout);
 

@@ -60,7 +60,7 @@ internal sealed class LongRequest(LongCommand command, string target, int timeMa
                 command.Clear();
                 Unfinished?.Invoke(reply);
                 command.Show(new(Phase.Waiting) { Reason = ReasonIn(reply) });
-                command.Afterwards = $"Only what 'cheops operations' lists goes on. {Repeat}";
+                command.Afterwards = $"Only the operations that 'cheops operations' lists continue. {Repeat}";
                 if (IsAgentOlder && reply.Status == 202) await OlderAgents.AwaitOperationsAsync(command, reply);
                 await command.PauseAsync(pauseMs);
                 pauseMs = Math.Min(2 * pauseMs, CommandRepeatPauseMaxMs);
@@ -68,7 +68,7 @@ internal sealed class LongRequest(LongCommand command, string target, int timeMa
             catch (ApiUnreachableException e) when (!e.IsMalformed && hasResponded && IsAwaited(ref awaySince))
             {
                 command.Show(new(Phase.Waiting) { Reason = "the agent does not respond" });
-                command.Afterwards = $"Operations that are recorded go on when the agent is back. {Repeat}";
+                command.Afterwards = $"Recorded operations continue when the agent runs again. {Repeat}";
                 await command.PauseAsync(Bounds.ProgressIntervalMs);
             }
         }
@@ -77,7 +77,7 @@ internal sealed class LongRequest(LongCommand command, string target, int timeMa
     /// <summary>Passes on the exit code of a command that has printed its last response, and says so if that was no final result.</summary>
     public int Conclude(int exitCode)
     {
-        if (!_isFinal && command.Draws) command.SuggestWaiting("It is not finished. With --wait, the command goes on until it is");
+        if (!_isFinal && command.Draws) command.SuggestWaiting("The work is not finished. Repeat the command with --wait to wait for it");
         return exitCode;
     }
 

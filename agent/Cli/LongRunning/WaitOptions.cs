@@ -6,10 +6,10 @@ namespace Cheops.Agent.Cli.LongRunning;
 /// <summary><c>--wait</c> and <c>--timeout</c>.</summary>
 internal static class WaitOptions
 {
-    public static readonly Option Wait = new("--wait", "", "go on until it is finished or has failed, however long that takes");
+    public static readonly Option Wait = new("--wait", "", "wait until the work has finished or failed, without a time limit");
 
     public static readonly Option Timeout =
-        new("--timeout", "DURATION", "--wait, but give up after this time, such as 90s or 1h30m (default: 0, no limit)");
+        new("--timeout", "DURATION", "like --wait, but give up after this time, such as 90s or 1h30m (default: 0, no limit)");
 
     /// <summary>Reads whole numbers with the units ms, s, m, h and d, or a plain 0. Null for anything else.</summary>
     public static TimeSpan? DurationOf(string text)

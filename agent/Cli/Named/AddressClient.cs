@@ -49,7 +49,7 @@ internal sealed class AddressClient(TimeProvider time) : IDisposable
     public async Task<ReadOnlyMemory<byte>> AskAsync(string url, ServerTrust trust)
     {
         if (!Uri.TryCreate(url, UriKind.Absolute, out var uri) || uri.Scheme is not ("http" or "https") || uri.Host.Length == 0 || uri.UserInfo.Length > 0)
-            throw new IOException($"'{Shown.Of(url)}' is no URL such as https://site1:16443");
+            throw new IOException($"'{Shown.Of(url)}' is not a URL such as https://site1:16443");
         var host = uri.IdnHost.Trim('[', ']');
         using var limit = new CancellationTokenSource(TimeSpan.FromMilliseconds(Timeouts.ApiMs), time);
         try
@@ -60,7 +60,7 @@ internal sealed class AddressClient(TimeProvider time) : IDisposable
         }
         catch (OperationCanceledException e)
         {
-            throw new IOException($"{HostPort.Print(host, uri.Port)} did not answer within {Timeouts.ApiMs / 1000} s", e);
+            throw new IOException($"{HostPort.Print(host, uri.Port)} did not respond within {Timeouts.ApiMs / 1000} s", e);
         }
     }
 

@@ -59,7 +59,7 @@ internal static class CloudCatalog
         }
         catch (Exception e) when (e is JsonException or KeyNotFoundException or InvalidOperationException)
         {
-            throw new IOException("the openstack command printed no catalog in JSON; it takes version 4 or newer", e);
+            throw new IOException("the openstack command printed no catalog in JSON; version 4 or newer is needed", e);
         }
     }
 

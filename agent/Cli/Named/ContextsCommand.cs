@@ -9,7 +9,7 @@ namespace Cheops.Agent.Cli.Named;
 /// <summary><c>cheops contexts</c>: scopes as contexts of a kubeconfig.</summary>
 internal static class ContextsCommand
 {
-    private static readonly Option Context = new("--context", "NAME", "the context to make them from: its user, namespace and server (default: the current one)");
+    private static readonly Option Context = new("--context", "NAME", "the context whose user, namespace and server the new ones get (default: the current one)");
 
     private static readonly Option File = new("--kubeconfig", "FILE", "the kubeconfig to change (default: as for kubectl)") { IsFile = true };
 
@@ -20,12 +20,18 @@ internal static class ContextsCommand
     public static readonly Command Command = new()
     {
         Name = "contexts",
-        Summary = "add kubeconfig contexts: one a site, everywhere, each, deep, your own",
+        Summary = "add kubeconfig contexts that carry a scope",
         Details = """
-            kubectl, Helm, k9s and whatever else reads a kubeconfig then choose a scope by its context:
-              kubectl --context everywhere get pods -A
-              helm --kube-context deep install shop ./shop        # deep(everywhere); 'each' is each(everywhere)
-            Nothing else in the file changes. Running it again adds what is missing.
+            kubectl, Helm, k9s and other clients then choose a scope by its context, as in
+            'kubectl --context everywhere get pods -A'. The command adds these contexts:
+              site1, site2, …  One for each site, in lower case.
+              everywhere       All sites as one place.
+              each             The scope each(everywhere), unless the name is taken.
+              deep             The scope deep(everywhere), unless the name is taken.
+              your own         One for each SCOPE argument.
+
+            The rest of the file stays as it is, including comments. Run the command again after a site has
+            joined: it adds only the missing contexts.
             """,
         Positionals = [new("SCOPE", "another scope, such as Site1+Site2, or NAME=SCOPE; with --remove, the name of a context") { IsOptional = true, IsRepeated = true }],
         Options = [Context, File, Server, Prefix, NamedOptions.Remove, NamedOptions.DryRun, CommonOptions.Output],
@@ -43,20 +49,20 @@ internal static class ContextsCommand
         var files = FilesOf(invocation);
         if (invocation.Has(NamedOptions.Remove)) return await RemoveAsync(invocation, files);
         var name = invocation.Value(Context) ?? files.Select(one => YamlText.TextOf(one.Yaml.Root, ContextPlan.CurrentContext)).FirstOrDefault(one => one.Length > 0);
-        if (name is null) return invocation.Fail(ExitCode.Mistake, "there is no current context; say --context NAME");
+        if (name is null) return invocation.Fail(ExitCode.Mistake, "there is no current context. Give --context NAME");
         var (file, from) = FindEntry(files, ContextPlan.Contexts, name);
 
         // Whoever uses one of these contexts already means the one that it was made from.
         if (ContextPlan.OriginOf(from) is { Length: > 0 } origin) (file, from) = FindEntry(files, ContextPlan.Contexts, origin);
         var (clusterFile, cluster) = FindEntry(files, ContextPlan.Clusters, YamlText.TextOf(YamlText.ValueOf(from, "context"), "cluster"));
-        var inner = YamlText.ValueOf(cluster, "cluster") as YamlMappingNode ?? throw new IOException($"{clusterFile.Path}: the cluster '{YamlText.NameOf(cluster)}' says nothing of itself");
+        var inner = YamlText.ValueOf(cluster, "cluster") as YamlMappingNode ?? throw new IOException($"{clusterFile.Path}: the cluster '{YamlText.NameOf(cluster)}' is empty");
         if (file.Directory != clusterFile.Directory) cluster = WithFullPath(cluster, clusterFile.Directory);
 
         var url = invocation.Value(Server) ?? YamlText.TextOf(inner, "server");
         using var client = new AddressClient(invocation.Context.Time);
         var trust = TrustOf(inner, clusterFile.Directory);
         if (await Entrance.FindAsync(url, one => client.AskAsync(one, trust)) is not { } entrance)
-            return invocation.Fail(ExitCode.Failed, $"what answers at {Shown.Of(url)} is no agent that takes scopes in paths; say --server URL, such as https://site1:16443");
+            return invocation.Fail(ExitCode.Failed, $"the server at {Shown.Of(url)} is not an agent that accepts scopes in paths. Give --server URL, such as https://site1:16443");
         var prefix = invocation.Value(Prefix) ?? "";
         var scopes = NamedScope.All(entrance.Serving, entrance.Sites, invocation.Positionals, scope => prefix + scope.ToLowerInvariant(), out var mistake);
         if (mistake.Length > 0) return invocation.Fail(ExitCode.Mistake, mistake);
@@ -84,7 +90,7 @@ internal static class ContextsCommand
         var listed = environment.GetValueOrDefault("KUBECONFIG", "").Split(':', StringSplitOptions.RemoveEmptyEntries);
         if (listed.Length == 0 && environment.GetValueOrDefault("HOME") is { Length: > 0 } home) listed = [Path.Combine(home, ".kube", "config")];
         ImmutableArray<ClientFile> found = [.. listed.Distinct().Where(System.IO.File.Exists).Select(ClientFile.Read)];
-        return !found.IsEmpty ? found : throw new IOException($"there is no kubeconfig{(listed.Length > 0 ? $" at {string.Join(" or ", listed)}" : "")}; say --kubeconfig FILE");
+        return !found.IsEmpty ? found : throw new IOException($"there is no kubeconfig{(listed.Length > 0 ? $" at {string.Join(" or ", listed)}" : "")}. Give --kubeconfig FILE");
     }
 
     private static (ClientFile File, YamlNode Entry) FindEntry(ImmutableArray<ClientFile> files, string list, string name)
@@ -123,7 +129,7 @@ internal static class ContextsCommand
         }
         catch (FormatException e)
         {
-            throw new IOException("certificate-authority-data is no base64", e);
+            throw new IOException("certificate-authority-data is not base64", e);
         }
     }
 }

@@ -95,7 +95,7 @@ internal static class NamedEntries
             // It is told in the same words.
         }
 
-        throw new FormatException($"it is written in a way in which '{key}' cannot be changed without touching the rest; it stays as it is");
+        throw new FormatException($"the file was not changed: its layout does not allow editing '{key}' alone");
     }
 
     private static string AddList(YamlText source, YamlMappingNode parent, string key, YamlNode entry)

@@ -9,9 +9,9 @@ namespace Cheops.Agent.Cli.Named;
 /// <summary>What <c>cheops contexts</c> and <c>cheops regions</c> have in common.</summary>
 internal static class NamedOptions
 {
-    public static readonly Option Remove = new("--remove", "", "take out what this command has made: all, or the names given");
+    public static readonly Option Remove = new("--remove", "", "remove the entries that this command has created: all, or the named ones");
 
-    public static readonly Option DryRun = new("--dry-run", "", "say what would be done, and leave the file");
+    public static readonly Option DryRun = new("--dry-run", "", "show the changes, and do not write the file");
 
     /// <summary>Changes a client's file, and says what was done.</summary>
     /// <param name="invocation">The command.</param>
@@ -47,7 +47,7 @@ internal static class NamedOptions
             return ExitCode.Ok;
         }
 
-        if (changes.IsEmpty) invocation.Out.WriteLine($"{file.Path} has nothing that was made by this command");
+        if (changes.IsEmpty) invocation.Out.WriteLine($"{file.Path} has no entries that this command created");
         else invocation.Out.Write(TextTable.Format([heading, "SCOPE", invocation.Has(DryRun) ? "WOULD BE" : "NOW"], [.. changes.Select(one => new[] { one.Name, one.Scope, one.Done })]));
         return ExitCode.Ok;
     }

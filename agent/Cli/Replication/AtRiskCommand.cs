@@ -7,17 +7,18 @@ namespace Cheops.Agent.Cli.Replication;
 /// <summary><c>cheops replicants at-risk</c>.</summary>
 internal static class AtRiskCommand
 {
-    private static readonly Option Service = new("--service", "SERVICE", "only this service's") { Short = "-s" };
+    private static readonly Option Service = new("--service", "SERVICE", "only this service") { Short = "-s" };
 
-    private static readonly Option Limit = new("--limit", "N", "at most so many (default: 1000)") { IsNumber = true };
+    private static readonly Option Limit = new("--limit", "N", "list at most N (default: 1000)") { IsNumber = true };
 
     public static readonly Command Command = new()
     {
         Name = "replicants at-risk",
-        Summary = "list the resources of this site that rely on a site that is away",
+        Summary = "list this site's resources that depend on a site that is down",
         Details = """
-            These are replicas and ordinary resources that were made with something of that site, such as a server with its image.
-            A change that needs it again fails until the site is back. A replica of it here ends the risk: 'cheops replicants add-site'.
+            Such a resource was created with a resource of another site, as a server is with an image. A change
+            that uses the image again, such as a rebuild, fails until that site is up. To end the risk, run
+            'cheops replicants add-site' there, and give this site a replica of the image.
             """,
         Options = [Service, Limit, CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
         Examples = ["cheops replicants at-risk", "cheops replicants at-risk -o json | jq '.resources[].path'"],
@@ -37,7 +38,8 @@ internal static class AtRiskCommand
             foreach (var loan in resource.ReliesOn) rows.Add([resource.Service, resource.Path, $"{loan.Service} {loan.Path}", loan.Site]);
         }
 
-        return rows.Count == 0 ? $"nothing at {list.Site} relies on a site that is away\n"
-            : TextTable.Format(["SERVICE", "RESOURCE", "RELIES ON", "AWAY"], rows) + (list.More ? "there are more: --limit\n" : "");
+        return rows.Count == 0 ? $"nothing at {list.Site} depends on a site that is down\n"
+            : TextTable.Format(["SERVICE", "RESOURCE", "RELIES ON", "AWAY"], rows)
+                + (list.More ? "there are more: --limit N shows them\n" : "");
     }
 }

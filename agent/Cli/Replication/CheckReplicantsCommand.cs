@@ -13,26 +13,32 @@ internal static class CheckReplicantsCommand
     // What an agent takes for --limit without one, and at most.
     private const int LimitDefault = 1_000, LimitMax = 100_000;
 
-    private const string AtLimit = "there are more: --limit";
-    private const string OutOfTime = "the time limit has ended the check before the others: --wait checks all";
+    private const string AtLimit = "more replicants are unchecked: raise --limit";
+    private const string OutOfTime = "the time limit has ended the check early: --wait checks all replicants";
     private const string OfOlderAgent = "this agent cannot check more in one run: upgrade it, or check by --service or by name";
 
-    private static readonly Option Service = new("--service", "SERVICE", "only this service's") { Short = "-s" };
+    private static readonly Option Service = new("--service", "SERVICE", "only this service") { Short = "-s" };
 
-    private static readonly Option Limit = new("--limit", "N", "at most so many (default: 1000; with --wait, all)") { IsNumber = true };
+    private static readonly Option Limit =
+        new("--limit", "N", "check at most N replicants (default: 1000; with --wait, all)") { IsNumber = true };
 
     public static readonly Command Command = new()
     {
         Name = "replicants check",
-        Summary = "compare the sites' replicas with those of this site, and change none",
+        Summary = "compare the replicas at all sites, and change none",
         Details = """
-            Lists what is not as it should be: differs (with the fields), missing, unconfirmed, behind, or unknown. What controllers
-            such as an autoscaler have set is no difference. Where a site is known to be wrong, it is the one that is listed.
-            A field that each site's service sets for itself belongs into the profile's "bookkeeping".
-            A replicant whose replicas are gone at all sites is forgotten. Exit code 1 when there is anything to list.
-            It ends after 60 s or 1000 replicants, with exit code 1 if it has not finished. --wait has no such limits.
+            The command lists each replica that is not in sync: differs (with the fields), missing, unconfirmed
+            or behind. A replica that cannot be compared, as at a site that is down, is unknown. If the agent
+            knows which site is wrong, it lists that site.
+              - A site's own fields, and values that its controllers have set, are no difference.
+              - If each service sets a field for itself, add the field to the profile's "bookkeeping".
+              - A replicant that was deleted at all its sites is forgotten.
+              - At a site of a fleet, the fleet's resources are compared with their edition.
+
+            Without --wait, the check ends after 60 s or 1000 replicants. The exit code is 1 if a replica is
+            listed, or if the check has ended early. Reaching a --limit that you gave is not early.
             """,
-        Positionals = [new("REPLICANT", "its path, or its meta-id (default: all)") { IsOptional = true }],
+        Positionals = [new("REPLICANT", "the replicant's path or meta-id (default: all)") { IsOptional = true }],
         Options = [Service, Limit, WaitOptions.Wait, WaitOptions.Timeout, CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
         Examples = ["cheops replicants check --wait", "cheops replicants check /api/v1/namespaces/default/configmaps/web"],
         Run = static invocation => LongCommand.RunAsync(invocation, command => RunAsync(invocation, command)),
@@ -79,7 +85,7 @@ internal static class CheckReplicantsCommand
         var target = $"{ReplicationPaths.Replicants}/check{(query.Length > 0 ? "?" : "")}{string.Join('&', query)}";
         return new(command, target, Bounds.CheckTimeMaxMs + Bounds.ApiTimeMaxMs)
         {
-            Afterwards = "The check does not go on, and has no result. Repeat the command to start it again",
+            Afterwards = "The check has stopped without a result. Repeat the command to start it again",
         };
     }
 
@@ -101,7 +107,7 @@ internal static class CheckReplicantsCommand
             Screen.Print<CheckResponse>(invocation, reply, _ => table, ReplicantsScreen.Findings);
             foreach (var one in check.Replicants) await invocation.Out.WriteAsync(RepairCommand.NotCompared(one.Path, one.NotCompared));
             if (check.Forgotten is { } forgotten)
-                await invocation.Out.WriteLineAsync($"{forgotten.Count()} forgotten, since no site has a replica any more");
+                await invocation.Out.WriteLineAsync($"{Screen.Count(forgotten.Count(), "replicant")} forgotten: no site has a replica");
             await invocation.Out.WriteLineAsync(SummaryOf(check, wrong.Select(row => row[0]).Distinct().Count(), rest));
         }
 
@@ -111,10 +117,14 @@ internal static class CheckReplicantsCommand
     private static string SummaryOf(CheckResponse check, int listedWrong, string rest)
     {
         var (count, unlisted) = (CountOf(check), check.UnlistedWithFindings ?? 0);
-        var result = listedWrong > 0 ? $", {listedWrong + unlisted} not as they should be"
+        // The count leaves out the fleet or the group that the reason is about.
+        if (check.Incomplete is not null && count == 0) return rest;
+        var result = listedWrong > 0 ? $", {listedWrong + unlisted} not in sync"
             : count == 0 && rest.Length > 0 ? ""
-            : ", all as they should be";
+            : ", all in sync";
         if (unlisted > 0) result += $" ({unlisted} of them are not listed)";
-        return $"{count} checked{result}{(rest.Length > 0 ? "; " : "")}{rest}";
+        return check.Incomplete is not null
+            ? $"{rest}\nApart from that: {count} checked{result}"
+            : $"{count} checked{result}{(rest.Length > 0 ? "; " : "")}{rest}";
     }
 }

@@ -13,12 +13,12 @@ internal static class ConflictCommands
     private const string Conflicts = ReplicationPaths.Conflicts;
     private const int ValueLengthMax = 60;
 
-    private static readonly Option Limit = new("--limit", "N", "at most so many (default: 1000)") { IsNumber = true };
+    private static readonly Option Limit = new("--limit", "N", "list at most N (default: 1000)") { IsNumber = true };
 
     private static readonly Option All = new("--all", "", "every conflict that this site knows");
 
     private static readonly Positional Id =
-        new("ID", "the conflict's id, as 'cheops conflicts' lists it, or its beginning") { IsOptional = true };
+        new("ID", "the conflict's id, as 'cheops conflicts' lists it; may be abbreviated") { IsOptional = true };
 
     /// <summary><c>cheops conflicts</c>.</summary>
     public static readonly Command List = new()
@@ -26,8 +26,16 @@ internal static class ConflictCommands
         Name = "conflicts",
         Summary = "list the changes that have lost against others in a merge (&~)",
         Details = """
-            A conflict stays, at all sites of its replicant, until 'cheops conflicts restore' or 'dismiss'.
-            The list cuts long values; with an ID they are whole. Only root and CHEOPS_API_GROUP see values.
+            All sites of a replicant have the same conflicts. A conflict never expires: run
+            'cheops conflicts restore' or 'cheops conflicts dismiss'.
+
+            FIELD says what has lost:
+              a field's name  A value of that field.
+              (document)      The whole resource, such as one that was changed while another site deleted it.
+              (action)        A request that a site refused, or may not have executed.
+
+            The list cuts long values. Give an ID to see them whole. Only root, the agent's user and
+            CHEOPS_API_GROUP see values.
             """,
         Positionals = [Id],
         Options = [Limit, CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
@@ -42,14 +50,28 @@ internal static class ConflictCommands
     public static readonly Command Restore = Ending(
         "restore",
         "restored",
-        "bring back what has lost in a conflict, at all sites",
-        "It is an ordinary change or create, made with this site's own credential. It replaces what was kept.");
+        "restore the change that has lost in a conflict, at all sites",
+        """
+        The restore is an ordinary change, and replaces the value that was kept. Each site uses its own
+        credential, so a service that requires one needs CHEOPS_SERVICE_CREDENTIAL.
+          a field     The value is set again.
+          (document)  The resource is created again, or replaced. Data that no read returns, such as a
+                      password, is not restored.
+          (action)    The request is sent again, at all sites. It is usually better to fix the state
+                      yourself, and dismiss the conflict.
+
+        Do not restore the Secret of a Helm release. Run 'helm rollback' or an upgrade with the release's
+        scope, and then dismiss the conflict.
+
+        --all leaves a field that has two losing values. The exit code is 1 if a conflict could not be
+        restored.
+        """);
 
     /// <summary><c>cheops conflicts dismiss</c>.</summary>
     public static readonly Command Dismiss = Ending(
         "dismiss",
         "dismissed",
-        "drop what has lost in a conflict, at all sites",
+        "discard the change that has lost in a conflict, at all sites",
         "The resource stays as it is. The lost value cannot be restored afterwards.");
 
     private static Command Ending(string verb, string done, string summary, string details) => new()
@@ -108,8 +130,8 @@ internal static class ConflictCommands
         screen.AddIfCut(list.More, "conflicts");
         if (list.Conflicts.FirstOrDefault() is not { } first) return;
         screen.Text.Line();
-        screen.Advise("To bring back what was lost:", screen.Command("conflicts restore", Text(first.Id)));
-        screen.Advise("To drop it:", screen.Command("conflicts dismiss", Text(first.Id)));
+        screen.Advise("To restore the lost change:", screen.Command("conflicts restore", Text(first.Id)));
+        screen.Advise("To discard it:", screen.Command("conflicts dismiss", Text(first.Id)));
     }
 
     private static string NoteOf(Screen screen, ConflictSideInfo side) =>

@@ -14,10 +14,18 @@ internal static class GroupCommands
     public static readonly Command Groups = new()
     {
         Name = "groups",
-        Summary = "list the replicant groups of this site: members, leader, how far each is",
+        Summary = "list this site's groups with their members, leaders and progress",
         Details = """
-            On a terminal each member has a row with its pending, failed and in-doubt operations. The leader also knows by how
-            many entries a member's log is behind.
+            A group is the sites that share replicants. ROLE is one of:
+              leader   The site orders the group's changes. A group that is asleep has no leader until its next
+                       change.
+              member   The site has replicas, and counts for the quorum.
+              witness  The site counts for a pair's quorum, and has no replicas.
+              peer     The site belongs to a group of &~, which needs no quorum.
+
+            PROGRESS counts a site's pending, failed and in-doubt operations. At the leader it also shows how
+            far a site's log is behind. -o wide adds whether the group is awake, the position of its log, and
+            its id.
             """,
         Options = [CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
         Examples = ["cheops groups", "cheops groups -o json"],
@@ -28,16 +36,16 @@ internal static class GroupCommands
     public static readonly Command Lead = new()
     {
         Name = "replicants lead",
-        Summary = "make a site lead a replicant group",
+        Summary = "make a site the leader of a group",
         Details = """
-            The leader orders the group's operations. By itself the lead goes to the site that clearly sends most of them, and a
-            group that nobody has used for a while is led by whoever uses it next. A leader that was asked for stays for ten minutes,
-            as long as the group is in use and the site is reached.
+            The leader orders the group's changes. You seldom need to choose it: the site that sends most of the
+            changes becomes the leader by itself. A leader that you choose stays for ten minutes, as long as it
+            is up and the group is in use.
             """,
         Positionals =
         [
-            new("GROUP", "the group's sites, as 'cheops groups' prints them, such as 'Site1 & Site2'; or the beginning of its id"),
-            new("SITE", "the site that is to lead"),
+            new("GROUP", "the group's sites, as 'cheops groups' prints them, such as 'Site1 & Site2'; or a prefix of its id"),
+            new("SITE", "the new leader"),
         ],
         Options = [CommonOptions.Api, CommonOptions.EnvFile],
         Examples = ["cheops replicants lead 'Site1 & Site2' Site2"],
@@ -82,7 +90,7 @@ internal static class GroupCommands
     /// <summary>What a group's disks give away because of an earlier release; null for nothing.</summary>
     public static string? WhyUnsealed(GroupInfo group) => group.UnsealedBy is not { Length: > 0 } old ? null
         : Merges(group) ? $"not sealed: finished requests stay readable at {string.Join(" and ", old)} until the upgrade from 0.2.0"
-        : $"not sealed: all members store requests in clear until they have heard {string.Join(" and ", old)} run a release after 0.2.0";
+        : $"not sealed: all members store requests unencrypted. Upgrade {string.Join(" and ", old)} from version 0.2.0";
 
     private static string GroupsTable(GroupsResponse list) => TextTable.Format(
         ["GROUP", "WITNESS", "LEADER", "STATE", "TERM", "COMMITTED", "APPLIED", "OPEN", "DIVERGED", "PROBLEM"],

@@ -47,7 +47,7 @@ internal static class GroupsScreen
     private static string RoleOf(GroupInfo group, string site) => GroupCommands.Merges(group) ? "peer"
         : site == group.Witness ? "witness"
         : site == group.Leader ? "leader"
-        : "follower";
+        : "member";
 
     // An agent before 0.2.0 does not report its members.
     private static Styled ProgressOf(GroupInfo group, string site, SiteStates sites)

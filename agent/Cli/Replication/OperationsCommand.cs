@@ -13,20 +13,38 @@ internal static class OperationsCommand
 {
     private const int AnswerLengthMax = 120;
 
-    private static readonly Option Everything = new("--all", "", "also operations that were finished lately");
+    private static readonly Option Everything = new("--all", "", "also list recently finished operations");
 
     private static readonly Option Watch =
-        new("--watch", "", "go on: print again whenever something has changed, until interrupted") { Short = "-w" };
+        new("--watch", "", "print the list again after each change, until interrupted") { Short = "-w" };
 
     /// <summary><c>cheops operations</c>.</summary>
     public static readonly Command Command = new()
     {
         Name = "operations",
-        Summary = "list the operations that are not finished at all sites, or have diverged",
+        Summary = "list the replicated changes that some site has not finished",
         Details = """
-            Steps at a site: pending; applied; failed (the application there refused what was accepted: divergence, until
-            'cheops operations retry', 'skip' or 'done'); in-doubt (it may have been executed, which looking does not tell: look at
-            the service, and say 'done' if it was, 'retry' if it was not, 'skip' to leave it out); skipped.
+            AT names the sites that the state is about. DONE counts the sites that have executed the operation.
+
+            The states of an operation:
+              undecided  No service has accepted or refused it yet.
+              pending    Some sites have yet to execute it. It waits for its turn, a site, a service, a Job or
+                         its user's credential. The reason is shown once, at the oldest operation.
+              failed     A site's service refused a change that another site had accepted. Fix the cause and run
+                         'cheops operations retry', or run 'cheops operations skip'.
+              in-doubt   The agent cannot tell whether a service executed it. Look at that service. Run
+                         'cheops operations done' if it did, and 'cheops operations retry' if it did not.
+              moving     It changes a replicant's sites or operator.
+
+            --all adds the operations that have finished recently:
+              done          All sites have executed it.
+              skipped       Some site has left it out.
+              refused       The first site's service refused it, so no site executed it.
+              not executed  It was given up before any service executed it.
+              moved         The replicant's sites changed first, so its new group has taken the operation over.
+
+            A pipe and JSON give a state for each site instead: pending, applied, failed, in-doubt, skipped, or
+            removed for a site that was removed.
             """,
         Options = [Everything, Watch, Limit, CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
         Examples = ["cheops operations", "cheops operations --watch", "cheops operations --all -o json"],
@@ -72,7 +90,7 @@ internal static class OperationsCommand
             one.Request,
             $"{one.Decision} ({one.Decider})",
             string.Join("; ", one.Sites.Keys.Select(site => Step(site, one.Sites[site]))),
-        })]) + More(list.More, "there are more operations than these newest ones of each group");
+        })]) + More(list.More, "there are more operations than the newest of each group");
 
     private static string Step(string site, StepInfo step) =>
         $"{site}={step.Step}{(ReasonOf(step) is { Length: > 0 } reason ? $" ({reason})" : "")}";

@@ -11,30 +11,53 @@ namespace Cheops.Agent.Cli.Replication;
 internal static class ReplicaSiteCommands
 {
     private static readonly Option KeepReplica =
-        new("--keep-replica", "", "the site keeps its replica as an ordinary resource of its own (the default)");
+        new("--keep-replica", "", "the site keeps its replica as a plain resource (the default)");
 
     private static readonly Option DeleteReplica = new("--delete-replica", "", "the site deletes its replica");
 
     private static readonly Option Replace =
-        new("--replace", "", "where the site has a different thing of that name, change it to what this site has");
+        new("--replace", "", "overwrite a different resource of that name at the new site");
 
-    private static readonly Option Deep = new("--deep", "", "also what it needs; of a namespace, the replicants in it");
+    private static readonly Option Deep = new("--deep", "", "also copy the dependencies, and the replicants in a namespace");
 
     /// <summary><c>cheops replicants add-site</c>.</summary>
     public static readonly Command AddSite = new()
     {
         Name = "replicants add-site",
-        Summary = "give a replicant, or an ordinary resource of this site, a replica at more sites",
+        Summary = "replicate a resource at more sites",
         Details = """
-            Its operations wait meanwhile. The new replica is made from what this site's service answers, with the data below it. What is
-            equal there already becomes the replica; what is different is left alone, unless you say --replace.
-            Exit code 0 only when the new replica equals this one. It ends after 50 s, and a copy may go on; --wait follows it.
-            --deep leaves volumes, what controllers wrote, and what the site has already, and names them.
+            The resource may be a replicant, or exist at this site only. The new site gets a copy, with the data
+            below the resource's path. Changes of the resource wait meanwhile. With &~, all sites of the
+            replicant must be up.
+
+            If the new site already has a resource of that name:
+              - An equal resource is adopted as the replica.
+              - A different resource stays, and the command fails. --replace overwrites a JSON resource.
+              - A namespace or a CustomResourceDefinition stays the site's own until
+                'cheops replicants confirm'.
+
+            A claim is copied without its volume's data. OpenStack's servers, volumes, snapshots and backups,
+            and Keystone's resources, cannot be copied.
+
+            --deep first copies the resource's dependencies. For a namespace it also copies the replicants in
+            it, and those that refer into it or belong to its Helm releases. A Job that still exists runs at the
+            new site. The command succeeds even if it skips a dependency, so read its notes. It skips:
+              - claims and volumes
+              - resources that a controller wrote
+              - resources whose name the new site already has
+              - a site's default storage, ingress or priority class
+
+            To undo --deep, run 'cheops replicants remove-site --delete-replica' for each printed path, in
+            reverse order.
+
+            The exit code is 0 only when the new replica equals this site's. Without --wait, the command ends
+            after 50 s with exit code 1, and a copy that has begun continues. Repeat the command with --wait to
+            follow it.
             """,
         Positionals =
         [
-            new("PATH", "its path at this site; of a replicant also its meta-id"),
-            new("SITE", "the site; of an ordinary resource several") { IsRepeated = true },
+            new("PATH", "the resource's path at this site, or a replicant's meta-id"),
+            new("SITE", "the new site; several only for a resource that is not yet replicated") { IsRepeated = true },
         ],
         Options = [Deep, Replace, WaitOptions.Wait, WaitOptions.Timeout, Service, CommonOptions.Api, CommonOptions.EnvFile],
         Examples =
@@ -49,9 +72,17 @@ internal static class ReplicaSiteCommands
     public static readonly Command RemoveSite = new()
     {
         Name = "replicants remove-site",
-        Summary = "let a site leave a replicant",
-        Details = "The site's replica stays there as an ordinary resource, or is deleted. "
-            + "The last site cannot leave: delete the resource instead.",
+        Summary = "take a site off a replicant",
+        Details = """
+            The site keeps its replica as a plain resource, unless you give --delete-replica. The site also
+            leaves the replicant's parts, such as a network's subnets. The last site cannot be taken off: delete
+            the resource instead.
+
+            If the site's service refuses to delete the replica, the command fails, but the site has still left.
+
+            With &~, all sites of the replicant must be up, including the one that leaves. If that site is lost,
+            run 'cheops sites remove' first.
+            """,
         Positionals = [Replicant, new("SITE", "the site")],
         Options = [KeepReplica, DeleteReplica, Service, CommonOptions.Api, CommonOptions.EnvFile],
         Examples = ["cheops replicants remove-site /api/v1/namespaces/default/pods/web Site3 --delete-replica"],
@@ -71,10 +102,10 @@ internal static class ReplicaSiteCommands
         var (sites, isDeep, announced) = (invocation.Positionals[1..], invocation.Has(Deep), new HashSet<string>());
         var query = $"add={Uri.EscapeDataString(string.Join(',', sites))}&wait=1"
             + (invocation.Has(Replace) ? "&taken=replace" : "") + (isDeep ? "&deep=1" : "");
-        var afterwards = command.Waits ? "The copy goes on in the agent" : "The copy goes on if the agent has read the data within 50 s";
+        var afterwards = command.Waits ? "The copy continues in the agent" : "The copy continues if its data were read within 50 s";
         var request = new LongRequest(command, TargetOf(invocation, query), Bounds.OperationWaitMaxMs + Bounds.ApiTimeMaxMs)
         {
-            Afterwards = $"{afterwards}{(isDeep ? ", which then stops adding others" : "")}. Repeat the command with --wait to follow it",
+            Afterwards = $"{afterwards}{(isDeep ? ", but nothing else is added" : "")}. Repeat the command with --wait to follow it",
             Unfinished = reply => invocation.Out.Write(reply.Status == 202 ? Added(reply.Read<SiteChangeResponse>()) : ""),
         };
         while (true)
@@ -110,6 +141,6 @@ internal static class ReplicaSiteCommands
         if (change.Note is { } note) sites += $"; {Text(note)}";
         return change.Moved
             ? $"{path} is replicated at {sites}{(problem.Length > 0 ? $"; {problem}" : "")}\n"
-            : $"{path} moves to {sites}; 'cheops operations' shows when it has{(problem.Length > 0 ? $" ({problem})" : "")}\n";
+            : $"{path} is moving to {sites}. 'cheops operations' shows the progress{(problem.Length > 0 ? $" ({problem})" : "")}\n";
     }
 }

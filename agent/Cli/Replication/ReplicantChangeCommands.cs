@@ -8,14 +8,21 @@ namespace Cheops.Agent.Cli.Replication;
 /// <summary><c>cheops replicants reset</c>, <c>mode</c>, <c>divide</c> and <c>confirm</c>.</summary>
 internal static class ReplicantChangeCommands
 {
-    private static readonly Option ResetSite = new("--site", "SITE", "the site whose replica differs (default: this one)");
-    private static readonly Option Force = new("--force", "", "change to && or &~ although the replicas differ, or cannot be compared");
+    private static readonly Option ResetSite = new("--site", "SITE", "the site that has the own fields (default: this one)");
+    private static readonly Option Force = new("--force", "", "change to && or &~ even if the replicas differ, or cannot be compared");
 
     /// <summary><c>cheops replicants reset</c>.</summary>
     public static readonly Command Reset = new()
     {
         Name = "replicants reset",
-        Summary = "end the differences that only(SITE) has made: the replica gets the common values",
+        Summary = "give a site's own fields the common values again",
+        Details = """
+            A change with the scope only(SITE) makes the changed fields that site's own. After the reset they
+            have the latest common values, and follow common changes again.
+
+            Run it at any site of the replicant. For a fleet's resource, run it at the site that has the own
+            fields. If a difference remains, the command fails: run 'cheops replicants repair'.
+            """,
         Positionals = [Replicant],
         Options = [ResetSite, Service, CommonOptions.Api, CommonOptions.EnvFile],
         Examples = ["cheops replicants reset /apis/apps/v1/namespaces/default/deployments/web --site Site2"],
@@ -32,8 +39,17 @@ internal static class ReplicantChangeCommands
         Name = "replicants mode",
         Summary = "change a replicant's operator among &, && and &~",
         Details = """
-            All its sites must be up. Its changes wait meanwhile, and its parts follow. Exit code 0 only when every site keeps the
-            new operator's promise. If that takes long, repeat the command to wait for it. && and &~ need equal replicas.
+            The replicant's parts, such as a security group's rules, change with it. The contents of a namespace
+            do not. Reads continue meanwhile. A change waits up to 10 s, and then gets 503.
+              - All sites of the replicant must be up.
+              - Operations that are in doubt must be resolved first. For &~, so must failed ones.
+              - && and &~ need equal replicas. After --force, different replicas stay different until a repair.
+              - && is refused while a site has own fields.
+
+            The exit code is 0 only when every site uses the new operator. If that takes long, repeat the
+            command to wait for it. Until all sites have agreed, 'cheops operations skip' cancels the change. If
+            a site goes down after it has agreed, the replicant accepts no changes until that site is up or
+            removed.
             """,
         Positionals = [Replicant, new("OPERATOR", "'&', '&&' or '&~', in quotes")],
         Options = [Force, Service, CommonOptions.Api, CommonOptions.EnvFile],
@@ -50,8 +66,11 @@ internal static class ReplicantChangeCommands
     public static readonly Command Divide = new()
     {
         Name = "replicants divide",
-        Summary = "say how much of a divided resource each site has",
-        Details = "The weights stay when its total changes. A site that is not named has nothing of it.",
+        Summary = "set each site's share of a divided resource",
+        Details = """
+            The total is divided by these weights, also when it changes later. A site that you do not name gets
+            no share.
+            """,
         Positionals = [Replicant, new("WEIGHTS", "each site's weight, such as Site1=4,Site2=2")],
         Options = [Service, CommonOptions.Api, CommonOptions.EnvFile],
         Examples = ["cheops replicants divide /apis/apps/v1/namespaces/default/deployments/web Site1=4,Site2=2"],
@@ -62,10 +81,18 @@ internal static class ReplicantChangeCommands
     public static readonly Command Confirm = new()
     {
         Name = "replicants confirm",
-        Summary = "say that what has a replicant's name at this site is its replica",
+        Summary = "confirm that this site's resource of a replicant's name is its replica",
         Details = """
-            Until then nothing there is changed: a namespace or a definition that the site had before, or a replica of an older agent
-            that is not recognized. Run it at the site that has it. From then on, a container's deletion destroys all that it holds there.
+            Cheops does not change a resource that may be unrelated to the replicant. Run the command at the
+            site that has such a resource:
+              - A namespace or a CustomResourceDefinition that the site had before. Once it is confirmed,
+                deleting the replicant destroys all its contents here, including this site's own.
+              - Any other replica that is unconfirmed, such as one that is older than the replicant.
+              - An adopted resource. It gets changes already, but a deletion leaves it here until it is
+                confirmed.
+
+            The command reports whether the replica differs. 'cheops replicants repair' then makes the replicas
+            equal.
             """,
         Positionals = [Replicant],
         Options = [Service, CommonOptions.Api, CommonOptions.EnvFile],
@@ -82,9 +109,10 @@ internal static class ReplicantChangeCommands
     private static string ModeText(ModeResponse mode)
     {
         var (path, symbol) = (Text(mode.Path), Text(mode.Operator));
+        var parts = mode.Parts == 0 ? "" : $", including {Screen.Count(mode.Parts, "part")}";
         var state = mode.Done
-            ? $"{path} has {symbol} at {string.Join(", ", mode.Sites)}{(mode.Parts == 0 ? "" : $"; so have its parts ({mode.Parts})")}\n"
-            : $"{path} is still changing to {symbol}; repeat this to wait for it ({Text(mode.Problem)})\n";
+            ? $"{path} has {symbol} at {string.Join(", ", mode.Sites)}{parts}\n"
+            : $"{path} is still changing to {symbol} ({Text(mode.Problem)}). Repeat the command to wait for it\n";
         return mode.Warning is { } warning ? $"{state}warning: {Text(warning)}\n" : state;
     }
 

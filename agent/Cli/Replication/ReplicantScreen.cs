@@ -17,8 +17,8 @@ internal static class ReplicantScreen
         Section("Sites", Sites(replicant, replicas));
         if (replicant.Finding?.Values is { } values) Section("Values", Values(values));
         Section("Operations", OperationsScreen.Table(screen, replicant.Operations, Indent), replicant.MoreOperations);
-        Section("Needs", Relations(replicant.Needs, "borrowed from"));
-        Section("Needed by", Relations(replicant.NeededBy, "at"), replicant.MoreNeededBy);
+        Section("Depends on", Relations(replicant.Needs, "borrowed from"));
+        Section("Dependents", Relations(replicant.NeededBy, "at"), replicant.MoreNeededBy);
 
         var length = screen.Text.Spans.Count;
         OperationsScreen.Advise(screen, replicant.Operations);
@@ -30,7 +30,7 @@ internal static class ReplicantScreen
         foreach (var need in replicant.Needs.Where(static need => need.Away))
         {
             Advise(
-                $"It relies on {Text(need.Site)}. A replica here ends that: when {Text(need.Site)} is back, run there:",
+                $"A dependency is at {Text(need.Site)}, which is down. To copy it here, run there once it is up:",
                 AddSiteCommand(need.Service, need.Path, Text(replicant.Site)));
         }
 
@@ -65,7 +65,7 @@ internal static class ReplicantScreen
         if (replicant.Finding is { } finding) Add("Finding", new($"it {Text(finding.Summary)}", Style.Error));
         if (replicant.MovingTo is { } to) Add("Moving to", new(string.Join($" {replicant.Operator} ", to), Style.Warning));
         if (replicant.TakenOver is { } away)
-            Add("Taken over", new($"the share of {string.Join(" and ", away)}, by the others", Style.Warning));
+            Add("Taken over", new($"the other sites have the share of {string.Join(" and ", away)}", Style.Warning));
         if (replicant.Rivals is { } rivals)
             Add("Writers", new($"{string.Join(" and ", rivals)} overwrite each other's changes", Style.Warning));
         return table;
@@ -113,7 +113,7 @@ internal static class ReplicantScreen
         foreach (var one in relations)
         {
             var loan = one.Site is { } site ? $"{preposition} {site}" : "";
-            table.Add(one.Service, one.Path, one.Away ? new Styled($"{loan}, which is away", Style.Error) : loan);
+            table.Add(one.Service, one.Path, one.Away ? new Styled($"{loan}, which is down", Style.Error) : loan);
         }
 
         return table;
@@ -128,7 +128,7 @@ internal static class ReplicantScreen
         {
             "ready" or "behind" or "not created yet" or "failed" or "in-doubt" => [],
             "missing" or "differs" when replicant.Finding is { Wrong: [_, ..] wrong } => wrong.Contains(site)
-                ? [$"{site} is wrong. To give it the acknowledged state:", screen.Command("replicants repair", [.. name, "--site", site])]
+                ? [$"The replica at {site} is wrong. To repair it:", screen.Command("replicants repair", [.. name, "--site", site])]
                 : [],
             "missing" or "differs" when replicant.Finding is not null =>
             [
@@ -144,12 +144,12 @@ internal static class ReplicantScreen
             "unconfirmed" => [$"If the resource at {site} is the replica, run there:", Shell.Command("cheops replicants confirm", name)],
             "removed" =>
             [
-                $"Once {site} has joined again, repair brings it a replica. To take it off this replicant for good:",
+                $"If {site} joins again, a repair gives it a replica. To take {site} off this replicant instead:",
                 screen.Command("replicants remove-site", [name[0], site, .. name[1..]]),
             ],
             "not allowed" => [$"To see what {site} and this site allow each other:", screen.Command("sites")],
             "service down" => [$"To see why the service at {site} does not respond:", screen.Command("sites")],
-            _ => [$"To see why {site} is unreachable:", screen.Command("ping", site)],
+            _ => [$"To see why there is no link to {site}:", screen.Command("ping", site)],
         };
     }
 }

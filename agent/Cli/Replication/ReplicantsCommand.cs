@@ -15,9 +15,31 @@ internal static class ReplicantsCommand
         Name = "replicants",
         Summary = "list the replicated resources of this site, or describe one",
         Details = """
-            On a terminal, READY counts the sites that are reachable and have the replica with all its changes.
-            With REPLICANT it shows that one's sites, operations and needs, and the command for what is wrong with it.
-            Give the path of a replicant that has the name of a subcommand, such as 'check'.
+            READY counts the sites that are up and have the replica with all its changes. STATUS names the worst
+            replica, and (+2) counts the others that are not ready. The list compares replicas only for about a
+            second. 'cheops replicants check' compares all.
+
+            With REPLICANT, the command shows that replicant's sites, operations and dependencies, and what to
+            do about each error. If its name is that of a subcommand, such as check, give the path.
+
+            The states of a replica:
+              ready             The replica has all changes. JSON says known or same, or knownByNameOnly if only
+                                the name identifies the resource.
+              not created yet   The site has yet to execute the create. JSON says awaited.
+              behind            The site has yet to execute some changes.
+              failed, in-doubt  An operation at the site must be resolved. See 'cheops operations'.
+              missing           The replica was refused, deleted or replaced. Run 'cheops replicants repair'.
+              differs           The replica has other values. Run 'cheops replicants repair'.
+              unconfirmed       The site's resource may not be the replica. See 'cheops replicants confirm'.
+              not allowed       CHEOPS_ALLOW keeps changes from passing between that site and this one.
+              service down      The site's service does not respond.
+              down, unknown     The site is down, or has not been heard from. See 'cheops sites'.
+              incompatible      The site has a newer link protocol. Upgrade this site.
+              removed           The site was removed. READY does not count it.
+
+            Two states are of the whole replicant:
+              moving            Its sites are changing.
+              writers conflict  Two writers keep overwriting each other's changes.
             """,
         Positionals = [Replicant with { IsOptional = true }],
         Options = [Service, Limit, CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
@@ -72,13 +94,13 @@ internal static class ReplicantsCommand
     private static string Found(ReplicaInfo replica) =>
         replica.FoundAt == default ? "" : $" ({Text(replica.Detail)}, seen {Time(replica.FoundAt)})";
 
-    // spec.replicas Site1=4, Site2=2, Site3=0; the others have taken over what Site3 had
+    // spec.replicas Site1=4, Site2=2, Site3=0; the others have taken over the share of Site3
     public static string Shares(Dictionary<string, Dictionary<string, long>> shares, string[]? takenOver)
     {
         var fields = new List<string>();
         foreach (var (field, bySite) in shares)
             fields.Add($"{field} {string.Join(", ", bySite.Keys.Select(site => $"{site}={Number(bySite[site])}"))}");
         return string.Join("; ", fields)
-            + (takenOver is null ? "" : $"; the others have taken over what {string.Join(" and ", takenOver)} had");
+            + (takenOver is null ? "" : $"; the others have taken over the share of {string.Join(" and ", takenOver)}");
     }
 }

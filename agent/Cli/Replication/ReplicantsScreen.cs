@@ -55,14 +55,14 @@ internal static class ReplicantsScreen
         if (table.Count > 0) screen.Text.Append(table.Render(screen.Width)).Line();
         foreach (var site in wrong)
             screen.Advise(
-                $"{Text(site)} is wrong. To give it the acknowledged state:", screen.Command("replicants repair", "--site", site));
+                $"{Text(site)} has wrong replicas. To repair them:", screen.Command("replicants repair", "--site", site));
         if (repair.Length > 0) screen.Advise("If this site's replica is right, give the others the same:", repair);
         if (repair.Length > 0 || wrong.Count > 0) screen.Text.Line();
     }
 
     public static void AtRisk(Screen screen, AtRiskResponse list)
     {
-        var (table, site) = (new TerminalTable("SERVICE", "RESOURCE", "RELIES ON", "AWAY") { CutColumn = 1 }, Text(list.Site));
+        var (table, site) = (new TerminalTable("SERVICE", "RESOURCE", "DEPENDS ON", "DOWN") { CutColumn = 1 }, Text(list.Site));
         var (lender, command) = ("", "");
         foreach (var resource in list.Resources)
         {
@@ -74,11 +74,11 @@ internal static class ReplicantsScreen
             }
         }
 
-        screen.Add(table, $"Nothing at {site} relies on a site that is away.");
+        screen.Add(table, $"Nothing at {site} depends on a site that is down.");
         screen.AddIfCut(list.More, "resources");
         if (lender.Length == 0) return;
         screen.Text.Line();
-        screen.Advise($"A replica here ends the risk. When {lender} is back, run there:", command);
+        screen.Advise($"A replica here ends the risk. When {lender} is up, run there:", command);
     }
 
     private static TerminalTable Table(Screen screen, List<Listed> rows, bool withStatus, bool withSites)

@@ -8,12 +8,12 @@ namespace Cheops.Agent.Cli.Replication;
 /// <summary>What the replication commands share: options, and how they call the API.</summary>
 internal static class ReplicationRequests
 {
-    public static readonly Option Service = new("--service", "SERVICE", "only this service's") { Short = "-s" };
+    public static readonly Option Service = new("--service", "SERVICE", "only this service") { Short = "-s" };
 
     public static readonly Option Limit =
-        new("--limit", "N", "at most so many; of operations, the newest of each group (default: 1000)") { IsNumber = true };
+        new("--limit", "N", "list at most N; for operations, the newest N of each group (default: 1000)") { IsNumber = true };
 
-    public static readonly Positional Replicant = new("REPLICANT", "its path or its meta-id, whole or as 'cheops replicants' shows it");
+    public static readonly Positional Replicant = new("REPLICANT", "the replicant's path or meta-id; may be abbreviated");
 
     /// <summary>The query with <c>--service</c>, <c>--limit</c> and those of <paramref name="more"/> that are not null.</summary>
     /// <param name="invocation">The command.</param>
@@ -48,7 +48,7 @@ internal static class ReplicationRequests
         if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
         var reply = await client.GetAsync(target);
         if (reply.Status != 200) return FailByName(invocation, reply);
-        print(reply, withSites ? await SiteStates.AskAsync(client) : null);
+        print(reply, withSites ? await SiteStates.AskAsync(client, Screen.IsUsedBy(invocation)) : null);
         return ExitCode.Ok;
     }
 

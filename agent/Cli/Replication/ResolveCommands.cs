@@ -13,19 +13,27 @@ internal static class ResolveCommands
 
     private static readonly Option AtSite = new("--site", "SITE", "the site at which it failed or is in doubt (default: this one)");
 
-    private static readonly Option LocalId = new("--local-id", "ID", "of a POST: the id that the service there gave; none for an action");
+    private static readonly Option LocalId = new("--local-id", "ID", "for a POST: the id that the site's service assigned, or none");
 
     private static readonly Positional Id =
-        new("ID", "the operation's id, from 'cheops operations' or the header Cheops-Operation; or its beginning");
+        new("ID", "the operation's id, from 'cheops operations' or the header Cheops-Operation; may be abbreviated");
 
     /// <summary><c>cheops operations retry</c>.</summary>
     public static readonly Command Retry = Resolving(
-        "retry", "execute again at a site what failed, is in doubt, or waits for its user", AllWaiting) with
+        "retry", "execute an operation again at a site", AllWaiting) with
     {
         Details = """
-            --all serves a site that comes back after its users' tokens have expired: wherever its service
-            refuses the user's credential of an operation that waits now, the site uses its own. It lists what
-            it leaves out: what belongs to a user, such as key pairs, what has failed, and what is in doubt.
+            Fix the cause of a failure first. For an operation that is in doubt, first make sure that the
+            service has not executed it. If the service refuses the user's credential, the site uses its own.
+
+            --all is for a site that was down until its users' tokens expired. Run it at that site. The service
+            also refuses revoked tokens, so first skip the changes that must not happen. --all lists these
+            operations, and does not retry them:
+              - operations that have failed or are in doubt
+              - changes of a resource that belongs to a user, such as a key pair. Make such a change by hand,
+                and run 'cheops operations done'.
+
+            --all exits with 1 if a group has no quorum, or after 50 s. It is safe to repeat.
             """,
         Positionals = [Id with { IsOptional = true }],
         Examples = ["cheops operations retry 0123456789abcdef0123456789abcdef --site Site2", "cheops operations retry --all --site Site2"],
@@ -33,14 +41,31 @@ internal static class ResolveCommands
     };
 
     /// <summary><c>cheops operations skip</c>.</summary>
-    public static readonly Command Skip = Resolving("skip", "leave out what waits, failed, or is in doubt, at a site") with
+    public static readonly Command Skip = Resolving("skip", "leave an operation out at a site") with
     {
-        Details = "Of a change that waits for a job, it gives up that wait instead: the site executes all changes that the job held up.",
+        Details = """
+            The operation may be pending, failed or in doubt. The site's replica stays as it is, so it may need
+            'cheops replicants repair' afterwards. If no service has accepted the operation yet, all sites skip
+            it.
+
+            If the change waits for a Job, the command cancels that wait instead. The site must be up, and then
+            executes all changes that the Job held up. Check the Job first, since those changes may depend on
+            its work.
+            """,
         Run = RunSkipAsync,
     };
 
     /// <summary><c>cheops operations done</c>.</summary>
-    public static readonly Command Done = Resolving("done", "say that what waits, failed, or is in doubt, was executed at a site", LocalId);
+    public static readonly Command Done = Resolving("done", "record that a site has executed an operation", LocalId) with
+    {
+        Details = """
+            Use it when you have found that the service executed an operation that is in doubt, or have made the
+            change there by hand. The command sends nothing to the service.
+
+            For a create, give --local-id with the id that the site's service assigned. For a POST that created
+            nothing, give --local-id none.
+            """,
+    };
 
     private static Command Resolving(string verb, string summary, params Option[] more) => new()
     {
@@ -85,11 +110,11 @@ internal static class ResolveCommands
     };
 
     private static string RetriedText(RetryAllResponse retry) =>
-        $"{Text(retry.Site)} may use its own credential for {Number(retry.Retried)} waiting operation(s); "
-        + "'cheops operations' shows how far it is\n"
+        $"{Text(retry.Site)} may use its own credential for {Screen.Count(retry.Retried, "waiting operation")}. "
+        + "'cheops operations' shows the progress\n"
         + string.Concat(retry.LeftOut.Select(static one => $"left out: {Text(one.Id)} {Text(one.Request)}: {Text(one.Reason)}\n"))
         + (retry.More ? "(more are left out than these)\n" : "")
-        + string.Concat(retry.Problems.Select(static problem => $"not all are retried in {problem}\n"));
+        + string.Concat(retry.Problems.Select(static problem => $"some operations were not retried in {problem}\n"));
 
     // What each site has then is said before anything is changed.
     private static async Task<int> RunSkipAsync(Invocation invocation)
@@ -108,17 +133,17 @@ internal static class ResolveCommands
     {
         var (site, move) = (invocation.Value(AtSite) ?? "this site", reply.TryRead<MoveSkipResponse>());
         if (move is null && reply.Read<OperationInfo>().GaveUp is { } run)
-            return $"{site} no longer waits for {Text(run)}; it keeps the changes that waited, and goes on\n";
-        var text = move is { CalledOff: false } ? "the move had completed, and is not called off\n" : LeftOutText(before, site);
+            return $"{site} no longer waits for {Text(run)}, and executes the changes that waited\n";
+        var text = move is { CalledOff: false } ? "the move had already completed, and was not cancelled\n" : LeftOutText(before, site);
         return text + ResolvedText(invocation, reply);
     }
 
     private static string LeftOutText(OperationInfo operation, string at)
     {
-        if (operation.Kind == "move") return $"{Text(operation.Request)}: called off; its sites stay as they are\n";
+        if (operation.Kind == "move") return $"{Text(operation.Request)}: cancelled. The replicant keeps its sites\n";
         var done = operation.Sites.Keys.Where(site => operation.Sites[site].Step == "applied").ToArray();
-        var executed = done.Length == 0 ? "no site has carried it out" : $"carried out at {string.Join(" and ", done)}";
+        var executed = done.Length == 0 ? "no site has executed it" : $"executed at {string.Join(" and ", done)}";
         return $"{Text(operation.Request)}: {executed}; "
-            + $"{(operation.Decision == "none" ? "left out everywhere" : $"left out at {at}")}, which stays as it is\n";
+            + (operation.Decision == "none" ? "left out everywhere\n" : $"left out at {at}, whose replica stays as it is\n");
     }
 }

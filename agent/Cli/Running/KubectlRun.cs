@@ -93,14 +93,14 @@ internal static class KubectlRun
             exitCode = ExitCode.Failed;
             if (process.ExitCode == 0 && server.Length > 0) return server;
             exitCode = invocation.Fail(ExitCode.Failed,
-                $"kubectl names no server to put the scope behind; choose a context, or say {option} URL. {errors.Result.Trim()}");
+                $"the kubeconfig names no server. Choose a context, or give {option} URL. {errors.Result.Trim()}");
             return null;
         }
         catch (Win32Exception e)
         {
             exitCode = RunCommand.NotStarted(invocation, kubectl, e.NativeErrorCode);
             if (kubectl != invocation.Rest[0])
-                invocation.Fail(exitCode, $"it reads the server from the kubeconfig. Without it, say {option} URL");
+                invocation.Fail(exitCode, $"kubectl is needed to read the server from the kubeconfig. Install it, or give {option} URL");
             return null;
         }
     }

@@ -75,7 +75,7 @@ internal sealed class ProxyExchange(
                 var end = _input.AsSpan(0, _length).IndexOf("\r\n\r\n"u8);
                 if (end >= 0) return end + 4;
                 if (_length <= Bounds.HeadSizeMax) continue;
-                await AnswerAsync(431, "the head of the request is too large", cancellation);
+                await AnswerAsync(431, "the request's headers are too large", cancellation);
                 return 0;
             }
 
@@ -137,7 +137,7 @@ internal sealed class ProxyExchange(
         catch (Exception e) when (e is SocketException or OperationCanceledException)
         {
             socket.Dispose();
-            await AnswerUnreachedAsync(target, $"{target} was not reached: {e.Message}", cancellation);
+            await AnswerUnreachedAsync(target, $"cannot connect to {target}: {e.Message}", cancellation);
             return null;
         }
     }

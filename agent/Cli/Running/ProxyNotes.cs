@@ -25,7 +25,7 @@ internal sealed class ProxyNotes(Action<string> print)
     public void Tunnel(string host)
     {
         if (Interlocked.Exchange(ref _hasTunnel, 1) != 0) return;
-        Once($"cheops run: requests to https://{host} (and other https addresses) pass without the scope: nobody can add a header inside "
+        Once($"cheops run: requests to https://{host} (and other https addresses) pass without the scope: no header can be added inside "
             + "TLS. Use the agent's http listener, a path prefix /@SCOPE, or a listener with a scope");
     }
 

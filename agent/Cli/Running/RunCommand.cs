@@ -15,18 +15,23 @@ internal static class RunCommand
         Name = "run",
         Summary = "run a client command whose requests carry a scope",
         Details = """
-            How the scope gets into the requests depends on the command, told by its file name:
-              openstack  gets a plug-in that adds the Scope header to all requests; the line may then have
-                         --scope '…' anywhere too. Names (--image debian) are looked up at the scope's sites.
-              kubectl    gets --server SERVER/@SCOPE, with the server of its kubeconfig and context.
-              helm       gets the same as HELM_KUBEAPISERVER, in its commands on releases. kubectl must be in PATH,
-                         unless the line has --kube-apiserver.
-              others     get http_proxy: a proxy on loopback, for as long as the command runs, that adds the Scope
-                         header to http:// requests which have none. What does not look at http_proxy, and Go programs
-                         that talk to loopback addresses, are not reached; that is said at the end. Requests to https://
-                         addresses pass unchanged, since nobody can add a header inside them; that is said once.
-            Warnings of responses, such as a site that is missing in a list, are printed on standard error, each once.
-            The command keeps its input, output, signals and exit code (126: it cannot be started; 127: not found).
+            The file name of COMMAND decides how its requests get the scope:
+              openstack  A plug-in adds the Scope header. --scope may then also stand among openstack's
+                         arguments. Names, as in --image debian, are looked up at the scope's sites.
+              kubectl    It gets --server SERVER/@SCOPE, with the server of its context. 'kubectl --raw' ignores
+                         that prefix.
+              helm       Its commands on releases get the same server, as HELM_KUBEAPISERVER. This needs kubectl
+                         in PATH, or --kube-apiserver.
+              any other  It gets http_proxy. That proxy adds the Scope header to each request that has none.
+
+            The proxy cannot add the scope in these cases, and warns of them:
+              - The address begins with https://.
+              - The client ignores http_proxy. Go programs do so for localhost and 127.x.x.x.
+
+            Give such a client the path prefix /@SCOPE, or a listener with a scope.
+
+            Each Warning header is printed once on standard error. COMMAND keeps its input, output, signals and
+            exit code. The exit code is 126 if COMMAND cannot be started, and 127 if it is not found.
             """,
         Options = [ScopeOption],
         Rest = "COMMAND [ARGUMENT…]",
@@ -42,11 +47,12 @@ internal static class RunCommand
 
     private static async Task<int> RunAsync(Invocation invocation)
     {
-        if (invocation.Rest.IsEmpty) return invocation.Fail(ExitCode.Mistake, "say which command: cheops run --scope 'SCOPE' -- COMMAND");
+        if (invocation.Rest.IsEmpty)
+            return invocation.Fail(ExitCode.Mistake, "the command is missing: cheops run --scope 'SCOPE' -- COMMAND");
         var program = Path.GetFileName(invocation.Rest[0]);
         var given = invocation.Value(ScopeOption);
         if (given is null && program != "openstack")
-            return invocation.Fail(ExitCode.Mistake, "say --scope 'SCOPE' before the command (only openstack takes it on its own line)");
+            return invocation.Fail(ExitCode.Mistake, "give --scope 'SCOPE' before the command (only openstack accepts it later)");
         if (given is null) return OpenStackRun.Run(invocation, null);
         if (!ScopeParser.TryParse(given, out var scope, out var error))
             return invocation.Fail(ExitCode.Mistake, $"{error.Message}\n{error.Caret(given)}");

@@ -20,21 +20,37 @@ internal static class TryCommand
 
     private const string NoRequest =
         "the agent has seen no request with this scope. Give the client the agent's listener as its address. Go programs ignore "
-        + "http_proxy for 127.x.x.x, and no header can be added to https: give those a listener with this scope, or the prefix /@SCOPE";
+        + "http_proxy for 127.x.x.x, and no header can be added to https: give such clients "
+        + "a listener with this scope, or the prefix /@SCOPE";
 
     private static readonly Option Scope = new("--scope", "SCOPE", "the scope that the command's requests carry");
-    private static readonly Option Save = new("--save", "FILE", "add the lines to this profile, or write it anew") { IsFile = true };
+    private static readonly Option Save = new("--save", "FILE", "add the lines to this profile, or create it") { IsFile = true };
 
     public static readonly Command Command = new()
     {
         Name = "profile try",
         Summary = "run a client once, and learn which profile lines its application needs",
         Details = """
-            The command runs as under 'cheops run', at a site of the scope. Each request gets a line: its kind, what each
-            site has done, and whether the replicas have ended equal. Then come the profile lines that these requests
-            support, and what a person must add. The client's changes are real; the agent itself only reads.
-            Requests that have the scope from a listener are watched too, also those of other users.
-            The exit code is the command's; after a success it is 1 unless the run is clean.
+            Run your usual client or script at one of the scope's sites. COMMAND runs as under 'cheops run', and
+            its changes are real. Let it create, change, list and delete each kind of resource that you need.
+
+            Each request gets a line with its kind, each site's result, and whether the replicas are equal. Then
+            come the profile lines that these requests need, and the questions that you must decide. The output
+            has paths and the names of fields, but no values.
+
+            Then:
+              - Copy the file of --save to each site, name it in CHEOPS_PROFILES, and restart the agents.
+              - Run the command again with new resource names, until it ends with "clean".
+              - Delete the resources that the runs have created.
+
+            To extend a built-in profile, first write it to the file with 'cheops profile show'.
+
+            The agent watches every request with this scope, including other users'. So a client that ignores
+            http_proxy can use a listener with the scope. Lines come from the first 1000 requests. A field
+            inside an array gets no line: add it to siteSpecific by hand, as in devices[].id.
+
+            The exit code is that of COMMAND. If COMMAND succeeds but the run is not clean, it is 1. A run with
+            & is clean only if it has replicated a change.
             """,
         Options = [Scope, Save, CommonOptions.Api, CommonOptions.EnvFile],
         Rest = "COMMAND [ARGUMENT…]",
@@ -49,7 +65,7 @@ internal static class TryCommand
     private static async Task<int> RunAsync(Invocation invocation)
     {
         if (invocation.Rest.IsEmpty || invocation.Value(Scope) is not { } given)
-            return invocation.Fail(ExitCode.Mistake, "say the scope and the command: cheops profile try --scope 'SCOPE' -- COMMAND");
+            return invocation.Fail(ExitCode.Mistake, "give the scope and the command: cheops profile try --scope 'SCOPE' -- COMMAND");
         if (!ScopeParser.TryParse(given, out var scope, out var error))
             return invocation.Fail(ExitCode.Mistake, $"{error.Message}\n{error.Caret(given)}");
         if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
@@ -95,10 +111,10 @@ internal static class TryCommand
         var text = File.Exists(file)
             ? ProfileLines.AddTo(WrittenFile.Read(file, Bounds.ProfileSizeMax), lines)
             : ProfileLines.Format(lines);
-        if (text is null) return "it has comments or is no plain JSON, so add the lines by hand";
+        if (text is null) return "it has comments or is not plain JSON, so add the lines by hand";
         if (!ProfileLoader.TryRead(Encoding.UTF8.GetBytes(text), out var profile, out var mistakes))
         {
-            return $"the lines make no whole profile with it ({mistakes[0]}). Name the file that the agent uses; "
+            return $"the file with these lines is not a valid profile ({mistakes[0]}). Name the file that the agent uses; "
                 + "'cheops profile show NAME' prints a built-in profile";
         }
 

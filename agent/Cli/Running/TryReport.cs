@@ -39,15 +39,15 @@ internal sealed class TryReport(TextWriter output, bool replicates)
     {
         var notes = end.Notes ?? [];
         if (end.Profile is { } lines) output.Write($"\nThese requests support the following profile lines:\n{ProfileLines.Format(lines)}");
-        if (notes.Length > 0) output.Write($"\nA person must decide:\n{string.Concat(notes.Select(static note => $"- {note}\n"))}");
+        if (notes.Length > 0) output.Write($"\nYou must decide:\n{string.Concat(notes.Select(static note => $"- {note}\n"))}");
         var hasNoFinding = _unclean == 0 && end.Profile is null && notes.Length == 0;
         var isClean = hasNoFinding && (_hasCompared || !replicates);
         var requests = Count == 1 ? "1 request" : $"{Count} requests";
         output.WriteLine("\n" + (isClean ? $"clean: {requests}, and the profile needs no more lines for them"
             : hasNoFinding ? $"not clean: {requests}, and no change among them was accepted and replicated, so nothing was compared"
             : end.Profile is not null ? $"not clean: {requests}, {_unclean} with a finding. Add the lines at each site, and run this again"
-            : $"not clean: {requests}, {_unclean} with a finding that no observed line mends. The line of each says why"));
-        if (exitCode != 0) output.WriteLine($"the command has ended with {exitCode}, so it may have left requests out");
+            : $"not clean: {requests}, {_unclean} with a finding that no profile line fixes. Each request's line says why"));
+        if (exitCode != 0) output.WriteLine($"the command exited with {exitCode}, so it may have left requests out");
         return isClean;
     }
 }

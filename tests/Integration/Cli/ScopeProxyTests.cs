@@ -153,7 +153,7 @@ public sealed class ScopeProxyTests : IAsyncDisposable
         var at = closed.LocalEndPoint;
         await SendAsync(client, $"GET http://{at}/api/v1/namespaces/a/pods HTTP/1.1\r\nHost: {at}\r\n\r\n");
         Assert.Contains("\"kind\":\"Status\"", await ReadToEndAsync(client), StringComparison.Ordinal);
-        Assert.StartsWith($"cheops run: {at} was not reached", Assert.Single(notes), StringComparison.Ordinal);
+        Assert.StartsWith($"cheops run: cannot connect to {at}", Assert.Single(notes), StringComparison.Ordinal);
     }
 
     [Fact]

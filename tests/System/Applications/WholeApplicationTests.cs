@@ -129,7 +129,7 @@ public sealed class WholeApplicationTests(CurrentKubernetesSites sites) : IClass
     private async Task UninstallAsync(int site, string scope)
     {
         var checkedAll = (await sites.Mesh[1].CheopsAsync("replicants", "check")).Succeeded();
-        Assert.Contains("all as they should be", checkedAll.Output, StringComparison.Ordinal);
+        Assert.Contains("all in sync", checkedAll.Output, StringComparison.Ordinal);
         await HelmAsync(site, scope, "uninstall", "shop");
         foreach (var each in Three)
         {

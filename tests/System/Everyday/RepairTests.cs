@@ -32,7 +32,7 @@ public abstract class RepairTests(EverydayServers servers) : IAsyncLifetime
         var last = "";
         await Wait.UntilAsync(
             "the sites are the same",
-            async () => (last = (await ReplicantsAsync("check")).Output).Contains("all as they should be", StringComparison.Ordinal),
+            async () => (last = (await ReplicantsAsync("check")).Output).Contains("all in sync", StringComparison.Ordinal),
             TimeSpan.FromSeconds(20),
             () => last);
         return made;
@@ -83,7 +83,7 @@ public sealed class StockRepairTests(StockServers servers) : RepairTests(servers
         Assert.Equal(3, (await DirectAsync(2, "GET", await PathAsync(2, "products", $"{Name}-old"))).Json.GetProperty("price").GetInt32());
 
         foreach (var site in (int[])[1, 2]) await DirectAsync(site, "DELETE", await PathAsync(site, "products", Name));
-        Assert.Contains("1 forgotten", (await ReplicantsAsync("check")).Succeeded().Output, StringComparison.Ordinal);
+        Assert.Contains("1 replicant forgotten", (await ReplicantsAsync("check")).Succeeded().Output, StringComparison.Ordinal);
     }
 
     private async Task<string> PathAsync(int site, string kind, string name)

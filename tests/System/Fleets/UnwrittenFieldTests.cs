@@ -20,7 +20,7 @@ public sealed class UnwrittenFieldTests : Chain
         await ExpectAsync(200, Office, "PATCH", Tea, Till, """{"price":0}""");
         await RunAsync(Office, "fleets", "till", "--wait");
         Assert.Equal("0", At(shop)[Tea, "price"]);
-        Assert.Equal("1 checked, all as they should be", await RunAsync(shop, "replicants", "check"));
+        Assert.Equal("1 checked, all in sync", await RunAsync(shop, "replicants", "check"));
 
         At(shop).IsBusy = true;
         check = await shop.CheopsAsync("replicants", "check");

@@ -29,7 +29,7 @@ public sealed class ProgressTests
 
         var line = (await first.CheopsAsync("invite", "Site2")).Succeeded().Output.TrimEnd('\n');
         var joined = (await second.CheopsAsync("join", "--wait", line)).Succeeded();
-        Assert.Contains("Site2 has joined. Requests may name the sites now", joined.Output, StringComparison.Ordinal);
+        Assert.Contains("Site2 has joined. Requests can now name other sites", joined.Output, StringComparison.Ordinal);
         Assert.Empty(joined.Error);
         await first.SeesAsync("Site2", "up");
 
@@ -38,7 +38,7 @@ public sealed class ProgressTests
             await interrupted.ShowsAsync("\rreading from the service: 512.0 KiB of 1.0 MiB (50%)");
             interrupted.Type('\x03');
             Assert.Equal(130, await interrupted.ExitCodeAsync());
-            Assert.Matches(@"\r\e\[Kcheops replicants add-site: interrupted while reading .* The copy goes on", interrupted.Text);
+            Assert.Matches(@"\r\e\[Kcheops replicants add-site: interrupted while reading .* The copy continues", interrupted.Text);
         }
 
         using var repeated = new OnTerminal(first, $"replicants add-site {Image} Site2 --wait");

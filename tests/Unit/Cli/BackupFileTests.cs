@@ -57,7 +57,7 @@ public sealed class BackupFileTests : IDisposable
         var withIdentity = taken with { DataFiles = new() { ["members"] = new byte[1] } };
         var withFields = taken with { OwnFields = [default] };
         File.WriteAllBytes(At("backup"), withIdentity.Write());
-        await ExpectAsync(1, "restore that backup", "backup");
+        await ExpectAsync(1, "Restore that backup", "backup");
         Assert.Equal(withIdentity.Write(), File.ReadAllBytes(At("backup")));
 
         File.WriteAllBytes(At("backup"), withFields.Write());
@@ -73,7 +73,7 @@ public sealed class BackupFileTests : IDisposable
         Put("etc/cheops.env", _settings + "CHEOPS_LOG=debug\n");
         await ExpectAsync(2, "differ from the backup's in CHEOPS_LOG", "restore");
         Assert.False(Directory.Exists(At("data")));
-        await ExpectAsync(0, "the settings are kept", "restore", "--settings", "keep");
+        await ExpectAsync(0, "the settings were kept", "restore", "--settings", "keep");
         Assert.Contains("debug", File.ReadAllText(At("etc/cheops.env")), StringComparison.Ordinal);
         Directory.Delete(At("data"), recursive: true);
         await ExpectAsync(0, "before-restore", "restore", "--settings", "replace");
@@ -96,10 +96,10 @@ public sealed class BackupFileTests : IDisposable
     }
 
     [Theory]
-    [InlineData("cut", "damaged or cut")]
-    [InlineData("bit", "damaged or cut")]
+    [InlineData("cut", "damaged or truncated")]
+    [InlineData("bit", "damaged or truncated")]
     [InlineData("newer", "newer Cheops")]
-    [InlineData("other", "is no file of")]
+    [InlineData("other", "is not a file of")]
     [InlineData("data path", "which no backup has")]
     [InlineData("named path", "which its settings do not name")]
     [InlineData("values", "malformed values")]
@@ -139,7 +139,7 @@ public sealed class BackupFileTests : IDisposable
     public async Task A_backup_lacks_nothing_in_silence_and_spoils_no_other_file()
     {
         Put("backup", "precious");
-        await ExpectAsync(2, "is no backup", "backup");
+        await ExpectAsync(2, "is not a backup", "backup");
         File.Delete(At("backup"));
         Put("data/sealing.key", "outside KEY\n");
         await ExpectAsync(0, "lacks sealing.key", "backup");

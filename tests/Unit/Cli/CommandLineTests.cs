@@ -79,19 +79,19 @@ public sealed class CommandLineTests : IDisposable
     [InlineData("sites --output xml", "table or wide or json")]
     [InlineData("sites --output", "needs a value")]
     [InlineData("sites --api a --api b", "given twice")]
-    [InlineData("sites extra", "more than it takes")]
+    [InlineData("sites extra", "unexpected argument 'extra'")]
     [InlineData("scope explian x", "did you mean 'scope explain'?")]
     [InlineData("scope explain", "SCOPE is missing")]
     [InlineData("redirect install --print=yes", "takes no value")]
     [InlineData("completion tcsh", "bash or zsh or fish")]
     [InlineData("help nothing", "no command 'nothing'")]
-    [InlineData("run", "say which command")]
+    [InlineData("run", "the command is missing")]
     [InlineData("run ls", "--scope")]
     [InlineData("run --scope ;; ls", "column 1")]
     [InlineData("sites --api nowhere", "has no port")]
     [InlineData("operations --limit few", "--limit takes a number from 1")]
     [InlineData("redirect install", "--except-user USER or --except-cgroup PATH")]
-    [InlineData("redirect install --except-user a;b", "no user's name")]
+    [InlineData("redirect install --except-user a;b", "not a user's name")]
     [InlineData("redirect install --except-user a --service show", "did you mean 'shop'?")]
     [InlineData("redirect install --except-user a", "kube: its instance speaks TLS and its listener plain HTTP")]
     [InlineData("scope explain Site2", "--service SERVICE")]
@@ -108,7 +108,7 @@ public sealed class CommandLineTests : IDisposable
     {
         _environment["CHEOPS_DATA"] = "/tmp/none # on the big disk";
         Assert.Equal(2, await RunAsync("check"));
-        Assert.Contains("CHEOPS_DATA: the value holds a comment", _error.ToString(), StringComparison.Ordinal);
+        Assert.Contains("CHEOPS_DATA: the value contains a comment", _error.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -151,7 +151,7 @@ public sealed class CommandLineTests : IDisposable
             await File.WriteAllTextAsync(file, "paths:\n  /a: { get: {} }\n  /a/{id}: { get: {} }\n  /health: { get: {} }\n");
             Assert.Equal(0, await RunAsync("profile", "infer", file, "--service", "shop"));
             Assert.StartsWith("{\n  \"profile\": \"shop\",\n  \"services\": {\n    \"shop\": {", _out.ToString(), StringComparison.Ordinal);
-            Assert.Equal("left out, since they are no collection's:\n  /health\n", _error.ToString());
+            Assert.Equal("these paths belong to no collection, and were left out:\n  /health\n", _error.ToString());
         }
         finally
         {
@@ -163,7 +163,7 @@ public sealed class CommandLineTests : IDisposable
     public async Task An_agent_that_is_not_there_exits_with_3()
     {
         Assert.Equal(3, await RunAsync("sites"));
-        Assert.Contains("no agent answers at 127.0.0.1:1", _error.ToString(), StringComparison.Ordinal);
+        Assert.Contains("no agent responds at 127.0.0.1:1", _error.ToString(), StringComparison.Ordinal);
         Assert.Equal(3, await RunAsync("health"));
         Assert.Equal(3, await RunAsync("scope", "explain", "Site2", "-s", "shop"));
     }
@@ -184,7 +184,7 @@ public sealed class CommandLineTests : IDisposable
     public async Task Check_says_that_all_is_right_or_every_mistake()
     {
         Assert.Equal(0, await RunAsync("check"));
-        Assert.Contains("site Site1: the settings are right", _out.ToString(), StringComparison.Ordinal);
+        Assert.Contains("site Site1: the settings are valid", _out.ToString(), StringComparison.Ordinal);
         _environment["CHEOPS_LOG"] = "x";
         _environment["CHEOPS_SITES"] = "y";
         _environment["CHEOPS_PROFILES"] = "openstck";
@@ -197,8 +197,8 @@ public sealed class CommandLineTests : IDisposable
         Assert.Contains("CHEOPS_PROFILES: no profile 'openstck' is built in", _error.ToString(), StringComparison.Ordinal);
         Assert.Contains("CHEOPS_TLS_CERT: /none/a.crt does not exist", _error.ToString(), StringComparison.Ordinal);
         Assert.Contains("CHEOPS_TLS_KEY: /none/a.key does not exist", _error.ToString(), StringComparison.Ordinal);
-        Assert.Contains("CHEOPS_NATS_SERVER: '/none/nats-server' is no program", _error.ToString(), StringComparison.Ordinal);
-        Assert.Contains("6 mistakes", _error.ToString(), StringComparison.Ordinal);
+        Assert.Contains("CHEOPS_NATS_SERVER: '/none/nats-server' is not a program", _error.ToString(), StringComparison.Ordinal);
+        Assert.Contains("6 errors", _error.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -80,7 +80,7 @@ public static class ListingSamples
             SITE    STATE  ROUND TRIP           HEARD      SERVICES    AGENT  REASON
             Site1   up     -                    this site  shop 2.0    -      -
             Site10  down   -                    3 min ago  shop        -      connection refused
-            Site2   up     12.5 ms (1.0 s ago)  1.0 s ago  shop, tags  -      through Site3; tags does not answer: timeout
+            Site2   up     12.5 ms (1.0 s ago)  1.0 s ago  shop, tags  -      through Site3; tags does not respond: timeout
 
             """
         },
@@ -108,7 +108,7 @@ public static class ListingSamples
             """
             REPLICANT                                        SITE   STATE    DETAIL
             /v1/orders/96dfdcd2-f33e-4c7f-bf10-f8871c646b97  Site2  differs  count
-            1 checked, 1 not as they should be
+            1 checked, 1 not in sync
 
             """
         },
@@ -158,11 +158,11 @@ public static class ListingSamples
             SITE     STATE   LINK            ROUND TRIP   HEARD       SERVICES
             Site1    up      this site       -            -           shop
             Site2    up      through Site3   12.5 ms      1s ago      shop, tags
-              tags does not answer: timeout
+              tags does not respond: timeout
             Site10   down    none            -            3m20s ago   shop
               connection refused
 
-            To see why Site10 is unreachable:
+            To see why there is no link to Site10:
               cheops ping Site10
 
             """
@@ -184,10 +184,10 @@ public static class ListingSamples
         {
             "replicants at-risk",
             """
-            SERVICE   RESOURCE                    RELIES ON             AWAY
+            SERVICE   RESOURCE                    DEPENDS ON            DOWN
             shop      /v1/orders/96dfdcd2..6b97   stock /v1/items/tea   Site10
 
-            A replica here ends the risk. When Site10 is back, run there:
+            A replica here ends the risk. When Site10 is up, run there:
               cheops replicants add-site /v1/items/tea Site1 -s stock
 
             """
@@ -202,7 +202,7 @@ public static class ListingSamples
             If this site's replica is right, give the others the same:
               cheops replicants repair /v1/orders/96dfdcd2..6b97 -s shop
 
-            1 checked, 1 not as they should be
+            1 checked, 1 not in sync
 
             """
         },
@@ -224,13 +224,13 @@ public static class ListingSamples
         {
             "groups",
             """
-            GROUP            MEMBER   ROLE       PROGRESS
-            Site1 & Site2    Site1    leader     up to date
-                             Site2    follower   1 failed
+            GROUP            MEMBER   ROLE      PROGRESS
+            Site1 & Site2    Site1    leader    up to date
+                             Site2    member    1 failed
               no witness: a change needs both sites
-            Site1 & Site10   Site1    leader     up to date
-                             Site10   follower   down, 4 pending for 3m20s, log 7 behind
-                             Site2    witness    up to date
+            Site1 & Site10   Site1    leader    up to date
+                             Site10   member    down, 4 pending for 3m20s, log 7 behind
+                             Site2    witness   up to date
 
             To see the unfinished operations:
               cheops operations
@@ -245,9 +245,9 @@ public static class ListingSamples
               lost: 4 (at Site2 by ann)
               kept: 5 (at Site1)
 
-            To bring back what was lost:
+            To restore the lost change:
               cheops conflicts restore 5c1e0a7b93d2
-            To drop it:
+            To discard it:
               cheops conflicts dismiss 5c1e0a7b93d2
 
             """
@@ -280,14 +280,14 @@ public static class ListingSamples
 
             Operations: none
 
-            Needs:
-              stock   /v1/items/a b   borrowed from Site10, which is away
+            Depends on:
+              stock   /v1/items/a b   borrowed from Site10, which is down
 
-            Needed by: none
+            Dependents: none
 
             If this site's replica is right, give Site2 the same:
               cheops replicants repair /v1/orders/96dfdcd2-f33e-4c7f-bf10-f8871c646b97 -s shop
-            It relies on Site10. A replica here ends that: when Site10 is back, run there:
+            A dependency is at Site10, which is down. To copy it here, run there once it is up:
               cheops replicants add-site '/v1/items/a b' Site1 -s stock
 
             """

@@ -36,7 +36,7 @@ public sealed class ListingTests : IDisposable
 
     [Theory]
     [InlineData("replicants", "/replicants", "replicants", "No replicants at Site1.")]
-    [InlineData("replicants at-risk", "/replicants/at-risk", "resources", "Nothing at Site1 relies on a site that is away.")]
+    [InlineData("replicants at-risk", "/replicants/at-risk", "resources", "Nothing at Site1 depends on a site that is down.")]
     [InlineData("operations", "/operations", "operations", "No unfinished operations at Site1.")]
     [InlineData("groups", "/groups", "groups", "No groups at Site1: it has no replicants yet.")]
     [InlineData("conflicts", "/conflicts", "conflicts", "No conflicts at Site1.")]
@@ -45,6 +45,42 @@ public sealed class ListingTests : IDisposable
     {
         _agent.Responses[path] = $$"""{"site":"Site1","more":false,"{{member}}":[]}""";
         Assert.Equal(expected + "\n", await OutputAsync(line));
+    }
+
+    [Theory]
+    [InlineData("sites")]
+    [InlineData("replicants")]
+    [InlineData("groups")]
+    public async Task A_silent_site_is_down_on_a_terminal_only(string line)
+    {
+        var expected = await OutputAsync(line);
+        Edit("/sites", "\"down\"", "\"silent\"");
+        Assert.Equal(expected, await OutputAsync(line));
+        _agent.Width = null;
+        Assert.Contains("Site10  silent", await OutputAsync("sites"), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(0, "")]
+    [InlineData(2, "shop-1, apart from its fleets: 2 checked, 0 repaired\n")]
+    public async Task A_repair_does_not_count_a_repaired_fleet_as_nothing(int replicants, string summary)
+    {
+        _agent.Responses["/replicants/mend"] = $$$"""
+            {"site":"shop-1","checked":{{{replicants}}},"repaired":0,"left":0,"replicants":[],
+            "fleets":[{"name":"till","state":"stable","here":{"site":"shop-1","edition":3,"state":"ready"}}]}
+            """;
+        var output = await OutputAsync("replicants repair --site shop-1");
+        Assert.Equal("fleet till: in sync with edition 3 after the repair\n" + summary, output);
+    }
+
+    [Fact]
+    public async Task A_removal_gives_no_advice_for_a_site_that_follows_by_itself()
+    {
+        _agent.Responses["/removed-sites/Site3"] = """
+            {"site":"Site3","done":false,"forGood":true,"groups":[],
+            "withoutAnswer":[{"site":"Site2","reason":"would need Site2=write"},{"site":"Site10","reason":"Site10 is down"}]}
+            """;
+        Assert.Matches("Site2 is up, and follows by itself\n.*Site10 is down\n", await OutputAsync("sites remove Site3"));
     }
 
     [Fact]

@@ -55,7 +55,7 @@ public sealed class NamedScopesTests
     [InlineData("Site3", "no site 'Site3' is known")]
     [InlineData("Site1 &&& Site2", "^")]
     [InlineData("site2=Site1", "would stand for")]
-    [InlineData("a/b=Site1", "is no name")]
+    [InlineData("a/b=Site1", "is not a valid name")]
     public void Mistakes_in_scopes_are_told(string given, string expected)
     {
         Assert.Empty(NamedScope.All(Sites, Sites, [given], scope => scope.ToLowerInvariant(), out var mistake));

@@ -25,7 +25,7 @@ public sealed class WaitingTests
     public async Task Without_wait_and_terminal_there_is_one_request_as_before()
     {
         var ran = await RunAsync(Add, Moving);
-        Assert.Equal(new(1, Post, "/a moves to Site1 & Site2; 'cheops operations' shows when it has (no whole copy yet)\n", ""), ran);
+        Assert.Equal(new(1, Post, "/a is moving to Site1 & Site2. 'cheops operations' shows the progress (no whole copy yet)\n", ""), ran);
     }
 
     [Fact]
@@ -52,7 +52,7 @@ public sealed class WaitingTests
     {
         var ran = await RunAsync($"{Add} --wait", Accepted, progress);
         Assert.Equal((3, ""), (ran.ExitCode, ran.Output));
-        Assert.Contains("what answers is no agent", ran.Error, StringComparison.Ordinal);
+        Assert.Contains("the server is not an agent", ran.Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -60,7 +60,7 @@ public sealed class WaitingTests
     {
         var ran = await RunAsync($"{Add} --timeout 3s", Accepted, Sending);
         Assert.Equal((1, ""), (ran.ExitCode, ran.Output));
-        const string Expected = "timed out after 3s while sending to Site2: 1.0 KiB of 4.0 KiB (25%). The copy goes on in the agent.";
+        const string Expected = "timed out after 3s while sending to Site2: 1.0 KiB of 4.0 KiB (25%). The copy continues in the agent.";
         Assert.Contains(Expected, ran.Error, StringComparison.Ordinal);
         Assert.Equal(2, (await RunAsync($"{Add} --timeout soon")).ExitCode);
     }
@@ -89,11 +89,11 @@ public sealed class WaitingTests
     }
 
     [Theory]
-    [InlineData("", Same, 1, "1 checked, all as they should be; the time limit has ended the check before the others: --wait checks all")]
+    [InlineData("", Same, 1, "1 checked, all in sync; the time limit has ended the check early: --wait checks all replicants")]
     [InlineData("", "", 1, "0 checked; the time limit")]
     [InlineData(" -o json", Same, 1, "cheops replicants check: the time limit")]
-    [InlineData(" --limit 1", Same, 0, "1 checked, all as they should be; there are more: --limit\n")]
-    [InlineData(" --limit 1 --wait", Same, 0, "there are more: --limit\n")]
+    [InlineData(" --limit 1", Same, 0, "1 checked, all in sync; more replicants are unchecked: raise --limit\n")]
+    [InlineData(" --limit 1 --wait", Same, 0, "more replicants are unchecked: raise --limit\n")]
     [InlineData(" --wait", Same, 1, "this agent cannot check more in one run")]
     public async Task A_check_that_is_cut_short_is_no_success(string options, string checkedOnes, int exitCode, string expected)
     {
@@ -107,7 +107,7 @@ public sealed class WaitingTests
     {
         var page = string.Join(',', Enumerable.Repeat(Same, 1000));
         var ran = await RunAsync("replicants check", $$"""200 {"more":true,"replicants":[{{page}}]}""");
-        Assert.Equal((1, "1000 checked, all as they should be; there are more: --limit\n"), (ran.ExitCode, ran.Output));
+        Assert.Equal((1, "1000 checked, all in sync; more replicants are unchecked: raise --limit\n"), (ran.ExitCode, ran.Output));
     }
 
     [Fact]
@@ -118,7 +118,7 @@ public sealed class WaitingTests
             "replicants check --wait",
             $$"""200 {"more":true,"replicants":[{{page}}]}""",
             $$"""200 {"more":false,"replicants":[{{page}},{{Same}}]}""");
-        Assert.Equal((0, "1001 checked, all as they should be\n"), (ran.ExitCode, ran.Output));
+        Assert.Equal((0, "1001 checked, all in sync\n"), (ran.ExitCode, ran.Output));
         Assert.Contains("limit=100000", ran.Requests, StringComparison.Ordinal);
     }
 
@@ -130,14 +130,21 @@ public sealed class WaitingTests
             """;
         var ran = await RunAsync("replicants check --wait", Accepted, Ended(Response));
         Assert.Equal(1, ran.ExitCode);
-        Assert.EndsWith("10 checked, 3 not as they should be (2 of them are not listed)\n", ran.Output, StringComparison.Ordinal);
+        Assert.EndsWith("10 checked, 3 not in sync (2 of them are not listed)\n", ran.Output, StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task A_check_fails_at_a_site_that_does_not_know_its_replicas()
     {
         var ran = await RunAsync("replicants check --wait", Accepted, Ended("""200 {"more":false,"replicants":[],"incomplete":"why"}"""));
-        Assert.Equal((1, "0 checked; why\n"), (ran.ExitCode, ran.Output));
+        Assert.Equal((1, "why\n"), (ran.ExitCode, ran.Output));
+    }
+
+    [Fact]
+    public async Task A_check_says_first_what_its_count_leaves_out()
+    {
+        var ran = await RunAsync("replicants check", """200 {"more":false,"replicants":[],"unlisted":2,"incomplete":"why"}""");
+        Assert.Equal((1, "why\nApart from that: 2 checked, all in sync\n"), (ran.ExitCode, ran.Output));
     }
 
     private static string Ended(string response, bool isFinal = true) =>
