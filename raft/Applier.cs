@@ -10,6 +10,10 @@ namespace Cheops.Raft;
 /// Gives a group's machine what is committed, in order, one entry after the other. Runs only while there is something to
 /// give: a group that is idle has no task.
 /// </summary>
+/// <remarks>
+/// A witness gives no snapshot. So a site that lacks what the witness's log no longer holds waits for the other site. Until then the
+/// witness stands and gives up again, with an entry of its log each time.
+/// </remarks>
 [SuppressMessage("Design", "CA1001", Justification = "A semaphore without a wait handle holds nothing to dispose of.")]
 internal sealed class Applier
 {

@@ -10,6 +10,7 @@ namespace Cheops.Raft;
 /// Questions and answers over the transport: cuts what is too large for one frame, puts it together again, and finds for
 /// each answer who asked. What cannot be understood is counted and dropped.
 /// </summary>
+/// <remarks>Each question's time-out grows by four times the link's delay, and by a second for 4 kB.</remarks>
 internal sealed class GroupPost : IDisposable
 {
     private readonly IGroupTransport _transport;

@@ -7,6 +7,7 @@ namespace Cheops.Raft;
 /// <remarks>
 /// What was sent fades, so that sites that send alike, or take turns, never have enough for a move. A leader stays for a while,
 /// longer where a person asked for it.
+/// Only the agent's operations count (<c>drawsLead</c>), not what sites record of them.
 /// </remarks>
 /// <param name="options">Its times.</param>
 internal sealed class LeadChoice(GroupOptions options)

@@ -12,6 +12,9 @@ namespace Cheops.Raft;
 /// <remarks>
 /// The less room the disk has, the less of the log is kept for members that lag. On a full disk step 2 writes into room that only it
 /// may take (<see cref="RoomFor.Reclaiming"/>).
+/// It begins when the log is larger than 64 MiB, or than half of the room that its disk still has. It leaves half of that for members that
+/// lag. On a small or full disk it gives back everything that is not needed. When room falls short, the table's checkpoint comes at once;
+/// after it hardly anything is needed. While nothing can be given back, the host logs once who needs the log.
 /// </remarks>
 internal sealed class LogReclaimer(GroupSite site, SiteGroups groups, SiteMeetings meetings)
 {

@@ -14,6 +14,12 @@ namespace Cheops.Raft;
 /// Two sites that meet tell each other how the groups stand that they share. Whoever lacks entries is given them, although
 /// the groups are asleep; whoever does not know a group, or has other data than belong to it, learns that before it votes.
 /// </summary>
+/// <remarks>
+/// What is known of third sites travels in the groups' founding records alone, and is compared at every meeting. Hearsay would only found
+/// groups that cannot agree, since a site that has not met a member itself does not vote. The comparison costs 60 bytes a group. An agent
+/// without a digest is compared with at each heartbeat. Comparing only when a site comes back would leave members behind: a site that stood
+/// still has missed nobody, a meeting can fail, and members can fall asleep without a leader.
+/// </remarks>
 [SuppressMessage("Design", "CA1001", Justification = "A semaphore without a wait handle holds nothing to dispose of.")]
 internal sealed class SiteMeetings(GroupSite site, SiteGroups groups, GroupFounder founder)
 {

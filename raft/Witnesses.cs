@@ -10,6 +10,10 @@ namespace Cheops.Raft;
 /// each votes, so that the two are a majority without it, and it learns of the group when it is back. Where only one has met it, the
 /// other would not vote before that. So one that only the founder links with cannot. Later it has to be reached by both.
 /// </summary>
+/// <remarks>
+/// A site of an earlier version never says whom it has met, so its pair gets no later witness until it is upgraded. A former witness learns
+/// that another site has its place when it meets a member.
+/// </remarks>
 /// <param name="site">What the groups share.</param>
 internal sealed class Witnesses(GroupSite site)
 {

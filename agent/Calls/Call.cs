@@ -40,6 +40,8 @@ internal enum CallFailure : byte
 /// back-pressure holds it where it is. A call belongs to its connection and is used again with it, so it must not be
 /// touched once it is released. The type is long because each connection has one, and sending, relaying and the time-out end each other:
 /// parts of it would be as many objects more.
+/// Only a call that carries the client's own request relays interim responses (100, 103). A call lets go of its client before the client
+/// has the last of the response, so a client that leaves at once costs no connection to the service.
 /// </remarks>
 internal sealed class Call : IForClient, ITimed
 {

@@ -6,6 +6,12 @@ using Cheops.Proto.Scopes;
 namespace Cheops.Agent.Fleets;
 
 /// <summary>All fleets at one site.</summary>
+/// <remarks>
+/// An admin signs labels again whose signer is no member any more, since a newcomer could not check them. For the same reason, an admin
+/// accepts the head of a removed author from another admin. No site founds a fleet whose name such a head has. A site stores its own labels
+/// before it acts on them. It stores those of other sites within 5 s, since a neighbour can tell them again. A site tells a new head only
+/// once it has the editions, or after 5 s, so its neighbours seldom ask in vain.
+/// </remarks>
 internal sealed class FleetSite
 {
     public const int FleetsMax = 256;

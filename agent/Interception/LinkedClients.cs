@@ -7,6 +7,10 @@ namespace Cheops.Agent.Interception;
 /// The clients at other sites that sign in connections here. Each of their requests comes on a stream of its own, so that their
 /// end is not seen: one that has sent nothing for long is forgotten.
 /// </summary>
+/// <remarks>
+/// A client is known by a random name in the stream's opening. Agents of the preview pass that name over, so such a sign-in does not
+/// succeed through them.
+/// </remarks>
 internal sealed class LinkedClients : IDisposable
 {
     /// <summary>

@@ -41,6 +41,10 @@ public sealed record ListenerOptions(IPEndPoint Address, string Service)
 public sealed record ListenerService(string Name, ServerContext Context);
 
 /// <summary>Accepts connections in front of one service and serves each.</summary>
+/// <remarks>
+/// An absent address is bound with <c>IP_FREEBIND</c>, so a port that is in use still fails the start. A listener to which rules send
+/// several services' connections serves each as the service that it was meant to reach.
+/// </remarks>
 public sealed class Listener : IAsyncDisposable
 {
     /// <summary>How long a TLS handshake of a client may take.</summary>

@@ -4,6 +4,7 @@ using System.Globalization;
 namespace Cheops.Agent.Membership;
 
 /// <summary>How far the clocks of members are from the one here, as their news tell. Certificates are dated by them.</summary>
+/// <remarks>Clocks are compared once with each member, after a clock was set, and daily.</remarks>
 /// <param name="warn">Told once of a clock that is far off.</param>
 internal sealed class MemberClocks(Action<string> warn)
 {

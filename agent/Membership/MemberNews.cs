@@ -7,6 +7,10 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Membership;
 
 /// <summary>Tells other members what is new of all sites, and learns it from them (<see cref="Spreading"/>, <see cref="Telling"/>).</summary>
+/// <remarks>
+/// A site lets one member at a time compare with it, else all neighbours would tell a newcomer the same. An agent that cannot compare is
+/// given the whole catalog at each change. It reads at most 1,024 sites.
+/// </remarks>
 /// <param name="parts">What membership is made from.</param>
 /// <param name="kept">The membership.</param>
 internal sealed class MemberNews(MembersParts parts, KeptMembership kept)

@@ -14,6 +14,10 @@ namespace Cheops.Agent.Membership;
 /// Finds out where machines are reached. Behind NAT, or a firewall, one has addresses at which nobody reaches it. Others must not be told to dial
 /// them: it dials them.
 /// </summary>
+/// <remarks>
+/// An address at which no member reaches the site is removed from its entry. The site asks again after 1 s, then after four times as long
+/// each time. <c>invite</c> waits for the first response.
+/// </remarks>
 /// <param name="parts">What membership is made from.</param>
 /// <param name="kept">The membership.</param>
 /// <param name="closing">Ends everything.</param>

@@ -5,6 +5,9 @@ using Cheops.Proto;
 namespace Cheops.Agent.Mesh;
 
 /// <summary>Through which sites a link may go to one that is not reached.</summary>
+/// <remarks>
+/// Sites that do not say <c>relays</c> in their heartbeats are older, or have <c>CHEOPS_RELAY=off</c>: they are not asked.
+/// </remarks>
 internal static class RelayChoice
 {
     /// <summary>The pauses between attempts to link through another site.</summary>

@@ -4,6 +4,7 @@ using Cheops.Proto;
 namespace Cheops.Agent.Mesh;
 
 /// <summary>How much a site relays for others, at most.</summary>
+/// <remarks>More links than a rate can serve in time are refused.</remarks>
 /// <param name="MegabytesPerSecond">Of all together, in both directions.</param>
 /// <param name="Links">How many links at once.</param>
 public sealed record RelayLimits(int MegabytesPerSecond, int Links)

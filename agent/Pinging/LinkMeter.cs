@@ -31,6 +31,10 @@ internal sealed class LinkFigures
 }
 
 /// <summary>Measures a link by calls of <see cref="Echoes"/>, which go the way that requests go.</summary>
+/// <remarks>
+/// Three empty calls give the round trip, and one of 9 KiB each way tries full packets. The measurement ends at 512 KiB or 4 s at the
+/// latest, and the rate is then a lower bound.
+/// </remarks>
 internal sealed class LinkMeter(IMesh mesh, Deadlines deadlines, TimeProvider time)
 {
     /// <summary>Bytes that need packets of full size, also with jumbo frames.</summary>

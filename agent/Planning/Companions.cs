@@ -15,6 +15,10 @@ internal readonly record struct Fitted(Plan? Plan, Scope Scope, PlanRefusal? Ref
 /// Keeps services together that make things for each other which are of use at their own site only, such as a server's ports: a scope
 /// that has them at different sites is refused before anything is made. Pure.
 /// </summary>
+/// <remarks>
+/// Such alternatives of <c>;</c> are left out. If the scope gives the other service several sites, the request's workflow has the one of
+/// the plan. A service that asks for a <c>local</c> kind at several sites means its own (<c>RequestPlanner</c>).
+/// </remarks>
 /// <param name="planner">Tells where a scope has the other services.</param>
 internal sealed class Companions(Planner planner)
 {

@@ -7,6 +7,11 @@ using Cheops.Proto.Scopes;
 namespace Cheops.Agent.Planning;
 
 /// <summary>Keeps the order of each <c>fastest</c> in use here, and tells which site is due for a probe. Safe from any thread.</summary>
+/// <remarks>
+/// A workflow's scope keeps the word <c>fastest</c>. With the order in it, two requests of one scope would have two, and calls without an
+/// id would be ambiguous. Earlier agents get the scope from <c>EarlierScopes</c>, and <c>WorkflowTable.Adopt</c> recognizes it when it
+/// comes back.
+/// </remarks>
 internal sealed class FastestOrders(TimeProvider time)
 {
     /// <summary>Of so many reads with <c>fastest</c>, one also measures a site further back.</summary>

@@ -6,6 +6,10 @@ namespace Cheops.Agent.Support;
 /// granted whatever its size when every holder waits here. And one claim is granted when the holders have stood still for
 /// <see cref="DocumentBudget.DocumentStallMs"/>, since a holder may wait for a service or a site that in turn waits for this budget. A slow
 /// processor is no such stall.
+/// An executor's attempt, a change or step of <c>&amp;~</c>, a check or probe, a step that compares, and the combining of an aggregate each
+/// have a share. It covers an operation's body, a service's response, another site's content and the parts of an aggregate. Not counted are
+/// documents that cost at most 512 KiB, trees that are made and dropped between two awaits elsewhere, and copies and repairs while they are
+/// planned. A body of <c>&amp;~</c> becomes fields only after the service has accepted it.
 /// </remarks>
 internal sealed class DocumentBudget(TimeProvider time)
 {

@@ -15,6 +15,9 @@ namespace Cheops.Agent.Transport;
 /// ready. The mark is taken away before the system is asked, so that an event that comes meanwhile is never lost; a read
 /// that did not fill its buffer has emptied the socket, which saves the call that would say so. The type is long because reading,
 /// writing and splicing share these marks, and a part of its own would be one more object for each connection.
+/// Only the reactor watches a socket, so it also connects them (<c>ReactorSocket.DialAsync</c>). A socket that the framework connects is
+/// watched by the framework's thread as well, which cost an eighth of all CPU and 6 MiB at 64 connections. <c>recv</c> and <c>send</c> are
+/// called without keeping the system's error each time: it is asked for when there is one.
 /// </remarks>
 internal sealed class ReactorSocket : ByteTransport, IValueTaskSource<int>, IValueTaskSource
 {

@@ -5,6 +5,10 @@ using Cheops.Agent.Profiles;
 namespace Cheops.Agent.Workflows;
 
 /// <summary>The fields in which workflow ids travel: their names, and what is put in them.</summary>
+/// <remarks>
+/// All lines of <c>baggage</c> and <c>tracestate</c> are one list. A <c>traceparent</c> that the agent begins says "sampled": services
+/// follow their caller.
+/// </remarks>
 internal static class WorkflowFields
 {
     /// <summary>Longest id, chosen by clients or services, by which a workflow is known.</summary>

@@ -18,7 +18,14 @@ public enum ParseStatus : byte
 /// <see cref="ParseStatus.NeedMore"/> it calls again with the same bytes and more after them; after
 /// <see cref="ParseStatus.Done"/> it advances by the number of bytes consumed.
 /// </summary>
-/// <remarks>Each byte is searched once, however small the pieces are in which it arrives.</remarks>
+/// <remarks>
+/// Each byte is searched once, however small the pieces are in which it arrives.
+/// <c>Content-Length</c> or <c>Transfer-Encoding: chunked</c> is accepted, and written anew. Lists, repetitions and other codings are
+/// refused. So are a <c>Connection</c> that names a header that matters, a request's <c>Content_Length</c> or <c>X_Remote_User</c> (CGI and
+/// WSGI read <c>_</c> as <c>-</c>), and an absolute target that disagrees with <c>Host</c>. One empty line passes before a request, and not
+/// before a response. Only services may say <c>chunked</c> twice, or put white space at the end of a chunk's size line. After the former,
+/// and after a 1xx or 204 with a length, the connection is not used again.
+/// </remarks>
 public struct HeadParser
 {
     // An end of a head that straddles what was searched before begins in its last three bytes.

@@ -11,6 +11,12 @@ namespace Cheops.Raft.Groups;
 /// once, when the leader is known to be gone; the member between, when a site is cut off from the leader. A witness gives the lead to
 /// the first site that has what it has, and reaches what it reaches.
 /// </summary>
+/// <remarks>
+/// Members take turns: one that has granted a vote does not campaign beside it. A site that has waited an election time for a leader says
+/// so. The member between then asks for the lead, without waiting for the leader's least stay. A bar is no cut. By itself the lead never
+/// goes to a member that is cut off from a site which the leader reaches. So it moves at most once for each site while a cut lasts and the
+/// group is awake. A witness campaigns too, after the sites.
+/// </remarks>
 internal sealed class GroupLead(
     GroupSite site, GroupMembers members, GroupNode node, GroupProposals proposals, RosterChanges changes, GroupLog log, LeadChoice choice)
 {

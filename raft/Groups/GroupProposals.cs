@@ -24,6 +24,10 @@ internal enum ProposalKind
 }
 
 /// <summary>Gets entries into the group's log, here or where its leader is, and waits until they are applied here.</summary>
+/// <remarks>
+/// When a majority is known to be down, a proposal fails after half a second (<c>AwayTimeMax</c>). For a client's request, a member that
+/// drains counts as down, since it may end before the outcome is committed.
+/// </remarks>
 internal sealed class GroupProposals(GroupSite site, GroupMembers members, GroupNode node, GroupLog log, Applier applier, LeadChoice choice)
 {
     /// <summary>Most entries that are proposed at one site to one group and not applied yet; further ones are refused as busy.</summary>

@@ -8,7 +8,11 @@ using Cheops.Store.Log;
 namespace Cheops.Raft.Leading;
 
 /// <summary>One term in which this site leads a group. It feeds each follower, commits what a majority holds, and confirms reads.</summary>
-/// <remarks>Each entry leaves at once. Replication in rounds, one at a time, would cost it up to a round trip more.</remarks>
+/// <remarks>
+/// Each entry leaves at once. Replication in rounds, one at a time, would cost it up to a round trip more.
+/// A heartbeat is an empty append at the index that the follower is known to hold. It may overtake a large append, and the next one does
+/// not wait for it. A follower takes appends in their order. A released one may not, and what it rejects is sent again.
+/// </remarks>
 internal sealed class Leadership
 {
     /// <summary>How long an entry waits for those of other sites.</summary>

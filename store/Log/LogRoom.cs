@@ -6,6 +6,10 @@ namespace Cheops.Store.Log;
 /// The room that the segments of a log give its appends: they are made ahead, with all their blocks, so that a full disk is met here and
 /// nowhere else. Segments are made by one thread; whoever appends may ask meanwhile.
 /// </summary>
+/// <remarks>
+/// A segment is not attempted while the disk reports less room than it takes: a failing <c>fallocate</c> holds all free blocks for a
+/// moment, so other writers would fail.
+/// </remarks>
 internal sealed class LogRoom
 {
     private readonly ISegmentFiles _files;

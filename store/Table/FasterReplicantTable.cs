@@ -9,6 +9,9 @@ namespace Cheops.Store.Table;
 /// FASTER's index and its log's newest pages are in memory; what is written goes through a device of ours to
 /// <see cref="ISegmentFiles"/>. A checkpoint flushes the log and notes how far it goes and what it adds up to; the next
 /// start reads and checks all of it. Which keys may be there is told by fingerprints, without asking FASTER.
+/// The index has room for 49,000 keys at first. Once it has grown, FASTER's reserve of overflow buckets takes up to 8 MiB more. Records are
+/// chained by the hashes of their keys. The secret of the hashes, and the number of buckets, which never falls, belong to the checkpoint.
+/// With others, records would be there and not be found.
 /// </remarks>
 public sealed class FasterReplicantTable : IReplicantTable
 {

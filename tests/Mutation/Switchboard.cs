@@ -9,6 +9,10 @@ namespace Cheops.Tests.Mutation;
 /// Puts all mutations of a file into it at once, so that one build serves them all. A member gets a copy of its body for each
 /// of its mutations, and the environment variable <see cref="Variable"/> chooses the copy that runs.
 /// </summary>
+/// <remarks>
+/// A fault in a constant or a signature needs a build of its own. The test that <c>FOUND.md</c> names runs first, and the fault's layers
+/// only if that one passes. A test counts only if it passes without the fault.
+/// </remarks>
 internal static class Switchboard
 {
     /// <summary>Holds the name of the mutation that is in effect.</summary>

@@ -9,6 +9,11 @@ using Cheops.Proto;
 namespace Cheops.Agent.Api.Contracts;
 
 /// <summary>Writes and reads the API's bodies. A record's metadata is built when it is first used.</summary>
+/// <remarks>
+/// A property that is not nullable is always written, and keeps its initializer when a response lacks it. A nullable one is left out when
+/// null, unless it has <c>JsonIgnoreCondition.Never</c>. <c>Omitted.IfEmpty</c> gives null for an empty text or list. Invalid JSON, a
+/// missing required member, a wrong type or an unexpected null ends a command that reads the body with exit code 3.
+/// </remarks>
 internal static class ApiJson
 {
     private static readonly JsonSerializerOptions Options = new(ApiJsonContext.Default.Options)

@@ -10,6 +10,10 @@ namespace Cheops.Agent.Calls.Headers;
 /// Tells a service how its client reached it, so that its links and redirects lead back: what a proxy before the agent says of that,
 /// if it is believed, else what the agent has seen.
 /// </summary>
+/// <remarks>
+/// <c>X-Forwarded-For</c> is continued, and so is a trusted <c>Forwarded</c>, with <c>for=</c>. If <c>Forwarded</c> alone tells, the
+/// <c>X-Forwarded-</c> headers are made from it: those of the outermost proxy up to which every sender is trusted.
+/// </remarks>
 internal static class ForwardedFields
 {
     private static readonly ulong Said =

@@ -12,6 +12,10 @@ using Cheops.Proto.Scopes;
 namespace Cheops.Agent.Cli.Backups;
 
 /// <summary>What a site cannot get back from the others, and its file: a line with the version, the content, a SHA-256 of both.</summary>
+/// <remarks>
+/// The content is, in <c>EntryWriter</c>'s encoding: the site, the time, the settings' text, notes, the named files, the files of the data
+/// directory and the own fields.
+/// </remarks>
 internal sealed record Backup
 {
     /// <summary>Bytes of the largest file.</summary>

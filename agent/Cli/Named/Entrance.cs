@@ -6,6 +6,7 @@ using Cheops.Proto.Http;
 namespace Cheops.Agent.Cli.Named;
 
 /// <summary>A URL at which an agent serves clients, and where in it a scope may stand.</summary>
+/// <remarks>It asks for a site that cannot exist, and learns from the refusal who serves an address, and which sites there are.</remarks>
 /// <param name="Url">The URL, without a scope.</param>
 /// <param name="At">Where in it the scope's prefix is put.</param>
 internal sealed record Entrance(string Url, int At)

@@ -6,6 +6,11 @@ namespace Cheops.Agent.Fleets.State;
 internal sealed record ReleaseHold(Entry Record, ReleaseState State);
 
 /// <summary>An author's newest edition with the changes since. For one thread.</summary>
+/// <remarks>
+/// A hook belongs to the release that is pending when it is written, and to that revision. A hook that Helm deletes meanwhile stays in the
+/// draft. Followers delete it at the same place. At an edition, Jobs and deleted hooks of earlier revisions count as deleted. So do those
+/// of a release that is uninstalled.
+/// </remarks>
 internal sealed class Draft
 {
     private readonly Dictionary<long, Entry> _entries = [];

@@ -26,6 +26,11 @@ internal enum FollowStepKind
 internal sealed record FollowStep(FollowStepKind Kind, Entry Entry, Holding? Former = null);
 
 /// <summary>The steps that bring a site from its holdings to an edition, and what the site has beyond it.</summary>
+/// <remarks>
+/// A follower waits for a Job only where the author has seen it finished before a later write. A hook's Job waits up to 2 minutes for
+/// earlier resources to roll out. A deletion goes before its turn only to free a name, and only if no resource that stays depends on it. An
+/// edition has no earlier states, so the site cannot repeat the changes by which the author had moved those dependents away.
+/// </remarks>
 internal sealed class FollowPlan
 {
     private readonly Dictionary<long, Holding> _held;

@@ -1,6 +1,7 @@
 namespace Cheops.Agent.Hosting.Lifecycle;
 
 /// <summary>Notifies the service manager at half its interval that the agent is alive, as long as it really is.</summary>
+/// <remarks>It stops when a reactor does not come round to its events, or time-outs are not swept.</remarks>
 public static class Watchdog
 {
     /// <summary>Runs until cancelled.</summary>

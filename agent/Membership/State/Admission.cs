@@ -7,6 +7,11 @@ namespace Cheops.Agent.Membership.State;
 /// Which invited sites a site links with, as its entry tells others: nothing for all, else 1, and four bytes of the SHA-256 of each name
 /// that its operator has listed. So as many fit into an entry as a mesh may have.
 /// </summary>
+/// <remarks>
+/// So both sides of an unwanted link know it, and do not try. A site that was struck off or removed while it was down finds a
+/// <c>MeshDoor</c> where it dials, and asks there why. Its question has its entry, so a site that has struck off all others can list them
+/// again.
+/// </remarks>
 internal static class Admission
 {
     private const int DigestSize = 4;

@@ -10,6 +10,9 @@ namespace Cheops.Agent.Membership.State;
 /// What was honoured stays. A removal is judged once, when it is first heard, so no later setting makes an old one take effect. An
 /// invitation is judged again and again, but an old one gives nobody a name that a member has. Unsigned entries and removals count only
 /// while nothing is narrowed.
+/// An old invitation admits no key that somebody has removed. A newcomer takes the removals that the inviting site has declined as already
+/// heard. A site that stays against its removal learns at the <c>MeshDoor</c> who has removed it, and stops dialling that one.
+/// <c>AdmittedBy</c> and <c>InvitedBy</c> in an entry, and <c>By</c> in a mark, are only shown.
 /// </remarks>
 internal sealed class Honouring
 {

@@ -9,6 +9,7 @@ namespace Cheops.Agent.Membership.State;
 /// others in the square; when a site goes, a later one takes its place. Sites that are near each other are linked, too (<see cref="NearChoice"/>).
 /// All sites come to the same from the same catalog.
 /// </summary>
+/// <remarks>A site that fills a gap in the square writes that place into its entry. Guests still spread out as the square grows.</remarks>
 internal sealed class Neighbourhood
 {
     /// <summary>For how many near sites that ask for it a site keeps a lasting link.</summary>

@@ -5,6 +5,10 @@ namespace Cheops.Agent.Membership.State;
 /// its data. Each tells its number in the site's entry, and goes on above what it finds. Who finds a start again above its own entry knows
 /// that it lives. Each goes above another one twice, so that both know, and then leaves it: the one that was there first stays known.
 /// </summary>
+/// <remarks>
+/// A start tells its number only after it has heard the site's entry from others. Until others know a start, it tells no new addresses: a
+/// copy would lead the links to itself.
+/// </remarks>
 /// <param name="number">Its number, by chance.</param>
 internal sealed class OwnStart(string number)
 {

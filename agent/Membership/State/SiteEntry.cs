@@ -95,6 +95,12 @@ internal delegate string? EntryProof(SiteFacts facts, ReadOnlySpan<byte> content
 /// What a site tells of itself, signed by its authority. Its bytes pass unchanged through sites that know less of them. Thousands are held: beside
 /// the bytes there is only what is looked at often.
 /// </summary>
+/// <remarks>
+/// The bytes are content and signature (ECDSA P-256, SHA-256). The content is: version 1, name, number, order, admitted by, addresses,
+/// authority (DER), link key (DER), start, admitted sites, services with their versions, time, time of joining, invited by, place, near
+/// sites (4 bytes of each key), succession, and where there are any: admins (as the admitted sites), keys that it does not honour (8 bytes
+/// of each), the version of entries that it reads (a byte), its sealing key, and its services with <c>CHEOPS_USERS</c>.
+/// </remarks>
 internal sealed class SiteEntry
 {
     private const byte Version = 1;

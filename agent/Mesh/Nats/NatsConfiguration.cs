@@ -41,6 +41,10 @@ internal sealed record NatsAccess(int Port, string Password)
 /// so that the connection a message arrives on proves who sent it. A full mesh in one account is refused as a loop, and publish
 /// permissions do not isolate (docs/internals/mesh.md).
 /// </summary>
+/// <remarks>
+/// One configuration serves 2.9 and all newer versions. <c>reconnect</c> is left out, since it is a number up to 2.10.11 and a duration
+/// since. Its default is 1 s, to which servers since 2.10 add up to 1 s by chance.
+/// </remarks>
 internal static class NatsConfiguration
 {
     // In a laboratory on loopback nothing is secret: the name alone says which pair a leaf link belongs to.

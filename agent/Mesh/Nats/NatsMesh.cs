@@ -6,6 +6,10 @@ using Cheops.Agent.Mesh.Node;
 namespace Cheops.Agent.Mesh.Nats;
 
 /// <summary>The mesh over NATS leaf nodes: the supervised server, the links over it, and the node on top.</summary>
+/// <remarks>
+/// Removing an account does not end its live link: a restart does. So a member that only has other neighbours now keeps its account
+/// (<c>MeshOptions.Former</c>), until there are more of these than links.
+/// </remarks>
 public sealed class NatsMesh : IAsyncDisposable
 {
     // NATS' own, of a URL that names none.

@@ -29,6 +29,10 @@ internal sealed record Pings(int Seconds, int Unanswered)
 /// Fits the pings of one nats-server to its links. The server has one period for all connections, pings those that it dials whether they
 /// are used or not, and ends no single one on request. So the rarest heartbeat sets the period, and the slowest line the patience.
 /// </summary>
+/// <remarks>
+/// <c>nats-server</c> uses no TCP keep-alive. A link that it dials may stay down for 2 s and eight round trips. The server is then
+/// restarted if its pings are rare and none of its links is up. Else it gets the default period for one round of pings.
+/// </remarks>
 internal sealed class PingPace
 {
     /// <summary>Seconds for which a link is down before the agent has nats-server dial it anew.</summary>

@@ -1,6 +1,10 @@
 namespace Cheops.Agent.Mesh.Protocol;
 
 /// <summary>Whether what is under way on a link needs a heartbeat every second.</summary>
+/// <remarks>
+/// Links through other sites rest only when they are metered. Group messages and calls between agents leave a metered link with the asking
+/// heartbeat (<c>IMesh.WakeAsync</c>).
+/// </remarks>
 internal sealed class LinkUse
 {
     private const int Second = BeatSchedule.Least;

@@ -28,6 +28,8 @@ internal enum LivenessChange : byte
 /// first: so nothing has to be agreed on, and a lost message delays an answer only. A site that does not tell how rare its heartbeats are
 /// is older, or rests nowhere, and its links do not rest. A metered link rests in the same way.
 /// On a slow line the silence may be longer, and other frames keep a link up while its heartbeats wait behind them.
+/// A site that is down is tried after a quarter of the time that it has been down, at most as rarely as at rest. One that is heard again
+/// has all others tried at once. Services, errors, draining and the first replica are told out of turn.
 /// </remarks>
 /// <param name="session">This process to the peer.</param>
 /// <param name="beats">When heartbeats go.</param>

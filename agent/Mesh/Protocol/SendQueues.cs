@@ -7,6 +7,11 @@ namespace Cheops.Agent.Mesh.Protocol;
 /// Cuts writes and messages into frames as the window has room. Classes take turns, and so do the streams within a class. One epoch's
 /// worth; guarded by the link's lock.
 /// </summary>
+/// <remarks>
+/// A message's time to live begins when its last frame goes, and grows with the line's delay. Messages up to 4 KiB overtake larger ones
+/// that wait. An agent without minor version 1 of frames acknowledges only the bulk lane. Messages and the first 64 KiB of each stream go
+/// to it unpaced.
+/// </remarks>
 internal sealed class SendQueues(LinkSession link)
 {
     /// <summary>Most bytes of messages that wait for a link's window; further ones are refused.</summary>

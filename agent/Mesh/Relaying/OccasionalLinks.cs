@@ -11,6 +11,10 @@ namespace Cheops.Agent.Mesh.Relaying;
 /// ends when nothing uses it (<see cref="RelayedLinks"/>). Meanwhile a site counts as it was heard last, and one that was never heard as up,
 /// until a try shows that it is not there.
 /// </summary>
+/// <remarks>
+/// The caller asks the other site for its certificate, through the site between. A site that was not heard since the start, or was found to
+/// be down, is tried again and again while it shares a group, unless a neighbour serves it.
+/// </remarks>
 /// <param name="relayed">Makes the links.</param>
 /// <param name="mesh">What is known of all sites.</param>
 /// <param name="ask">Asks all neighbours for their news.</param>

@@ -10,6 +10,10 @@ namespace Cheops.Agent.Mesh.Relaying;
 /// Both lanes of a link over one stream of bytes: each message after its size and its lane (proto/Links/LAYOUT.md). What arrives is
 /// taken at once, whatever becomes of it, so the streams below never wait for those above.
 /// </summary>
+/// <remarks>
+/// Heartbeats wait behind bulk here, so they may take five times as long as on a direct link. The links that carry this one know sooner
+/// whether the ends are reached.
+/// </remarks>
 /// <param name="bytes">What carries it, from end to end.</param>
 /// <param name="ended">Told once that nothing comes any more.</param>
 [SuppressMessage("Design", "CA1001", Justification = "A semaphore without a wait handle holds nothing to dispose of.")]

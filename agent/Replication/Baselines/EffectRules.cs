@@ -11,6 +11,9 @@ namespace Cheops.Agent.Replication.Baselines;
 internal sealed record FollowedEffect(Baseline Baseline, List<string> Differing, List<string> Own);
 
 /// <summary>Takes an operation's effect at the deciding site, and compares it at the others.</summary>
+/// <remarks>
+/// Data that are not read have one field: their digest, which is compared between sites, or their entity tag, which is not.
+/// </remarks>
 /// <param name="baseline">The baseline before the operation; an empty one for a create.</param>
 /// <param name="after">The replica after it.</param>
 /// <param name="written">What the request names.</param>

@@ -11,7 +11,11 @@ namespace Cheops.Agent.Replication.Baselines;
 /// The values in a list of objects, or in XML, each as a field that is present or absent. A service may reorder such a whole, and add
 /// elements and members of its own, so a value has no fixed place there. What a user wrote must still be somewhere in it.
 /// </summary>
-/// <remarks>A path is that of the whole, <c>~v</c>, the element's name if it has one, the members, and the value's hash.</remarks>
+/// <remarks>
+/// A path is that of the whole, <c>~v</c>, the element's name if it has one, the members, and the value's hash.
+/// That hash has no key. A value is watched only where a request wrote it, so a service's own elements, such as a zone's serial number,
+/// raise no alarm.
+/// </remarks>
 internal sealed class LooseValues
 {
     /// <summary>Most values of a document. A larger one has none.</summary>

@@ -60,6 +60,12 @@ internal enum NoteMarks
 }
 
 /// <summary>A site's baseline of its replica, and its finding on the replicant. It lies in the record, and no other site gets it.</summary>
+/// <remarks>
+/// A note has no sync of its own, so a crash may lose its last renewals. The log, or with <c>&amp;~</c> the site's stamp, then shows a
+/// later operation than the note. A replay of the log marks the baseline as unsure, since the group soon forgets a finished operation. The
+/// site is not trusted until a verdict finds all sites equal, which the sweep asks for. If an operation finds the replica changed before
+/// that verdict, it marks the baseline as unsure.
+/// </remarks>
 internal sealed record ReplicaNote
 {
     /// <summary>The marks that end when a look finds the replica as its baseline has it.</summary>

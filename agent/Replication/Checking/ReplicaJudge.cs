@@ -31,6 +31,10 @@ internal sealed record Judgement(Finding? Finding)
 }
 
 /// <summary>Has the sites of a replicant look at their replicas, and records what that shows: a finding, or a renewed baseline.</summary>
+/// <remarks>
+/// A look for a verdict reads twice, and leaves out fields that change in between. <c>LaggingSites</c> postpones a finding that a site's
+/// open operation on another replicant may explain, such as the deletion of a namespace.
+/// </remarks>
 internal sealed class ReplicaJudge
 {
     /// <summary>Most idle sites to which a link is made for a verdict.</summary>

@@ -11,6 +11,10 @@ namespace Cheops.Agent.Replication.Consensus;
 /// Gives a pair of sites a witness when a third site is up: a pair that was founded without one, or whose witness was removed or has long
 /// been silent. It handles a few groups at a time, since each may have to be woken.
 /// </summary>
+/// <remarks>
+/// Candidates that do not read the entries that the two write are passed over. The group does not fall asleep before its new witness has
+/// all.
+/// </remarks>
 internal sealed class WitnessSearch
 {
     /// <summary>Heartbeats between two scans for pairs of sites that lack a witness.</summary>

@@ -11,6 +11,11 @@ namespace Cheops.Agent.Replication.Differences;
 /// Gives a replica the original's record of who has written each field, so that later changes mean the same at both: after a copy, and
 /// after a patch that sets that record.
 /// </summary>
+/// <remarks>
+/// A Kubernetes create gives all fields to its sender. So a copy's body carries the <c>managedFields</c> of the original's people, which
+/// are patched in after the create. What the agent writes itself, such as a share or a repair, has the manager <c>unknown</c>: an apply
+/// that conflicts with that manager alone is repeated with <c>force=true</c>.
+/// </remarks>
 internal sealed class CopiedWriters(DifferenceParts parts) : IReplicaVariant
 {
     /// <summary>Most attempts to give a copy its original's field managers, while controllers change it.</summary>

@@ -20,6 +20,10 @@ namespace Cheops.Agent.Replication.Differences;
 /// Keeps a replica's own fields through common changes: those that its site's controllers wrote, and those that were changed at this
 /// site alone. A change gets their present values before it is sent. Where its body cannot say that, they are written again after it.
 /// </summary>
+/// <remarks>
+/// Each site keeps its values in the paths of <c>Cheops-Spared</c>, and in its own controllers' fields outside those of
+/// <c>Cheops-Changed</c>. A copy that replaces a lost replica gets the own values after its create.
+/// </remarks>
 internal sealed class OwnFieldKeeper(DifferenceParts parts) : IOwnFields, IReplicaVariant
 {
     private readonly ReplicationContext _context = parts.Context;

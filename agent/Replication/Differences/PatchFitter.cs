@@ -13,6 +13,7 @@ namespace Cheops.Agent.Replication.Differences;
 /// Gives a following site's service a JSON Patch with that replica's positions (<see cref="FittedPatch"/>). The deciding site's service
 /// gets it as it came, once a read has shown that its positions still mean what was recorded.
 /// </summary>
+/// <remarks>If they no longer do, the deciding site objects, and the pipeline runs the write again.</remarks>
 internal sealed class PatchFitter(DifferenceParts parts) : IReplicaVariant
 {
     // A step that every service refuses. So the usual rules say whether an earlier attempt has executed the patch.

@@ -53,6 +53,9 @@ internal readonly record struct IdentityCheckResult(ReplicaPresence Presence, st
 /// Keeps operations away from resources that only have a replica's name. The index says whether this site has a replica. The replica's
 /// identity goes with the request as a precondition where the service supports one, and is read just before the request otherwise.
 /// </summary>
+/// <remarks>
+/// A create by PUT notes in the journal that it has found its name free, since only that shows after a crash whose resource it is.
+/// </remarks>
 internal sealed class ReplicaIdentityCheck(
     ReplicationContext context,
     RequestBuilder requests,

@@ -27,7 +27,10 @@ namespace Cheops.Agent.Replication.Execution;
 /// own replica needs, and has applied the repair only when a read shows that content. The deciding site changes nothing: it vouches that
 /// the content is still its own at the repair's place in the order, so that no change is reverted.
 /// </summary>
-/// <remarks>Each attempt begins with a read, so a repair is safe to repeat whatever requests it has sent.</remarks>
+/// <remarks>
+/// Each attempt begins with a read, so a repair is safe to repeat whatever requests it has sent.
+/// The repair of a file carries its bytes, which a following site puts as they are.
+/// </remarks>
 internal sealed class ReplicaRepairer(ReplicationContext context, LocalInstance instance, RequestBuilder requests, IReplicaVariant variants)
 {
     private static readonly AttemptResult Done = new(new ExecutionOutcome(OutcomeKind.Done, new ServiceResult(200, "", "")));

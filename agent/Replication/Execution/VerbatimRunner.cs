@@ -19,6 +19,10 @@ namespace Cheops.Agent.Replication.Execution;
 /// Makes one attempt at a PUT or a DELETE of a resource that is stored byte for byte (<see cref="ResourceProfile.IsVerbatim"/>). Both are
 /// idempotent, and the hash of the stored bytes shows whether a site has executed them, and whether a resource is the one that is meant.
 /// </summary>
+/// <remarks>
+/// A site executes the verbatim operations of one parent in the group's order, because two names may mean one resource. Only uploads run
+/// concurrently.
+/// </remarks>
 internal sealed class VerbatimRunner(ReplicationContext context, ReplicaReader reader, OperationSender sender)
 {
     // Stands for the refusal that a request would get which overtook an earlier one.

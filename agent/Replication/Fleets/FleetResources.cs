@@ -19,6 +19,9 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Fleets;
 
 /// <summary>This site's services for its fleets. Creates, repairs and deletions are the executor's, as for any other replica.</summary>
+/// <remarks>
+/// A container that a write only brings along is no replicant. A follower creates it if it is missing, and never changes it.
+/// </remarks>
 internal sealed class FleetResources(
     ReplicationContext context, LocalInstance instance, OperationExecutor executor, ReplicaRepairer repairer, DirectSender sender,
     FleetRecords records, AuthorWrites writes, Adoption adoption) : IFleetResources

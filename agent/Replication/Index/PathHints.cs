@@ -7,7 +7,11 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Index;
 
 /// <summary>Where a replicant may be although a path is none of its aliases. A hint proves nothing: a read of the service does.</summary>
-/// <remarks>The hints are in memory only, since they depend on the present profiles. After a start, one scan restores them.</remarks>
+/// <remarks>
+/// The hints are in memory only, since they depend on the present profiles. After a start, one scan restores them.
+/// <c>PathSpellings</c> and <c>UnknownPaths</c> read a resource whose path is no alias of the index, and only where a hint suggests a
+/// replicant.
+/// </remarks>
 internal sealed class PathHints(string site, ProfileSet profiles, bool isComplete)
 {
     /// <summary>Most ids, paths with capitals, and collections from before a change of the profile that are kept in memory.</summary>

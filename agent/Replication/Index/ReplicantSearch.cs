@@ -11,6 +11,7 @@ namespace Cheops.Agent.Replication.Index;
 internal readonly record struct NamedReplicants(IReadOnlyList<ReplicantRecord> Found, bool IsExhaustive);
 
 /// <summary>Finds replicants by the path or the id that a person types.</summary>
+/// <remarks>A scan that runs out of time says so, and resolves no abbreviation.</remarks>
 internal sealed class ReplicantSearch(string site, ProfileSet profiles, ResourceIndex index, TimeProvider time)
 {
     /// <summary>How long a replicant is looked for among all of them by a name alone; less than a command waits.</summary>

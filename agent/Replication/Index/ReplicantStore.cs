@@ -16,6 +16,8 @@ namespace Cheops.Agent.Replication.Index;
 /// <remarks>
 /// Readers take no lock. A path is looked up as a local id first, since a resource that exists here owns its name. An alias leaves
 /// <c>I</c> only after it is under <c>M</c>, and readers try the two in that order, so they never miss it in between.
+/// A 201 with the number of a replica shows that the service counts anew (<c>NoteCreated</c>). That replica is then verified like those of
+/// a restored site.
 /// </remarks>
 internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplicantTable table, UnverifiedReplicas unverified) : IReplicaIds
 {

@@ -84,6 +84,7 @@ internal sealed class Run(ReplicantKey key, OperationId id, string resource)
 }
 
 /// <summary>This site's latest runs, by their containers. The table stores them, and all are in memory.</summary>
+/// <remarks>Runs are kept by the id of their create, because a run outlives its replica and a name has many.</remarks>
 internal sealed class RunTable
 {
     /// <summary>Most runs, such as jobs, whose ends a site remembers. The oldest that all sites have passed goes first.</summary>

@@ -14,6 +14,10 @@ using HttpMethod = Cheops.Proto.Http.HttpMethod;
 namespace Cheops.Agent.Replication.Instance;
 
 /// <summary>Gives the <see cref="NamingSites"/> a user's name in the place of the credential, and admits the names that come.</summary>
+/// <remarks>
+/// A request's user is named once for an exchange, through <c>WhoamiReader</c>, and an operation's at its capture. <c>ClientCredentials</c>
+/// and <c>SealedCredentials</c> withhold the credential. <c>HeadPreparation</c> and <c>InstanceClient</c> put the stand-in in its place.
+/// </remarks>
 internal sealed class UserNaming(
     NamingSites sites, WhoamiReader whoami, SealedCredentials credentials, NameSignatures signatures, StandIns standIns, TimeProvider time)
     : IUserNames

@@ -10,7 +10,10 @@ namespace Cheops.Agent.Replication.Model;
 /// Tells an operation's origin that this site does not know its user, and keeps what other sites tell. No log records that, since the
 /// operation only waits, and its client would hear that it is under way.
 /// </summary>
-/// <remarks>Nobody waits for the call, and it is not repeated.</remarks>
+/// <remarks>
+/// Nobody waits for the call, and it is not repeated.
+/// A preflight's 401 counts only if the origin's service allows the same read.
+/// </remarks>
 internal sealed class RefusedUsers(ReplicationContext context) : AgentService(LinkService, 2 * Bounds.ResponseExcerptSizeMax)
 {
     public const string LinkService = "cheops.refusals";

@@ -16,6 +16,7 @@ namespace Cheops.Agent.Replication.Needs;
 /// Lets a change that this site's service has refused go on when what it needs has arrived here, by whatever way. It reads the missing
 /// resources as the change's user, with backoff, and asks no other site.
 /// </summary>
+/// <remarks>It retries only a replicant's latest change, since an older one would undo the later ones.</remarks>
 internal sealed class NeedArrivals
 {
     private readonly ReplicationContext _context;

@@ -23,6 +23,8 @@ namespace Cheops.Agent.Replication.Needs;
 /// <summary>Finds out what a resource needs, and which sites have that. It changes nothing, and every read is the user's.</summary>
 /// <remarks>
 /// A read that this site's service fails says nothing about the resource, so each method that reads throws an <see cref="IOException"/>.
+/// After such a read, <c>deep</c> ends with 503, and other writes leave the verdict to the services. A 404 at every site is called missing
+/// only where the agent asserts the user: other services may hide a resource behind it.
 /// </remarks>
 internal sealed class NeedFinder(
     ReplicationContext context, GroupRegistry groups, ResourceIndex index, LocalInstance instance, ReplicaProbe probe, Preflight preflight,

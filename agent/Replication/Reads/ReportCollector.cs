@@ -12,6 +12,8 @@ namespace Cheops.Agent.Replication.Reads;
 /// <remarks>
 /// A report counts once this site has caught up with each group in it, since only then does the index have the replicants. One report may
 /// name no group although another would, so every linked site is asked. While requests are held, so is each site that a report names.
+/// A group that has removed this site is in no report. The health reports name it, and <c>LeftOutSites</c> warns until the site is
+/// readmitted.
 /// </remarks>
 /// <param name="context">The site.</param>
 /// <param name="groups">Its groups.</param>

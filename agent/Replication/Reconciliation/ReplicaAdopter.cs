@@ -11,6 +11,7 @@ using Cheops.Proto.Problems;
 namespace Cheops.Agent.Replication.Reconciliation;
 
 /// <summary>Records a replicant with the resources that other sites have, and submits copies for the sites that have none.</summary>
+/// <remarks>An adoption whose record has no replicas ends a replicant without a request.</remarks>
 internal sealed class ReplicaAdopter(
     ReplicationContext context,
     ResourceIndex index,

@@ -18,6 +18,9 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Reconciliation;
 
 /// <summary>Compares the other sites' replicas with this site's, changes nothing, and remembers the last result.</summary>
+/// <remarks>
+/// A verdict uses it where a member has 0.2.0. Such an agent needs a <c>Digests.Samples</c> other than 0, or it compares every minute.
+/// </remarks>
 internal sealed class ReplicaChecks(ReplicationContext context, GroupRegistry groups, LocalInstance instance, ReplicaProbe probe)
 {
     /// <summary>Most replicants whose replicas are compared concurrently.</summary>

@@ -13,7 +13,12 @@ namespace Cheops.Agent.Replication.Runs;
 /// Makes a following site wait where the user waited. An operation names the runs that had ended at its origin (<see cref="AwaitedRun"/>),
 /// and is executed here when they have ended here too. No group's state knows of the wait, so it holds for every protocol.
 /// </summary>
-/// <remarks>As a service, it lets another member of an operation's group end the wait.</remarks>
+/// <remarks>
+/// As a service, it lets another member of an operation's group end the wait.
+/// <c>skip</c> makes the run void in that site's table. A deletion that does not name its own run shows that the run was unfinished, and
+/// the create is then not sent (<c>IsDeletedUnfinished</c>). A create from a backlog first waits for the earlier operations of its
+/// container.
+/// </remarks>
 internal sealed class RunWaits(ReplicationContext context, GroupRegistry groups, ResourceIndex index, RunWatch watch)
     : AgentService(LinkService, 2 * OperationId.Size)
 {

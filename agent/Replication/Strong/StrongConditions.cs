@@ -19,6 +19,9 @@ namespace Cheops.Agent.Replication.Strong;
 /// <remarks>
 /// A tag with a version needs no read. Any other tag, and a revision, is compared with a current replica as the client's user. What the
 /// agent cannot confirm is left to this site's service, which judges it in the group's order.
+/// <c>Cheops-Expects</c> carries the version, followed by <c>;tag</c> if it stands for <c>If-Match</c>, and by <c>;origin</c> if some
+/// condition is left that only the origin's service can judge. The state machine does not read that header, so a witness of an earlier
+/// release keeps the same state. Beside such a witness a snapshot has no versions, and its own index stands in.
 /// </remarks>
 internal sealed class StrongConditions(ReplicationContext context, CurrentReplicas replicas, ReplicaReader reader)
 {

@@ -17,7 +17,11 @@ namespace Cheops.Agent.Replication.Watching;
 /// Looks at what each operation has done to this site's replica, under every operator. The deciding site takes the effect, and a following
 /// site compares its own result with that. Both renew their baselines.
 /// </summary>
-/// <remarks>A read that fails never fails the operation: the baseline is then unsure, and a verdict follows.</remarks>
+/// <remarks>
+/// A read that fails never fails the operation: the baseline is then unsure, and a verdict follows.
+/// A response replaces the read after it once a read has shown the same fields for that kind of request (<c>ResultReader</c>). After a 202,
+/// the baseline is unsure until a verdict.
+/// </remarks>
 internal sealed class EffectCheck(
     ReplicationContext context, GroupRegistry groups, ReplicaNotes notes, LocalInstance instance, RequestBuilder requests,
     ReplicaViewer viewer, ReplicaActivity activity, RunningCreates creates) : IEffectCheck

@@ -3,6 +3,12 @@ using Cheops.Agent.Replication.Writes.Context;
 namespace Cheops.Agent.Replication.Writes;
 
 /// <summary>The steps of each phase, as <c>&amp;</c> has them. Each other policy derives its lists from these.</summary>
+/// <remarks>
+/// Two checks have two steps each, of which a write meets one, because their place depends on the write. <c>SiteAdmission</c> judges in
+/// <c>AdmitSites</c>, but at one of a planned write's own sites only in <c>AdmitAsMember</c>, after dry runs and controllers' writes have
+/// left. An unmet need refuses the write of an item before its adoption (<c>AwaitNeedsOfItem</c>), and any other after the preflight
+/// (<c>AwaitNeedsOfOthers</c>).
+/// </remarks>
 internal static class CommonPhases
 {
     public static WritePhases Of(WriteSteps steps) => WritePhases.Empty

@@ -11,6 +11,10 @@ using HttpMethod = Cheops.Proto.Http.HttpMethod;
 namespace Cheops.Agent.Requests.Links;
 
 /// <summary>The links of the response to one request with a prefix. Many services make theirs without <c>X-Forwarded-Prefix</c>.</summary>
+/// <remarks>
+/// A body with a length of at most 256 KiB is read first. Any other body that may be a list is decoded and sent in chunks. So such a
+/// request accepts no coding but gzip.
+/// </remarks>
 internal sealed class ResponseLinks : IResponseLinks
 {
     // They speak of the bytes that the service has sent.

@@ -45,6 +45,10 @@ internal sealed class AggregatePart(PartKind kind, ReadOnlyMemory<byte> body = d
 /// One look at a replicant as people see it: one site's representation, with the sum of all shares, and finished only when each site is.
 /// How far the sites have executed its changes is noted before they are asked, so that no old state passes for the latest.
 /// </summary>
+/// <remarks>
+/// In lists and watches, a resource that shows no progress gets a status while a change waits. A single read does not, since clients write
+/// that back. A single read of what has failed elsewhere also has an unobserved generation: Helm 3 polls so, and knows no failure.
+/// </remarks>
 /// <param name="sites">The sites that count.</param>
 internal sealed class Aggregate(ServiceProfile profile, byte[] path, ImmutableArray<string> sites)
 {

@@ -16,6 +16,10 @@ internal sealed record Replicas(string MetaId, ImmutableArray<string> Sites, Imm
 /// How a site's agent tells an agent that joins lists which elements are replicas: each element is sent as <c>["mark",element]</c>.
 /// The mark is empty for the site's own resources, else <c>META-ID SITE=ID SITE=ID</c> with percent-encoded ids.
 /// </summary>
+/// <remarks>
+/// Agents of 0.1.0 mark replicas in <c>siteField</c> instead, and say <c>Cheops-Shared: ?1</c>. Its preview does neither: at a site outside
+/// their group, each replica stands in the list.
+/// </remarks>
 internal static class ReplicaMarks
 {
     /// <summary>Whether a request asks for marks, or a response has them.</summary>

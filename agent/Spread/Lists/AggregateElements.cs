@@ -17,6 +17,7 @@ namespace Cheops.Agent.Spread.Lists;
 /// Adds to the elements of one list or watch what the other sites have of them. For several elements these are asked at once. Who does
 /// not answer is missing, and not asked again for a while, so that it holds up one element and not each.
 /// </summary>
+/// <remarks>The sites' lists stand in for questions only if no change was open when the request began.</remarks>
 internal sealed class AggregateElements : IAsyncDisposable
 {
     /// <summary>

@@ -20,6 +20,10 @@ namespace Cheops.Agent.Spread.Lists;
 /// Makes one list of those of several sites: 1. all are asked at once, and the heads of their responses awaited; 2.
 /// <see cref="ListChoice"/> may refuse the request; 3. <see cref="ListOfSites"/> looks at the responses and makes one page of them.
 /// </summary>
+/// <remarks>
+/// Heads are awaited for 5 s and the first: when none has come by then, it is a long list and no site is missing. Where this site's own
+/// response is there already, nobody is awaited longer.
+/// </remarks>
 internal sealed class JoinedLists(string site, SiteClient siteClient, IReplicantIndex replicants)
 {
     /// <summary>Responds to the request, unless none of the sites has a list and there are alternatives.</summary>

@@ -13,6 +13,10 @@ using Cheops.Agent.Translation.Text;
 namespace Cheops.Agent.Spread.Lists;
 
 /// <summary>Says of the elements of a joined list which are replicants: those are shown once, with all their sites.</summary>
+/// <remarks>
+/// <c>kubectl delete</c> compares UIDs only in its first read, and then waits while a list by name has any element. Hence
+/// <c>SitesOutlivingAsync</c>.
+/// </remarks>
 /// <param name="shown">
 /// Gives the sites whose elements are in the list: first those of earlier pages, which have shown what they share.
 /// </param>

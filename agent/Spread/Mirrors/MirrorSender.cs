@@ -13,6 +13,7 @@ namespace Cheops.Agent.Spread.Mirrors;
 /// Keeps other sites' copies of this site's <see cref="MirrorStore"/> up to date. It sends a site the states of all, and then the
 /// resources that the site's <see cref="MirrorReceiver"/> asks for. Only this site changes them, so no agreement is needed.
 /// </summary>
+/// <remarks>On a metered link, the periodic sending is hourly. A peer's restart also causes one.</remarks>
 internal sealed class MirrorSender : IDisposable
 {
     /// <summary>How long until a site is told again that did not take it.</summary>

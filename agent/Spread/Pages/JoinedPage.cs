@@ -11,6 +11,10 @@ namespace Cheops.Agent.Spread.Pages;
 /// One page of a joined list where no profile has <c>next</c>. The sites' lists form one sequence, which is the same for every request. A
 /// page is a window on it, so offsets, page numbers and links all lead through the same elements.
 /// </summary>
+/// <remarks>
+/// A request by offset or page number reads from the start. The agent's own links carry each site's place, so following them costs each
+/// page once.
+/// </remarks>
 internal sealed class JoinedPage(ListQuery query, ListProfile lists)
 {
     private readonly List<FieldPath> _countsOfPage = [];

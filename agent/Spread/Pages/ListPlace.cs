@@ -1,6 +1,11 @@
 namespace Cheops.Agent.Spread.Pages;
 
 /// <summary>How far a list of several sites has come at one of them. A site without a place has not begun.</summary>
+/// <remarks>
+/// A site that pages by tokens is asked once more for the page in which ours ended, and what was shown is passed over by the service's own
+/// order. So nothing is lost or doubled while elements come and go. A site that ignores markers is asked for its whole list, and the part
+/// up to the marker is passed over.
+/// </remarks>
 public sealed record ListPlace(string Site)
 {
     /// <summary>What the site is asked to go on after: a marker, a word of its own, or a query; empty for the beginning.</summary>

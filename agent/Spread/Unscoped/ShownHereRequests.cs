@@ -27,6 +27,10 @@ namespace Cheops.Agent.Spread.Unscoped;
 /// site sees it alone; 2. lists and watches are joined; 3. one resource is this site's, else that of the site which has it; 4. in one place
 /// a new name must be free at all sites, and a collection is deleted at all.
 /// </summary>
+/// <remarks>
+/// Where nothing of the kind is known for a service, a request costs one look into the table's index in memory. Whoever has watched so puts
+/// joint versions into changes, also of what is in no such place. So all changes at such a site pass through <c>OwnVersionsBody</c>.
+/// </remarks>
 /// <param name="replicants">What is the same resource at several sites.</param>
 /// <param name="bodies">Keeps bodies that are read here first.</param>
 /// <param name="shown">What is shown.</param>

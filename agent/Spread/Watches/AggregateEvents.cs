@@ -21,6 +21,10 @@ namespace Cheops.Agent.Spread.Watches;
 /// stays the same object, and it is deleted when none has it. What is held is looked at again when its sites have come further, or have
 /// gone away, since no event may follow.
 /// </summary>
+/// <remarks>
+/// A watch begins with what lists and watches of the same path and selectors have held at this agent in the last 15 minutes. Another
+/// replica's event is dropped while the showing site's own is still to come, so that no version of an object follows a later one.
+/// </remarks>
 /// <param name="replicants">Knows what is divided.</param>
 /// <param name="shared">Knows which elements are.</param>
 /// <param name="questions">What sites are asked.</param>

@@ -12,6 +12,10 @@ namespace Cheops.Agent.Spread.Watches;
 /// Follows one site for a watch: tells what is there where the client has not seen it, then what changes. When the site goes away nothing
 /// is told, and it is asked again from where it was.
 /// </summary>
+/// <remarks>
+/// A site of which the client has seen nothing is listed, page by page, and then watched. <c>sendInitialEvents</c> is made so too, also for
+/// API servers that do not know it.
+/// </remarks>
 /// <param name="from">Up to where the client has seen what the site has; null when its version does not stand for the site.</param>
 /// <param name="questions">What the site is asked.</param>
 /// <param name="stream">Where the news go.</param>

@@ -75,6 +75,7 @@ internal sealed record WatchRules
 /// What is told has the version that stands for all sites up to then, so that a client can go on after any of it. A client that has to list
 /// anew, since a site has forgotten what has changed or the scope has other sites, is told so only while all sites answer: until then its
 /// list could not be whole, and it goes on with what there is.
+/// After a 410 to a list, client-go lists without a version, and would accept a part. So only continuations and <c>Exact</c> get a 410.
 /// </remarks>
 internal sealed class WatchMerger(WatchRules rules, IEventWriter writer)
 {

@@ -26,6 +26,9 @@ public readonly record struct SiteVersion(Shown Shown, long Number);
 /// It is one integer without leading zeros, which grows when a site's version does, because clients such as Kubernetes' demand that. It is
 /// written as 1, then twelve digits for each site's name, then for each site <see cref="Shown"/> in one digit and its version in nineteen.
 /// The names' digits identify the sites, so a changed scope is noticed and the remaining sites continue.
+/// A list has the versions of its first page on all pages. A site that a later page asks first is asked for its list as it was then
+/// (<c>resourceVersionMatch=Exact</c>). A request of one site that names a joint version goes to <c>SpreadRequests</c>, too: its scope had
+/// several sites before, and an API server would respond with 400 for ever.
 /// </remarks>
 public sealed class JointVersion
 {

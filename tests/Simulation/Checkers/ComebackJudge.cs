@@ -9,6 +9,9 @@ namespace Cheops.Tests.Simulation.Checkers;
 public sealed record ReturnedReplica(string Teller, string Replicant, string Told, string? Held, string? Right);
 
 /// <summary>What must hold of a site that was put back to a backup, or was removed and has joined again.</summary>
+/// <remarks>
+/// No site tells a wrong replica as applied, nothing from before is executed, and a create reaches the site that has joined.
+/// </remarks>
 public static class ComebackJudge
 {
     /// <summary>What is wrong at rest.</summary>

@@ -82,6 +82,9 @@ public sealed record SiteRights(
 /// <remarks>
 /// A request that an agent makes up names no cause. So the judge collects the earlier requests that can have caused it, and wants one among
 /// them whose client is not refused in the end.
+/// The agent's own user only reads and divides. No safe gets a value whose author its site refuses; the one allowance is a copy that a
+/// client has asked for. A request that ends in 401, 403 or 422 leaves no adoption and no copy. A site's own safe follows a replicant only
+/// if the adopting user may change it there.
 /// </remarks>
 public sealed class RightsJudge(SiteRights rights)
 {

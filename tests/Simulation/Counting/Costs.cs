@@ -3,7 +3,10 @@ using Cheops.Tests.Simulation.Worlds;
 namespace Cheops.Tests.Simulation.Counting;
 
 /// <summary>Counts what an operation with a body of 256 bytes costs three near sites, and holds that against its bounds.</summary>
-/// <remarks>The bounds are today's counts with a little room. Whoever lowers a count lowers its bound.</remarks>
+/// <remarks>
+/// The bounds are today's counts with a little room. Whoever lowers a count lowers its bound.
+/// Bytes and work items include the twins of clients, lines and logs, so they are above the executable's.
+/// </remarks>
 internal static class Costs
 {
     private const int Many = 64, Operations = 16 * Many;

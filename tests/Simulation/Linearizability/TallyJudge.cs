@@ -28,6 +28,7 @@ public enum TallyAct
 public sealed record TallyDeed(TallyAct Act, string Value = "", string Expected = "");
 
 /// <summary>Judges whether each replicant of <c>&amp;&amp;</c> has behaved as one copy.</summary>
+/// <remarks>A request without a clear response may take effect at any later time, and one that is <c>retrySafe</c> never does.</remarks>
 public sealed class TallyJudge : ISequentialModel<string, TallyDeed, string>
 {
     /// <summary>The output of a request that the tally's state does not allow. Any other output is the value after the request.</summary>

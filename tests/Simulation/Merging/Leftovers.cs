@@ -4,6 +4,11 @@ using Cheops.Tests.Simulation.Worlds;
 namespace Cheops.Tests.Simulation.Merging;
 
 /// <summary>Looks into the records at rest, since no API shows what they keep.</summary>
+/// <remarks>
+/// A world is at rest after 35 s without a call between agents or a write. A round of comparisons does not count if it lasts 5 s at most
+/// and follows a pause of 35 s, or of 25 s while that agent reports a difference. The records must then be equal, and hold only creates and
+/// values.
+/// </remarks>
 internal static class Leftovers
 {
     /// <summary>What is wrong with the records of a replicant whose sites have carried out everything.</summary>

@@ -58,6 +58,11 @@ internal sealed record CrashAtWrite(int AtMs, string Site, int AfterSteps, int D
 internal sealed record Expire(int AtMs, string Site, string User, int ForMs) : Step(AtMs);
 
 /// <summary>The items of a world of <c>&amp;~</c>. With a detour, the first two sites stay cut until the rest has settled.</summary>
+/// <remarks>
+/// Sites are cut off from all others or from some. Agents crash, also right after their service's write. Clocks are hours wrong, disks fill
+/// up, services misbehave, and in one world of eight a site loses its disk. With odd seeds, logs are compacted early and whole records
+/// travel.
+/// </remarks>
 internal sealed record MergeScenario(Dialect Dialect, ImmutableArray<Item> Items, bool HasDetour)
 {
     private const int TurnMs = 1_000;

@@ -3,6 +3,12 @@ using Cheops.Tests.Simulation.Checkers;
 namespace Cheops.Tests.Simulation.Merging;
 
 /// <summary>Judges what <c>mode</c>, <c>only</c> and <c>deep</c> promise of one item. <see cref="MergeJudge"/> judges its values.</summary>
+/// <remarks>
+/// At rest all sites list the same operator: the last one that was told as done, or one whose command had no clear end. From the response
+/// to <c>mode '&amp;&amp;'</c> until the next <c>mode</c>, no read lacks an acknowledged increment. An own value is never overwritten,
+/// never written elsewhere, and never part of <c>&amp;&amp;</c>. The container of an item that <c>deep</c> has created is a replicant at
+/// all its sites.
+/// </remarks>
 internal sealed class MixedJudge(MergeHistory history, Item item, IReadOnlyList<ItemAtRest> sites, Allowances allowances)
 {
     public const string OneOperator = "one operator, as told";

@@ -31,6 +31,10 @@ internal sealed record LoseData(int AtMs, string Site, DataLoss Loss, int DownMs
 /// What is drawn for worlds in which more changes than things: the sites of things, and the mesh itself. It is drawn by chance of
 /// its own, so that the seeds of other worlds stand for what they stood for.
 /// </summary>
+/// <remarks>
+/// In half of these worlds, clients go on naming the former sites. What was accepted counts for the sites of the group in whose log it is,
+/// and everything must be where it was moved to.
+/// </remarks>
 internal static class Changes
 {
     private const int Salt = 0x5157_E501;

@@ -9,6 +9,7 @@ namespace Cheops.Tests.Simulation.Worlds;
 /// A second application, with an instance at each site: boxes and crates, whose names clients choose. It tells each from another of its
 /// name by a uid, takes trials of boxes but not of crates, knows who asks, and finishes some of its work later: until then it refuses changes.
 /// </summary>
+/// <remarks>In calm worlds it does not look itself whether a change means what is there, so that agents must.</remarks>
 internal sealed class Depots(World world)
 {
     /// <summary>The service's name.</summary>

@@ -63,6 +63,11 @@ internal sealed record Guards(
 }
 
 /// <summary>What is drawn for worlds whose users have rights. It has chance of its own, so that other worlds stay what they were.</summary>
+/// <remarks>
+/// Agents assert the users or pass their credentials on, and the application has dry runs or none. Some users may PATCH without GET. Safes
+/// exist at one site, or equally at two, before a scoped change adopts them. In half of these worlds each safe has one of the four
+/// operators. In the end an administrator deletes each safe at one site, which shows which resources were adopted.
+/// </remarks>
 internal static class Guarding
 {
     private const int Salt = 0x5AFE_2025;

@@ -15,6 +15,9 @@ internal sealed record PantryScope(ImmutableArray<string> Sites, string Operator
 internal sealed record UseJar(int AtMs, string Jar, string MoveAt, string DeleteAt, string PutAt, int PutAfterMs) : Step(AtMs);
 
 /// <summary>What is drawn for worlds with <see cref="Pantries"/>. It has chance of its own, so that others stay what they were.</summary>
+/// <remarks>
+/// At rest, a jar must be the same at all its sites, unless a site has reported one of its changes as failed or in doubt.
+/// </remarks>
 internal static class Stocking
 {
     private const int Salt = 0x0CA5_CADE;

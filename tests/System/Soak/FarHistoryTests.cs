@@ -8,6 +8,12 @@ namespace Cheops.Tests.System.Soak;
 /// Histories of <c>&amp;</c>, <c>&amp;&amp;</c> and <c>&amp;~</c> on real agents that are 30 to 60 ms apart, where the shortcuts between
 /// far sites apply. The simulation's checkers judge them. No response is expected of any one request, so a busy machine fails nothing.
 /// </summary>
+/// <remarks>
+/// All operators are checked for convergence, and that a refused or <c>retrySafe</c> change was executed nowhere. <c>&amp;</c> and
+/// <c>&amp;&amp;</c> are checked for exactly once, one order, ids one to one, and no early <c>applied</c>. With <c>&amp;</c>, reads at a
+/// site never go back. <c>&amp;&amp;</c> is linearizable. With <c>&amp;~</c>, an acknowledged create exists once until it is deleted, and
+/// no value wins over a later one of its own site.
+/// </remarks>
 [Trait("Needs", "root")]
 public sealed class FarHistoryTests(ITestOutputHelper output)
 {

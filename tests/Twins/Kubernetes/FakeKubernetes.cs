@@ -6,6 +6,13 @@ namespace Cheops.Tests.Twins.Kubernetes;
 /// The in-memory twin of a Kubernetes API server. It passes <c>KubernetesContract</c>, as the real one does. Agents reach it by
 /// <see cref="SendAsync"/>, where hooks apply and writes are logged. The other members act past the agent, as the site's people do.
 /// </summary>
+/// <remarks>
+/// It differs from the real server. It checks no schema, and keeps unknown fields. Of an object in protobuf it reads only the names. A
+/// strategic patch and a server-side apply merge as a merge patch does, and <c>managedFields</c> holds only what a client writes there. A
+/// watch ends after the events so far, and has no bookmarks. A deleted namespace is emptied at once. There is no other controller, and no
+/// garbage collector: a test writes a status itself. Of the admission plugins it has those for namespaces and for a pod's service account.
+/// The latter is off in the system tests' server, so the contract lacks it, as it lacks expired versions.
+/// </remarks>
 public sealed class FakeKubernetes
 {
     public const string Namespaces = "/api/v1/namespaces";

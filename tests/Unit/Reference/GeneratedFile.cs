@@ -1,6 +1,6 @@
 namespace Cheops.Tests.Unit.Reference;
 
-/// <summary>A file below <c>docs/reference</c>: the tests fail while it differs from the code, and <c>scripts/reference</c> rewrites it.</summary>
+/// <summary>A file of <c>docs/reference</c>. Tests fail while it differs from the code; <c>scripts/reference</c> rewrites it.</summary>
 internal static class GeneratedFile
 {
     /// <summary>The word budget of the manual leaves out a page that begins so.</summary>

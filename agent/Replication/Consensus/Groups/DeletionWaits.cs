@@ -12,6 +12,8 @@ namespace Cheops.Agent.Replication.Consensus.Groups;
 /// <remarks>
 /// An earlier operation counts while it is undecided, pending or in doubt here. One that has failed here does not: it is reported, and
 /// later operations pass it.
+/// A create does not wait for a parent that was made anew after it. A deciding site does not refuse an operation that may have been
+/// executed somewhere.
 /// </remarks>
 internal sealed class DeletionWaits(GroupRunnerParts parts, GuardedState group, OperationPayloadCache payloads)
 {

@@ -11,6 +11,7 @@ namespace Cheops.Agent.Replication.Consensus.Groups;
 /// A site holds an operation's entry durably before it executes the operation. So its own report of an operation that its log lacked at
 /// the start, and that it has not executed since, proves that its data are older than they have been. The proof needs nothing of the other
 /// members but their log. The group's lock guards this class too.
+/// Reports of a doubt count as the site's own reports too.
 /// </remarks>
 internal sealed class LapseDetector(GroupFounding founding, GroupRunnerParts parts, GuardedState group, OperationDispatcher dispatcher)
 {

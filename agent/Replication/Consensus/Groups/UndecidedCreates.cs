@@ -9,6 +9,10 @@ namespace Cheops.Agent.Replication.Consensus.Groups;
 /// The creates that this site's service has executed or may have, and whose results the group has not recorded yet. The index expects
 /// their resources meanwhile, since a change without a scope would reach this site alone. The group's lock guards this class.
 /// </summary>
+/// <remarks>
+/// A resource is expected from the create's start, or from the response if the service chooses the id. After a start, <c>GroupStart</c>
+/// expects this site's creates in the uncommitted end of the log, since it may have executed them.
+/// </remarks>
 internal sealed class UndecidedCreates(GroupId id, GroupRunnerParts parts, GuardedState group)
 {
     private readonly Dictionary<OperationId, (ReplicantKey Key, string LocalId, bool IsFollowed)> _expected = [];

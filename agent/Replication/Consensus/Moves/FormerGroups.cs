@@ -13,6 +13,7 @@ namespace Cheops.Agent.Replication.Consensus.Moves;
 /// <remarks>
 /// A move takes the record along, and no operation. One that has failed stays where a person can retry it. A lapse asks for no retry, so
 /// its site records it anew in the present group, where the added sites see it too.
+/// The members of the former group count a failed change as part of the replicant's backlog.
 /// </remarks>
 internal sealed class FormerGroups
 {

@@ -14,6 +14,7 @@ namespace Cheops.Agent.Replication.Consensus.Moves;
 /// A scope or a command that names the site brings it back, and so does the end of a bar. Otherwise it stays out, even if it is up.
 /// A member first adds the site to Raft's roster. The site then catches up, with every earlier operation marked as removed for it. Last it
 /// records its own return, since it alone knows whether it has its former data.
+/// A write that enters at the removed site asks another member to begin this. All members must read entries of version 4.
 /// </remarks>
 internal sealed class SiteReturns
 {

@@ -13,6 +13,8 @@ namespace Cheops.Agent.Replication.Instance.Credentials;
 /// <remarks>
 /// A token may have fewer rights than its user, and only its own site's service knows them. So a line serves the client's own change once
 /// that service has accepted it. Everything else needs <c>all</c>, and never reaches a path that may show or make a credential.
+/// Under Raft the origin must have decided or applied the change. Under <c>&amp;~</c> the signature shows that, since a site signs after
+/// its service has accepted.
 /// </remarks>
 internal sealed class StandIns(ReplicationContext context, NameSignatures signatures)
 {

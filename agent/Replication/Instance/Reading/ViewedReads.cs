@@ -8,6 +8,9 @@ using Cheops.Agent.Replication.Model;
 namespace Cheops.Agent.Replication.Instance.Reading;
 
 /// <summary>Gives the reply to a read of an item the form in which the item is written (<see cref="ResourceView"/>).</summary>
+/// <remarks>
+/// <c>BufferedResponse.AsSent</c> keeps the service's own response for the client, and for a revision outside the resource.
+/// </remarks>
 internal static class ViewedReads
 {
     /// <summary>The view of the item that a target reads; null for none.</summary>

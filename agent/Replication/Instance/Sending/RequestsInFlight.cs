@@ -9,6 +9,10 @@ namespace Cheops.Agent.Replication.Instance.Sending;
 /// <see cref="InstanceClient"/> holds back every request of the same operation or replicant until then. So no read is taken for the
 /// outcome too early, and no later change is overtaken.
 /// </summary>
+/// <remarks>
+/// At a start, each protocol notes the replicants for which it has work left. <c>UnorderedChanges</c> journals the changes that no protocol
+/// knows of.
+/// </remarks>
 internal sealed class RequestsInFlight(ReplicationContext context)
 {
     /// <summary>

@@ -8,6 +8,11 @@ namespace Cheops.Agent.Replication.Merging.Records;
 /// Finds out whether the order of actions has mattered. Sites that have carried out the same changes compare the fields that actions have
 /// changed. The site whose last step was the newest user's change is right, since it has kept the order of the stamps.
 /// </summary>
+/// <remarks>
+/// A site that holds values which an action did not know reads them afterwards, and adds those that the action has overwritten. Each site's
+/// progress names those fields, so they outlive a lost disk. A site yields when it has left out an action, or a reassertion has overwritten
+/// one: it loses the comparison.
+/// </remarks>
 internal static class ActionOrder
 {
     /// <summary>The step of a site that has nothing else to do; null for none.</summary>

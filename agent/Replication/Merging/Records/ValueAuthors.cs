@@ -9,6 +9,11 @@ namespace Cheops.Agent.Replication.Merging.Records;
 /// Says whose rights a site's service is to judge before its replica gets a value. A reassertion has no author, since it only repeats what
 /// users have written at its site. So it is never trusted, whichever release has sent it.
 /// </summary>
+/// <remarks>
+/// The author is a change with the same value, else the oldest request that asks for it. A value without either is one that the site has
+/// held before, or that bypassed the agent. A replica that is more than 16 replaced changes behind may reassert a value whose request is
+/// gone.
+/// </remarks>
 /// <param name="record">The record.</param>
 /// <param name="site">The site.</param>
 /// <param name="formOf">Reads a recorded request.</param>

@@ -8,6 +8,8 @@ namespace Cheops.Agent.Replication.Merging.Storage;
 /// <remarks>
 /// The log alone makes records durable, and each start fills the shelf from it. A record leaves memory only where nobody can hold it for a
 /// change: in <see cref="Trim"/> and <see cref="Tick"/>, whose callers hold none, and at the end of a <see cref="Loan"/>.
+/// A record stays in memory while this site works on it, while it has a change that a site has passed without carrying it out, and with a
+/// full disk. A record that cannot be read stops the log until the next start.
 /// </remarks>
 internal sealed class RecordShelf(RecordStore store, MergeLog log)
 {

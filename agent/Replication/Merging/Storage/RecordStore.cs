@@ -8,7 +8,11 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Merging.Storage;
 
 /// <summary>The records of one set of sites. Each step of them is a frame in the log, and those that rest are on the shelf.</summary>
-/// <remarks>Memory runs ahead of the disk, so nothing is sent, acknowledged or carried out before <see cref="SyncAsync"/>.</remarks>
+/// <remarks>
+/// Memory runs ahead of the disk, so nothing is sent, acknowledged or carried out before <see cref="SyncAsync"/>.
+/// It stores no delta or request of its own site that it could not read again. While a group is set aside as unreadable, the log is not
+/// compacted.
+/// </remarks>
 internal sealed class RecordStore
 {
     private readonly Dictionary<ReplicantKey, RecordSlot> _slots = [];

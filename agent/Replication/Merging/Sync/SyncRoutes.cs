@@ -6,7 +6,13 @@ using Cheops.Proto;
 namespace Cheops.Agent.Replication.Merging.Sync;
 
 /// <summary>Says which of a group's sites this one leaves to a neighbour, so that a change passes each site's line once.</summary>
-/// <remarks>The group's lock guards it.</remarks>
+/// <remarks>
+/// The group's lock guards it.
+/// A change is passed on at once. Progress goes at once towards the sites whose changes it answers. All others get it when a heartbeat has
+/// passed without more, after four at most. Where no known way leads to a site, the best of a site and its neighbours opens a link. The
+/// tree goes around a neighbour that refuses transfers. If no fact of a site comes within 30 s of a change, the change's own site sends to
+/// it directly, since a neighbour may have failed to pass it on. With an agent of 0.2.0 in the group, all send to all.
+/// </remarks>
 /// <param name="context">The site.</param>
 /// <param name="store">The group.</param>
 /// <param name="fails">Whether a site takes no transfer now, and so passes none on.</param>

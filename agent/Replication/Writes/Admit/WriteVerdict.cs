@@ -20,6 +20,7 @@ namespace Cheops.Agent.Replication.Writes.Admit;
 /// the write before it is an operation. The write of a replicant must keep its place in the group's order, so its lost replicas come
 /// back only afterwards then (<c>RepairMissing</c>).
 /// </summary>
+/// <remarks>The service then gets the write after the copies were read, and the operation has <c>Cheops-Done</c>.</remarks>
 internal sealed class WriteVerdict(
     ReplicationContext context, LocalInstance instance, DryRuns dryRuns, DirectSender sender, WriteContext write) : IClientVerdict
 {

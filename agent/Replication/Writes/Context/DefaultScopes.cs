@@ -18,7 +18,11 @@ namespace Cheops.Agent.Replication.Writes.Context;
 /// Finds the scope that an operator has set for creates that come without one. A default scope is for people and their tools. The
 /// resources that services, controllers and nodes create for themselves stay at this site.
 /// </summary>
-/// <remarks>A create's place is the namespace or the project in which it makes its resource.</remarks>
+/// <remarks>
+/// A create's place is the namespace or the project in which it makes its resource.
+/// Such a create is replicated as one without a scope, so that it adopts nothing. A part of a replicant, and a resource that was deleted a
+/// moment ago, come before the default.
+/// </remarks>
 internal sealed class DefaultScopes(
     string site,
     Func<string, ImmutableArray<DefaultScope>> scopesOf,

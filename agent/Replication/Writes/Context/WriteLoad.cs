@@ -7,6 +7,9 @@ namespace Cheops.Agent.Replication.Writes.Context;
 /// <remarks>
 /// A burst passes. A queue that stands does not: each write in it costs memory and collections, and soon time-outs, so a longer queue
 /// would make the site carry less. Safe from any thread.
+/// A write whose scope names its sites is counted or refused by its head, on the socket's thread. It would otherwise wait for the pool
+/// behind the writes that were taken. Any other write is judged in the phase <c>Content</c>, and so is one that had to wait for its
+/// client's body.
 /// </remarks>
 internal sealed class WriteLoad(TimeProvider time)
 {
