@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Cli.Backups;
 using Cheops.Agent.Cli.Core;
+using Cheops.Agent.Cli.Explaining;
 using Cheops.Agent.Cli.Named;
 using Cheops.Agent.Cli.Replication;
 using Cheops.Agent.Cli.Running;
@@ -88,6 +89,7 @@ internal static class CommandTable
             ProfileCommands.Show),
         new(
             "Other",
+            ExplainNameCommand.Command,
             CompletionCommand.Command,
             VersionCommand.Command),
     ];

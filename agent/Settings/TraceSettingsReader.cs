@@ -36,6 +36,9 @@ internal sealed class TraceSettingsReader(Func<string, string> text, List<Settin
     public static string ForTraces(string name) =>
         name.StartsWith(OfTraces, StringComparison.Ordinal) ? name : name.Replace(General, OfTraces, StringComparison.Ordinal);
 
+    /// <summary>The reverse of <see cref="ForTraces"/>.</summary>
+    public static string ForAllSignals(string name) => name.Replace(OfTraces, General, StringComparison.Ordinal);
+
     /// <summary>The settings; null when tracing is off.</summary>
     public TraceSettings? Read()
     {
@@ -160,7 +163,7 @@ internal sealed class TraceSettingsReader(Func<string, string> text, List<Settin
         var pairs = new List<NamedValue>();
         if (text(name).Length > Bounds.SettingLengthMax)
         {
-            Warn(name, $"longer than {Bounds.SettingLengthMax} characters, and is ignored");
+            Warn(name, $"the value is longer than {Bounds.SettingLengthMax} characters, and is ignored");
             return pairs;
         }
 
@@ -171,7 +174,7 @@ internal sealed class TraceSettingsReader(Func<string, string> text, List<Settin
                 ? new NamedValue(Uri.UnescapeDataString(key), Uri.UnescapeDataString(value))
                 : null;
             if (pair is not null && isValid(pair)) pairs.Add(pair);
-            else Warn(name, $"entry {i + 1} is no valid name=value, and is ignored");
+            else Warn(name, $"entry {i + 1} is not a valid name=value, and is ignored");
         }
 
         return pairs;

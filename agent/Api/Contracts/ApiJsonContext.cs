@@ -22,6 +22,8 @@ namespace Cheops.Agent.Api.Contracts;
 [JsonSerializable(typeof(DivideResponse))]
 [JsonSerializable(typeof(ErrorResponse))]
 [JsonSerializable(typeof(ExplainResponse))]
+[JsonSerializable(typeof(ExplanationOutput))]
+[JsonSerializable(typeof(ExplanationsOutput))]
 [JsonSerializable(typeof(GroupsResponse))]
 [JsonSerializable(typeof(IncidentsEndedResponse))]
 [JsonSerializable(typeof(IncidentsResponse))]

@@ -5,6 +5,7 @@ using Cheops.Agent.Replication.Writes.Context;
 namespace Cheops.Tests.Unit.Architecture;
 
 /// <summary>Which folder of the agent may name which. The rules have no exceptions: move the type, or pass in what it needs.</summary>
+/// <remarks>The references are read from the compiled assembly, where <c>nameof</c> and the use of a constant leave no trace.</remarks>
 public sealed class ArchitectureTests
 {
     private const string Root = "Cheops.Agent";
@@ -60,7 +61,7 @@ public sealed class ArchitectureTests
         "Applications/Rest", "Applications/Kubernetes", "Applications/OpenStack",
         "Applications/Registry", "Applications/S3", "Applications/Gitea", "Applications/Alertmanager", "Applications/Vault",
         "Hosting/Lifecycle", "Hosting/Systemd", "Hosting",
-        "Cli/Core", "Cli/LongRunning", "Cli/Named", "Cli/Running", "Cli/Replication", "Cli/Backups", "Cli", Top,
+        "Cli/Core", "Cli/LongRunning", "Cli/Named", "Cli/Running", "Cli/Replication", "Cli/Backups", "Cli/Explaining", "Cli", Top,
     ];
 
     private static readonly string[] ApplicationWords =
