@@ -77,8 +77,8 @@ internal sealed class SettingsCheck
         .Select(static one => one.Path).Where(former => DataOwner.AreLeftIn(former, settings.DataDirectory, settings.Site))
         .Select(former => new SettingMistake(
             Variables.Data,
-            $"{former} has the data of {settings.Site}, and with {settings.DataDirectory} the agent is a new site whose changes stay "
-            + "local; stop the agent, and move those data there. If they are not needed, delete them")
+            $"{former} has the data of {settings.Site}, so with {settings.DataDirectory} the agent is a new site whose changes stay "
+            + "local. Stop the agent and move the data, or delete the data if you do not need them")
         {
             IsWarning = true,
         });
@@ -110,7 +110,7 @@ internal sealed class SettingsCheck
         return null;
 
         void NotJudged(string why) =>
-            _found.Add(new(UnitFile.Name, $"files are not judged as it would see them: {why}") { IsWarning = true });
+            _found.Add(new(UnitFile.Name, $"file access is not checked for this unit: {why}") { IsWarning = true });
     }
 
     // The unit's file is the unit's settings, unless the environment makes another agent of it.

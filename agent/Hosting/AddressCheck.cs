@@ -31,13 +31,13 @@ internal static class AddressCheck
         var error = Try(address);
         if (error is SocketError.Success) return null;
         if (error is not (SocketError.AddressAlreadyInUse or SocketError.AccessDenied))
-            return "this machine does not have that address; if it does not come later, name one of 'ip address'";
+            return "this machine does not have that address; unless the address is added later, choose one that 'ip address' shows";
 
         // Only the agent may have the right to a low port, so the kernel's tables decide.
         var sockets = Listening(address);
         return sockets.TrueForAll(socket => running.Value.Has(socket))
             ? null
-            : $"another program has the port; stop that one (ss -ltnp sport = :{address.Port} names it), or choose another port";
+            : $"another program has the port; stop that program (ss -ltnp sport = :{address.Port} names it), or choose another port";
     }
 
     // The socket never listens, so it takes no connection, and keeps no agent from starting meanwhile.

@@ -229,7 +229,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
         _handler.Current = MakeHandler();
         await _listeners.BindAsync(_settings.ApiListen is null ? null : MakeApi());
         foreach (var (setting, address) in AbsentAddresses.Of(_settings))
-            Warn($"{address} of {setting} is no address of this machine: its listeners work as soon as it is");
+            Warn($"{address} of {setting} is not an address of this machine: its listeners start working when the address is added");
         WarnOfMeshWithoutTls(_settings);
         await _mesh.StartAsync();
         await _members.StartAsync();
@@ -284,7 +284,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
     {
         var known = Sites.Select(static site => site.Name).Concat(settings.Mesh.Peers.Select(static peer => peer.Site));
         if (string.Join(", ", named.Except(known)) is { Length: > 0 } unknown)
-            Warn($"{setting} names {unknown}, and no known site is called so: compare it with 'cheops sites'");
+            Warn($"{setting} names {unknown}, but no known site has such a name: run 'cheops sites' for the names");
     }
 
     // The file of stand-ins may have changed since the settings were checked.
@@ -442,18 +442,18 @@ public sealed partial class Agent : IAgent, IAgentStatus
     private static partial void MeshNotable(ILogger log, string line);
 
     [LoggerMessage(EventId = 14, EventName = "NeedsRestart", Level = LogLevel.Warning,
-        Message = "{Variables} changed: that takes a restart; certificates, the rights of other sites and the log's level were taken over")]
+        Message = "{Variables} changed: that takes a restart. Certificates, the rights of other sites and the log level were applied")]
     private static partial void NeedsRestart(ILogger log, string variables);
 
-    [LoggerMessage(EventId = 15, EventName = "PeersChanged", Level = LogLevel.Information, Message = "the other sites are others now")]
+    [LoggerMessage(EventId = 15, EventName = "PeersChanged", Level = LogLevel.Information, Message = "CHEOPS_PEERS has changed")]
     private static partial void PeersChanged(ILogger log, string peers);
 
     [LoggerMessage(EventId = 16, EventName = "PeersKept", Level = LogLevel.Error,
-        Message = "CHEOPS_PEERS was not taken over, the peers before hold: {Reason}")]
+        Message = "CHEOPS_PEERS was not applied, so the previous peers stay: {Reason}")]
     private static partial void PeersKept(ILogger log, string reason);
 
     [LoggerMessage(EventId = 17, EventName = "ServerIsOperators", Level = LogLevel.Warning,
-        Message = "the server at {Url} needs its configuration anew: cheops mesh config prints it")]
+        Message = "the server at {Url} needs a new configuration: run 'cheops mesh config'")]
     private static partial void ServerIsOperators(ILogger log, string url);
 
     [LoggerMessage(EventId = 18, EventName = "Recovered", Level = LogLevel.Information, Message = "{Detail}")]

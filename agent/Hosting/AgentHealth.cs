@@ -96,7 +96,7 @@ internal sealed partial class AgentHealth(
     {
         var mark = new RedirectMark(context.Data.Path, agent.Site);
         if (mark.IsSet && mark.IsOutdated(context.Settings))
-            return "the rules of 'cheops redirect install' were made for other CHEOPS_SERVICES than the agent runs with";
+            return "the rules of 'cheops redirect install' do not match the agent's CHEOPS_SERVICES";
         return mark.IsSet && RedirectProbe.FindFailure(agent.Site) is var failure && (failure.Length == 0 || mark.IsSet) ? failure : null;
     }
 

@@ -208,7 +208,7 @@ internal sealed class AgentReplication(
     /// <inheritdoc/>
     public ValueTask<ApiAnswer> AnswerAsync(ApiRequest request) => _api is { } api
         ? api.AnswerAsync(request)
-        : new(ApiAnswer.Failure(_site, 404, "not-replicating", "Nothing is replicated here", $"{_site} has no other site to replicate with: invite one (cheops invite SITE), or name one in CHEOPS_PEERS"));
+        : new(ApiAnswer.Failure(_site, 404, "not-replicating", "Nothing is replicated here", $"{_site} has no other site to replicate with: run 'cheops invite SITE', or add a site to CHEOPS_PEERS"));
 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()

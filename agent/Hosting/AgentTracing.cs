@@ -38,7 +38,10 @@ internal sealed class AgentTracing : IAsyncDisposable
     {
         metrics.Metric("cheops_trace_spans_exported_total", MetricKind.Counter, "Spans that the collector has accepted.")
             .Sample(_exporter.Exported);
-        metrics.Metric("cheops_trace_spans_dropped_total", MetricKind.Counter, "Spans that were recorded and not exported.")
+        metrics.Metric(
+            "cheops_trace_spans_dropped_total", MetricKind.Counter,
+            "Spans that were lost, by reason: queue_full, export_failed, or rejected by the collector. Growth means that the collector "
+            + "does not respond, or is too slow.")
             .Sample(_queue.Dropped, new MetricLabel("reason", "queue_full"))
             .Sample(_exporter.Failed, new MetricLabel("reason", "export_failed"))
             .Sample(_exporter.Rejected, new MetricLabel("reason", "rejected"));

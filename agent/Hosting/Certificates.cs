@@ -41,7 +41,7 @@ internal static class Certificates
         }
         catch (Exception e) when (e is CryptographicException or UnauthorizedAccessException)
         {
-            throw new IOException($"the authorities in {file} cannot be used: {e.Message}", e);
+            throw new IOException($"the CA certificates in {file} cannot be used: {e.Message}", e);
         }
     }
 

@@ -37,7 +37,7 @@ internal static class DataOwner
             var file = Path.Combine(path, Name);
             var owner = File.Exists(file) ? File.ReadAllText(file, Encoding.ASCII).Trim() : "";
             return owner.Length == 0 || owner == site ? null
-                : $"the data in {path} are those of {owner}, not of {site}; set CHEOPS_SITE={owner}, or give {site} a directory of its own";
+                : $"the data in {path} belong to {owner}, not to {site}; set CHEOPS_SITE={owner}, or give {site} a directory of its own";
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

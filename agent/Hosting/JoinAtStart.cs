@@ -39,7 +39,7 @@ internal sealed partial class JoinAtStart : IAsyncDisposable
 
     /// <summary>Why this site is not in; empty during the first seconds, and once it is.</summary>
     public string Failure =>
-        _failure ?? (_time.GetElapsedTime(_begun).TotalMilliseconds > FirstAttemptQuietMs ? $"{Line.Inviter} has not answered yet" : "");
+        _failure ?? (_time.GetElapsedTime(_begun).TotalMilliseconds > FirstAttemptQuietMs ? $"{Line.Inviter} has not responded yet" : "");
 
     // A person may have joined with another line. Or the settings have kept one that its inviter has long forgotten.
     private bool IsLinked => Line.All.Any(one => _members.State?.Other(one.Inviter) is not null && _isUp(one.Inviter));
@@ -73,7 +73,7 @@ internal sealed partial class JoinAtStart : IAsyncDisposable
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             // Also what is not foreseen: it would end the attempts in silence.
-            var failure = $"{e.Message} (the agent tries again)";
+            var failure = $"{e.Message} (the agent retries)";
             if (failure != _failure && !_ending.IsCancellationRequested) NotJoinedYet(_log, e.Message);
             _failure = failure;
             return false;
@@ -88,9 +88,11 @@ internal sealed partial class JoinAtStart : IAsyncDisposable
         _ending.Dispose();
     }
 
-    [LoggerMessage(EventId = 31, EventName = "NotJoined", Level = LogLevel.Error, Message = "CHEOPS_JOIN does not let this site in: {Reason}")]
+    [LoggerMessage(EventId = 31, EventName = "NotJoined", Level = LogLevel.Error,
+        Message = "this site cannot join with CHEOPS_JOIN: {Reason}")]
     private static partial void NotJoined(ILogger log, string reason);
 
-    [LoggerMessage(EventId = 32, EventName = "NotJoinedYet", Level = LogLevel.Warning, Message = "CHEOPS_JOIN is tried again: {Reason}")]
+    [LoggerMessage(EventId = 32, EventName = "NotJoinedYet", Level = LogLevel.Warning,
+        Message = "this site has not joined yet, and retries CHEOPS_JOIN: {Reason}")]
     private static partial void NotJoinedYet(ILogger log, string reason);
 }

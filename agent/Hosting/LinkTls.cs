@@ -11,7 +11,7 @@ internal static class LinkTls
     /// <summary>Loads the identity for a link to a site that the settings name.</summary>
     /// <exception cref="IOException">No certificate is configured, or its files cannot be used.</exception>
     public static LinkIdentity IdentityOf(MeshTls? tls, string name) => tls is null
-        ? throw new IOException("there is no certificate for it")
+        ? throw new IOException("this site has no certificate for the link")
         : new(Certificates.Identity(tls.Certificate, tls.Key), Certificates.Authorities(tls.Ca)!, name);
 
     /// <summary>Shakes hands.</summary>

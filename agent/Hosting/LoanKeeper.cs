@@ -48,7 +48,7 @@ internal sealed class LoanKeeper : IAsyncDisposable
         }
         catch (IOException e)
         {
-            _warn($"which resources were made with another site's is not kept, and is forgotten at the next start: {e.Message}");
+            _warn($"the list of resources that use other sites' resources cannot be saved, so a restart loses it: {e.Message}");
         }
     }
 

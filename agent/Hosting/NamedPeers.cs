@@ -39,7 +39,7 @@ internal sealed class NamedPeers
     public ImmutableArray<MeshPeer> Taken => _applied.Taken;
 
     /// <summary>The warning for a site of CHEOPS_PEERS that has joined by invitation.</summary>
-    public static string InvitedWarning(string site) => $"{site} is an invited site, and linked only with proof of its name: take it out of CHEOPS_PEERS, where it counts no more";
+    public static string InvitedWarning(string site) => $"{site} is an invited site, so its entry in CHEOPS_PEERS has no effect: remove the entry";
 
     /// <summary>Whether a new link of a site needs no proof.</summary>
     public bool Takes(string site) => _wanted.Names.Contains(site);
@@ -107,7 +107,7 @@ internal sealed class NamedPeers
             else
             {
                 var reason = $"{(proven.Contains(site) ? "its name was proven once" : "CHEOPS_PROOF=required")} at {settings.Site}, and a link of CHEOPS_PEERS proves no name: "
-                    + $"link the two by invitation (cheops invite, cheops join), or take {site} out of CHEOPS_PEERS";
+                    + $"link the two by invitation (cheops invite, cheops join), or remove {site} from CHEOPS_PEERS";
                 choice.Refused.Add(new OccasionalSite("", new SiteStatus { Name = site, State = SiteState.Down, IsOccasional = true, Reason = reason }));
                 choice.Lines.Add($"{site} is not linked: {reason}");
             }

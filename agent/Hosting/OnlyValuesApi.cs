@@ -31,7 +31,7 @@ internal sealed class OnlyValuesApi(string site, DataDirectory data, SiteSecrets
         if (request is not { Method: HttpMethod.Post, MayChange: true })
         {
             var allowed = new FieldLines().Add("Allow"u8, "POST");
-            return ApiAnswer.Failure(site, 405, "method-not-allowed", "These values are no public read", $"{Path} takes POST", allowed);
+            return ApiAnswer.Failure(site, 405, "method-not-allowed", "The method is not allowed", $"{Path} takes POST", allowed);
         }
 
         try
@@ -41,7 +41,7 @@ internal sealed class OnlyValuesApi(string site, DataDirectory data, SiteSecrets
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return ApiAnswer.Failure(site, 409, "not-done", "It is not done", e.Message);
+            return ApiAnswer.Failure(site, 409, "not-done", "The values cannot be read", e.Message);
         }
     }
 

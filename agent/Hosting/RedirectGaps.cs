@@ -17,7 +17,7 @@ internal static class RedirectGaps
         if (!new RedirectMark(data, settings.Site).IsSet || UnixOwner.Of(data) is not { } agent) return [];
         byte[][] tables = [LocalUsers.Read("tcp"), LocalUsers.Read("tcp6")];
         return settings.Services.SelectMany(service => GapsOf(service, tables, agent.User)).Select(static gap =>
-            new SettingMistake(Variables.Services, $"changes can go past the agent and stay at this site: {gap}") { IsWarning = true });
+            new SettingMistake(Variables.Services, $"changes can bypass the agent and stay at this site: {gap}") { IsWarning = true });
     }
 
     private static IEnumerable<string> GapsOf(ServiceSettings service, byte[][] tables, uint agent)

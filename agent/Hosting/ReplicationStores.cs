@@ -48,19 +48,19 @@ internal sealed class ReplicationStores : IAsyncDisposable
         var begun = time.GetTimestamp();
         var (log, groups, journal) = OpenLog();
         var table = FasterReplicantTable.Open(data.PathOf("table"), step: step);
-        if (table.Damage is { } damage) warn($"the replicant table was begun anew, and is filled from the groups' logs: {damage}");
+        if (table.Damage is { } damage) warn($"the replicant table was reset, and is rebuilt from the groups' logs: {damage}");
         var marks = CheckpointMark.Read(table.Mark);
         if (groups.Lacks(group => marks.GetValueOrDefault(group, 1)))
         {
             // Only the other sites have it still, and give it to data that begin anew. A crash after this finds no log, or a damaged one.
-            warn("the operation log does not go back to where the replicant table would have to be filled from: it is begun anew too");
+            warn("the operation log is too short to rebuild the replicant table, so the log is reset too");
             await log.DisposeAsync();
             Directory.Delete(data.PathOf("log"), recursive: true);
             (log, groups, journal) = OpenLog();
         }
 
         log.DamageFound = () => warn("a record of the operation log has changed on the disk: restart the agent, which cuts the log there");
-        table.DamageFound = () => warn("the replicant table has changed on the disk: restart the agent, which builds it anew");
+        table.DamageFound = () => warn("the replicant table has changed on the disk: restart the agent, which rebuilds the table");
         table.Checkpointing = () =>
         {
             if (table.Count > 0) data.CloseToEarlierVersions();
@@ -95,8 +95,8 @@ internal sealed class ReplicationStores : IAsyncDisposable
             if (hadLog)
             {
                 warn(
-                    $"{lost?.ToString() ?? "the operation log is gone"}; "
-                    + "this site has a new incarnation and votes in no group before the others have let it in again");
+                    $"{lost?.ToString() ?? "the operation log is missing"}; "
+                    + "this site votes in no group until the other sites have admitted it again");
             }
 
             data.Renew();

@@ -14,9 +14,13 @@ namespace Cheops.Agent.Hosting;
 /// For <c>cheops check</c>: has the nats-server that the agent will start judge what it will get, for the sites of CHEOPS_PEERS and for
 /// invited ones. All is written to a temporary folder of this user alone; the data directory is only read.
 /// </summary>
+/// <remarks>
+/// A site without a membership gets one made up for the check, and a refusal is a warning there. A server that reports no version, or one
+/// before 2.9, is a warning too.
+/// </remarks>
 internal static class ServerCheck
 {
-    private const string Remedy = "install nats-server 2.9 or newer (apt-get install nats-server), or set this variable to one";
+    private const string Remedy = "install nats-server 2.9 or newer (apt-get install nats-server), or set this variable to its path";
 
     /// <summary>What the check has found.</summary>
     /// <param name="Mistakes">What would keep this site from being linked. What only a first invitation would meet is a warning.</param>
@@ -69,13 +73,13 @@ internal static class ServerCheck
             {
                 // A warning, since a script that starts the server need not pass --version on.
                 version = ConfigurationCheck.VersionOf(program);
-                var what = version is null ? "does not say that it is nats-server (--version)" : $"is nats-server {version}, which is too old";
+                var what = version is null ? "does not identify itself as nats-server (--version)" : $"is nats-server {version}, which is too old";
                 if (version is null || version < ConfigurationCheck.Oldest) mistakes.Add(new SettingMistake(Variables.NatsServer, $"{program} {what}; {Remedy}") { IsWarning = true });
             }
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException or Win32Exception)
         {
-            var message = $"{program} was not asked whether it takes its configuration: {e.Message}; TMPDIR names where that is written";
+            var message = $"{program} could not test its configuration: {e.Message}; set TMPDIR to a writable directory";
             mistakes.Add(new SettingMistake(Variables.NatsServer, message) { IsWarning = true });
         }
         finally
@@ -88,7 +92,7 @@ internal static class ServerCheck
     }
 
     private static SettingMistake Refused(string program, string whom, string why) =>
-        new(Variables.NatsServer, $"{program} refuses the configuration for {whom} ({why}). Correct the file that it names, if any; else {Remedy}");
+        new(Variables.NatsServer, $"{program} refuses the configuration for {whom} ({why}). If that names a file, correct the file. Otherwise {Remedy}");
 
     // Null where the agent starts no server for invited sites. The file is replaced whole, so it is read without the agent's lock.
     private static MemberState? MembershipOf(AgentSettings settings, List<SettingMistake> mistakes)

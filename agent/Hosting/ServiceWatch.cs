@@ -11,6 +11,7 @@ namespace Cheops.Agent.Hosting;
 /// answers requests is not bothered; else a connection is made and closed. Only where connections are taken and no request ends is
 /// one more request sent, to tell a service that stands still from clients that wait for news.
 /// </summary>
+/// <remarks>That request is <c>HEAD /</c>, at most every 30 s to a service that responds. Heartbeats carry what is found.</remarks>
 internal sealed class ServiceWatch : IAsyncDisposable
 {
     /// <summary>Milliseconds between two looks whether this site's services can be reached.</summary>
@@ -110,7 +111,7 @@ internal sealed class ServiceWatch : IAsyncDisposable
         }
         catch (OperationCanceledException) when (!_ending.IsCancellationRequested)
         {
-            return $"it says nothing for {Timeouts.ServiceLookMs / 1000} s";
+            return $"no response within {Timeouts.ServiceLookMs / 1000} s";
         }
     }
 

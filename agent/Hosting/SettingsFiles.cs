@@ -53,14 +53,14 @@ public static class SettingsFiles
         if (settings.Mesh is { NeedsProof: true, Peers.IsEmpty: false })
         {
             const string Unlinked = "the sites of CHEOPS_PEERS are not linked unless they have joined by invitation: "
-                + "cheops invite SITE, then take them out of CHEOPS_PEERS";
+                + "run 'cheops invite SITE' for each, then remove them from CHEOPS_PEERS";
             mistakes.Add(new SettingMistake(Variables.Proof, Unlinked) { IsWarning = true });
         }
 
         if (IsRight(Variables.NatsUrl)) CheckProgram(mistakes, settings.Mesh, searchPath);
         if (settings.ApiGroup is { } group && !LocalUsers.IsGroup(group))
             mistakes.Add(new SettingMistake(
-                Variables.ApiGroup, $"there is no group '{Shown.Of(group)}'; make it with groupadd, or name another"));
+                Variables.ApiGroup, $"there is no group '{Shown.Of(group)}'; create it with groupadd, or name another"));
         if (IsRight(Variables.Data)) CheckData(mistakes, settings.DataDirectory);
         if (IsRight(Variables.Data) && IsRight(Variables.Site) && DataOwner.MistakeOf(settings.DataDirectory, settings.Site) is { } others)
             mistakes.Add(new SettingMistake(Variables.Data, others));
@@ -136,7 +136,7 @@ public static class SettingsFiles
         var now = time.GetUtcNow();
         if (now > certificate.NotAfter.ToUniversalTime())
         {
-            var expired = $"the certificate in {certFile} expired at {certificate.NotAfter.ToUniversalTime():u}; put a new one there{of}";
+            var expired = $"the certificate in {certFile} expired at {certificate.NotAfter.ToUniversalTime():u}; replace it{of}";
             mistakes.Add(new SettingMistake(certName, expired) { IsWarning = true });
         }
 
@@ -164,7 +164,7 @@ public static class SettingsFiles
         catch (Exception e) when (e is CryptographicException or ArgumentException)
         {
             mistakes.Add(new SettingMistake(
-                keyName, $"the key in {keyFile} is not that of the certificate in {certFile}, or is damaged{of}"));
+                keyName, $"the key in {keyFile} does not match the certificate in {certFile}, or is damaged{of}"));
         }
     }
 
@@ -242,7 +242,7 @@ public static class SettingsFiles
         if (mesh.Peers.IsEmpty || mesh.NatsUrl is not null || Programs.Find(mesh.NatsServer, searchPath) is not null) return;
         mistakes.Add(new SettingMistake(
             Variables.NatsServer,
-            $"'{Shown.Of(mesh.NatsServer)}' is no program that can be started; install nats-server (2.9 or newer), or say where it is"));
+            $"'{Shown.Of(mesh.NatsServer)}' is not a program that can be started; install nats-server (2.9 or newer), or give its path"));
     }
 
     private static void CheckData(List<SettingMistake> mistakes, string path)

@@ -19,8 +19,8 @@ internal static class StandInSettings
 
             string[] without = [.. setting.Select(static one => one.Name).Where(name => profiles.For(name).Whoami is null)];
             if (without.Length == 0) continue;
-            var unused = $"it does not apply to {string.Join(", ", without)}, whose profile has no 'whoami' to name users by; "
-                + $"add that to the profile, or set {Variables.Users}_SERVICE for the services that have it";
+            var unused = $"it does not apply to {string.Join(", ", without)}, whose profile has no 'whoami' to identify users; "
+                + $"add 'whoami' to the profile, or set {Variables.Users}_SERVICE for the services that have it";
             yield return new(setting.Key.Variable, unused) { IsWarning = without.Length < setting.Count() };
         }
     }

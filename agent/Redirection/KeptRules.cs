@@ -4,6 +4,11 @@ namespace Cheops.Agent.Redirection;
 /// A copy of each site's table, which lasts until the machine starts anew. The firewall's unit flushes all tables whenever it starts,
 /// reloads or stops, and the package has it load these copies afterwards (<c>scripts/cheops-nftables.conf</c>).
 /// </summary>
+/// <remarks>
+/// Copies are kept for systemd's network namespace only. A copy keeps the command's options and the note on <c>route_localnet</c>, which a
+/// second <c>redirect install</c> would not know. <c>cheops-redirect.service</c> keeps the copies in <c>/var/lib/cheops-redirect</c> too,
+/// and loads them if its first try after a boot fails. They are root's, since the agent must not be able to write rules.
+/// </remarks>
 internal static class KeptRules
 {
     private const string Folder = "/run/cheops-redirect";
@@ -33,7 +38,7 @@ internal static class KeptRules
         {
             throw new IOException(
                 $"the rules are changed, but their copy {path} is not ({e.Message}), so a reload of nftables would undo that; "
-                + "mend the cause, and repeat the command", e);
+                + "fix the cause, and repeat the command", e);
         }
     }
 

@@ -25,7 +25,7 @@ internal static class RedirectProbe
             try
             {
                 if (IsTurned(asked, turned) is { } isTurned) return isTurned ? "" : "the rules of 'cheops redirect install' are gone";
-                failure = "it is dropped";
+                failure = "the probe is dropped";
             }
             catch (SocketException e)
             {

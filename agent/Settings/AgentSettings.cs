@@ -8,7 +8,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Cheops.Agent.Settings;
 
-/// <summary>Everything that an agent is told from outside (docs/settings.md), parsed and checked. Immutable.</summary>
+/// <summary>Everything that an agent is told from outside (docs/reference/settings.md), parsed and checked. Immutable.</summary>
 public sealed record AgentSettings
 {
     /// <summary>This site's name (<c>CHEOPS_SITE</c>).</summary>
@@ -173,7 +173,7 @@ public sealed record MeshSettings
     /// <summary>The program that the agent starts (<c>CHEOPS_NATS_SERVER</c>).</summary>
     public string NatsServer { get; init; } = Variables.DefaultNatsServer;
 
-    /// <summary>A server that the operator runs (<c>CHEOPS_NATS_URL</c>); null: the agent starts one when it has peers.</summary>
+    /// <summary>A server that an administrator runs (<c>CHEOPS_NATS_URL</c>); null: the agent starts one when it has peers.</summary>
     public NatsUrl? NatsUrl { get; init; }
 }
 

@@ -4,7 +4,7 @@ using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Settings;
 
-/// <summary>The scope of creates that come without one, as an operator says it.</summary>
+/// <summary>The scope of creates that come without one, as an administrator sets it.</summary>
 /// <param name="Place">The namespaces or projects for which it holds: a name, or what names begin with and <c>*</c>; empty for everything.</param>
 /// <param name="Scope">This site alone, or this site and others joined by one operator that replicates.</param>
 public sealed record DefaultScope(string Place, Scope Scope)
@@ -37,11 +37,11 @@ public sealed record DefaultScope(string Place, Scope Scope)
             var equals = entry.IndexOf('=', StringComparison.Ordinal);
             var place = equals < 0 ? "" : entry[..equals].Trim();
             if (equals >= 0 && (place.Length == 0 || place.AsSpan()[..^1].Contains('*')))
-                mistake($"'{Shown.Of(entry)}': before = stands a namespace or project, or what their names begin with and *, such as shop-*");
+                mistake($"'{Shown.Of(entry)}': expected a namespace or project before =, or a pattern that ends in *, such as shop-*");
             else if (!ScopeParser.TryParse(entry[(equals + 1)..].Trim(), out var scope, out var error))
                 mistake($"'{Shown.Of(entry)}': {error.Message}");
             else if (!IsFoundAgain(scope, site))
-                mistake($"'{scope}' cannot be a default: what is created must be found without a scope afterwards. Join this site and others by &, such as '{site} & Site2', or say here");
+                mistake($"'{scope}' cannot be a default: requests without a scope must find the new resource. Join this site and others by &, such as '{site} & Site2', or write 'here'");
             else if (read.Exists(one => one.Place == place))
                 mistake($"there are two scopes for {(place.Length == 0 ? "everything" : $"'{Shown.Of(place)}'")}");
             else

@@ -21,18 +21,18 @@ internal static class EmptySettings
     private static string? Meaning(string name, string site) => Variables.WithoutSuffix(name) switch
     {
         Variables.Allow => "all sites may write; write *=none to allow none, or *=write to allow all",
-        Variables.Admins => $"it restricts nobody's invitations and removals; write {site} to honour only this site's, or remove it",
-        Variables.Admit => "all invited sites are linked; write listed to link none of them, or invited",
+        Variables.Admins => $"invitations and removals are not restricted; write {site} to honour only this site's, or remove the line",
+        Variables.Admit => "all invited sites are linked; write listed to link none, or invited to link all",
         Variables.Proof => "sites need not prove their names; write required or optional",
         Variables.Relay => "this site relays for others; write off or on",
         Variables.ForeignUsers => "users of other sites keep their names; write prefixed or same",
-        Variables.Users => "other sites' users come with their own tokens; name the file of users, or remove it",
+        Variables.Users => "other sites' users come with their own tokens; name the file of users, or remove the line",
         Variables.PathScopes => "paths that begin with /@ give a scope; write off or on",
         Variables.Drift => "drift is reported; write off, report or repair",
-        Variables.TlsCert => "the listeners have no TLS; name the certificate, or remove it",
-        Variables.TlsClientCa => "no client is asked for a certificate; name the CA's file, or remove it",
-        Variables.UpstreamCa => "all of the system's CAs are trusted; name the CA's file, or remove it",
-        Variables.Data => $"the data are in {Variables.DefaultDataDirectory}; name a directory, or remove it",
+        Variables.TlsCert => "the listeners have no TLS; name the certificate, or remove the line",
+        Variables.TlsClientCa => "no client is asked for a certificate; name the CA's file, or remove the line",
+        Variables.UpstreamCa => "all of the system's CAs are trusted; name the CA's file, or remove the line",
+        Variables.Data => $"the data are in {Variables.DefaultDataDirectory}; name a directory, or remove the line",
         _ => null,
     };
 }

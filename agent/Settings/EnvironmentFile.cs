@@ -112,7 +112,7 @@ public static class EnvironmentFile
                 var quote = text[_at++];
                 while (Next != quote)
                 {
-                    if (Next == '\n') return $"the quotes of {name} do not end";
+                    if (Next == '\n') return $"the value of {name} has no closing quote";
                     if (quote == '"' && Next == '\\' && TakeContinuation()) continue;
                     if (quote == '"' && Next == '\\' && _at + 1 < text.Length && text[_at + 1] is '"' or '\\' or '$' or '`') _at++;
                     result.Append(text[_at++]);
@@ -125,7 +125,7 @@ public static class EnvironmentFile
             var touches = !char.IsWhiteSpace(Next);
             SkipSpace();
             return Next == '\n' || (Next == '#' && !touches) ? null
-                : $"something follows the quotes of {name}; put the whole value between them, and a comment on a line of its own";
+                : $"text follows the closing quote of {name}; quote the whole value, and put a comment on a line of its own";
         }
 
         private string? ReadBare(string name, out string value)
@@ -148,7 +148,7 @@ public static class EnvironmentFile
 
             value = result.ToString().Trim();
             if (isScript && value.Contains("; ", StringComparison.Ordinal)) return $"more than {name} is set in one line; write one variable a line, or put the value in quotes";
-            return Next == '#' && quotes % 2 == 1 ? $"it cannot be told whether # begins a comment in {name}; put the whole value in quotes" : null;
+            return Next == '#' && quotes % 2 == 1 ? $"the # in {name} may or may not begin a comment; put the whole value in quotes" : null;
         }
 
         private bool TakeContinuation()

@@ -30,7 +30,8 @@ internal static class IdleSettings
         var general = Variables.WithoutSuffix(name);
 
         // The general rules also decide about what belongs to no service.
-        if (services.Length == 0) return name == Variables.Allow ? null : $"each service has its own {name}_…; remove it, or one of those";
+        if (services.Length == 0)
+            return name == Variables.Allow ? null : $"each service has its own {name}_…; remove this one, or one with a suffix";
 
         // A credential's identity service is reached with the service's CA and certificate.
         if (general is Variables.UpstreamCa or Variables.UpstreamCert or Variables.UpstreamKey
@@ -48,17 +49,17 @@ internal static class IdleSettings
 
     private static IEnumerable<SettingMistake> OfSite(AgentSettings settings)
     {
-        const string NoPeers = $"it is for the sites of {Variables.Peers}, which names none; name them, or remove it";
+        const string NoPeers = $"it applies only to {Variables.Peers}, which is empty; add peers, or remove it";
         var mesh = settings.Mesh;
         if (mesh is { Peers.IsEmpty: true, Tls: not null }) yield return Idle(Variables.MeshCert, $"{NoPeers} with _KEY and _CA");
         if (mesh is { Peers.IsEmpty: true, NatsUrl: not null }) yield return new(Variables.NatsUrl, $"no link uses the server: {NoPeers}");
         if (settings is { ApiListen: null, ApiGroup: not null })
-            yield return Idle(Variables.ApiGroup, $"an empty {Variables.ApiListen} turns the API off; give that an address, or remove it");
+            yield return Idle(Variables.ApiGroup, $"an empty {Variables.ApiListen} turns the API off; set an address, or remove it");
         if (settings.HeartbeatMax is { } most && most < mesh.Heartbeat)
         {
             yield return new(
                 Variables.Heartbeat,
-                $"heartbeats come every {WrittenTime.Of(most)}, so that a silent site is missed in time: set "
+                $"heartbeats come every {WrittenTime.Of(most)}, to detect in time that a site is down: set "
                 + $"{Variables.TakeOverAfter} to {WrittenTime.Of(mesh.Heartbeat * Bounds.HeartbeatsPerTakeOverMin)} or more");
         }
     }
@@ -70,7 +71,7 @@ internal static class IdleSettings
         var isOn = new TraceSettingsReader(Ask, []).Read() is not null;
         string[] idle = [.. source.Lines.Select(static line => line.Name).Intersect(TraceSettingsReader.Names)
             .Where(name => !asked.Contains(name) && source.Text(name).Length > 0)];
-        if (isOn) return idle.Select(name => Idle(name, $"{WhyUnasked(name, source)}; change that, or remove it"));
+        if (isOn) return idle.Select(name => Idle(name, $"{WhyUnasked(name, source)}; change that, or remove this variable"));
         return idle.Take(1).Select(name => Idle(
             name,
             $"tracing is off{(idle.Length > 1 ? $", and the same holds for {string.Join(", ", idle[1..])}" : "")}; tracing needs "

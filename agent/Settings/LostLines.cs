@@ -71,7 +71,7 @@ internal static class LostLines
     {
         const string NoEffect = "nothing reads this variable, so the line has no effect";
         if (line.Name.StartsWith("OTEL_", StringComparison.Ordinal))
-            return At(Shown.Of(line.Name), $"{NoEffect}; docs/tracing.md lists those that are read{NearestName.Hint(line.Name, known)}");
+            return At(Shown.Of(line.Name), $"{NoEffect}; 'cheops explain' lists the known ones{NearestName.Hint(line.Name, known)}");
         if ((NearestName.Find(line.Name, known) ?? known.FirstOrDefault(name => LacksPrefix(line.Name, name))) is { } meant)
             return At(line.Name, $"{NoEffect}; did you mean '{meant}'?");
 

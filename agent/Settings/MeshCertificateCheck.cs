@@ -31,7 +31,7 @@ internal static class MeshCertificateCheck
         if (own.Count == 0 || authorities.Count == 0) yield break;
         var certificate = own[0];
         var begins = certificate.NotBefore.ToUniversalTime();
-        if (now < begins) yield return $"the certificate in {file} is valid from {begins:u} on only: other sites refuse it until then; compare the clocks";
+        if (now < begins) yield return $"the certificate in {file} is not valid before {begins:u}, so other sites refuse it; check the clocks";
 
         // By its own time, so that what follows is about all others in the chain. In the second of its end it is past that already.
         var ends = certificate.NotAfter.ToUniversalTime().AddSeconds(-1);
@@ -41,9 +41,9 @@ internal static class MeshCertificateCheck
         var found = TrustAnchors.Verify(chain, certificate, own, out var length);
         var links = chain.ChainElements.Take(length).Select(element => element.Certificate).ToArray();
         if ((found & (X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.UntrustedRoot | X509ChainStatusFlags.NotSignatureValid)) != 0)
-            yield return $"other sites refuse the certificate in {file}: no authority in {authoritiesFile} has issued it; take one that they trust, and put certificates between the two below the own one";
+            yield return $"other sites refuse the certificate in {file}: no CA in {authoritiesFile} has issued it. Use a certificate from a trusted CA, and append any intermediate certificates to the file";
         else if ((found & X509ChainStatusFlags.NotTimeValid) != 0)
-            yield return $"other sites refuse the certificate in {file}: that of its authority is past its end, or not valid yet";
+            yield return $"other sites refuse the certificate in {file}: its CA's certificate has expired, or is not valid yet";
         else if (found != X509ChainStatusFlags.NoError)
             yield return $"other sites refuse the certificate in {file}: {string.Join("; ", chain.ChainStatus.Select(status => status.StatusInformation.Trim()).Distinct())}";
 

@@ -23,7 +23,7 @@ public sealed record ScopedListener(IPEndPoint Address, Scope Scope)
     public static ImmutableArray<ScopedListener> Read(string text, Action<string> mistake)
     {
         var entries = ScopeEntries.Split(text);
-        if (entries.Count > Bounds.ServiceCountMax) mistake($"{entries.Count} entries; at most {Bounds.ServiceCountMax} are taken");
+        if (entries.Count > Bounds.ServiceCountMax) mistake($"{entries.Count} entries; at most {Bounds.ServiceCountMax} are allowed");
         var read = new List<ScopedListener>();
         foreach (var entry in entries.Take(Bounds.ServiceCountMax))
         {
@@ -51,14 +51,14 @@ public sealed record ScopedListener(IPEndPoint Address, Scope Scope)
                     .Except(sites);
                 foreach (var site in unknown)
                 {
-                    yield return Warning($"'{site}' is none of {Variables.Peers}: requests are refused until a site of that name is linked"
+                    yield return Warning($"'{site}' is not in {Variables.Peers}: requests are refused until a site of that name is linked"
                         + NearestName.Hint(site, sites));
                 }
 
                 foreach (var name in listener.Scope.Bindings.Select(static binding => binding.Service).Except(services))
                 {
                     if (name is Binding.Addressed or Binding.AnyOther) continue;
-                    yield return Warning($"'{name}' is no service of this site: requests are refused unless another site offers it"
+                    yield return Warning($"'{name}' is not a service of this site: requests are refused unless another site offers it"
                         + NearestName.Hint(name, services));
                 }
 
@@ -78,7 +78,7 @@ public sealed record ScopedListener(IPEndPoint Address, Scope Scope)
             var isBinding = entry.IndexOfAny([':', '/']) is > 0 and var end && ScopeParser.IsName(entry[..end].Trim());
             mistake(entry.Length == 0
                 ? "an entry between commas is empty"
-                : $"'{Shown.Of(entry)}' is no listener; {Form}{(isBinding ? "; a scope with commas stands in braces" : "")}");
+                : $"'{Shown.Of(entry)}' is not a listener; {Form}{(isBinding ? ". Put a scope with commas in braces" : "")}");
             return null;
         }
 

@@ -80,10 +80,10 @@ internal static class SettingsConsistency
     {
         // Without other sites in the settings only links of invited ones arrive there: these bring certificates of their own.
         if (mesh.Tls is not null || mesh.NatsUrl is not null || mesh.Peers.IsEmpty) yield break;
-        const string remedy = "without CHEOPS_MESH_CERT, _KEY and _CA the mesh is in the clear and runs on loopback addresses only";
+        const string remedy = "without CHEOPS_MESH_CERT, _KEY and _CA links are not encrypted, so they work only on loopback addresses";
         if (mesh.Listen is { } listen && !IPAddress.IsLoopback(listen.Address))
-            yield return new SettingMistake(Variables.MeshListen, $"{listen} is no loopback address; {remedy}");
+            yield return new SettingMistake(Variables.MeshListen, $"{listen} is not a loopback address: {remedy}");
         foreach (var peer in mesh.Peers.Where(peer => peer.Address is { IsLoopback: false }))
-            yield return new SettingMistake(Variables.Peers, $"{peer.Site}: {peer.Address} is no loopback address; {remedy}");
+            yield return new SettingMistake(Variables.Peers, $"{peer.Site}: {peer.Address} is not a loopback address: {remedy}");
     }
 }

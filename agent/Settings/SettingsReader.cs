@@ -132,9 +132,9 @@ public sealed class SettingsReader
         if (site.Length == 0)
             Mistake(Variables.Site, "required: this site's name, such as Site1");
         else if (!ScopeParser.IsName(site))
-            Mistake(Variables.Site, $"'{Shown.Of(site)}' is no site's name; {NameRule}");
+            Mistake(Variables.Site, $"'{Shown.Of(site)}' is not a valid site name; {NameRule}");
         else if (IsReserved(site))
-            Mistake(Variables.Site, $"'{site}' is a word of scopes; call the site something else");
+            Mistake(Variables.Site, $"'{site}' is a reserved word in scopes; choose another site name");
         return site;
     }
 
@@ -143,9 +143,9 @@ public sealed class SettingsReader
     private string ReadData()
     {
         var path = OptionalText(Variables.Data) ?? Variables.DefaultDataDirectory;
-        if (path[0] != '/') Mistake(Variables.Data, $"'{Shown.Of(path)}' is no absolute path");
+        if (path[0] != '/') Mistake(Variables.Data, $"'{Shown.Of(path)}' is not an absolute path");
         else if (path.Split('$').Skip(1).Any(rest => rest.Length > 0 && (char.IsAsciiLetter(rest[0]) || rest[0] is '{' or '_')))
-            Mistake(Variables.Data, $"'{Shown.Of(path)}' names another variable, which nothing puts in its place; write the path itself");
+            Mistake(Variables.Data, $"'{Shown.Of(path)}' refers to a variable, and variables are not expanded; write the path itself");
         return path;
     }
 
@@ -188,7 +188,7 @@ public sealed class SettingsReader
             case "" or "info": return LogLevel.Information;
             case "debug": return LogLevel.Debug;
             case var other:
-                Mistake(Variables.Log, $"'{Shown.Of(other)}' is no level; expected error, warn, info or debug");
+                Mistake(Variables.Log, $"'{Shown.Of(other)}' is not a log level; expected error, warn, info or debug");
                 return LogLevel.Information;
         }
     }
@@ -202,7 +202,7 @@ public sealed class SettingsReader
         if (Text(Variables.Services).Length == 0)
             Mistake(Variables.Services, "required: name@listen=instance, such as glance@127.0.1.1:19292=http://127.0.1.1:9292");
         if (entries.Length > Bounds.ServiceCountMax)
-            Mistake(Variables.Services, $"{entries.Length} entries; at most {Bounds.ServiceCountMax} are taken");
+            Mistake(Variables.Services, $"{entries.Length} entries; at most {Bounds.ServiceCountMax} are allowed");
         foreach (var entry in entries.Take(Bounds.ServiceCountMax))
         {
             if (ReadService(entry) is not { } service) continue;
@@ -238,14 +238,14 @@ public sealed class SettingsReader
         {
             // Where a URL with a password stands in its place, nothing of it is shown.
             var shown = ScopeParser.IsName(entry.Split('=', '@')[0]) ? $"'{Shown.Of(entry.Split('=', '@')[0])}...'" : "an entry";
-            Mistake(Variables.Services, $"{shown} is no service; expected name@listen=instance, such as glance@127.0.1.1:19292=http://127.0.1.1:9292");
+            Mistake(Variables.Services, $"{shown} is not a service; expected name@listen=instance, such as glance@127.0.1.1:19292=http://127.0.1.1:9292");
             return null;
         }
 
         var name = entry[..at].Trim();
         var before = _mistakes.Count;
         if (!ScopeParser.IsName(name) || name.Length > Bounds.ServiceNameLengthMax)
-            Mistake(Variables.Services, $"'{Shown.Of(name)}' is no service's name; {NameRule}");
+            Mistake(Variables.Services, $"'{Shown.Of(name)}' is not a valid service name; {NameRule}");
         if (HostPort.TryParseListen(entry[(at + 1)..equals].Trim(), out var listen) is { } wrong)
             Mistake(Variables.Services, $"{Shown.Of(name)}: {wrong}");
         var upstream = ReadUpstream(name, entry[(equals + 1)..].Trim());
@@ -288,7 +288,7 @@ public sealed class SettingsReader
         var clientCa = ForService(Variables.TlsClientCa, service.Name);
         RequireBoth(cert, key);
         if (clientCa.Value is not null && cert.Value is null && key.Value is null)
-            MistakeOnce(clientCa.Name, "client certificates can only be asked for on TLS listeners: set CHEOPS_TLS_CERT and CHEOPS_TLS_KEY too");
+            MistakeOnce(clientCa.Name, "client certificates need TLS listeners: set CHEOPS_TLS_CERT and CHEOPS_TLS_KEY too");
 
         var ca = ForService(Variables.UpstreamCa, service.Name);
         var upstreamCert = ForService(Variables.UpstreamCert, service.Name);
@@ -297,7 +297,7 @@ public sealed class SettingsReader
         foreach (var (name, value) in new[] { ca, upstreamCert, upstreamKey })
         {
             if (!service.Upstream.Tls && value is not null && name.EndsWith("_" + Variables.SuffixOf(service.Name), StringComparison.Ordinal))
-                Mistake(name, $"{service.Name}'s instance is reached without TLS ({service.Upstream}); make it https:// or leave this out");
+                Mistake(name, $"{service.Name}'s instance is reached without TLS ({service.Upstream}); use https://, or remove this");
         }
 
         return service with
@@ -324,7 +324,7 @@ public sealed class SettingsReader
             case "off":
                 return DriftMode.Off;
             default:
-                MistakeOnce(name, $"'{Shown.Of(value)}' is none of report, repair and off");
+                MistakeOnce(name, $"'{Shown.Of(value)}' is not report, repair or off");
                 return DriftMode.Report;
         }
     }
@@ -381,7 +381,7 @@ public sealed class SettingsReader
         string[] names = [Variables.MeshCert, Variables.MeshKey, Variables.MeshCa];
         var missing = names.Where(name => OptionalText(name) is null).ToArray();
         if (missing.Length is 1 or 2)
-            Mistake(missing[0], $"{string.Join(" and ", names.Except(missing))} {(missing.Length == 2 ? "is" : "are")} set: a site's mesh identity is all three, set {string.Join(" and ", missing)} too");
+            Mistake(missing[0], $"{string.Join(" and ", names.Except(missing))} {(missing.Length == 2 ? "is" : "are")} set, but a site needs all three mesh files: set {string.Join(" and ", missing)} too");
         return missing.Length > 0
             ? mesh
             : mesh with { Tls = new MeshTlsSettings(Text(Variables.MeshCert), Text(Variables.MeshKey), Text(Variables.MeshCa)) };
@@ -394,9 +394,9 @@ public sealed class SettingsReader
         if (text == Listed) return [];
         string[] sites = text.StartsWith(Listed + ":", StringComparison.Ordinal) ? text[(Listed.Length + 1)..].Split(',', StringSplitOptions.TrimEntries) : [];
         if (sites.Length is 0 or >= Bounds.SiteCountMax)
-            Mistake(Variables.Admit, $"'{Shown.Of(text)}' is not invited, listed, or the invited sites with which this one links, such as listed:Site2,Site3");
+            Mistake(Variables.Admit, $"'{Shown.Of(text)}' is not valid; expected invited, listed, or a list such as listed:Site2,Site3");
         else if (sites.FirstOrDefault(site => !ScopeParser.IsName(site) || IsReserved(site)) is { } wrong)
-            Mistake(Variables.Admit, $"'{Shown.Of(wrong)}' is no site's name; {NameRule}");
+            Mistake(Variables.Admit, $"'{Shown.Of(wrong)}' is not a valid site name; {NameRule}");
         else if (sites.Contains(Text(Variables.Site)))
             Mistake(Variables.Admit, $"'{Text(Variables.Site)}' is this site; list others only");
         return [.. sites.Distinct()];
@@ -414,7 +414,8 @@ public sealed class SettingsReader
         var (least, most) = (TimeSpan.FromMilliseconds(Bounds.HeartbeatMs), TimeSpan.FromMilliseconds(Bounds.HeartbeatSettingMaxMs));
         if (OptionalText(Variables.Heartbeat) is not { } text) return least;
         if (WrittenTime.Read(text) is { } every && every >= least && every <= most) return every;
-        Mistake(Variables.Heartbeat, $"'{Shown.Of(text)}' is no time from {WrittenTime.Of(least)} to {WrittenTime.Of(most)}, such as 30s");
+        Mistake(
+            Variables.Heartbeat, $"'{Shown.Of(text)}' is not a time from {WrittenTime.Of(least)} to {WrittenTime.Of(most)}, such as 30s");
         return least;
     }
 
@@ -422,7 +423,7 @@ public sealed class SettingsReader
     {
         if (OptionalText(Variables.Links) is not { } text) return Bounds.SitesAllLinkedMax;
         if (int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number is > 0 and <= Bounds.SiteCountMax) return number;
-        Mistake(Variables.Links, $"'{Shown.Of(text)}' is no number from 1 to {Bounds.SiteCountMax}, such as {Bounds.SitesAllLinkedMax}");
+        Mistake(Variables.Links, $"'{Shown.Of(text)}' is not a number from 1 to {Bounds.SiteCountMax}, such as {Bounds.SitesAllLinkedMax}");
         return Bounds.SitesAllLinkedMax;
     }
 
@@ -431,7 +432,7 @@ public sealed class SettingsReader
         if (OptionalText(Variables.Relay) is not { } text || text == "on") return RelayLimits.Default;
         if (text == "off") return null;
         if (RelayLimits.Read(text) is { } limits) return limits;
-        Mistake(Variables.Relay, $"'{Shown.Of(text)}' is not on, off, or a rate and a number of links, such as {RelayLimits.Default}; a rate is 1MB/s or more, and each 1MB/s is enough for {RelayLimits.LinksForMegabyte} links, {Bounds.RelayLinksMax} at most");
+        Mistake(Variables.Relay, $"'{Shown.Of(text)}' is not on, off, or a rate and a number of links, such as {RelayLimits.Default}. The rate must be 1MB/s or more, and each 1MB/s allows {RelayLimits.LinksForMegabyte} links, up to {Bounds.RelayLinksMax} in all");
         return null;
     }
 
@@ -456,7 +457,8 @@ public sealed class SettingsReader
             var name = at < 0 ? entry : entry[..at].Trim();
             HostPort? address = null;
             if (!ScopeParser.IsName(name) || IsReserved(name))
-                Mistake(Variables.Peers, $"'{Shown.Of(name)}' is no site's name; {NameRule}; a peer is name@address:port, or name alone");
+                Mistake(
+                    Variables.Peers, $"'{Shown.Of(name)}' is not a valid site name; {NameRule}. A peer is name@address:port, or name alone");
             else if (SiteNames.WhyUnlinkable(name) is { } unlinkable)
                 Mistake(Variables.Peers, unlinkable);
             else if (at >= 0 && HostPort.TryParse(entry[(at + 1)..].Trim(), out address) is { } wrong)
@@ -476,7 +478,7 @@ public sealed class SettingsReader
         if (OptionalText(Variables.NatsUrl) is not { } text) return null;
         if (!text.Any(char.IsWhiteSpace) && Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Scheme is "nats" or "tls" && url.Host.Length > 0 && url.PathAndQuery is "/" or "")
             return new NatsUrl(url);
-        Mistake(Variables.NatsUrl, "expected the URL of a NATS server: nats://host:port or tls://host:port, with user:password@ before the host where it asks for them");
+        Mistake(Variables.NatsUrl, "expected the URL of a NATS server: nats://host:port or tls://host:port, with user:password@ before the host if the server requires them");
         return null;
     }
 }

@@ -38,7 +38,7 @@ internal sealed class SitePolicyReader(Func<string, string, (string Name, string
             if (parts is not [var site, var word] || Grant.Parse(word.ToLowerInvariant()) is null)
                 mistake(variable.Name, $"'{Shown.Of(entry)}' is not SITE=write, SITE=read or SITE=none, as in Site2=write, edge-*=read");
             else if (site != "*" && !ScopeParser.IsName(site.EndsWith('*') ? site[..^1] : site))
-                mistake(variable.Name, $"'{Shown.Of(site)}' is neither a site's name nor the beginning of names and *, such as edge-*");
+                mistake(variable.Name, $"'{Shown.Of(site)}' is neither a site name nor a pattern such as edge-*");
             else if (SiteNames.WhyUnlinkable(site) is { } reason)
                 mistake(variable.Name, reason);
             else if (rules.ContainsKey(site))
@@ -62,7 +62,7 @@ internal sealed class SitePolicyReader(Func<string, string, (string Name, string
     {
         var sites = variable.Value?.Split(',', StringSplitOptions.TrimEntries);
         if (sites?.FirstOrDefault(site => !ScopeParser.IsName(site)) is { } wrong)
-            mistake(variable.Name, $"'{Shown.Of(wrong)}' is no site's name; expected names between commas, such as Site1,Site2");
+            mistake(variable.Name, $"'{Shown.Of(wrong)}' is not a valid site name; expected a comma-separated list, such as Site1,Site2");
         else if (sites?.Select(SiteNames.WhyUnlinkable).FirstOrDefault(static reason => reason is not null) is { } unlinkable)
             mistake(variable.Name, unlinkable);
         return sites;

@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 
 namespace Cheops.Agent.Settings;
 
-/// <summary>Where traces go, and which (docs/tracing.md). No record, so that it never prints its secrets.</summary>
+/// <summary>Where traces go, and which. No record, so that it never prints its secrets.</summary>
 internal sealed class TraceSettings
 {
     public required UpstreamAddress Collector { get; init; }
@@ -38,7 +38,7 @@ internal sealed class TraceSettings
     /// <summary>Whether a caller's decision comes before <see cref="Ratio"/>.</summary>
     public bool FollowsParent { get; init; } = true;
 
-    /// <summary>The operator's attributes of the resource. The last of a name counts.</summary>
+    /// <summary>The administrator's attributes of the resource. The last of a name counts.</summary>
     public ImmutableArray<NamedValue> Resource { get; init; } = [];
 
     /// <summary>The collector's URL as people may see it.</summary>

@@ -5,7 +5,7 @@ using Cheops.Proto;
 
 namespace Cheops.Agent.Settings;
 
-/// <summary>The environment variables that an agent knows (docs/settings.md).</summary>
+/// <summary>The environment variables that an agent knows (<see cref="SettingDescriptions"/>).</summary>
 public static class Variables
 {
     /// <summary>What all of them begin with.</summary>
@@ -112,7 +112,7 @@ public static class Variables
         var suffix = name[(owner.Length + 1)..];
         return NearestName.Find(suffix, services.Select(SuffixOf)) is { } nearest
             ? $"no such variable; did you mean '{owner}_{nearest}'?"
-            : $"no service has the suffix '{Shown.Of(suffix)}'; CHEOPS_SERVICES gives {ListOf(services)}";
+            : $"no service has the suffix '{Shown.Of(suffix)}'; the suffixes of CHEOPS_SERVICES are: {ListOf(services)}";
     }
 
     private static string ListOf(IEnumerable<string> services) =>

@@ -100,7 +100,7 @@ read_arguments() {
     unset "$name"
   done
   if [ -z "$from" ]; then
-    case $0 in *install.sh) from=$(dirname "$0") ;; *) mistake "say where the files are, with --from URL" ;; esac
+    case $0 in *install.sh) from=$(dirname "$0") ;; *) mistake "give the location of the files with --from URL" ;; esac
   fi
 }
 
@@ -116,10 +116,10 @@ read_invitation() {
 
 look_at_machine() {
   [ "$(id -u)" = 0 ] || fail "installing needs root: put sudo before sh"
-  [ -d /run/systemd/system ] || fail "systemd does not run here: see 'Install by hand' in docs/install.md"
+  [ -d /run/systemd/system ] || fail "systemd does not run here: see docs/install.md for an installation by hand"
   for program in awk sha256sum flock; do has $program || fail "$program is needed: install it, and run this again"; done
   exec 9>/run/cheops-install.lock
-  flock -n 9 || fail "another installation of Cheops is under way: wait for its end"
+  flock -n 9 || fail "another installation of Cheops is under way: wait until it ends"
 
   # dpkg knows of a 32-bit system on a 64-bit kernel.
   machine=$(dpkg --print-architecture 2>/dev/null || uname -m)
@@ -191,10 +191,10 @@ fetch() {
     *) cp "$from/$1" "$work/$1" ;;
   esac || fail "$1 could not be fetched, and nothing was changed: check --from, the network and the room in $work, and run this again"
   [ "$(sha256sum <"$work/$1")" = "$sum  -" ] ||
-    fail "$1 has the wrong checksum, and nothing was changed: run this again. If that does not help, publish all files of one build anew"
+    fail "$1 has the wrong checksum, and nothing was changed: run this again. If that does not help, publish all files of one build again"
 }
 
-refuse_downgrade() { fail "version $1 is installed, and $version may not read its data: take the installer of $1 or a later one"; }
+refuse_downgrade() { fail "version $1 is installed, and $version may not read its data: use the installer of $1 or a later one"; }
 
 install_package() {
   installed=$(dpkg-query -W -f '${Version}' cheops 2>/dev/null) || true
@@ -227,7 +227,7 @@ install_archive() {
   install -D -m 755 "$work/tree/bin/cheops" "$cheops.new" || fail "$prefix cannot be written: make room there, and run this again"
   if ! "$cheops.new" version >/dev/null; then
     rm "$cheops.new"
-    fail "the executable does not run on this system, and nothing was changed: see docs/requirements.md"
+    fail "the executable does not run on this system, and nothing was changed: see the requirements in docs/install.md"
   fi
   rm "$cheops.new"
 
@@ -236,7 +236,7 @@ install_archive() {
   while read -r path; do put "$work/tree/$path" "$prefix/${path#./}"; done <"$work/files"
   getent passwd cheops >/dev/null ||
     useradd --system --user-group --no-create-home --home-dir /var/lib/cheops --shell /usr/sbin/nologin cheops ||
-    fail "the user cheops cannot be made: make it, with a group of that name, and run this again"
+    fail "the user cheops cannot be created: create it, with a group of that name, and run this again"
   [ -d /var/lib/cheops ] || install -d -m 700 -o cheops -g cheops /var/lib/cheops
   [ -d /etc/cheops ] || install -d -m 750 -g cheops /etc/cheops
 }
@@ -337,21 +337,21 @@ start() {
     systemctl reset-failed cheops.service 2>/dev/null || true
     if ! systemctl restart cheops.service; then
       journalctl --unit cheops.service --lines 15 --no-pager --output cat >&2 || true
-      fail "the agent does not start, and systemd goes on trying: mend what its log says above, and run this again"
+      fail "the agent does not start, and systemd keeps retrying: fix the error in its log above, and run this again"
     fi
     changed=''
   fi
-  runs_this_version || fail "the unit does not run $cheops: 'systemctl cat cheops' shows which file says so. Mend it, and run this again"
+  runs_this_version || fail "the unit does not run $cheops: 'systemctl cat cheops' shows which file says so. Fix it, and run this again"
 }
 
 start_redirection() {
   if systemctl restart cheops-redirect.service; then
     # Only now can the check tell which clients go past the rules.
-    "$cheops" check --env-file $settings 2>&1 | grep -F 'past the agent' >&2 || true
+    "$cheops" check --env-file $settings 2>&1 | grep -F 'bypass the agent' >&2 || true
     return
   fi
   journalctl --unit cheops-redirect.service --lines 8 --no-pager --output cat >&2 || true
-  fail "the agent runs, but no traffic is redirected to it, and systemd goes on trying: mend what the log says above"
+  fail "the agent runs, but no traffic is redirected to it, and systemd keeps retrying: fix the error in the log above"
 }
 
 join() {
@@ -364,7 +364,7 @@ join() {
   # Nobody may be here when the other site can be reached.
   change_settings "CHEOPS_JOIN=$invitation" >/dev/null
   start
-  fail "the agent runs, but has not joined yet. It goes on trying with CHEOPS_JOIN in $settings: 'cheops status' says what hinders it"
+  fail "the agent runs, but has not joined yet. It keeps retrying with CHEOPS_JOIN in $settings: run 'cheops status' for the reason"
 }
 
 main() {

@@ -64,7 +64,7 @@ step_install_fails() {
   exits 2 "invitation is refused" install_alone --join "$line"
   line=$(invite)
   stop_hq
-  exits 1 "goes on trying" install_alone --join "$line"
+  exits 1 "keeps retrying" install_alone --join "$line"
   cut_power
   boot
   start_hq

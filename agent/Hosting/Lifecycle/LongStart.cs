@@ -33,7 +33,7 @@ internal sealed class LongStart : IDisposable
     private void Tell()
     {
         var steps = Interlocked.Read(ref _steps);
-        if (Interlocked.Exchange(ref _told, steps) != steps) _manager.Extend(More, $"{_site}: reading what it has kept");
+        if (Interlocked.Exchange(ref _told, steps) != steps) _manager.Extend(More, $"{_site}: loading its data");
     }
 
     /// <summary>Ends with the start.</summary>

@@ -74,12 +74,12 @@ internal sealed class AgentUnit
         return
         [
             .. paths.Select(static mount => new SettingMistake(
-                UnitFile.Name, $"the path of {mount.Cause} does not exist; make it, or take it out of the unit")
+                UnitFile.Name, $"the path of {mount.Cause} does not exist; create it, or remove it from the unit")
             {
                 Remedy = [Shell.Command("install -d", mount.Source ?? mount.Path)],
             }),
             .. files.Select(static line => new SettingMistake(
-                UnitFile.Name, $"{line.Value} does not exist; make it, or write - before its path") { Place = line.Place }),
+                UnitFile.Name, $"{line.Value} does not exist; create it, or write - before its path") { Place = line.Place }),
             .. EnvironmentFiles.SelectMany(CommentsIn),
             .. Credentials.Mistakes(),
         ];
@@ -93,7 +93,7 @@ internal sealed class AgentUnit
     private static IEnumerable<SettingMistake> CommentsIn(string file) => TextOf(file).Split('\n').Index()
         .Where(static line => line.Item.StartsWith(Variables.Prefix, StringComparison.Ordinal) && EnvironmentFile.CommentIn(line.Item) >= 0)
         .Select(line => new SettingMistake(
-            line.Item.Split('=')[0], "EnvironmentFile= takes a comment (#) for a part of the value; put it on a line of its own")
+            line.Item.Split('=')[0], "EnvironmentFile= treats a comment (#) as part of the value; put it on a line of its own")
         {
             Place = $"{file}:{line.Index + 1}",
         });

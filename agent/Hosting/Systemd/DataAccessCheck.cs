@@ -94,7 +94,7 @@ internal sealed class DataAccessCheck(AgentUnit unit, UnitAccount account)
         if (walk.IsMissing)
         {
             if (!mustExist && (walk.Parent is not { } parent || account.May(parent, FileFacts.Write | FileFacts.Execute))) return [];
-            reasons.Add($"it does not exist, and {account.User} cannot make it");
+            reasons.Add($"it does not exist, and {account.User} cannot create it");
             return [Shell.Command("install -d -m 700 -o", account.User, "-g", account.Group, walk.OnHost)];
         }
 

@@ -37,7 +37,7 @@ internal sealed class FileAccessCheck(AgentUnit unit, UnitAccount account)
         if (walk.IsMissing && Path.GetFullPath(file.Path) is var here && here != Path.GetFullPath(path) && File.Exists(here))
         {
             var rest = OfFile(file with { Path = here }, here)?.Remedy ?? [];
-            return new(file.Variable, $"{UnitFile.Name} looks for {file.Path} at {path}, where it is not")
+            return new(file.Variable, $"{UnitFile.Name} looks for {file.Path} at {path}, which does not exist")
             {
                 Remedy = [.. Setting(file, here), .. rest],
             };

@@ -38,7 +38,7 @@ internal sealed class MountCheck(UnitFile unit, string table, string mounted)
 
         if (MissingMountOf(path, table, mounted) is { } missing)
         {
-            var message = $"{missing} of /etc/fstab is not mounted, so what is in {path} now is not what the agent will find";
+            var message = $"{missing} of /etc/fstab is not mounted, so the agent will find other files in {path}";
             yield return new(Variables.Data, message) { IsWarning = true, Remedy = [Shell.Command("mount", missing)] };
         }
 
@@ -60,7 +60,7 @@ internal sealed class MountCheck(UnitFile unit, string table, string mounted)
         .Select(static mount => PathWalk.Real(mount.Point))
         .Where(point => point != "/" && Sandbox.IsWithin(path, point) && !IsAwaited(point))
         .Select(point => new SettingMistake(
-            variable, $"{UnitFile.Name} does not wait for the mount {point}, and cannot start after a boot at which that has failed")
+            variable, $"{UnitFile.Name} does not wait for the mount {point}, and cannot start if that mount fails at boot")
         {
             IsWarning = true,
             Remedy = DropIn.Adding("Unit", $"RequiresMountsFor={UnitFile.Word(point)}"),

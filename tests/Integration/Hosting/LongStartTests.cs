@@ -52,7 +52,7 @@ public sealed class LongStartTests : IDisposable
             {
                 context.Recovering();
                 test._time.Advance(TimeSpan.FromSeconds(5));
-                Assert.Equal("EXTEND_TIMEOUT_USEC=30000000\nSTATUS=Site1: reading what it has kept", test.Receive());
+                Assert.Equal("EXTEND_TIMEOUT_USEC=30000000\nSTATUS=Site1: loading its data", test.Receive());
             }
 
             test._time.Advance(TimeSpan.FromSeconds(20));

@@ -68,7 +68,7 @@ public sealed class NamedPeersTests : IDisposable
             return Task.CompletedTask;
         });
         Assert.Equal((false, true), (named.IsUnproven("Site2"), named.IsUnproven("Site3")));
-        Assert.Contains("take it out of CHEOPS_PEERS", Assert.Single(_log), StringComparison.Ordinal);
+        Assert.Contains("in CHEOPS_PEERS has no effect: remove the entry", Assert.Single(_log), StringComparison.Ordinal);
     }
 
     [Theory]

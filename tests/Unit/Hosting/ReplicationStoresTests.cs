@@ -84,8 +84,8 @@ public sealed class ReplicationStoresTests : IDisposable
         Directory.Delete(Path.Combine(_parent.FullName, "table"), recursive: true);
         var after = await OpenedAsync();
         Assert.NotEqual(before, after);
-        Assert.Contains(_warnings, warning => warning.Contains("does not go back", StringComparison.Ordinal));
-        Assert.Contains(_warnings, warning => warning.Contains("new incarnation", StringComparison.Ordinal));
+        Assert.Contains(_warnings, warning => warning.Contains("is too short", StringComparison.Ordinal));
+        Assert.Contains(_warnings, warning => warning.Contains("votes in no group until", StringComparison.Ordinal));
 
         // Once: the next start finds data that fit together.
         _warnings.Clear();

@@ -71,7 +71,7 @@ public sealed class ServiceWatchTests : IServiceClient, IAsyncDisposable
         _hangs = true;
         _service.Counters.RequestBegun(Proto.Http.HttpMethod.Get, isSecure: false);
         _watch.Start();
-        Assert.Equal($"it says nothing for {Timeouts.ServiceLookTimeMaxMs / 1000} s", await ToldAsync());
+        Assert.Equal($"no response within {Timeouts.ServiceLookTimeMaxMs / 1000} s", await ToldAsync());
 
         // The client gives up, and the service hangs on.
         _service.Counters.RequestEnded(Proto.Http.HttpMethod.Get, isSecure: false, 504, isCut: false, TimeSpan.FromSeconds(9));

@@ -88,7 +88,7 @@ public sealed class RulesetTests
         RedirectPlan.Of(settings, ["b"], _ => [], out var mistakes);
         Assert.Contains("no listener has an address of that family", Assert.Single(mistakes), StringComparison.Ordinal);
         Assert.Empty(RedirectPlan.Of(settings, ["c"], _ => [], out mistakes));
-        Assert.Contains("no other host's connection can be sent", Assert.Single(mistakes), StringComparison.Ordinal);
+        Assert.Contains("their connections cannot be redirected", Assert.Single(mistakes), StringComparison.Ordinal);
         Assert.Equal("[::]:82", Assert.Single(RedirectPlan.Of(settings, ["d"], _ => [], out _)).Listener.ToString());
     }
 }

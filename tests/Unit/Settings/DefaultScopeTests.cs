@@ -21,14 +21,14 @@ public class DefaultScopeTests
 
     [Theory]
     [InlineData("Site2", "'Site2' cannot be a default")]
-    [InlineData("Site2 & Site3", "Join this site and others by &, such as 'Site1 & Site2', or say here")]
+    [InlineData("Site2 & Site3", "Join this site and others by &, such as 'Site1 & Site2', or write 'here'")]
     [InlineData("Site1 ; Site2", "cannot be a default")]
     [InlineData("Site1 && Site2 & Site3", "cannot be a default")]
     [InlineData("everywhere", "cannot be a default")]
     [InlineData("{glance: Site1, nova: Site2}", "cannot be a default")]
     [InlineData("shop=Site1 &", "'shop=Site1 &': ")]
-    [InlineData("=here", "before = stands a namespace or project")]
-    [InlineData("a*b=here", "before = stands a namespace or project")]
+    [InlineData("=here", "expected a namespace or project before =")]
+    [InlineData("a*b=here", "expected a namespace or project before =")]
     [InlineData("here, Site1 & Site2", "there are two scopes for everything")]
     [InlineData("here,", "'': ")]
     public void Whatever_cannot_work_is_told_before_the_start(string text, string expected)
@@ -47,10 +47,10 @@ public class DefaultScopeTests
 
     [Theory]
     [InlineData("kubernetes", "kube", "a-*=here & Site2", null)]
-    [InlineData("openstack", "nova", "demo=here & Site2", "'demo': the project of a request is asked of keystone, which CHEOPS_SERVICES does not name")]
+    [InlineData("openstack", "nova", "demo=here & Site2", "'demo': a request's project is looked up in keystone, which is not in CHEOPS_SERVICES")]
     [InlineData("openstack", "nova", "here & Site2", null)]
-    [InlineData("rest", "shop", "here & Site2", "no profile tells what is created in shop; write one")]
-    [InlineData("kubernetes", "kube", "here & Stie2", "'Stie2' is none of CHEOPS_PEERS: what would be created there is refused until a site of that name is linked; did you mean 'Site2'?")]
+    [InlineData("rest", "shop", "here & Site2", "no profile describes the creates of shop; start one")]
+    [InlineData("kubernetes", "kube", "here & Stie2", "'Stie2' is not in CHEOPS_PEERS: creates with this default are refused until a site of that name is linked; did you mean 'Site2'?")]
     public void What_a_service_cannot_have_is_told(string profile, string service, string text, string? expected)
     {
         var variables = new Dictionary<string, string>

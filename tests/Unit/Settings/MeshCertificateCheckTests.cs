@@ -43,9 +43,9 @@ public sealed class MeshCertificateCheckTests
         Assert.Equal("", Check(pem + "\n" + between.ExportCertificatePem(), root));
         Assert.Equal("", Check(pem, between));
         Assert.Equal("", Check($"{pem}\n{between.ExportCertificatePem()}\n{root.ExportCertificatePem()}", between));
-        Assert.Contains("no authority in ca.crt has issued it", Check(pem, root), StringComparison.Ordinal);
+        Assert.Contains("no CA in ca.crt has issued it", Check(pem, root), StringComparison.Ordinal);
         using var other = Issue("root", null, isAuthority: true, from: -9, until: 9);
-        Assert.Contains("no authority in ca.crt has issued it", Check(pem + "\n" + between.ExportCertificatePem(), other), StringComparison.Ordinal);
+        Assert.Contains("no CA in ca.crt has issued it", Check(pem + "\n" + between.ExportCertificatePem(), other), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -67,13 +67,13 @@ public sealed class MeshCertificateCheckTests
     {
         using var root = Issue("root", null, isAuthority: true, from: -9, until: 9);
         using var early = Issue("own", root, from: 1);
-        Assert.Contains("valid from 2026-01-02", Check(early.ExportCertificatePem(), root), StringComparison.Ordinal);
+        Assert.Contains("not valid before 2026-01-02", Check(early.ExportCertificatePem(), root), StringComparison.Ordinal);
         using var ended = Issue("own", root, until: -1);
         Assert.Equal("", Check(ended.ExportCertificatePem(), root));
         using var past = Issue("root", null, isAuthority: true, from: -9, until: -1);
 
         // Some authorities issue what outlives them; .NET's does so by the bare name and key only.
         using var orphan = Reissued(past);
-        Assert.Contains("that of its authority is past its end", Check(orphan.ExportCertificatePem(), past), StringComparison.Ordinal);
+        Assert.Contains("its CA's certificate has expired", Check(orphan.ExportCertificatePem(), past), StringComparison.Ordinal);
     }
 }

@@ -36,8 +36,8 @@ public class ScopedListenerTests
     }
 
     [Theory]
-    [InlineData("127.0.0.1:5001", "is no listener; expected address:port=scope")]
-    [InlineData("127.0.0.1:5001=registry: Site2, shop: here", "a scope with commas stands in braces")]
+    [InlineData("127.0.0.1:5001", "is not a listener; expected address:port=scope")]
+    [InlineData("127.0.0.1:5001=registry: Site2, shop: here", "Put a scope with commas in braces")]
     [InlineData("127.0.0.1:5001=here,", "an entry between commas is empty")]
     [InlineData("127.0.0.1:5001=Site1 &", "'127.0.0.1:5001=Site1 &': ")]
     [InlineData("127.0.0.1:5001=", "'127.0.0.1:5001=': ")]
@@ -71,8 +71,8 @@ public class ScopedListenerTests
     }
 
     [Theory]
-    [InlineData("127.0.0.1:5001=here ; around(Stie2, 5ms)", "'Stie2' is none of CHEOPS_PEERS", "did you mean 'Site2'?")]
-    [InlineData("127.0.0.1:5001=regisrty: everywhere", "'regisrty' is no service of this site", "did you mean 'registry'?")]
+    [InlineData("127.0.0.1:5001=here ; around(Stie2, 5ms)", "'Stie2' is not in CHEOPS_PEERS", "did you mean 'Site2'?")]
+    [InlineData("127.0.0.1:5001=regisrty: everywhere", "'regisrty' is not a service of this site", "did you mean 'registry'?")]
     public void Unknown_sites_and_services_are_warnings(string text, string expected, string hint)
     {
         var warning = Assert.Single(ScopedListener.Warnings(Read(With(text)), []));
