@@ -7,6 +7,10 @@ namespace Cheops.Agent.Planning;
 /// Says where a replica's service finds the other services that a scope names. Each site that replicates has its own of these: the
 /// service itself, its <see cref="Companions"/>, and those that the scope replicates at that site too. Pure.
 /// </summary>
+/// <remarks>
+/// The bindings also hold for a site that catches up later, and for the copies of add-site and repair. An agent before 0.2.0 ignores them,
+/// and the client is warned of that.
+/// </remarks>
 internal static class OtherBindings
 {
     /// <summary>Whether a scope may send the calls of some replica's service to another site; false is certain.</summary>

@@ -30,6 +30,7 @@ internal sealed record FollowStep(FollowStepKind Kind, Entry Entry, Holding? For
 /// A follower waits for a Job only where the author has seen it finished before a later write. A hook's Job waits up to 2 minutes for
 /// earlier resources to roll out. A deletion goes before its turn only to free a name, and only if no resource that stays depends on it. An
 /// edition has no earlier states, so the site cannot repeat the changes by which the author had moved those dependents away.
+/// A resource that was deleted and created again is updated instead, if its deletion might cascade to a resource that stays.
 /// </remarks>
 internal sealed class FollowPlan
 {

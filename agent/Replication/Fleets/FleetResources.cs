@@ -21,6 +21,7 @@ namespace Cheops.Agent.Replication.Fleets;
 /// <summary>This site's services for its fleets. Creates, repairs and deletions are the executor's, as for any other replica.</summary>
 /// <remarks>
 /// A container that a write only brings along is no replicant. A follower creates it if it is missing, and never changes it.
+/// Of fleets that share a container, only the one that has written it first changes it at the followers.
 /// </remarks>
 internal sealed class FleetResources(
     ReplicationContext context, LocalInstance instance, OperationExecutor executor, ReplicaRepairer repairer, DirectSender sender,

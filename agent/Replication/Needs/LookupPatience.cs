@@ -6,6 +6,10 @@ using Cheops.Agent.Support;
 namespace Cheops.Agent.Replication.Needs;
 
 /// <summary>Decides whether a lookup waits long for another site's service. A service that hangs must not hold up every request.</summary>
+/// <remarks>
+/// The long wait is 20 s, for a need that the service requires and for <c>deep</c>. The short one is 3 s. A site that has not responded by
+/// then counts as down.
+/// </remarks>
 internal sealed class LookupPatience(ReplicationContext context)
 {
     /// <summary>How long lookups of needs use the short timeout for a site's service, after the long one has expired.</summary>

@@ -13,6 +13,10 @@ namespace Cheops.Agent.Replication.Needs;
 /// Brings what a resource needs from this site to those that lack it, transitively. Planning changes nothing, so a request that is
 /// refused for what cannot come leaves nothing behind. For a request that is refused later, <see cref="EndAsync"/> takes the needs back.
 /// </summary>
+/// <remarks>
+/// A replicant of other sites is extended to a new site only where the agent asserts users, and not under <c>&amp;~</c>. A site that was
+/// down gets only the needs that were no replicants yet. If it refuses one, it creates the resource with what it has.
+/// </remarks>
 internal sealed class NeedCarrier(
     ReplicationContext context,
     GroupRegistry groups,

@@ -16,6 +16,9 @@ using Cheops.Proto.Scopes;
 namespace Cheops.Agent.Replication.Shares;
 
 /// <summary>Puts the division of a write's totals into its operation, or refuses what cannot be divided.</summary>
+/// <remarks>
+/// Without <c>deep</c>, a manifest that no longer sets a number leaves each site the application's default, and the total is their sum.
+/// </remarks>
 internal sealed class DivideTotals(ReplicationContext context, DryRuns dryRuns) : IWriteStep
 {
     /// <summary>How long a dry run may take that converts a divided resource to JSON. The write cannot go on without it.</summary>

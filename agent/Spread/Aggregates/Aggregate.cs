@@ -321,6 +321,7 @@ internal sealed class Aggregate(ServiceProfile profile, byte[] path, ImmutableAr
         return isLost ? $"{Name} has no replica at {site}" : null;
     }
 
+    // A Job that a site has deleted by its time to live counts as finished there.
     private bool ShouldHavePart(string site, JsonNode aggregate) => _resource!.Rules.Status?.Expires(aggregate) != true
         && (Division is null || (_states is not null && HasShare(Division, site)));
 

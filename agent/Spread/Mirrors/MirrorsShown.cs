@@ -22,6 +22,7 @@ namespace Cheops.Agent.Spread.Mirrors;
 /// <param name="mesh">What the sites allow this one.</param>
 /// <remarks>
 /// The service here has judged the same read before: it has responded 404 for one resource, and given its own list for a list.
+/// A watch shows only the mirrors that were known when it began. While the home site is down, a table's row has only the name.
 /// </remarks>
 internal sealed class MirrorsShown(string site, MirrorStore mirrors, MirrorReaders readers, AccessVerdicts verdicts, IMesh mesh)
     : IShownHere, IShownAway

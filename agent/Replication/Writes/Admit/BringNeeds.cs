@@ -12,6 +12,10 @@ using Cheops.Proto.Scopes;
 namespace Cheops.Agent.Replication.Writes.Admit;
 
 /// <summary>With <c>deep</c>, brings what a write's resource needs to the sites that lack it, before the write.</summary>
+/// <remarks>
+/// A site outside the scope forwards the write to one of the scope's sites, whose resources and numeric ids then apply. With <c>%</c>,
+/// nothing is brought for a resource that lives at one site. Copies stay after a 5xx, and when the resource is deleted.
+/// </remarks>
 internal sealed class BringNeeds(
     ReplicationContext context, LocalInstance instance, WriteNeeds ofWrite, DryRuns dryRuns, NeedCarrier carrier) : IWriteStep
 {
