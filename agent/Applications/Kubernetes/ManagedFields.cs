@@ -14,6 +14,9 @@ namespace Cheops.Agent.Applications.Kubernetes;
 /// An entry names a program, and does not say whether a person ran it. So a manager counts as a controller by its name, or because it
 /// writes the status, unless it has written most of the object. Any other manager counts as a person, whose values travel, except for an
 /// injected authority.
+/// Where no manager owns <c>replicas</c>, the checks ignore any number but 0. So an autoscaler that scales to 0 gives a finding while
+/// another site has the manifest's number. Kubernetes 1.20 records no manager for a write through <c>/scale</c>. There an autoscaler's
+/// number counts as drift if a user's request once set or defaulted it.
 /// </remarks>
 internal static class ManagedFields
 {

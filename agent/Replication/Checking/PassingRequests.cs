@@ -19,6 +19,10 @@ namespace Cheops.Agent.Replication.Checking;
 /// Has a replica looked at when a request gets a 404 for it, or when a write that is no operation holds its id. Such a write may have
 /// changed the replica by a second path, at this site alone.
 /// </summary>
+/// <remarks>
+/// A write in which no id is found, such as a deletion by a filter or a compressed batch, counts as drift. <c>CHEOPS_DRIFT=repair</c>
+/// undoes it.
+/// </remarks>
 internal sealed class PassingRequests(
     ReplicationContext context, ResourceIndex index, LocalInstance instance, ReplicaLooks looks, Suspicions suspicions,
     RunningCreates creates) : IPassingRequests

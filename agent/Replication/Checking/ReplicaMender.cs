@@ -50,6 +50,10 @@ internal enum MendMode : byte
 }
 
 /// <summary>Brings one site's replica to the acknowledged state, from this site's, if a verdict shows that this one is right.</summary>
+/// <remarks>
+/// A missing JSON file of an object store is copied byte for byte. A changed one gets the right values and is listed, since its spacing
+/// may differ.
+/// </remarks>
 internal sealed class ReplicaMender(
     ReplicationContext context, GroupRegistry groups, ResourceIndex index, ReplicaJudge judge, RepairOutcomes outcomes,
     ReplicaChecks checks)

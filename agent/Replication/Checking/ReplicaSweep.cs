@@ -15,6 +15,12 @@ namespace Cheops.Agent.Replication.Checking;
 /// Looks at every replica of this site, over and over: one batch a minute for each service. After a start of the agent or a service, and
 /// after a new finding, one whole round is fast. A replica that equals its baseline costs no traffic between sites.
 /// </summary>
+/// <remarks>
+/// The sweep does not see write-only fields, data below an item, fields that nobody wrote, the removal of an empty selector, or the order
+/// of a collection. It misses a change of a large file without a digest or a strong entity tag, and of a JSON document over 4 MiB. It
+/// sees a state that an action has set only if the profile has it in <c>copy.states</c>. Without <c>expiresIf</c> or <c>rest</c>, sites
+/// whose resources expire or finish over 5 s apart have a finding until the others follow.
+/// </remarks>
 internal sealed class ReplicaSweep
 {
     /// <summary>Looks in a minute's batch.</summary>

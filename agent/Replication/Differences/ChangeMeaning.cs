@@ -16,6 +16,10 @@ namespace Cheops.Agent.Replication.Differences;
 /// Records with an operation what only its origin can tell: the fields that it changes there, those that it only repeats and that each
 /// site keeps, and the elements that its positions mean.
 /// </summary>
+/// <remarks>
+/// A list without keys, such as <c>finalizers</c>, is one field. A request that sends it whole and changes it replaces what another
+/// site's controllers have added. A JSON Patch of single entries of <c>managedFields</c> edits them only at its origin.
+/// </remarks>
 /// <param name="write">The write.</param>
 /// <param name="record">Its replicant.</param>
 /// <param name="form">Its request, as the client sent it.</param>

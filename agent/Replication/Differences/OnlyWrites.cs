@@ -19,6 +19,10 @@ namespace Cheops.Agent.Replication.Differences;
 /// Carries out a change with <c>only(Site)</c>. It is no operation of a group: that site reads its replica, stores what it has read,
 /// sends the request, and takes the difference for its own. After a crash, reading again finds the difference.
 /// </summary>
+/// <remarks>
+/// Helm creates a Secret for each revision, so <c>helm upgrade</c> with <c>only</c> is refused. A refused <c>helm uninstall</c> has
+/// already marked this site's last Secret, which then needs a <c>reset</c>.
+/// </remarks>
 internal sealed class OnlyWrites(DifferenceParts parts, DifferenceCalls calls) : IWriteStep
 {
     /// <summary>Most bytes of a replica, its differences and a request that changes it alone, together.</summary>

@@ -10,6 +10,7 @@ namespace Cheops.Agent.Replication.Execution;
 /// deletes the replicas in it one by one, as its user, since the other sites' containers have taken theirs along. A deletion leaves
 /// an adopted resource (<see cref="Adoptions"/>) in the same way.
 /// </summary>
+/// <remarks><c>helm uninstall --wait</c> keeps finding such a container by its name, and times out.</remarks>
 internal sealed class UnconfirmedContainer(ReplicationContext context, ResourceIndex index, GroupRegistry groups)
 {
     private readonly string _site = context.Site;

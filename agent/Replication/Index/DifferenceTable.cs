@@ -59,7 +59,11 @@ internal sealed class DifferenceEntry(ReplicantKey key, OperationId createdBy)
 }
 
 /// <summary>The intended differences of replicants. No log has them, so the table stores them, and memory has a copy.</summary>
-/// <remarks>Each version of an entry is locked with a key of its own, since the table keeps replaced bytes for long.</remarks>
+/// <remarks>
+/// Each version of an entry is locked with a key of its own, since the table keeps replaced bytes for long.
+/// A site that loses the table without a backup takes its former own values for the common ones, until another site repairs it. The next
+/// common change may overwrite them.
+/// </remarks>
 internal sealed class DifferenceTable
 {
     private const byte Format = 1, LockedFormat = 2;

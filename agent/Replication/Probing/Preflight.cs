@@ -24,6 +24,7 @@ namespace Cheops.Agent.Replication.Probing;
 /// </summary>
 /// <remarks>
 /// A preflight reserves nothing, and does not wait for a site that is slow. A site that refuses the create after all has failed it.
+/// A 403 is ignored while a change of a collection in the profile's <c>governs</c> is pending at that site.
 /// </remarks>
 internal sealed class Preflight(
     ReplicationContext context,

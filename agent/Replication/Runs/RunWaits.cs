@@ -18,6 +18,8 @@ namespace Cheops.Agent.Replication.Runs;
 /// <c>skip</c> makes the run void in that site's table. A deletion that does not name its own run shows that the run was unfinished, and
 /// the create is then not sent (<c>IsDeletedUnfinished</c>). A create from a backlog first waits for the earlier operations of its
 /// container.
+/// A run that expires here before its end was seen ends the wait. One that fails here, or is removed unfinished, holds it until
+/// <c>skip</c>.
 /// </remarks>
 internal sealed class RunWaits(ReplicationContext context, GroupRegistry groups, ResourceIndex index, RunWatch watch)
     : AgentService(LinkService, 2 * OperationId.Size)

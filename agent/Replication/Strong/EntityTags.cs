@@ -6,6 +6,8 @@ namespace Cheops.Agent.Replication.Strong;
 /// <remarks>
 /// A tag with a hash stays as it is, since clients may compare it with their data. Any other one gets the replicant's version appended. It
 /// may be a counter or a time, and one site's outdated value may be another's current one.
+/// A tag with a version never gets a 304. A current tag may still get 412: after a move, while the only site with that hash is down, or
+/// at a site that has caught up beside a witness older than 0.2.0.
 /// </remarks>
 internal static class EntityTags
 {

@@ -24,6 +24,10 @@ namespace Cheops.Agent.Replication.Strong;
 /// Stands before this site's service for the requests that may be about a replicant of <c>&amp;&amp;</c>, and are no operations. A read or
 /// a dry run gets a current replica, here or at another site. A change never reaches one replica alone.
 /// </summary>
+/// <remarks>
+/// The guarantee does not cover upgraded connections, site-specific values, or an existing resource until the change that replicates it
+/// has returned. Nor does it cover a replica at which an operation was skipped, or retried after later ones.
+/// </remarks>
 internal sealed class StrongCalls(
     ReplicationContext context, GroupRegistry groups, ResourceIndex index, CurrentReplicas replicas, PeerVersions versions,
     UserFinder users) : IStrongCalls

@@ -14,6 +14,8 @@ namespace Cheops.Agent.Replication.Consensus.Groups;
 /// later operations pass it.
 /// A create does not wait for a parent that was made anew after it. A deciding site does not refuse an operation that may have been
 /// executed somewhere.
+/// An earlier change that can succeed only after the deletion blocks both, until an administrator skips that change. If the earlier
+/// change has failed here, only a repair restores what the deletion takes along.
 /// </remarks>
 internal sealed class DeletionWaits(GroupRunnerParts parts, GuardedState group, OperationPayloadCache payloads)
 {

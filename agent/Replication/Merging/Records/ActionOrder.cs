@@ -12,6 +12,8 @@ namespace Cheops.Agent.Replication.Merging.Records;
 /// A site that holds values which an action did not know reads them afterwards, and adds those that the action has overwritten. Each site's
 /// progress names those fields, so they outlive a lost disk. A site yields when it has left out an action, or a reassertion has overwritten
 /// one: it loses the comparison.
+/// Only JSON fields other than timestamps are compared. So two PROPPATCH requests for one property leave the sites different, without a
+/// conflict. Actions on a list that has no <c>parts</c> in the profile end as conflicts if their order matters.
 /// </remarks>
 internal static class ActionOrder
 {

@@ -10,6 +10,7 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Merging.Steps;
 
 /// <summary>Keeps what a deletion would destroy unseen, and ends the replicants that go with a container.</summary>
+/// <remarks>Only a DELETE counts. A deletion by a field, such as CouchDB's <c>_deleted</c>, keeps no document.</remarks>
 internal sealed class Deletions(StepParts parts, Func<IEnumerable<RecordSlot>> openSlots)
 {
     private readonly RecordStore _store = parts.Store;

@@ -16,6 +16,11 @@ namespace Cheops.Agent.Replication.Merging.Steps;
 /// Makes a client's change at this site: it reads the replica, logs the request with what was read, sends it, and records the difference.
 /// No other site is asked. After a crash, reading again finds the difference.
 /// </summary>
+/// <remarks>
+/// A request that sets a field to the value that it has here records nothing, even if another site's controller has set another value
+/// there. An apply asks no other site, so it repairs no drift there. It recreates a deleted replica here, unless that is recorded as
+/// missing.
+/// </remarks>
 /// <param name="expectCreate">Holds up other clients' changes of a resource that a request is about to create.</param>
 internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder, Action<Operation> expectCreate)
 {

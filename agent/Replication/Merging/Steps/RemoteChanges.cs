@@ -12,7 +12,11 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Merging.Steps;
 
 /// <summary>Carries out other sites' creates, actions and deletions. <see cref="RemoteValues"/> writes their values.</summary>
-/// <remarks>Each method returns whether the step is over, and throws <see cref="IOException"/> to say why it waits.</remarks>
+/// <remarks>
+/// Each method returns whether the step is over, and throws <see cref="IOException"/> to say why it waits.
+/// A site that catches up may leave out a value that was replaced since. An action that needed the value is then refused, and is a
+/// conflict. Git pushes to one branch at two sites are each refused at the other site in the same way.
+/// </remarks>
 internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deletions deletions)
 {
     private readonly RecordStore _store = parts.Store;

@@ -18,7 +18,12 @@ namespace Cheops.Agent.Replication.Merging.Steps;
 /// Gives the replica another site's values. A replica that holds just what the change's own did gets the request as it came. Any other gets
 /// only the winning values, in a request that is fitted to it.
 /// </summary>
-/// <remarks>Each method returns whether the step is over, and throws <see cref="IOException"/> to say why it waits.</remarks>
+/// <remarks>
+/// Each method returns whether the step is over, and throws <see cref="IOException"/> to say why it waits.
+/// Kubernetes' <c>ownerReferences</c> do not merge, so a change of them reaches only sites that get the request as it came. After
+/// client-side applies at two sites, the later manifest counts as the last applied. No apply then prunes a field that only the earlier
+/// one added.
+/// </remarks>
 internal sealed class RemoteValues(StepParts parts)
 {
     /// <summary>How long a site sends another site's request as it came, before it fits one to its replica.</summary>

@@ -5,6 +5,10 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Merging.Sync;
 
 /// <summary>Records that this site may have done more than its data know: they are new, damaged, or from a backup.</summary>
+/// <remarks>
+/// A site finds a loss by its own earlier reports, which the other sites keep. Until it hears a site that has one, it may repeat actions,
+/// and its replicas may differ.
+/// </remarks>
 internal static class DataLoss
 {
     /// <param name="store">The group.</param>

@@ -16,6 +16,9 @@ namespace Cheops.Agent.Replication.Writes.Guard;
 /// Refuses a write of a replica by a path that is not the one on record. No path was found when the replica was made, or the
 /// profile has changed since, or the service takes a name in the place of its id.
 /// </summary>
+/// <remarks>
+/// Where a create's response has neither an id nor a name, no path can be read. Later changes of that resource stay at one site.
+/// </remarks>
 internal sealed class UnknownPaths(WriteParts parts)
 {
     private readonly string _site = parts.Context.Site;

@@ -10,6 +10,10 @@ namespace Cheops.Agent.Replication.Writes.Place;
 /// Keeps a write from other sites when a parameter or a header makes its path that of another tenant's resource. Those sites may have their
 /// own resource of that name in that tenant.
 /// </summary>
+/// <remarks>
+/// A create with <c>&amp;~</c> asks no other site first, so it may overwrite such a resource. Only a create may name its tenant in its
+/// body.
+/// </remarks>
 internal sealed class OtherTenantsResource(string site, TenantLook tenants) : IWriteStep
 {
     public bool AppliesTo(WriteContext write) =>
