@@ -1,5 +1,7 @@
 # Alerting rules for the metrics of Cheops: name this file under rule_files in prometheus.yml.
 # `cheops status` evaluates the same expressions, and prints the commands that resolve each alert.
+# `cheops explain ALERT` describes an alert. Every site of a group reports the group's operations, so group the alerts by
+# alertname and cheops_member in Alertmanager.
 groups:
   - name: cheops
     rules:
@@ -10,63 +12,75 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The agent at {{ $labels.instance }} does not respond"
-          description: "Look at 'systemctl status cheops' and 'journalctl -u cheops' on its machine."
+          description: "Run 'systemctl status cheops' and 'journalctl -u cheops' on the agent's machine."
 
       - alert: CheopsDiskFull
         expr: cheops_disk_free_bytes < 16777216
         labels: {severity: critical}
         annotations:
           summary: "The disk of the data directory has {{ $value | humanize1024 }}B free"
-          description: "Free some space. On a full disk the agent refuses replicated changes."
+          description: "Free some space on that file system."
 
       - alert: CheopsCertificateExpired
         expr: cheops_certificate_expiry_seconds < 0
         labels: {severity: critical}
         annotations:
           summary: "The certificate of {{ $labels.setting }}{{ with $labels.subject }} for {{ . }}{{ end }} has expired"
-          description: "Run 'cheops status' at {{ $labels.instance }}: it says how to renew the certificate."
+          description: >-
+            Replace the file, and run 'systemctl reload cheops'. For a link between invited sites, run 'cheops status', which says how to
+            invite the site again.
 
       - alert: CheopsSiteDuplicated
         expr: cheops_site_duplicated > 0
         labels: {severity: critical}
         annotations:
           summary: "Two machines run as {{ $labels.cheops_member }}"
-          description: "Stop one of them and delete its data, or give it a name of its own."
+          description: "Stop one of the two agents and delete its data, or give that agent its own site name."
 
       - alert: CheopsRedirectionLost
         expr: cheops_redirection_up == 0
         labels: {severity: critical}
         annotations:
-          summary: "Clients may go past the agent at {{ $labels.instance }}"
-          description: "Run 'cheops redirect install' there again, then 'cheops replicants check'."
+          summary: "Clients may bypass the agent at {{ $labels.instance }}"
+          description: >-
+            Run 'systemctl enable --now cheops-redirect', then 'cheops replicants check --wait'. If you no longer want the redirection,
+            run 'cheops redirect remove'.
 
       - alert: CheopsIncident
         expr: cheops_incidents > 0
         labels: {severity: critical}
         annotations:
           summary: "Damaged data or interrupted changes at {{ $labels.instance }}: {{ $value }}"
-          description: "Run 'cheops incidents' and 'cheops replicants check --wait', repair what differs, and dismiss each incident."
+          description: >-
+            Run 'cheops incidents' and 'cheops replicants check --wait'. Repair the replicas that differ, then run 'cheops incidents
+            dismiss --all'.
 
       - alert: CheopsOperationInDoubt
         expr: cheops_operations{state="in_doubt"} > 0
         labels: {severity: critical}
         annotations:
           summary: "Operations in doubt at {{ $labels.cheops_member }}: {{ $value }}"
-          description: "Run 'cheops operations', look at the service there, and resolve each with 'done' or 'retry'."
+          description: >-
+            Run 'cheops operations', and look for the change in that site's service. If it is there, run 'cheops operations done ID --site
+            {{ $labels.cheops_member }}'. If not, run 'cheops operations retry ID --site {{ $labels.cheops_member }}'.
 
       - alert: CheopsOperationFailed
         expr: cheops_operations{state="failed"} > 0
         labels: {severity: critical}
         annotations:
           summary: "Operations that have failed at {{ $labels.cheops_member }}: {{ $value }}"
-          description: "Run 'cheops operations', fix the cause, and resolve each with 'retry' or 'skip'."
+          description: >-
+            Run 'cheops operations' to see the service's response. Fix the cause and run 'cheops operations retry ID --site
+            {{ $labels.cheops_member }}', or run 'cheops operations skip ID --site {{ $labels.cheops_member }}'.
 
       - alert: CheopsOperationUnauthorized
         expr: cheops_operations_unauthorized > 0
         labels: {severity: critical}
         annotations:
           summary: "Operations whose credentials {{ $labels.cheops_member }} refuses: {{ $value }}"
-          description: "Run 'cheops operations' there. With CHEOPS_SERVICE_CREDENTIAL, 'retry' uses the site's own credential."
+          description: >-
+            Fix the user's line in CHEOPS_USERS. Or set CHEOPS_SERVICE_CREDENTIAL, and run 'cheops operations retry --all --site
+            {{ $labels.cheops_member }}'.
 
       - alert: CheopsGroupUnavailable
         expr: cheops_groups_unavailable > 0
@@ -74,7 +88,9 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Groups that accept no changes at {{ $labels.instance }}: {{ $value }}"
-          description: "Run 'cheops groups'. Bring an unreachable site back, or remove one that is lost for good."
+          description: >-
+            Run 'cheops groups'. Bring up the sites that are down, or run 'cheops sites remove SITE' for a lost one. If this site was
+            removed, join again, or restart the agent to serve alone.
 
       - alert: CheopsServiceDown
         expr: cheops_service_up == 0
@@ -82,7 +98,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The service {{ $labels.cheops_service }} does not respond at {{ $labels.cheops_member }}"
-          description: "Start the service there, or correct its address in CHEOPS_SERVICES."
+          description: "Start the service, or correct its address in CHEOPS_SERVICES."
 
       - alert: CheopsNotReady
         expr: cheops_ready == 0
@@ -90,37 +106,41 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The agent at {{ $labels.instance }} accepts no requests"
-          description: "Look at 'journalctl -u cheops' on its machine."
+          description: "Run 'journalctl -u cheops' to see what the agent is doing."
 
       - alert: CheopsAddressAbsent
         expr: cheops_address_absent > 0
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.address }} of {{ $labels.setting }} is no address of {{ $labels.instance }}"
-          description: "Bring the address up, or correct the setting and restart the agent."
+          summary: "{{ $labels.address }} of {{ $labels.setting }} is not an address of {{ $labels.instance }}"
+          description: "Bring the address up: the listener then works at once. Or correct the setting, and restart the agent."
 
       - alert: CheopsJoinFailed
         expr: cheops_join_failed > 0
         labels: {severity: critical}
         annotations:
           summary: "The agent at {{ $labels.instance }} has not joined its mesh"
-          description: "Run 'cheops status' there for the reason, and join with a new invitation."
+          description: >-
+            Run 'cheops status' for the reason. If the invitation was refused, put a new one into CHEOPS_JOIN, and run 'systemctl reload
+            cheops'.
 
       - alert: CheopsSiteDown
         expr: cheops_link_up == 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.cheops_peer }} is unreachable from {{ $labels.instance }}"
-          description: "Run 'cheops ping {{ $labels.cheops_peer }}': it names the step that fails."
+          summary: "{{ $labels.cheops_peer }} is down, as seen from {{ $labels.instance }}"
+          description: >-
+            Run 'cheops ping {{ $labels.cheops_peer }}', which names the step that fails. If the site is lost, run 'cheops sites remove
+            {{ $labels.cheops_peer }}'.
 
       - alert: CheopsSiteReportedDown
         expr: cheops_site_reported_down > 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "A neighbour cannot reach {{ $labels.cheops_peer }}"
-          description: "Run 'cheops ping SITE', which names the step that fails."
+          summary: "Another site reports that {{ $labels.cheops_peer }} is down"
+          description: "Run 'cheops ping {{ $labels.cheops_peer }}', which names the step that fails."
 
       - alert: CheopsMemberAlerting
         expr: cheops_member_alert > 0
@@ -134,7 +154,7 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "The service {{ $labels.cheops_service }} at {{ $labels.cheops_member }} answers only with server errors"
+          summary: "The service {{ $labels.cheops_service }} at {{ $labels.cheops_member }} responds only with server errors"
           description: "Read the service's own log."
 
       - alert: CheopsReplicaDiffers
@@ -143,78 +163,85 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Replicas that are missing or different at {{ $labels.cheops_member }}: {{ $value }}"
-          description: "Run 'cheops status', which names the resource, the wrong site and the repair."
+          description: >-
+            Run 'cheops status', which names the replicant and the repair. If a site is known to be wrong, run 'cheops replicants repair
+            --site {{ $labels.cheops_member }} --wait'. If not, compare the values, and repair with --from and the right site.
 
       - alert: CheopsMemberLagging
         expr: cheops_member_lag_seconds > 300
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.cheops_member }} is {{ $value | humanizeDuration }} behind"
-          description: "Run 'cheops operations' at that site: it says what the operations wait for."
+          description: "Run 'cheops operations' at that site to see what the operation waits for."
 
       - alert: CheopsConflicts
         expr: cheops_conflicts > 0
         labels: {severity: warning}
         annotations:
-          summary: "Changes that have lost in a merge: {{ $value }}"
-          description: "Run 'cheops conflicts', and restore or dismiss each."
+          summary: "Changes that have lost in a merge or in the takeover of a fleet: {{ $value }}"
+          description: "Run 'cheops conflicts', then 'cheops conflicts restore ID' or 'cheops conflicts dismiss ID' for each conflict."
 
       - alert: CheopsFleetStopped
         expr: cheops_fleet_stopped > 0
         labels: {severity: warning}
         annotations:
           summary: "The roll-out of the fleet {{ $labels.fleet }} has stopped"
-          description: "Run 'cheops fleets {{ $labels.fleet }}'. Write a better edition, roll back, or let it proceed."
+          description: >-
+            Run 'cheops fleets {{ $labels.fleet }}' for the reason. Then write a corrected edition, roll back, or run 'cheops fleets
+            proceed {{ $labels.fleet }}'.
 
       - alert: CheopsFleetSitesFailed
         expr: cheops_fleet_sites{state="failed"} > 0
         labels: {severity: warning}
         annotations:
           summary: "Sites that have failed to follow the fleet {{ $labels.fleet }}: {{ $value }}"
-          description: "Run 'cheops fleets {{ $labels.fleet }}': it has each site's reason."
+          description: "Run 'cheops fleets {{ $labels.fleet }}' for each site's reason."
 
       - alert: CheopsFleetSitesDiffer
         expr: cheops_fleet_sites{state="differs"} > 0
         labels: {severity: warning}
         annotations:
           summary: "Sites that differ from the fleet {{ $labels.fleet }}: {{ $value }}"
-          description: "Run 'cheops fleets {{ $labels.fleet }}', and repair each site."
+          description: >-
+            Run 'cheops fleets {{ $labels.fleet }}' for the differences, then 'cheops replicants repair --site SITE' for each site.
 
       - alert: CheopsWritersCompete
         expr: cheops_replicants_contested > 0
         labels: {severity: warning}
         annotations:
           summary: "Replicants in which two writers keep overwriting each other: {{ $value }}"
-          description: "Run 'cheops replicants', and leave each resource to one writer."
+          description: "Run 'cheops status', which names the replicant. Stop one of the two writers."
 
       - alert: CheopsResourcesAtRisk
         expr: cheops_replicants_at_risk > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Resources that rely on an unreachable site: {{ $value }}"
-          description: "Run 'cheops replicants at-risk' at {{ $labels.instance }}."
+          summary: "Resources that depend on a site that is down: {{ $value }}"
+          description: "Run 'cheops replicants at-risk' for the list, and bring that site up."
 
       - alert: CheopsRestartNeeded
         expr: cheops_restart_needed > 0
         labels: {severity: warning}
         annotations:
           summary: "The agent at {{ $labels.instance }} needs a restart to apply its settings"
-          description: "Run 'cheops status' there for their names."
+          description: "Run 'systemctl restart cheops'. Or undo the change, and reload."
 
       - alert: CheopsDiskLow
         expr: cheops_disk_free_bytes < 268435456
         labels: {severity: warning}
         annotations:
           summary: "The disk of the data directory has {{ $value | humanize1024 }}B free"
-          description: "Free some space. On a full disk the agent refuses replicated changes."
+          description: "Free some space on that file system. On a full disk the agent refuses replicated changes."
 
       - alert: CheopsCertificateExpiring
         expr: cheops_certificate_expiry_seconds < 1209600
         labels: {severity: warning}
         annotations:
           summary: "The certificate of {{ $labels.setting }}{{ with $labels.subject }} for {{ . }}{{ end }} has less than 14 days left"
-          description: "Run 'cheops status' at {{ $labels.instance }}: it says how to renew the certificate."
+          description: >-
+            Replace the file, and run 'systemctl reload cheops'. For a link between invited sites, bring the other site up, and run
+            'cheops mesh renew'.
 
       - alert: CheopsClockSkew
         expr: abs(cheops_clock_offset_seconds) > 60

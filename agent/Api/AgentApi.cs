@@ -64,14 +64,14 @@ public sealed class AgentApi(IAgentStatus status, TimeProvider time, TimeSpan si
         if (!OwnPaths.Contains(path))
         {
             return ApiAnswer.Failure(
-                status.Site, 404, "not-found", "There is nothing here",
-                $"the API has {string.Join(", ", Paths)}{NearestName.Hint(path, Paths)}");
+                status.Site, 404, "not-found", "The path does not exist",
+                $"the API has no such route. Its routes are {string.Join(", ", Paths)}{NearestName.Hint(path, Paths)}");
         }
 
         if (method is not (HttpMethod.Get or HttpMethod.Head))
         {
             return ApiAnswer.Failure(
-                status.Site, 405, "method-not-allowed", "The API is only read", $"{path} takes GET and HEAD",
+                status.Site, 405, "method-not-allowed", "The method is not allowed", $"{path} takes GET and HEAD",
                 new FieldLines().Add("Allow"u8, "GET, HEAD"));
         }
 
@@ -122,7 +122,8 @@ public sealed class AgentApi(IAgentStatus status, TimeProvider time, TimeSpan si
         if (scope.Length == 0 || service.Length == 0)
         {
             return ApiAnswer.Failure(
-                status.Site, 400, "bad-query", "A scope is explained for a service", $"ask for {ExplainPath}?scope=SCOPE&service=SERVICE, percent-encoded");
+                status.Site, 400, "bad-query", "The scope or the service is missing",
+                $"request {ExplainPath}?scope=SCOPE&service=SERVICE, with both values percent-encoded");
         }
 
         var explained = status.Explain(scope, service);

@@ -7,7 +7,7 @@ using Cheops.Proto.Http;
 namespace Cheops.Agent.Api;
 
 /// <summary>
-/// Decides who may change something through the API: root, the agent's own user, and the users of one group that the operator
+/// Decides who may change something through the API: root, the agent's own user, and the users of one group that an administrator
 /// names, on this machine; never a page in somebody's browser.
 /// </summary>
 /// <param name="site">This site.</param>
@@ -36,23 +36,26 @@ internal sealed class ChangeGuard(string site, string? group)
         // A browser sends what any page tells it to, as the user who sits before it, and names the page.
         var host = HostOf(Encoding.ASCII.GetString(request.Authority));
         if (!IsOwn(host, own.Address))
-            return Failure("not-this-host", $"the request is for '{Shown.Of(host)}', which is no name of this machine; say its address, such as {own}");
+            return Failure("not-this-host", $"the host '{Shown.Of(host)}' is not a name of this machine. Use an address, such as {own}");
         if (request.TryGet("Sec-Fetch-Site"u8, out var fetch) && !(request.Value(fetch).SequenceEqual("same-origin"u8) || request.Value(fetch).SequenceEqual("none"u8)))
             return FromPage();
         if (request.TryGet("Origin"u8, out var page) && !IsSame(Encoding.ASCII.GetString(request.Value(page)), request)) return FromPage();
 
-        if (user is null) return Failure("user-unknown", "whose connection this is cannot be told; keep it open until the answer has come");
+        if (user is null)
+            return Failure("user-unknown", "the agent cannot identify the connection's user. Keep it open until the response arrives");
         if (user is Root || user == LocalUsers.Own || (group is not null && IsIn(user.Value, group))) return null;
-        return Failure("not-permitted", $"user {user} may not; run it as root (sudo)" + (group is null
-            ? ", or name a group of users who may in CHEOPS_API_GROUP" : $", or as a member of the group {group}"));
+        return Failure("not-permitted", $"user {user} may not make changes at {site}. Run the command as root (sudo)" + (group is null
+            ? ", or set CHEOPS_API_GROUP to one of the user's groups" : $", or as a member of the group {group}"));
     }
 
-    private ApiAnswer FromElsewhere() => Failure("not-from-elsewhere", $"run the command at {site}, against the API's own address");
+    private ApiAnswer FromElsewhere() =>
+        Failure("not-from-elsewhere", $"the request comes from another machine. Run the command on the machine of {site}");
 
-    private ApiAnswer FromPage() => Failure("not-from-a-page", "a web page has sent this request; run the command 'cheops' at this machine");
+    private ApiAnswer FromPage() =>
+        Failure("not-from-a-page", $"a web page has sent this request. Run 'cheops' on the machine of {site} instead");
 
     private ApiAnswer Failure(string kind, string detail) =>
-        ApiAnswer.Failure(site, 403, kind, "Changes are made on the machine itself, by those who may", detail);
+        ApiAnswer.Failure(site, 403, kind, "Only an administrator on the agent's machine may make changes", detail);
 
     private static bool IsSame(string page, RequestHead request) =>
         page.Equals($"http://{Encoding.ASCII.GetString(request.Authority)}", StringComparison.OrdinalIgnoreCase);

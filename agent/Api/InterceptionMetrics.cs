@@ -20,15 +20,20 @@ public static class InterceptionMetrics
     /// <summary>Writes them.</summary>
     public static void Write(MetricsWriter metrics, ImmutableArray<ServedService> all)
     {
-        metrics.Metric("http_server_request_duration_seconds", MetricKind.Histogram, "Time from a request's head to the end of its answer; without a status where there was no answer.");
+        metrics.Metric(
+            "http_server_request_duration_seconds", MetricKind.Histogram,
+            "Time from a request's headers to the end of its response. A request without a response has no status code.");
         foreach (var (service, counters) in all) Durations(metrics, counters.Durations, Of(service));
-        metrics.Metric("http_server_active_requests", MetricKind.Gauge, "Requests under way.");
+        metrics.Metric("http_server_active_requests", MetricKind.Gauge, "Requests in progress.");
         foreach (var (service, counters) in all)
         {
             foreach (var (method, scheme, active) in counters.ActiveByKind()) metrics.Sample(active, Of(service), Method(method), Scheme(scheme));
         }
 
-        metrics.Metric("cheops_http_responses_total", MetricKind.Counter, "Requests answered, by the class of the status; 'cut' were answered in part only, 'none' not at all, mostly since the client went away.");
+        metrics.Metric(
+            "cheops_http_responses_total", MetricKind.Counter,
+            "Responses by status class, 1xx to 5xx. 'cut' counts responses that broke off, and 'none' requests without a response, "
+            + "mostly because the client disconnected. Investigate when 5xx, cut or none grow.");
         foreach (var (service, counters) in all)
         {
             for (var i = 0; i <= 5; i++)
@@ -36,7 +41,9 @@ public static class InterceptionMetrics
             metrics.Sample(counters.Cut, Of(service), new MetricLabel("class", "cut"));
         }
 
-        metrics.Metric("cheops_http_refusals_total", MetricKind.Counter, "Requests refused as no acceptable HTTP, by the reason; reasons that never occurred are left out.");
+        metrics.Metric(
+            "cheops_http_refusals_total", MetricKind.Counter,
+            "Requests refused as malformed HTTP, by reason. A reason is absent until it first occurs.");
         foreach (var (service, counters) in all)
         {
             foreach (var refusal in Enum.GetValues<HttpRefusal>())
@@ -74,19 +81,23 @@ public static class InterceptionMetrics
     {
         metrics.Metric("cheops_http_connections", MetricKind.Gauge, "Open connections with clients.");
         foreach (var (service, counters) in all) metrics.Sample(counters.Connections, Of(service));
-        metrics.Metric("cheops_http_connections_total", MetricKind.Counter, "Connections taken.");
+        metrics.Metric("cheops_http_connections_total", MetricKind.Counter, "Connections accepted from clients.");
         foreach (var (service, counters) in all) metrics.Sample(counters.ConnectionsTotal, Of(service));
-        metrics.Metric("cheops_http_connections_refused_total", MetricKind.Counter, "Connections reset at once since there were too many.");
+        metrics.Metric(
+            "cheops_http_connections_refused_total", MetricKind.Counter,
+            "Connections reset at once because too many were open.");
         foreach (var (service, counters) in all) metrics.Sample(counters.ConnectionsRefused, Of(service));
-        metrics.Metric("cheops_tls_handshakes_failed_total", MetricKind.Counter, "Connections on which no TLS session came about.");
+        metrics.Metric("cheops_tls_handshakes_failed_total", MetricKind.Counter, "Connections whose TLS handshake failed.");
         foreach (var (service, counters) in all) metrics.Sample(counters.HandshakesFailed, Of(service));
-        metrics.Metric("cheops_http_heads_late_total", MetricKind.Counter, "Connections ended with 408, since the head of a request did not arrive in time.");
+        metrics.Metric(
+            "cheops_http_heads_late_total", MetricKind.Counter,
+            "Connections closed with 408 because a request's headers did not arrive in time.");
         foreach (var (service, counters) in all) metrics.Sample(counters.HeadsLate, Of(service));
-        metrics.Metric("cheops_http_stalled_total", MetricKind.Counter, "Connections cut because the client stalled.");
+        metrics.Metric("cheops_http_stalled_total", MetricKind.Counter, "Connections closed because the client stalled.");
         foreach (var (service, counters) in all) metrics.Sample(counters.Stalled, Of(service));
         metrics.Metric("cheops_http_request_body_bytes_total", MetricKind.Counter, "Bytes of request bodies.");
         foreach (var (service, counters) in all) metrics.Sample(counters.BytesIn, Of(service));
-        metrics.Metric("cheops_http_response_body_bytes_total", MetricKind.Counter, "Bytes of answers' bodies.");
+        metrics.Metric("cheops_http_response_body_bytes_total", MetricKind.Counter, "Bytes of response bodies.");
         foreach (var (service, counters) in all) metrics.Sample(counters.BytesOut, Of(service));
     }
 

@@ -71,15 +71,15 @@ internal sealed class LongCommands(string site, TimeProvider time) : IApiSection
     public async ValueTask<ApiAnswer> AnswerAsync(ApiRequest request)
     {
         if (request.Method is not (HttpMethod.Get or HttpMethod.Head))
-            return ApiAnswer.Failure(site, 405, "method-not-allowed", "Progress is only read", $"{Path} takes GET and HEAD");
+            return ApiAnswer.Failure(site, 405, "method-not-allowed", "The method is not allowed", $"{Path} takes GET and HEAD");
         var id = request.Path[Path.Length..].Trim('/');
         List<Run> runs;
         lock (_gate) runs = _runs.FindAll(run => id.Length > 0 ? run.Id == id : !run.Ended.Task.IsCompleted);
         if (id.Length == 0) return ApiAnswer.Json(200, new CommandsResponse { Site = site, Commands = runs.Select(Describe) }, request);
         if (runs is not [var found])
         {
-            const string Detail = "no command has this id: it ended a while ago, or the agent was restarted. Repeat the command";
-            return ApiAnswer.Failure(site, 404, "not-found", "There is nothing here", Detail);
+            const string Detail = "no command has this id: it ended a while ago, or the agent was restarted. Run the command again";
+            return ApiAnswer.Failure(site, 404, "not-found", "There is no such command", Detail);
         }
 
         // Only those who could have started a command keep it going, or hold a connection open for it.
@@ -106,7 +106,8 @@ internal sealed class LongCommands(string site, TimeProvider time) : IApiSection
         await working.IgnoringErrors();
         run.Response = working.IsCompletedSuccessfully
             ? await working
-            : ApiAnswer.Failure(site, 500, "not-done", "It is not done", working.Exception?.InnerException?.Message ?? "it was cancelled");
+            : ApiAnswer.Failure(
+                site, 500, "not-done", "The command has failed", working.Exception?.InnerException?.Message ?? "the command was cancelled");
         run.Ended.SetResult();
         await Task.Delay(TimeSpan.FromMilliseconds(keepMs), time);
         lock (_gate) _runs.Remove(run);
@@ -115,7 +116,8 @@ internal sealed class LongCommands(string site, TimeProvider time) : IApiSection
     private static ApiAnswer Accepted(Run run) => ApiAnswer.Json(202, new CommandAcceptedResponse { Progress = $"{Path}/{run.Id}" });
 
     private ApiAnswer TooMany() => ApiAnswer.Failure(
-        site, 503, "not-done", "It is not done", $"{LongCommandsMax} long commands are running at {site}; {Path} lists them");
+        site, 503, "not-done", "The command was not started",
+        $"{site} already runs {LongCommandsMax} long commands. Retry when one has ended: GET {Path} lists them");
 
     private static ProgressResponse Describe(Run run)
     {

@@ -21,7 +21,7 @@ public static class ProcessMetrics
         for (var generation = 0; generation <= GC.MaxGeneration; generation++)
             metrics.Sample(GC.CollectionCount(generation), new MetricLabel("gc_heap_generation", generation.ToString(CultureInfo.InvariantCulture)));
         metrics.Metric("dotnet_gc_heap_total_allocated_bytes_total", MetricKind.Counter, "Bytes allocated on the managed heap.").Sample(GC.GetTotalAllocatedBytes());
-        metrics.Metric("cheops_build_info", MetricKind.Gauge, "Always 1; its labels tell which agent this is.")
+        metrics.Metric("cheops_build_info", MetricKind.Gauge, "Always 1. The labels give the agent's version and site.")
             .Sample(1, new MetricLabel("version", version), new MetricLabel("cheops_site", site));
     }
 

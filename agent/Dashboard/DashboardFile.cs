@@ -54,7 +54,7 @@ internal sealed class DashboardFile
         if (method is not (HttpMethod.Get or HttpMethod.Head))
         {
             headers.Add("Allow"u8, "GET, HEAD"u8);
-            return ApiAnswer.Failure(site, 405, "method-not-allowed", "The dashboard is read-only", "it takes GET and HEAD", headers);
+            return ApiAnswer.Failure(site, 405, "method-not-allowed", "The dashboard is read-only", "use GET or HEAD", headers);
         }
 
         headers.Add("ETag"u8, "W/" + Tag)

@@ -4,6 +4,9 @@ using Cheops.Agent.Interception;
 namespace Cheops.Agent.Dashboard;
 
 /// <summary>Serves the dashboard's files at the API's listener, and passes all other requests on.</summary>
+/// <remarks>
+/// The page needs a browser of 2024 or later, and no internet. Behind a proxy's path prefix, its URL must end with a slash.
+/// </remarks>
 /// <param name="site">This site.</param>
 /// <param name="api">The API, from which the page reads its data.</param>
 internal sealed class DashboardHandler(string site, IExchangeHandler api) : IExchangeHandler

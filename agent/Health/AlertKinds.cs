@@ -29,7 +29,7 @@ internal static class AlertKinds
         new(
             "CheopsDiskFull", Critical, AtOnce,
             "The file system of the data directory has less than 16 MiB free. On a full disk the agent refuses replicated changes.",
-            "Free some space."),
+            "Free some space on that file system."),
         new(
             "CheopsCertificateExpired", Critical, AtOnce,
             "A certificate that the agent uses has expired. A renewed file counts only after a reload. In a file with several CAs, "
@@ -58,13 +58,13 @@ internal static class AlertKinds
         new(
             "CheopsOperationInDoubt", Critical, AtOnce,
             "A site cannot tell whether its service has executed a change. Later changes to the replicant wait at that site.",
-            "Run 'cheops operations', and look for the change in that site's service. Run 'cheops operations done ID' if it is there, "
-            + "and 'cheops operations retry ID' if not."),
+            "Run 'cheops operations', and look for the change in that site's service. If it is there, run 'cheops operations done ID "
+            + "--site SITE'. If not, run 'cheops operations retry ID --site SITE'."),
         new(
             "CheopsOperationFailed", Critical, AtOnce,
             "A site's service has refused a change that was already accepted. The operation counts as failed during its retries too.",
-            "Run 'cheops operations' to see the service's response. Fix the cause and run 'cheops operations retry ID', or run "
-            + "'cheops operations skip ID'."),
+            "Run 'cheops operations' to see the service's response. Fix the cause and run 'cheops operations retry ID --site SITE', or "
+            + "run 'cheops operations skip ID --site SITE'."),
         new(
             "CheopsOperationUnauthorized", Critical, AtOnce,
             "An operation waits at this site because the service refuses its user's credential, such as an expired token.",
@@ -124,8 +124,8 @@ internal static class AlertKinds
             + "unchecked. It ignores a resource that is missing at all its sites, and a missing one of a kind that expires, such as a "
             + "Job. It ignores fields that no user wrote or that comparisons leave out, such as a site's share of a divided number, or "
             + "a Deployment's replicas that no manifest owns. The replicas of a removed site count only once that site is linked again.",
-            "Run 'cheops replicants repair --site SITE --wait'. If no site is known to be wrong, compare the values with 'cheops "
-            + "replicants PATH', and run 'cheops replicants repair PATH --from SITE'."),
+            "Run 'cheops status', which names the replicant and the repair. If a site is known to be wrong, run 'cheops replicants "
+            + "repair --site SITE --wait'. If not, compare the values, and repair with --from and the right site."),
         new(
             "CheopsMemberLagging", Warning, AtOnce,
             "An operation has been pending at a site for more than 5 minutes.",
@@ -163,7 +163,7 @@ internal static class AlertKinds
         new(
             "CheopsDiskLow", Warning, AtOnce,
             "The file system of the data directory has less than 256 MiB free.",
-            "Free some space. On a full disk the agent refuses replicated changes."),
+            "Free some space on that file system. On a full disk the agent refuses replicated changes."),
         new(
             "CheopsCertificateExpiring", Warning, AtOnce,
             "A certificate that the agent uses has less than 14 days left. A renewed file counts only after a reload. Certificates "

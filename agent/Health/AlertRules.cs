@@ -46,27 +46,27 @@ internal static class AlertRules
             IsCritical = true,
             Describe = static one => new(
                 $"two machines run as {one.Site}",
-                "Stop one of them and delete its data, or give it a name of its own.",
+                "Stop one of the two agents and delete its data, or give it its own site name.",
                 "cheops sites"),
         },
         new("CheopsRedirectionLost", "agent", Gauges.RedirectionUp, Breach.Equal, 0)
         {
             IsCritical = true,
-            Shared = "its redirection is lost, so changes go past its agent",
+            Shared = "its redirection is lost, so changes bypass its agent",
             Describe = static one => new(
-                $"clients may go past the agent, and their changes then stay at this site: {one.Detail}",
-                "Install the rules again: by the unit, which also does that at each boot, or by 'cheops redirect install' as before. "
-                + "Then check the replicas for the changes of the meantime. "
-                + "If no redirection is wanted any more, run 'cheops redirect remove'.",
+                $"clients may bypass the agent, and their changes then stay at this site: {one.Detail}",
+                "Reinstall the rules with the unit, which also installs them at each boot, or with 'cheops redirect install'. "
+                + "Then check the replicas for changes that bypassed the agent. "
+                + "If you no longer want the redirection, run 'cheops redirect remove'.",
                 "systemctl enable --now cheops-redirect",
                 "cheops replicants check --wait"),
         },
         new("CheopsIncident", "incidents", Gauges.Incidents, Breach.Above, 0)
         {
             IsCritical = true,
-            Shared = "an incident may have cost changes",
+            Shared = "an incident may have lost changes",
             Describe = static one => new(
-                $"{Count(one, "incident", "incidents")} may have cost changes{Because(one)}",
+                $"{Count(one, "incident", "incidents")} may have lost changes{Because(one)}",
                 "Check the replicas, and repair those that differ. The alert stays until each incident is dismissed.",
                 "cheops incidents",
                 "cheops replicants check --wait",
@@ -78,7 +78,7 @@ internal static class AlertRules
             State = "in_doubt",
             Describe = static one => new(
                 $"{Count(one, "operation is", "operations are")} in doubt at {one.Site}{Example(one)}",
-                "Look at the service there: say done if it has executed the operation, and retry if not. Later changes wait for that.",
+                "Look for the change in that site's service. Run 'done' if it is there, and 'retry' if not. Later changes wait until then.",
                 "cheops operations",
                 Resolve("done", one),
                 Resolve("retry", one)),
@@ -89,7 +89,7 @@ internal static class AlertRules
             State = "failed",
             Describe = static one => new(
                 $"{Count(one, "operation has", "operations have")} failed at {one.Site}{Example(one)}",
-                "The list has the service's response. Fix the cause and retry, or skip the operation there.",
+                "'cheops operations' shows the service's response. Fix the cause and retry, or skip the operation at that site.",
                 "cheops operations",
                 Resolve("retry", one)),
         },
@@ -100,8 +100,8 @@ internal static class AlertRules
             Describe = static one => new(
                 $"{Count(one, "operation waits", "operations wait")} at {one.Site}{Example(one)}: "
                 + "its service refuses the user's credential",
-                "A token that has expired, or was sealed for a former key of the site, does not come back. "
-                + "With CHEOPS_SERVICE_CREDENTIAL, retry lets the site use its own credential.",
+                "Waiting does not help if the token has expired, or was encrypted for a former key of the site. Fix the user's line in "
+                + "CHEOPS_USERS. Or set CHEOPS_SERVICE_CREDENTIAL and retry: the site then uses its own credential.",
                 "cheops operations",
                 $"cheops operations retry --all --site {one.Site}"),
         },
@@ -111,7 +111,7 @@ internal static class AlertRules
             ForMinutes = 1,
             Describe = static one => new(
                 $"{Count(one, "group accepts", "groups accept")} no changes here ({one.Detail})",
-                "A change needs a quorum of the group's sites: bring them back. A site that was removed must be added again.",
+                "A change needs a quorum, so bring up the group's sites that are down. If this site was removed, it must join again.",
                 "cheops groups"),
         },
         new("CheopsServiceDown", "services", Gauges.ServiceUp, Breach.Equal, 0)
@@ -120,7 +120,7 @@ internal static class AlertRules
             ForMinutes = 1,
             Describe = static one => new(
                 $"the service {one[Gauges.Service]} does not respond at {one.Site}{Because(one)}",
-                "Start the service there, or correct its address in CHEOPS_SERVICES.",
+                "Start the service at that site, or correct its address in CHEOPS_SERVICES.",
                 "cheops sites"),
         },
         new("CheopsNotReady", "agent", Gauges.Ready, Breach.Equal, 0)
@@ -128,14 +128,14 @@ internal static class AlertRules
             IsCritical = true,
             ForMinutes = 1,
             Describe = static one => new(
-                $"the agent accepts no requests{Because(one)}", "Its log says what it is doing.", "journalctl -u cheops -n 50"),
+                $"the agent accepts no requests{Because(one)}", "See the agent's log.", "journalctl -u cheops -n 50"),
         },
         new("CheopsAddressAbsent", "agent", Gauges.AddressAbsent, Breach.Above, 0)
         {
             IsCritical = true,
             Describe = static one => new(
-                $"{one[Gauges.Address]} of {one[Gauges.Setting]} is no address of this machine",
-                "Its listeners work as soon as the machine has it. If it is mistyped, correct the setting and restart the agent.",
+                $"this machine lacks the address {one[Gauges.Address]} of {one[Gauges.Setting]}",
+                "Bring the address up: its listeners then work at once. If it is mistyped, correct the setting and restart the agent.",
                 "ip address"),
         },
         new("CheopsJoinFailed", "sites", Gauges.JoinFailed, Breach.Above, 0)
@@ -143,35 +143,35 @@ internal static class AlertRules
             IsCritical = true,
             Describe = static one => new(
                 $"this site has not joined with CHEOPS_JOIN: {one.Detail}",
-                "The agent retries until the inviting agent itself refuses. For a new invitation, run 'cheops invite' at a member.",
+                "The agent retries until the inviting agent refuses. For a new invitation, run 'cheops invite' at a site of the mesh.",
                 "cheops join --help"),
         },
         new("CheopsSiteDown", "sites", Gauges.LinkUp, Breach.Equal, 0)
         {
             ForMinutes = 1,
             Describe = static one => new(
-                $"{one.Site} is unreachable{Because(one)}",
-                "Check its agent and the network: ping names the step that fails.",
+                $"{one.Site} is down{Because(one)}",
+                "Check that site's agent and the network. 'cheops ping' names the step that fails.",
                 $"cheops ping {one.Site}"),
         },
         new("CheopsSiteReportedDown", "sites", Gauges.ReportedDown, Breach.Above, 0)
         {
             ForMinutes = 1,
             Describe = static one => new(
-                $"{one.Site} is unreachable from {one.Detail}, and has no link with this site",
-                "Check its agent and the network: ping names the step that fails.",
+                $"{one.Detail} reports that {one.Site} is down",
+                "Check that site's agent and the network. 'cheops ping' names the step that fails.",
                 $"cheops ping {one.Site}"),
         },
         new("CheopsMemberAlerting", "sites", Gauges.MemberAlerts, Breach.Above, 0)
         {
             Describe = static one => new(
-                $"{one.Site} reports: {one.Detail}", "The status at that site has the advice and the commands.", "cheops sites"),
+                $"{one.Site} reports: {one.Detail}", "Run 'cheops status' at that site for advice.", "cheops sites"),
         },
         new("CheopsServiceFailing", "services", Gauges.ServiceErrors, Breach.Above, ErrorStreakMax)
         {
             ForMinutes = 1,
             Describe = static one => new(
-                $"the service {one[Gauges.Service]} at {one.Site} has answered its last {Count(one, "request", "requests")} with errors",
+                $"the service {one[Gauges.Service]} at {one.Site} has failed its last {Count(one, "request", "requests")}",
                 "Read the service's own log. The alert ends with its next response below 500, or five minutes after the last error.",
                 "cheops sites"),
         },
@@ -180,27 +180,28 @@ internal static class AlertRules
         {
             Describe = static one => new(
                 $"{one.Site} is {Duration(one.Value)} behind",
-                "The list of operations at that site says what they wait for.",
+                "Run 'cheops operations' at that site to see what its operations wait for.",
                 "cheops operations"),
         },
         new("CheopsConflicts", "conflicts", Gauges.Conflicts, Breach.Above, 0)
         {
             Describe = static one => new(
-                $"{Count(one, "change has", "changes have")} lost in a merge or a take", "Restore or dismiss each conflict.",
-                    "cheops conflicts"),
+                $"{Count(one, "change has", "changes have")} lost in a merge or in the takeover of a fleet",
+                "Restore or dismiss each conflict.",
+                "cheops conflicts"),
         },
         new("CheopsFleetStopped", "fleets", Gauges.FleetStopped, Breach.Above, 0)
         {
             Describe = static one => new(
                 $"the roll-out of the fleet {one[Gauges.Fleet]} has stopped{(one.Detail.Length > 0 ? $": {one.Detail}" : "")}",
-                "Write a better edition, roll back, or let it proceed.", $"cheops fleets {one[Gauges.Fleet]}"),
+                "Write a corrected edition, roll back, or let the roll-out proceed.", $"cheops fleets {one[Gauges.Fleet]}"),
         },
         new("CheopsFleetSitesFailed", "fleets", Gauges.FleetSites, Breach.Above, 0)
         {
             State = "failed",
             Describe = static one => new(
                 $"{Count(one, "site has", "sites have")} failed to follow the fleet {one[Gauges.Fleet]}{Named(one)}",
-                "The fleet's screen has each site's reason.", $"cheops fleets {one[Gauges.Fleet]}"),
+                "See each site's reason, and fix it.", $"cheops fleets {one[Gauges.Fleet]}"),
         },
         new("CheopsFleetSitesDiffer", "fleets", Gauges.FleetSites, Breach.Above, 0)
         {
@@ -213,22 +214,22 @@ internal static class AlertRules
         {
             Describe = static one => new(
                 $"two writers keep overwriting each other in {Count(one, "replicant", "replicants")}",
-                "Leave each resource to one writer.",
+                "Stop one of the two writers.",
                 Shell.Command("cheops replicants", one.Detail)),
         },
         new("CheopsResourcesAtRisk", "at-risk", Gauges.AtRisk, Breach.Above, 0)
         {
             ForMinutes = 5,
             Describe = static one => new(
-                $"{Count(one, "resource relies", "resources rely")} on a site that is unreachable",
-                "A change that needs the borrowed resource again fails until that site is back.",
+                $"{Count(one, "resource depends", "resources depend")} on a site that is down",
+                "A change that uses the dependency fails until that site is up.",
                 "cheops replicants at-risk"),
         },
         new("CheopsRestartNeeded", "agent", Gauges.RestartNeeded, Breach.Above, 0)
         {
             Describe = static one => new(
                 $"a change of {one.Detail} needs a restart",
-                "Until then, reloads apply only certificates, the rights of other sites and the log's level. "
+                "Until then, reloads apply only certificates, the rights of other sites and the log level. "
                 + "Restart the agent, or undo the change and reload.",
                 "systemctl restart cheops"),
         },
@@ -291,19 +292,20 @@ internal static class AlertRules
         var summary = finding is null ? counted
             : count.Value > 1 ? $"{counted}; {finding.Path} {finding.Text}"
             : $"{finding.Path} {finding.Text}";
-        if (finding is null) return new(summary, "A check lists them.", "cheops replicants check --wait", all);
+        if (finding is null)
+            return new(summary, "Check the replicas, then repair those that differ.", "cheops replicants check --wait", all);
         var describe = Shell.Command("cheops replicants", finding.Path, "-s", finding.Service);
         if (finding.IsUndone)
         {
-            var advice = $"Find what changes it at {count.Site} past the agent, and stop that.";
+            var advice = $"Find the client that bypasses the agent at {count.Site}, and stop it.";
             return new($"{summary}, and something undoes each repair", advice, describe, all);
         }
 
         return finding.IsWrong
-            ? new(summary, $"Run the repair at any site. It mends {count.Site}, or lists what a client must write again.", all, describe)
+            ? new(summary, $"Run the repair at any site. It fixes {count.Site}, or lists what a client must write again.", all, describe)
             : new(
                 summary,
-                "Compare the values, and repair from the right site, which overwrites the others. Or delete it everywhere, at its path.",
+                "Compare the values, and repair from the right site, which overwrites the others. Or delete the replicant at all sites.",
                 [describe, .. finding.Commands]);
     }
 
@@ -319,7 +321,8 @@ internal static class AlertRules
         return setting == CertificateEnd.Invited
             ? new(
                 $"the certificate for the link to {subject} {when}",
-                "It renews itself while that site is reachable. After its end, invite this site there with --again.",
+                $"The certificate renews itself while {subject} is up. "
+                + $"Once it has expired, run 'cheops invite SITE --again' at {subject}, with this site's name.",
                 "cheops mesh renew")
             : new(
                 $"the certificate of {setting}{(subject.Length > 0 ? $" for {subject}" : "")} {when}",

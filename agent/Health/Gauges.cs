@@ -47,49 +47,49 @@ internal static class Gauges
 
     public static readonly Gauge JoinFailed = new(
         "cheops_join_failed",
-        "1 while the invitation in CHEOPS_JOIN has not let this site in; none otherwise.",
+        "1 while this site has failed to join with the invitation in CHEOPS_JOIN. Absent otherwise.",
         static now => now.JoinFailure.Length > 0 ? [new(1) { Detail = now.JoinFailure }] : []);
 
     public static readonly Gauge AddressAbsent = new(
         "cheops_address_absent",
-        "1 for each address of a listener that the machine does not have; none otherwise.",
+        "1 for each listener's address that the machine lacks. Absent otherwise.",
         static now => now.AbsentAddresses.Select(static one => new Reading(1, new(Setting, one.Setting), new(Address, one.Address))));
 
     public static readonly Gauge RestartNeeded = new(
         "cheops_restart_needed",
-        "Settings that the last reload has found changed, and that only a restart applies.",
+        "Changed settings that only a restart applies, as of the last reload.",
         static now => [new(now.NeedingRestart.Length) { Detail = string.Join(", ", now.NeedingRestart) }]);
 
     public static readonly Gauge RedirectionUp = new(
         "cheops_redirection_up",
-        "Whether the rules of 'cheops redirect install' are in place. None where no redirection is wanted.",
+        "1 while the rules of 'cheops redirect install' are in place, else 0. Absent where no redirection is installed.",
         static now => now.RedirectionFailure is { } failure ? [new(failure.Length == 0 ? 1 : 0) { Detail = failure }] : []);
 
     public static readonly Gauge Ready = new(
         "cheops_ready",
-        "Whether the agent accepts requests, as /readyz says.",
+        "1 while the agent accepts requests, as /readyz reports, else 0.",
         static now => [new(now.Readiness.IsReady ? 1 : 0) { Detail = now.Readiness.Reason }]);
 
     public static readonly Gauge LinkUp = new(
         "cheops_link_up",
-        "Whether the other site was heard recently and accepts requests. None for a site that has a link only while it is needed.",
+        "1 while the other site is up, and 0 while it is down or draining. Absent for an idle site.",
         static now => now.Sites.Where(static site => site is { IsSelf: false, IsIdle: false }).Select(site =>
             new Reading(now.StateOf(site) == "up" ? 1 : 0, new MetricLabel(Peer, site.Name)) { Detail = site.Reason }));
 
     public static readonly Gauge ServiceUp = new(
         "cheops_service_up",
-        "Whether a service responds to its own site's agent. None for the services of a site that is not up.",
+        "1 while a service responds to its own site's agent, else 0. Absent for the services of a site that is not up.",
         static now => now.Sites.Where(site => site.IsSelf || now.StateOf(site) == "up").SelectMany(ServicesOf));
 
     public static readonly Gauge ServiceErrors = new(
         "cheops_service_consecutive_errors",
-        "Server errors with which a service here has responded to clients since its last other response; 0 five minutes after the last.",
+        "Server errors in a row with which a service at this site has responded to clients. 0 five minutes after the last error.",
         static now => now.Services.Select(service =>
             new Reading(service.ErrorsInARow, new MetricLabel(Member, now.Site), new MetricLabel(Service, service.Name))));
 
     public static readonly Gauge Duplicated = new(
         "cheops_site_duplicated",
-        "1 for a site whose name two machines use; none otherwise.",
+        "1 for a site whose name two machines use. Absent otherwise.",
         static now => now.Sites.Where(static site => site.IsDuplicated).Select(static site => Of(site.Name, 1, site.Reason)));
 
     public static readonly Gauge ClockOffset = new(
@@ -100,7 +100,8 @@ internal static class Gauges
 
     public static readonly Gauge Operations = new(
         "cheops_operations",
-        "Replicated operations that a site has not applied, by their state at that site.",
+        "Operations that a site has not applied, by state: pending, failed or in_doubt. A failed one counts as failed during its "
+        + "retries. With many unfinished operations, the numbers may be 1 s old for each 10,000.",
         static now => now.Replication.Members.SelectMany(member => OperationStates.Select(state =>
             Of(now, member, TallyOf(member, state), new MetricLabel(State, state)))));
 
@@ -112,7 +113,7 @@ internal static class Gauges
 
     public static readonly Gauge OldestOperation = new(
         "cheops_operations_oldest_seconds",
-        "Age of the oldest operation that is in a state at any site; 0 without one.",
+        "Age of the oldest operation in each state, over all sites. 0 if there is none.",
         static now => OperationStates.Select(state => new Reading(AgeOfOldest(now, state), new MetricLabel(State, state))));
 
     public static readonly Gauge LagSeconds = new(
@@ -122,12 +123,12 @@ internal static class Gauges
 
     public static readonly Gauge LagEntries = new(
         "cheops_member_lag_entries",
-        "Log entries that a site or witness lacks, over the groups that this site leads now.",
+        "Log records that a site or witness lacks, summed over the groups that this site leads.",
         static now => now.Replication.Members.Select(static member => Of(member.Site, member.LagEntries ?? 0)));
 
     public static readonly Gauge Leaders = new(
         "cheops_group_leaders",
-        "Groups of this site that a site leads. An idle group sleeps and has no leader, and neither has a group that merges.",
+        "Groups that each site leads, among this site's groups. An idle group has no leader, nor has a group with the operator &~.",
         static now => now.Replication.Members.Select(member =>
             Of(member.Site, now.Replication.Groups.Count(group => group.Leader == member.Site))));
 
@@ -141,7 +142,7 @@ internal static class Gauges
         {
             var down = now.Replication.Groups.Where(static group => group.Outage.Length > 0).ToList();
             var detail = down is not [var first, ..] ? ""
-                : now.Sites.Length == 1 ? "this site has no other any more: restart its agent to serve alone"
+                : now.Sites.Length == 1 ? "no other site is left: restart the agent to serve alone"
                 : $"{first.Name}: {first.Outage}";
             return [new(down.Count) { Detail = detail }];
         });
@@ -156,32 +157,32 @@ internal static class Gauges
 
     public static readonly Gauge Findings = new(
         "cheops_replica_finding",
-        "1 for each of up to 100 replicas that are missing or differ. 'wrong' says whether that site is known to be the wrong one.",
+        "1 for each of up to 100 replicas that are missing or differ. 'wrong' is true if that site is known to be the wrong one.",
         static now => now.Replication.Findings.Select(static one => new Reading(
             1, new(Member, one.Site), new(Service, one.Service), new("path", one.Path), new("fields", one.Fields),
             new("wrong", one.IsWrong ? "true" : "false"))));
 
     public static readonly Gauge Unchecked = new(
         "cheops_replicas_unchecked",
-        "Replicas that their site's agent could not read at its last look.",
+        "Replicas that their site's agent could not read at its last check.",
         static now => now.Replication.Members.Select(static member => Of(member.Site, member.Unchecked)));
 
     public static readonly Gauge MemberAlerts = new(
         "cheops_member_alert",
-        "1 for each alert that another site of this site's groups reports, and that only it can see.",
+        "1 for each alert that another site of this site's groups reports about itself.",
         static now =>
             now.Replication.Members.SelectMany(static member => member.Alerts.DistinctBy(static alert => alert.Name).Select(alert =>
             new Reading(1, new(Member, member.Site), new(Alert, alert.Name)) { Detail = alert.Summary })));
 
     public static readonly Gauge ReportedDown = new(
         "cheops_site_reported_down",
-        "1 for a site without a link to this one, which a neighbour cannot reach; none otherwise.",
+        "1 for a site that has no link with this one, and that another site reports as down. Absent otherwise.",
         static now =>
             now.Replication.Unreachable.Select(static one => new Reading(1, new MetricLabel(Peer, one.Site)) { Detail = one.Neighbour }));
 
     public static readonly Gauge Conflicts = new(
         "cheops_conflicts",
-        "Acknowledged changes that have lost in a merge or a take, and wait for a person.",
+        "Acknowledged changes that have lost in a merge or in the takeover of a fleet, until they are restored or dismissed.",
         static now => [new(now.Replication.Conflicts)]);
 
     public static readonly Gauge FleetStopped = new(
@@ -194,7 +195,8 @@ internal static class Gauges
 
     public static readonly Gauge FleetSites = new(
         "cheops_fleet_sites",
-        "A fleet's sites by their state: at its author all matching sites and itself, and at a follower only itself.",
+        "A fleet's sites by state: ready, working, failed, differs or not-heard. The author counts all matching sites and itself, and "
+        + "any other site only itself.",
         static now => now.Fleets.Where(static fleet => fleet.Here is not null).SelectMany(FleetReadings.OfSites));
 
     public static readonly Gauge Contested = new(
@@ -204,12 +206,12 @@ internal static class Gauges
 
     public static readonly Gauge AtRisk = new(
         "cheops_replicants_at_risk",
-        "Resources here that rely on a resource of a site that is unreachable.",
+        "Resources at this site that depend on a resource of a site that is down.",
         static now => [new(now.Replication.AtRisk)]);
 
     public static readonly Gauge Incidents = new(
         "cheops_incidents",
-        "Damaged data and interrupted changes at this site that no person has dismissed yet.",
+        "Incidents at this site that are not dismissed yet: damaged data and interrupted changes.",
         static now => [new(now.Incidents.Length) { Detail = now.Incidents is [var oldest, ..] ? oldest.Summary : "" }]);
 
     public static readonly Gauge DiskFree = new(
@@ -224,7 +226,8 @@ internal static class Gauges
 
     public static readonly Gauge CertificateExpiry = new(
         "cheops_certificate_expiry_seconds",
-        "Time until a certificate that the agent uses expires; negative when it has expired.",
+        "Time until a certificate in use expires, negative afterwards. 'setting' is the variable that names its file, or 'invitation'. "
+        + "'subject' is the service or site.",
         static now => now.Certificates.Select(end => new Reading(
             Math.Floor((end.At - now.At).TotalSeconds), new MetricLabel(Setting, end.Setting), new MetricLabel(Subject, end.Subject))));
 

@@ -19,14 +19,15 @@ internal sealed class IncidentsApi(string site, IncidentBook book) : IApiSection
     {
         (HttpMethod.Get or HttpMethod.Head, [""]) => List(),
         (HttpMethod.Post, _) when !request.MayChange => ApiAnswer.Failure(
-            site, 403, "not-from-elsewhere", "Changes are made on the machine itself", $"run the command at {site}"),
+            site, 403, "not-from-elsewhere", "Changes are accepted only from the agent's own machine", $"run the command at {site}"),
         (HttpMethod.Post, ["", "dismiss"]) => Dismiss(book.All),
         (HttpMethod.Post, ["", var id, "dismiss"]) => book.All.RemoveAll(one => one.Id != id) is { IsEmpty: false } found
             ? Dismiss(found)
             : ApiAnswer.Failure(
-                site, 404, "no-incident", "There is no such incident here", $"no incident {Shown.Of(id)}; 'cheops incidents' lists them"),
+                site, 404, "no-incident", "There is no such incident here",
+                $"{site} has no incident {Shown.Of(id)}. Run 'cheops incidents' for the list"),
         _ => ApiAnswer.Failure(
-            site, 404, "not-found", "There is nothing here", $"{Path} takes GET, and POST at /dismiss and /ID/dismiss"),
+            site, 404, "not-found", "The path does not exist", $"{Path} takes GET, and POST at /dismiss and /ID/dismiss"),
     });
 
     private ApiAnswer List() => ApiAnswer.Json(200, new IncidentsResponse
@@ -43,8 +44,8 @@ internal sealed class IncidentsApi(string site, IncidentBook book) : IApiSection
         }
         catch (IOException e)
         {
-            var detail = $"the file '{IncidentBook.FileName}' cannot be written: {e.Message}";
-            return ApiAnswer.Failure(site, 507, "disk-full", "There is no room to record it", detail);
+            var detail = $"no incident was dismissed: the file '{IncidentBook.FileName}' cannot be written at {site}: {e.Message}";
+            return ApiAnswer.Failure(site, 507, "disk-full", "The dismissal cannot be recorded", detail);
         }
 
         return ApiAnswer.Json(200, new IncidentsEndedResponse { Ended = [.. incidents.Select(static one => one.Id)] });

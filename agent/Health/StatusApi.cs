@@ -21,10 +21,11 @@ internal sealed class StatusApi(string site, string version, Func<Vitals> vitals
     /// <inheritdoc/>
     public ValueTask<ApiAnswer> AnswerAsync(ApiRequest request) => new(request switch
     {
-        { Path: not Path } => ApiAnswer.Failure(site, 404, "not-found", "There is nothing here", $"{Path} has nothing below it"),
+        { Path: not Path } => ApiAnswer.Failure(
+            site, 404, "not-found", "The path does not exist", $"{Path} has no routes below it"),
         { Method: HttpMethod.Get or HttpMethod.Head } => ApiAnswer.Json(200, Describe(vitals())),
         _ => ApiAnswer.Failure(
-            site, 405, "method-not-allowed", "The status is only read", $"{Path} takes GET and HEAD",
+            site, 405, "method-not-allowed", "The method is not allowed", $"{Path} takes GET and HEAD",
             new FieldLines().Add("Allow"u8, "GET, HEAD")),
     });
 
@@ -59,7 +60,7 @@ internal sealed class StatusApi(string site, string version, Func<Vitals> vitals
         Unchecked = sweep.Unchecked,
         Advice = sweep.Unchecked == 0 ? null
             : sweep.NeedingCredential > 0 ? $"set {Variables.ServiceCredential}"
-            : "their service does not show them, a profile must say their path, or a site of theirs has an earlier release",
+            : "their service does not return them, their profile lacks their path, or one of their sites needs an upgrade",
     };
 
     private static AlertInfo InfoOf(Alert alert) => new()

@@ -11,19 +11,30 @@ internal static class CollaborationMetrics
 {
     public static void Write(MetricsWriter metrics, PlanCounters plans, CallCounters calls, LocatorCounters? elsewhere)
     {
-        metrics.Metric("cheops_elsewhere_paths_total", MetricKind.Counter, "Paths that the instance here answered with 404 and that may name a replicant of other sites: these were asked, or left alone since too much was asked.");
+        metrics.Metric(
+            "cheops_elsewhere_paths_total", MetricKind.Counter,
+            "Paths that got 404 from the service at this site, and may name a replicant of other sites. 'asked' is no if the agent did "
+            + "not ask those sites because of too many lookups.");
         metrics.Sample(elsewhere?.Asked ?? 0, new MetricLabel("asked", "yes"));
         metrics.Sample(elsewhere?.Shed ?? 0, new MetricLabel("asked", "no"));
 
-        metrics.Metric("cheops_plans_total", MetricKind.Counter, "Plans of clients' requests, by what became of them.");
+        metrics.Metric(
+            "cheops_plans_total", MetricKind.Counter,
+            "Client requests by their plan: here (this site), there (another site), first (the first site that works), replicated, "
+            + "spread, refused (the scope has no plan) or not_built (an unsupported operator).");
         foreach (var fate in Enum.GetValues<PlanFate>()) metrics.Sample(plans.Plans(fate), new MetricLabel("fate", NameOf(fate)));
 
         var sendings = calls.All.ToArray();
-        metrics.Metric("http_client_request_duration_seconds", MetricKind.Histogram, "Time until the head of an answer, from the instance here (no peer) or another site.");
+        metrics.Metric(
+            "http_client_request_duration_seconds", MetricKind.Histogram,
+            "Time until the response's headers arrive from another site, or from the service at this site if cheops_peer is empty.");
         foreach (var (service, peer, sending) in sendings)
             InterceptionMetrics.Durations(metrics, sending.Durations, new MetricLabel("cheops_service", service), new MetricLabel("cheops_peer", peer));
 
-        metrics.Metric("cheops_attempts_total", MetricKind.Counter, "Requests sent to a place, by what came of it: answered by the application, surely not reached, or lost.");
+        metrics.Metric(
+            "cheops_attempts_total", MetricKind.Counter,
+            "Requests sent to a service or another site, by outcome: answered, not_reached (certainly not delivered) or lost (perhaps "
+            + "executed). Investigate when not_reached or lost grow.");
         foreach (var (service, peer, sending) in sendings)
         {
             foreach (var kind in Enum.GetValues<AttemptKind>())

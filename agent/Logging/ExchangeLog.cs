@@ -17,6 +17,6 @@ public sealed partial class ExchangeLog(ILogger log) : IRequestLog
     /// <inheritdoc/>
     public void Unexpected(Exchange exchange, Exception error) => Unexpected(exchange.Origin.Service, error);
 
-    [LoggerMessage(EventId = 1002, EventName = "RequestUnexpected", Level = LogLevel.Error, Message = "an error that nobody expected")]
+    [LoggerMessage(EventId = 1002, EventName = "RequestUnexpected", Level = LogLevel.Error, Message = "a request has failed unexpectedly")]
     private partial void Unexpected(string service, Exception error);
 }

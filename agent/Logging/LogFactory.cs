@@ -38,7 +38,8 @@ public sealed class LogFactory : ILoggerFactory
     public void Dispose() => _writer.Dispose();
 
     private string DropLine(long count) => _format.Format(
-        _time.GetUtcNow(), LogLevel.Warning, "log", "LinesDropped", $"{LogWriter.Print(count)} lines were dropped: what reads them is too slow", null, null);
+        _time.GetUtcNow(), LogLevel.Warning, "log", "LinesDropped",
+        $"{LogWriter.Print(count)} {(count == 1 ? "line was" : "lines were")} dropped: the log's reader is too slow", null, null);
 
     private sealed class PartLogger(LogFactory factory, string part) : ILogger
     {

@@ -17,7 +17,7 @@ tests:
           - exp_labels: {severity: critical, job: edge, instance: "a:7070"}
             exp_annotations:
               summary: "The agent at a:7070 does not respond"
-              description: "Look at 'systemctl status cheops' and 'journalctl -u cheops' on its machine."
+              description: "Run 'systemctl status cheops' and 'journalctl -u cheops' on the agent's machine."
       - {alertname: CheopsAgentDown, eval_time: 10m}
 
   - name: CheopsDiskFull
@@ -32,7 +32,7 @@ tests:
           - exp_labels: {severity: critical, instance: "a:7070"}
             exp_annotations:
               summary: "The disk of the data directory has 1MiB free"
-              description: "Free some space. On a full disk the agent refuses replicated changes."
+              description: "Free some space on that file system."
       - {alertname: CheopsDiskFull, eval_time: 10m}
 
   - name: CheopsCertificateExpired
@@ -47,7 +47,9 @@ tests:
           - exp_labels: {severity: critical, setting: CHEOPS_TLS_CERT, subject: kube, instance: "a:7070"}
             exp_annotations:
               summary: "The certificate of CHEOPS_TLS_CERT for kube has expired"
-              description: "Run 'cheops status' at a:7070: it says how to renew the certificate."
+              description: >-
+                Replace the file, and run 'systemctl reload cheops'. For a link between invited sites, run 'cheops status', which says how
+                to invite the site again.
       - {alertname: CheopsCertificateExpired, eval_time: 10m}
 
   - name: CheopsSiteDuplicated
@@ -62,7 +64,7 @@ tests:
           - exp_labels: {severity: critical, cheops_member: Site2, instance: "a:7070"}
             exp_annotations:
               summary: "Two machines run as Site2"
-              description: "Stop one of them and delete its data, or give it a name of its own."
+              description: "Stop one of the two agents and delete its data, or give that agent its own site name."
       - {alertname: CheopsSiteDuplicated, eval_time: 10m}
 
   - name: CheopsOperationInDoubt
@@ -78,7 +80,9 @@ tests:
           - exp_labels: {severity: critical, cheops_member: Site2, state: in_doubt, instance: "a:7070"}
             exp_annotations:
               summary: "Operations in doubt at Site2: 2"
-              description: "Run 'cheops operations', look at the service there, and resolve each with 'done' or 'retry'."
+              description: >-
+                Run 'cheops operations', and look for the change in that site's service. If it is there, run 'cheops operations done ID
+                --site Site2'. If not, run 'cheops operations retry ID --site Site2'.
       - {alertname: CheopsOperationInDoubt, eval_time: 10m}
 
   - name: CheopsOperationFailed
@@ -94,7 +98,9 @@ tests:
           - exp_labels: {severity: critical, cheops_member: Site2, state: failed, instance: "a:7070"}
             exp_annotations:
               summary: "Operations that have failed at Site2: 1"
-              description: "Run 'cheops operations', fix the cause, and resolve each with 'retry' or 'skip'."
+              description: >-
+                Run 'cheops operations' to see the service's response. Fix the cause and run 'cheops operations retry ID --site Site2', or
+                run 'cheops operations skip ID --site Site2'.
       - {alertname: CheopsOperationFailed, eval_time: 10m}
 
   - name: CheopsOperationUnauthorized
@@ -109,7 +115,9 @@ tests:
           - exp_labels: {severity: critical, cheops_member: Site2, instance: "a:7070"}
             exp_annotations:
               summary: "Operations whose credentials Site2 refuses: 1"
-              description: "Run 'cheops operations' there. With CHEOPS_SERVICE_CREDENTIAL, 'retry' uses the site's own credential."
+              description: >-
+                Fix the user's line in CHEOPS_USERS. Or set CHEOPS_SERVICE_CREDENTIAL, and run 'cheops operations retry --all --site
+                Site2'.
       - {alertname: CheopsOperationUnauthorized, eval_time: 10m}
 
   - name: CheopsGroupUnavailable
@@ -124,7 +132,9 @@ tests:
           - exp_labels: {severity: critical, instance: "a:7070"}
             exp_annotations:
               summary: "Groups that accept no changes at a:7070: 3"
-              description: "Run 'cheops groups'. Bring an unreachable site back, or remove one that is lost for good."
+              description: >-
+                Run 'cheops groups'. Bring up the sites that are down, or run 'cheops sites remove SITE' for a lost one. If this site was
+                removed, join again, or restart the agent to serve alone.
       - {alertname: CheopsGroupUnavailable, eval_time: 10m}
 
   - name: CheopsServiceDown
@@ -139,7 +149,7 @@ tests:
           - exp_labels: {severity: critical, cheops_member: Site1, cheops_service: kube, instance: "a:7070"}
             exp_annotations:
               summary: "The service kube does not respond at Site1"
-              description: "Start the service there, or correct its address in CHEOPS_SERVICES."
+              description: "Start the service, or correct its address in CHEOPS_SERVICES."
       - {alertname: CheopsServiceDown, eval_time: 10m}
 
   - name: CheopsSiteReportedDown
@@ -153,8 +163,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, cheops_peer: Site4, instance: "a:7070"}
             exp_annotations:
-              summary: "A neighbour cannot reach Site4"
-              description: "Run 'cheops ping SITE', which names the step that fails."
+              summary: "Another site reports that Site4 is down"
+              description: "Run 'cheops ping Site4', which names the step that fails."
       - {alertname: CheopsSiteReportedDown, eval_time: 10m}
 
   - name: CheopsMemberAlerting
@@ -184,7 +194,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, cheops_member: Site1, cheops_service: kube, instance: "a:7070"}
             exp_annotations:
-              summary: "The service kube at Site1 answers only with server errors"
+              summary: "The service kube at Site1 responds only with server errors"
               description: "Read the service's own log."
       - {alertname: CheopsServiceFailing, eval_time: 10m}
 
@@ -200,7 +210,7 @@ tests:
           - exp_labels: {severity: critical, instance: "a:7070"}
             exp_annotations:
               summary: "The agent at a:7070 accepts no requests"
-              description: "Look at 'journalctl -u cheops' on its machine."
+              description: "Run 'journalctl -u cheops' to see what the agent is doing."
       - {alertname: CheopsNotReady, eval_time: 10m}
 
   - name: CheopsRedirectionLost
@@ -214,8 +224,10 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, instance: "a:7070"}
             exp_annotations:
-              summary: "Clients may go past the agent at a:7070"
-              description: "Run 'cheops redirect install' there again, then 'cheops replicants check'."
+              summary: "Clients may bypass the agent at a:7070"
+              description: >-
+                Run 'systemctl enable --now cheops-redirect', then 'cheops replicants check --wait'. If you no longer want the
+                redirection, run 'cheops redirect remove'.
       - {alertname: CheopsRedirectionLost, eval_time: 10m}
 
   - name: CheopsAddressAbsent
@@ -229,8 +241,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, setting: CHEOPS_SERVICES, address: 10.0.0.9, instance: "a:7070"}
             exp_annotations:
-              summary: "10.0.0.9 of CHEOPS_SERVICES is no address of a:7070"
-              description: "Bring the address up, or correct the setting and restart the agent."
+              summary: "10.0.0.9 of CHEOPS_SERVICES is not an address of a:7070"
+              description: "Bring the address up: the listener then works at once. Or correct the setting, and restart the agent."
       - {alertname: CheopsAddressAbsent, eval_time: 10m}
 
   - name: CheopsRestartNeeded
@@ -245,7 +257,7 @@ tests:
           - exp_labels: {severity: warning, instance: "a:7070"}
             exp_annotations:
               summary: "The agent at a:7070 needs a restart to apply its settings"
-              description: "Run 'cheops status' there for their names."
+              description: "Run 'systemctl restart cheops'. Or undo the change, and reload."
       - {alertname: CheopsRestartNeeded, eval_time: 10m}
 
   - name: CheopsJoinFailed
@@ -260,7 +272,9 @@ tests:
           - exp_labels: {severity: critical, instance: "a:7070"}
             exp_annotations:
               summary: "The agent at a:7070 has not joined its mesh"
-              description: "Run 'cheops status' there for the reason, and join with a new invitation."
+              description: >-
+                Run 'cheops status' for the reason. If the invitation was refused, put a new one into CHEOPS_JOIN, and run 'systemctl
+                reload cheops'.
       - {alertname: CheopsJoinFailed, eval_time: 10m}
 
   - name: CheopsSiteDown
@@ -274,8 +288,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, cheops_peer: Site2, instance: "a:7070"}
             exp_annotations:
-              summary: "Site2 is unreachable from a:7070"
-              description: "Run 'cheops ping Site2': it names the step that fails."
+              summary: "Site2 is down, as seen from a:7070"
+              description: "Run 'cheops ping Site2', which names the step that fails. If the site is lost, run 'cheops sites remove Site2'."
       - {alertname: CheopsSiteDown, eval_time: 10m}
 
   - name: CheopsReplicaDiffers
@@ -290,7 +304,9 @@ tests:
           - exp_labels: {severity: warning, cheops_member: Site2, instance: "a:7070"}
             exp_annotations:
               summary: "Replicas that are missing or different at Site2: 4"
-              description: "Run 'cheops status', which names the resource, the wrong site and the repair."
+              description: >-
+                Run 'cheops status', which names the replicant and the repair. If a site is known to be wrong, run 'cheops replicants
+                repair --site Site2 --wait'. If not, compare the values, and repair with --from and the right site.
       - {alertname: CheopsReplicaDiffers, eval_time: 10m}
 
   - name: CheopsMemberLagging
@@ -305,7 +321,7 @@ tests:
           - exp_labels: {severity: warning, cheops_member: Site2, instance: "a:7070"}
             exp_annotations:
               summary: "Site2 is 10m 0s behind"
-              description: "Run 'cheops operations' at that site: it says what the operations wait for."
+              description: "Run 'cheops operations' at that site to see what the operation waits for."
       - {alertname: CheopsMemberLagging, eval_time: 10m}
 
   - name: CheopsIncident
@@ -320,7 +336,9 @@ tests:
           - exp_labels: {severity: critical, instance: "a:7070"}
             exp_annotations:
               summary: "Damaged data or interrupted changes at a:7070: 1"
-              description: "Run 'cheops incidents' and 'cheops replicants check --wait', repair what differs, and dismiss each incident."
+              description: >-
+                Run 'cheops incidents' and 'cheops replicants check --wait'. Repair the replicas that differ, then run 'cheops incidents
+                dismiss --all'.
       - {alertname: CheopsIncident, eval_time: 10m}
 
   - name: CheopsConflicts
@@ -334,8 +352,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: "a:7070"}
             exp_annotations:
-              summary: "Changes that have lost in a merge: 1"
-              description: "Run 'cheops conflicts', and restore or dismiss each."
+              summary: "Changes that have lost in a merge or in the takeover of a fleet: 1"
+              description: "Run 'cheops conflicts', then 'cheops conflicts restore ID' or 'cheops conflicts dismiss ID' for each conflict."
       - {alertname: CheopsConflicts, eval_time: 10m}
 
   - name: CheopsFleetStopped
@@ -350,7 +368,8 @@ tests:
           - exp_labels: {severity: warning, instance: "a:7070", fleet: till}
             exp_annotations:
               summary: "The roll-out of the fleet till has stopped"
-              description: "Run 'cheops fleets till'. Write a better edition, roll back, or let it proceed."
+              description: >-
+                Run 'cheops fleets till' for the reason. Then write a corrected edition, roll back, or run 'cheops fleets proceed till'.
       - {alertname: CheopsFleetStopped, eval_time: 10m}
 
   - name: CheopsFleetSitesFailed
@@ -365,7 +384,7 @@ tests:
           - exp_labels: {severity: warning, instance: "a:7070", fleet: till, state: failed}
             exp_annotations:
               summary: "Sites that have failed to follow the fleet till: 1"
-              description: "Run 'cheops fleets till': it has each site's reason."
+              description: "Run 'cheops fleets till' for each site's reason."
       - {alertname: CheopsFleetSitesFailed, eval_time: 10m}
 
   - name: CheopsFleetSitesDiffer
@@ -380,7 +399,7 @@ tests:
           - exp_labels: {severity: warning, instance: "a:7070", fleet: till, state: differs}
             exp_annotations:
               summary: "Sites that differ from the fleet till: 1"
-              description: "Run 'cheops fleets till', and repair each site."
+              description: "Run 'cheops fleets till' for the differences, then 'cheops replicants repair --site SITE' for each site."
       - {alertname: CheopsFleetSitesDiffer, eval_time: 10m}
 
   - name: CheopsWritersCompete
@@ -395,7 +414,7 @@ tests:
           - exp_labels: {severity: warning, instance: "a:7070"}
             exp_annotations:
               summary: "Replicants in which two writers keep overwriting each other: 1"
-              description: "Run 'cheops replicants', and leave each resource to one writer."
+              description: "Run 'cheops status', which names the replicant. Stop one of the two writers."
       - {alertname: CheopsWritersCompete, eval_time: 10m}
 
   - name: CheopsResourcesAtRisk
@@ -409,8 +428,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: "a:7070"}
             exp_annotations:
-              summary: "Resources that rely on an unreachable site: 2"
-              description: "Run 'cheops replicants at-risk' at a:7070."
+              summary: "Resources that depend on a site that is down: 2"
+              description: "Run 'cheops replicants at-risk' for the list, and bring that site up."
       - {alertname: CheopsResourcesAtRisk, eval_time: 10m}
 
   - name: CheopsDiskLow
@@ -425,7 +444,7 @@ tests:
           - exp_labels: {severity: warning, instance: "a:7070"}
             exp_annotations:
               summary: "The disk of the data directory has 100MiB free"
-              description: "Free some space. On a full disk the agent refuses replicated changes."
+              description: "Free some space on that file system. On a full disk the agent refuses replicated changes."
       - {alertname: CheopsDiskLow, eval_time: 10m}
 
   - name: CheopsCertificateExpiring
@@ -440,7 +459,9 @@ tests:
           - exp_labels: {severity: warning, setting: CHEOPS_MESH_CERT, instance: "a:7070"}
             exp_annotations:
               summary: "The certificate of CHEOPS_MESH_CERT has less than 14 days left"
-              description: "Run 'cheops status' at a:7070: it says how to renew the certificate."
+              description: >-
+                Replace the file, and run 'systemctl reload cheops'. For a link between invited sites, bring the other site up, and run
+                'cheops mesh renew'.
       - {alertname: CheopsCertificateExpiring, eval_time: 10m}
 
   - name: CheopsClockSkew

@@ -173,7 +173,7 @@ public sealed class RedirectTests : IAsyncLifetime
         }
 
         await Wait.UntilAsync(
-            "the warning ends", async () => !(await CheopsAsync("status")).Output.Contains("past the agent", StringComparison.Ordinal));
+            "the warning ends", async () => !(await CheopsAsync("status")).Output.Contains("bypass the agent", StringComparison.Ordinal));
     }
 
     [Fact]

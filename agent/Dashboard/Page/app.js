@@ -7,13 +7,14 @@ import { Attention } from "./attention.js";
 import { count, link } from "./format.js";
 import { Overview } from "./overview.js";
 import { html } from "./parts.js";
-import { Resource, Resources } from "./resources.js";
+import { OneReplicant, Replicants } from "./replicants.js";
 import { Scope } from "./scope.js";
 
+// Bookmarks may have a view's former name.
 const VIEWS = [
   { name: "", title: "Overview", component: Overview },
-  { name: "resources", title: "Resources", component: Resources },
-  { name: "resource", title: "Resource", component: Resource, under: "resources" },
+  { name: "replicants", formerName: "resources", title: "Replicants", component: Replicants },
+  { name: "replicant", formerName: "resource", title: "Replicant", component: OneReplicant, under: "replicants" },
   { name: "attention", title: "Needs attention", component: Attention },
   { name: "scope", title: "Scope", component: Scope },
 ];
@@ -21,7 +22,7 @@ const VIEWS = [
 /** @param {number} visit counts the changes of the address, so that each starts its view anew */
 function routeOf(visit) {
   const [, name, query] = /^#?\/?([^?]*)\??(.*)$/s.exec(location.hash) ?? [];
-  return { visit, view: VIEWS.find(view => view.name === name) ?? VIEWS[0], query: new URLSearchParams(query) };
+  return { visit, view: VIEWS.find(view => [view.name, view.formerName].includes(name)) ?? VIEWS[0], query: new URLSearchParams(query) };
 }
 
 /** @param {Status} status */
@@ -34,7 +35,7 @@ const toneOf = status => (status.ok ? "good" : status.alerts.some(alert => alert
 function statusLine({ data, error, at }) {
   if (error && error !== RESUMING) {
     const since = at ? `The page shows the state of ${new Date(at).toLocaleTimeString()} and` : "The page";
-    return ["bad", `The agent${data ? ` of ${data.site}` : ""} is not responding: ${error}.`, `${since} keeps trying.`];
+    return ["bad", `The agent${data ? ` of ${data.site}` : ""} does not respond: ${error}.`, `${since} keeps retrying.`];
   }
 
   return data && !error ? [toneOf(data), data.summary] : ["idle", "Waiting for the agent…"];

@@ -34,9 +34,9 @@ export function unresolvedItems(operation, status) {
   if (operation.problem) {
     return [html`
       <li key=${id}>
-        <h3>${state("warn", "Move is held up")} <code>${operation.request}</code></h3>${facts}
+        <h3>${state("warn", "Move is blocked")} <code>${operation.request}</code></h3>${facts}
         <pre>${operation.problem}</pre>
-        ${command(cheops("operations", "skip", id), "It continues by itself. To cancel it")}
+        ${command(cheops("operations", "skip", id), "The move continues by itself. To cancel it")}
       </li>`];
   }
 
@@ -49,14 +49,14 @@ export function unresolvedItems(operation, status) {
         <h3>${state("bad", `${isFailed ? "Failed" : "In doubt"} at ${site}`)} <code>${operation.request}</code></h3>${facts}
         <p>${isFailed
           ? `The service at ${site} reported an error${step.status ? ` (status ${step.status})` : ""}, so the replicas may differ.`
-          : `The service at ${site} may or may not have executed it. Look there: later changes of this resource wait for your decision.`}
+          : `The service at ${site} may have executed this operation. Check the service: later changes wait for your decision.`}
         </p>
         ${step.answer && html`<pre>${step.answer}</pre>`}
-        ${command(resolve("retry"), isFailed ? "Execute it again, once the cause is fixed" : "If it was not executed, execute it again")}
+        ${command(resolve("retry"), isFailed ? "Fix the cause, then retry" : "If the operation was not executed, retry")}
         ${lacksId
-          ? command(resolve("done", "--local-id"), "If it was executed, record that: append the id that the resource has there")
-          : command(resolve("done"), "If it was executed, or you made the change by hand, record that")}
-        ${command(resolve("skip"), `Or leave it out at ${site}`)}
+          ? command(resolve("done", "--local-id"), "If it was executed, mark it as done: append the resource's id at that site")
+          : command(resolve("done"), "If it was executed, or you made the change by hand, mark it as done")}
+        ${command(resolve("skip"), `Or skip the operation at ${site}`)}
       </li>`;
   });
 }
@@ -100,10 +100,10 @@ const riskItem = (resource, status) => html`
     <h3>${state("warn", "At risk")} <code>${resource.path}</code></h3>
     <p class="facts">in ${resource.service}</p>
     ${resource.reliesOn.map(need => html`
-      <p>It relies on <code>${need.path}</code> in ${need.service} at ${need.site}, which is unreachable.</p>
+      <p>This resource depends on <code>${need.path}</code> in ${need.service} at ${need.site}, which is down.</p>
       ${command(
         cheops("replicants", "add-site", need.path, status.site, "--service", need.service),
-        `When ${need.site} is back, run this there to give ${status.site} a replica`)}`)}
+        `When ${need.site} is up, run this there to give ${status.site} a replica`)}`)}
   </li>`;
 
 /**
@@ -112,7 +112,7 @@ const riskItem = (resource, status) => html`
  * @param {string | false | undefined} all the command that lists all, if these are not all
  */
 const list = (title, items, all) => items.length > 0 && card(title, html`
-  <ul class="items">${items}${all && html`<li key="more">${command(all, "There are more than these. To list them")}</li>`}</ul>`);
+  <ul class="items">${items}${all && html`<li key="more">${command(all, "There are more. To list them")}</li>`}</ul>`);
 
 /** @param {ViewProps} props */
 export function Attention({ status, isStale }) {
@@ -138,11 +138,11 @@ export function Attention({ status, isStale }) {
     <h1>Needs attention</h1>
     ${cards.length > 0 && html`
       <p class="lead">Run the commands on the machine of ${status.site}, as root or as a member of CHEOPS_API_GROUP.</p>`}
-    ${failure("the operations", operations)}${failure("the conflicts", conflicts)}${failure("what is at risk", risks)}
+    ${failure("the operations", operations)}${failure("the conflicts", conflicts)}${failure("the resources at risk", risks)}
     ${cards}
     ${cards.length === 0 && isKnown && html`
       <div class="card empty">
         <h2>${state("good", "Nothing needs attention")}</h2>
-        <p>Failed operations, conflicts, resources at risk, and trouble with sites, disks, clocks or certificates would be listed here.</p>
+        <p>This view lists failed operations, conflicts, resources at risk, and alerts about sites, disks, clocks and certificates.</p>
       </div>`}`;
 }

@@ -126,9 +126,9 @@ function draw([self, ...others], width) {
   const summary = {
     name: `${number(rest)} ${shown.length > 0 ? "more" : "other"} site${rest === 1 ? "" : "s"}`,
     tone: restTroubled > 0 ? "warn" : "good",
-    word: restTroubled > 0 ? `${number(restTroubled)} in trouble` : "none in trouble",
+    word: restTroubled > 0 ? `${number(restTroubled)} to check` : "none to check",
   };
-  const label = `Map of ${self.name} and ${count(others.length, "other site")}, ${troubled.length} in trouble. The table below lists all.`;
+  const label = `Map of ${self.name} and ${count(others.length, "other site")}, ${troubled.length} to check. The table below lists all.`;
   return html`
     <svg role="img" aria-label=${label} width=${width} height=${height}>
       ${among}

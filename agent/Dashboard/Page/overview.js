@@ -3,7 +3,7 @@
 import { useMemo, useRef, useState } from "preact/hooks";
 import { api, usePoll } from "./api.js";
 import { FleetCards } from "./fleets.js";
-import { byName, duration, link, milliseconds, number, rate } from "./format.js";
+import { byName, count, duration, link, milliseconds, number, rate } from "./format.js";
 import { MAP_SITES_MAX, routeOf, SiteMap } from "./map.js";
 import { card, command, empty, failure, html, state, table, typing } from "./parts.js";
 
@@ -12,7 +12,13 @@ const RATE_SAMPLES = 5;
 const TONES = ["bad", "warn", "good", "idle"];
 
 /** @param {Site} site */
-export const isUp = site => ["up", "idle", "draining"].includes(site.state);
+export const isUp = site => wordFor(site.state) !== "down";
+
+/**
+ * The word for a state of the API, which has several for a site that is down.
+ * @param {string} state
+ */
+export const wordFor = state => (["up", "idle", "draining"].includes(state) ? state : "down");
 
 /**
  * @param {Site} site
@@ -21,7 +27,8 @@ export const isUp = site => ["up", "idle", "draining"].includes(site.state);
 function conditionOf(site, alerts) {
   if (!isUp(site)) {
     const heard = typeof site.heardSecondsAgo === "number" ? `heard ${duration(site.heardSecondsAgo)} ago` : "never heard";
-    return { tone: "bad", word: site.state, brief: heard, note: [heard, site.reason].filter(Boolean).join(": ") };
+    const reason = site.reason ?? (site.state === "incompatible" && "its version is incompatible");
+    return { tone: "bad", word: "down", brief: heard, note: [heard, reason].filter(Boolean).join(": ") };
   }
 
   const services = Object.entries(site.notAnswering ?? {}).map(([service, reason]) => `${service} does not respond: ${reason}`);
@@ -121,7 +128,7 @@ export function Overview({ status }) {
       ${tile("Waiting operations", number(status.waiting.reduce((sum, one) => sum + one.operations, 0)))}
       ${tile("Alerts", number(status.alerts.length), link("attention"))}
     </div>
-    ${status.checks && html`<p class="facts">${number(status.checks.checked)} replicas checked${status.checks.unchecked > 0
+    ${status.checks && html`<p class="facts">${count(status.checks.checked, "replica")} checked${status.checks.unchecked > 0
       && `, ${number(status.checks.unchecked)} unchecked: ${status.checks.advice}`}</p>`}
     ${failure("the sites", polled)}
     <div class=${polled.error ? "stale" : undefined}>
@@ -132,7 +139,7 @@ export function Overview({ status }) {
           <p>${status.site} has no other site yet.</p>
           ${command("cheops invite Site2", "To add one, run this here, with the new site's name")}
         </div>`)}
-      ${waiting.length > 0 && card("What waits", table(["For site", "Operations", "Oldest", "Command"], waiting))}
+      ${waiting.length > 0 && card("Waiting operations", table(["Site", "Operations", "Oldest", "Command"], waiting))}
       ${sites.length > 0 && html`<${SiteTable} key="sites" sites=${sites} />`}
     </div>`;
 }

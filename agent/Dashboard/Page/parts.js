@@ -49,7 +49,7 @@ export const table = (columns, rows) => html`
   </table>`;
 
 /** @param {{service: string, path: string}} resource */
-export const resourceLink = ({ service, path }) => html`<a class="path" href=${link("resource", { service, path })}>${path}</a>`;
+export const resourceLink = ({ service, path }) => html`<a class="path" href=${link("replicant", { service, path })}>${path}</a>`;
 
 /**
  * Says that a list could not be read, so that it does not pass for an empty one.

@@ -3,11 +3,11 @@
 import { useState } from "preact/hooks";
 import { api, usePoll } from "./api.js";
 import { byName, cheops, link, milliseconds, number, OPERATORS } from "./format.js";
-import { isUp } from "./overview.js";
+import { isUp, wordFor } from "./overview.js";
 import { card, command, empty, failure, html, state, table, typing, useAddress, useTyped } from "./parts.js";
 
 /** @type {Record<string, string>} */
-const MODES = { deep: "deep: what the resource needs is replicated with it", only: "only: one replica changes alone" };
+const MODES = { deep: "deep: the resource is replicated with its dependencies", only: "only: one replica changes alone" };
 
 /**
  * @param {Plan} plan
@@ -17,9 +17,9 @@ const MODES = { deep: "deep: what the resource needs is replicated with it", onl
 function planItem(plan, sites) {
   if (plan.site) {
     const site = sites.find(one => one.name === plan.site);
-    const isAway = site && !isUp(site);
-    const note = plan.local ? "this site" : isAway && site.state;
-    const tone = !site ? "idle" : isAway ? "bad" : "good";
+    const isDown = site && !isUp(site);
+    const note = plan.local ? "this site" : isDown && "down";
+    const tone = !site ? "idle" : isDown ? "bad" : "good";
     return html`<li><span class="chip">${state(tone, plan.site)}</span> <span class="facts">${note}</span></li>`;
   }
 
@@ -40,20 +40,20 @@ function explanation({ scope, service, site, plan, tree, refusal, obstacle, note
       <div class="body">
         <p class="facts">For a request to ${service} at ${site} with the scope <code>${scope}</code></p>
         ${refusal && html`<p class="notice bad">The request is refused with status ${refusal.status}: ${refusal.detail}</p>`}
-        ${obstacle && html`<p class="notice warn">It cannot work now: ${obstacle}</p>`}
+        ${obstacle && html`<p class="notice warn">The request would fail now: ${obstacle}</p>`}
         ${plan && html`<ul class="plan">${planItem(plan, sites)}</ul>`}
         ${[MODES[tree[service]?.mode ?? ""], ...notes].map(note => note && html`<p class="notice">${note}</p>`)}
         ${command(cheops("scope", "explain", scope, "--service", service), "The same in a terminal")}
       </div>`),
     latencies.length > 0 && card("Round trips", table(["Link", "Round trip", "State"], latencies.map(one => ({
       key: `${one.from} ${one.to}`,
-      cells: [`${one.from} – ${one.to}`, milliseconds(one.roundTripMs), state(one.state === "up" ? "good" : "bad", one.state)],
+      cells: [`${one.from} – ${one.to}`, milliseconds(one.roundTripMs), state(one.state === "up" ? "good" : "bad", wordFor(one.state))],
     })))),
     speeds && card("Response times", table(["Site", "Median", "Requests", "Failures"], speeds.map((one, i) => ({
       key: String(i),
       cells: [
         one.site,
-        !one.available ? "unreachable" : one.medianMs === undefined ? "not measured" : milliseconds(one.medianMs),
+        !one.available ? "down" : one.medianMs === undefined ? "not measured" : milliseconds(one.medianMs),
         number(one.requests),
         number(one.failures),
       ],

@@ -100,7 +100,7 @@ internal sealed class Collector(TraceSettings settings, OtlpEncoder encoder, Ups
             if (HeaderLines.MediaType(response.Header("Content-Type")) == "text/html")
                 return new("the response is a web page; check the endpoint's port and path");
             var rejected = Math.Max(0, encoder.RejectedIn(response.Body));
-            return new(rejected > 0 ? $"the collector has rejected {rejected} spans; its own log says why" : "")
+            return new(rejected > 0 ? $"the collector has refused {rejected} span{(rejected == 1 ? "" : "s")}: see its log" : "")
             {
                 IsDelivered = true,
                 Rejected = rejected,

@@ -130,6 +130,6 @@ internal sealed partial class SpanExporter : IAsyncDisposable
     private static partial void ExportFailed(ILogger log, string url, string reason);
 
     [LoggerMessage(EventId = 1102, EventName = "TraceExportRecovered", Level = LogLevel.Information,
-        Message = "traces are exported to {Url} again; {Dropped} spans were dropped since the agent started")]
+        Message = "traces are exported to {Url} again. Spans dropped since the agent started: {Dropped}")]
     private static partial void ExportRecovered(ILogger log, string url, long dropped);
 }

@@ -19,8 +19,8 @@ public sealed class DashboardTests(DashboardSites sites) : IClassFixture<Dashboa
 
     private static readonly (string View, string Text)[] Views =
     [
-        ("resources", "4 resources"),
-        ("resource?service=items&path=/v1/items/tea", "Site3 ready"),
+        ("replicants", "4 replicants"),
+        ("replicant?service=items&path=/v1/items/tea", "Site3 ready"),
         ("attention", "Nothing needs attention"),
         ("scope?scope=fastest(everywhere)", "the first of these that works"),
         ("", "Site3 up direct"),
@@ -38,9 +38,9 @@ public sealed class DashboardTests(DashboardSites sites) : IClassFixture<Dashboa
         await sites.PutAsync(1, "mate", 7, note: Hostile);
         await tab.ShowsAsync(".map .node.bad", "Site3", "down");
         await tab.ShowsAsync(".map", "no link");
-        await tab.ShowsAsync("[aria-label='What waits']", "Site3", "cheops ");
+        await tab.ShowsAsync("[aria-label='Waiting operations']", "Site3", "cheops ");
         await tab.GoAsync("resources");
-        await tab.ShowsAsync("tbody", "/v1/items/tea items 2/3 Site3: site ");
+        await tab.ShowsAsync("tbody", "/v1/items/tea items 2/3 Site3: site down");
         await tab.GoAsync("");
         await tab.ShowsAsync(".tiles", "Sites up 2 of 3");
 
@@ -50,7 +50,7 @@ public sealed class DashboardTests(DashboardSites sites) : IClassFixture<Dashboa
         {
             await sites.Mesh[3].StartAsync();
             await sites.PutAsync(3, "mate", 7, note: "later");
-            await tab.ShowsAsync("#status", "The agent of Site1 is not responding");
+            await tab.ShowsAsync("#status", "The agent of Site1 does not respond");
             await tab.HoldsAsync("document.querySelector('#view.stale') && document.title.startsWith('Not responding')");
         }
         finally
@@ -124,12 +124,12 @@ public sealed class DashboardTests(DashboardSites sites) : IClassFixture<Dashboa
         await using var tab = await sites.OpenAsync("");
         var keys = tab.Page.Keyboard;
         await tab.ShowsAsync("#status", "Site1");
-        await tab.TabToAsync("Resources");
+        await tab.TabToAsync("Replicants");
         await keys.PressAsync("Enter");
-        await tab.ShowsAsync("#view", "/v1/items/tea items 3/3", "4 resources");
+        await tab.ShowsAsync("#view", "/v1/items/tea items 3/3", "4 replicants");
         await tab.TabToAsync("search");
         await keys.TypeAsync("IT'S");
-        await tab.ShowsAsync(".foot", "1 resource");
+        await tab.ShowsAsync(".foot", "1 replicant");
 
         // An update keeps the focus and what was typed.
         var polls = tab.RequestsOf("status");
@@ -155,7 +155,7 @@ public sealed class DashboardTests(DashboardSites sites) : IClassFixture<Dashboa
         await tab.ShowsAsync("#plan", "refused", "Site33");
 
         await tab.GoAsync($"resource?service=items&path={Uri.EscapeDataString("/v1/items/" + Hostile)}");
-        await tab.ShowsAsync("#view", $"All resources /v1/items/{HostileShown}", "knows no replicant");
+        await tab.ShowsAsync("#view", $"All replicants /v1/items/{HostileShown}", "knows no replicant");
         tab.AssertClean();
     }
 
@@ -222,7 +222,7 @@ public sealed class DashboardTests(DashboardSites sites) : IClassFixture<Dashboa
         await tab.ShowsAsync("main", "All is well", "Nothing needs attention");
 
         isFailing = true;
-        await tab.ShowsAsync("#status", "is not responding", "502");
+        await tab.ShowsAsync("#status", "does not respond", "502");
         Assert.DoesNotMatch("All is well|Nothing needs attention", await tab.TextAsync("main"));
         tab.AssertClean();
     }
@@ -238,15 +238,16 @@ public sealed class DashboardTests(DashboardSites sites) : IClassFixture<Dashboa
             await call.AnswerAsync(answer.Status, body, ("Content-Type", answer.Fields["Content-Type"]));
         });
         await using var tab = await sites.OpenAsync("", $"{proxy.Url}/");
-        await tab.ShowsAsync(".map", "Shop7", "Shop9", "through Site2", "497 more sites", "none in trouble");
+        await tab.ShowsAsync(".map", "Shop7", "Shop9", "through Site2", "497 more sites", "none to check");
         await tab.HoldsAsync("document.querySelectorAll('.map .node').length === 4");
         await tab.HoldsAsync("document.querySelectorAll('tbody tr').length === 500");
         await tab.Page.TypeAsync("input[type=search]", "down");
         await tab.HoldsAsync("document.querySelectorAll('tbody tr').length === 1");
         await tab.ShowsAsync("tbody", "Shop7 down", HostileShown);
 
+        // Bookmarks have these former names of the views.
         await tab.GoAsync("resource?service=items&path=/v1/items/tea");
-        await tab.ShowsAsync("#view", "Site1 4 of 6 Site2 2 of 6", "/v2/images/1 glance Shop7, unreachable");
+        await tab.ShowsAsync("#view", "Site1 4 of 6 Site2 2 of 6", "/v2/images/1 glance Shop7, down");
         await tab.GoAsync("resources");
         await tab.ShowsAsync("#view", "Narrow the search");
         await tab.GoAsync("attention");
@@ -278,7 +279,8 @@ public sealed class DashboardTests(DashboardSites sites) : IClassFixture<Dashboa
         {
             for (var i = 4; i <= 500; i++)
             {
-                var site = new JsonObject { ["name"] = $"Shop{i}", ["state"] = i == 7 ? "down" : "up", ["services"] = new JsonObject() };
+                var state = i == 7 ? "silent" : "up";
+                var site = new JsonObject { ["name"] = $"Shop{i}", ["state"] = state, ["services"] = new JsonObject() };
                 if (i == 7) site["reason"] = Hostile;
                 if (i == 9) (site["through"], site["notAnswering"]) = ("Site2", new JsonObject { ["items"] = "refused" });
                 all.Add(site);

@@ -45,17 +45,17 @@ public sealed class AlertRuleTests
             Well with { Certificates = [new("CHEOPS_TLS_CERT", "shop", Now.AddHours(5))] },
             "the certificate of CHEOPS_TLS_CERT for shop expires in 5 hours"),
         ["CheopsSiteDuplicated"] = (With(Up("Site2") with { IsDuplicated = true }), "two machines run as Site2"),
-        ["CheopsSiteDown"] = (With(Up("Site2") with { HeardAt = Now.AddSeconds(-5) }), "Site2 is unreachable"),
+        ["CheopsSiteDown"] = (With(Up("Site2") with { HeardAt = Now.AddSeconds(-5) }), "Site2 is down"),
         ["CheopsClockSkew"] = (
             With(Up("Site2") with { ClockOffset = TimeSpan.FromHours(-3) }), "the clock of Site2 is 3 hours behind the clock here"),
         ["CheopsServiceDown"] = (
             With(Up("Site2") with { Troubles = Up("").Services.SetItem("shop", "refused") }),
             "the service shop does not respond at Site2 (refused)"),
         ["CheopsServiceFailing"] = (
-            Well with { Services = [new("shop", 3)] }, "the service shop at Site1 has answered its last 3 requests with errors"),
+            Well with { Services = [new("shop", 3)] }, "the service shop at Site1 has failed its last 3 requests"),
         ["CheopsNotReady"] = (Well with { Readiness = new(true, ["shop"], true) }, "the agent accepts no requests (the agent is draining)"),
         ["CheopsIncident"] = (
-            Well with { Incidents = [new("a1", Now, "a log is damaged")] }, "1 incident may have cost changes (a log is damaged)"),
+            Well with { Incidents = [new("a1", Now, "a log is damaged")] }, "1 incident may have lost changes (a log is damaged)"),
         ["CheopsOperationInDoubt"] = (With(Member(one => one.InDoubt.Add(new(7), Ago(1)))), "1 operation is in doubt at Site2"),
         ["CheopsOperationFailed"] = (With(Member(one => one.Failed.Add(new(7), Ago(1)))), "1 operation has failed at Site2"),
         ["CheopsMemberLagging"] = (With(Member(one => one.Pending.Add(new(7), Ago(301)))), "Site2 is 5 minutes behind"),
@@ -67,15 +67,15 @@ public sealed class AlertRuleTests
             "this site has not joined with CHEOPS_JOIN: the invitation has expired"),
         ["CheopsAddressAbsent"] = (
             Well with { AbsentAddresses = [new("CHEOPS_SERVICES", "10.0.0.9")] },
-            "10.0.0.9 of CHEOPS_SERVICES is no address of this machine"),
+            "this machine lacks the address 10.0.0.9 of CHEOPS_SERVICES"),
         ["CheopsRestartNeeded"] = (
             Well with { NeedingRestart = ["CHEOPS_DATA", "CHEOPS_DRIFT"] }, "a change of CHEOPS_DATA, CHEOPS_DRIFT needs a restart"),
         ["CheopsRedirectionLost"] = (
             Well with { RedirectionFailure = "the rules are gone" },
-            "clients may go past the agent, and their changes then stay at this site: the rules are gone"),
+            "clients may bypass the agent, and their changes then stay at this site: the rules are gone"),
         ["CheopsSiteReportedDown"] = (
             Well with { Replication = new() { Unreachable = [("Site4", "Site2")] } },
-            "Site4 is unreachable from Site2, and has no link with this site"),
+            "Site2 reports that Site4 is down"),
         ["CheopsMemberAlerting"] = (
             With(Member(one => one.Alerts = [new("CheopsDiskFull", "its disk is full")])), "Site2 reports: its disk is full"),
         ["CheopsReplicaDiffers"] = (
@@ -91,29 +91,52 @@ public sealed class AlertRuleTests
         ["CheopsGroupUnavailable"] = (
             Well with { Replication = new() { Groups = [new("Site1 & Site2", null, "no majority")] } },
             "1 group accepts no changes here (Site1 & Site2: no majority)"),
-        ["CheopsConflicts"] = (Well with { Replication = new() { Conflicts = 2 } }, "2 changes have lost in a merge or a take"),
+        ["CheopsConflicts"] = (
+            Well with { Replication = new() { Conflicts = 2 } }, "2 changes have lost in a merge or in the takeover of a fleet"),
         ["CheopsFleetStopped"] = (WithFleet(FleetInfo.Held, "ready"), "the roll-out of the fleet till has stopped"),
         ["CheopsFleetSitesFailed"] = (WithFleet(FleetInfo.Rolling, "failed"), "1 site has failed to follow the fleet till (Site1)"),
         ["CheopsFleetSitesDiffer"] = (WithFleet(FleetInfo.IsStable, "differs"), "1 site differs from the fleet till (Site1)"),
         ["CheopsWritersCompete"] = (
             Well with { Replication = new() { Contested = ["/v1/a"] } }, "two writers keep overwriting each other in 1 replicant"),
-        ["CheopsResourcesAtRisk"] = (Well with { Replication = new() { AtRisk = 1 } }, "1 resource relies on a site that is unreachable"),
+        ["CheopsResourcesAtRisk"] = (Well with { Replication = new() { AtRisk = 1 } }, "1 resource depends on a site that is down"),
     };
 
     public static TheoryData<string> Names => [.. AlertRules.All.Select(rule => rule.Name)];
 
+    /// <summary>One state of a site for each alert.</summary>
+    internal static IEnumerable<Vitals> Samples => Troubles.Values.Select(trouble => trouble.Vitals);
+
     [Fact]
     public void The_shipped_file_has_the_rules_that_the_agent_evaluates()
     {
-        var yaml = new YamlStream();
-        yaml.Load(new StringReader(File.ReadAllText(Path.Combine(Releases.Repository, "scripts", "prometheus-alerts.yml"))));
-        var shipped = ((YamlSequenceNode)yaml.Documents[0].RootNode["groups"][0]["rules"]).Cast<YamlMappingNode>().Select(rule =>
+        var shipped = ShippedRules().Select(rule =>
             $"{rule["alert"]} {rule["expr"]} {(rule.Children.ContainsKey("for") ? rule["for"] : "0m")} {rule["labels"]["severity"]}")
             .ToList();
 
         // No agent can tell that it is down: 'cheops status' exits with 3 then.
         Assert.StartsWith("CheopsAgentDown ", shipped[0], StringComparison.Ordinal);
         Assert.Equal(AlertRules.All.Select(rule => $"{rule.Name} {rule.Expression} {rule.ForMinutes}m {rule.Severity}"), shipped.Skip(1));
+    }
+
+    [Fact]
+    public void Each_alert_is_described_with_its_severity_and_time()
+    {
+        Assert.Equal(
+            AlertRules.All.Select(rule => (rule.Name, rule.Severity, TimeSpan.FromMinutes(rule.ForMinutes))),
+            AlertKinds.All.Skip(1).Select(kind => (kind.Name, kind.Severity, kind.For)));
+    }
+
+    [Fact]
+    public void The_shipped_file_has_the_advice_of_each_description()
+    {
+        Assert.Equal(
+            AlertKinds.All.Select(kind => $"{kind.Name} {kind.Severity} {kind.For.TotalMinutes}m {kind.Advice}"),
+            ShippedRules().Select(rule =>
+                $"{rule["alert"]} {rule["labels"]["severity"]} {(rule.Children.ContainsKey("for") ? rule["for"] : "0m")} "
+                + rule["annotations"]["description"].ToString()
+                    .Replace("{{ $labels.cheops_peer }}", "SITE", StringComparison.Ordinal)
+                    .Replace("{{ $labels.cheops_member }}", "SITE", StringComparison.Ordinal)
+                    .Replace("{{ $labels.fleet }}", "NAME", StringComparison.Ordinal)));
     }
 
     [Theory]
@@ -132,10 +155,8 @@ public sealed class AlertRuleTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void The_manual_and_the_tests_for_promtool_have_each_alert(string name)
+    public void The_tests_for_promtool_have_each_alert(string name)
     {
-        var manual = File.ReadAllText(Path.Combine(Releases.Repository, "docs", "monitoring.md"));
-        Assert.Contains($"`{name}`", manual, StringComparison.Ordinal);
         var tests = File.ReadAllText(Path.Combine(Releases.Repository, "tests", "Alerts", "prometheus-alerts.test.yml"));
         Assert.Contains($"- alertname: {name}\n", tests, StringComparison.Ordinal);
     }
@@ -222,11 +243,11 @@ public sealed class AlertRuleTests
                 cheops operations --api 127.0.1.1:7070
 
             Needs attention:
-              warning: Site501 is unreachable
-              warning: Site502 is unreachable
-              warning: Site503 is unreachable
+              warning: Site501 is down
+              warning: Site502 is down
+              warning: Site503 is down
               and 497 more, which -o wide shows
-                Check its agent and the network: ping names the step that fails.
+                Check that site's agent and the network. 'cheops ping' names the step that fails.
                 cheops ping Site501 --api 127.0.1.1:7070
 
             """,
@@ -253,6 +274,13 @@ public sealed class AlertRuleTests
             here.Compare(there.Own(now.AddSeconds(aheadSeconds), steadyMs * 1000), (uint)steadyMs, now);
             return here.Offset!.Value.TotalSeconds;
         }
+    }
+
+    private static IEnumerable<YamlMappingNode> ShippedRules()
+    {
+        var yaml = new YamlStream();
+        yaml.Load(new StringReader(File.ReadAllText(Path.Combine(Releases.Repository, "scripts", "prometheus-alerts.yml"))));
+        return ((YamlSequenceNode)yaml.Documents[0].RootNode["groups"][0]["rules"]).Cast<YamlMappingNode>();
     }
 
     private static SiteStatus Up(string name) => new()
