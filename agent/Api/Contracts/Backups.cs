@@ -1,12 +1,12 @@
 namespace Cheops.Agent.Api.Contracts;
 
-/// <summary><c>POST /only-values</c>: one page of what <c>cheops backup</c> needs from a running agent.</summary>
+/// <summary>One page of this site's own fields, for <c>cheops backup</c>.</summary>
 internal sealed class OnlyValuesResponse : ApiBody
 {
-    /// <summary>Names the data directory that they are from.</summary>
+    /// <summary>Identifies the data directory.</summary>
     public string Incarnation { get; set; } = "";
 
-    /// <summary>For each replicant its own fields, in Base64.</summary>
+    /// <summary>Each replicant's own fields, opaque and in Base64.</summary>
     public string[] Entries { get; set; } = [];
 
     /// <summary>The replicants with a change whose effect is not among them yet.</summary>

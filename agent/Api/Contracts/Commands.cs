@@ -3,11 +3,11 @@ namespace Cheops.Agent.Api.Contracts;
 /// <summary>The response to a long command's request with <c>async=1</c>.</summary>
 internal sealed class CommandAcceptedResponse : ApiBody
 {
-    /// <summary>The path of its <see cref="ProgressResponse"/>; empty in the response of an agent before 0.2.0.</summary>
+    /// <summary>The path at which to follow the command.</summary>
     public string Progress { get; set; } = "";
 }
 
-/// <summary><c>GET /progress</c>.</summary>
+/// <summary>The long commands that are running, 64 at most.</summary>
 internal sealed class CommandsResponse : ApiBody
 {
     public string Site { get; set; } = "";
@@ -15,9 +15,7 @@ internal sealed class CommandsResponse : ApiBody
     public IEnumerable<ProgressResponse> Commands { get; set; } = [];
 }
 
-/// <summary>
-/// <c>GET /progress/ID</c>. A command that has ended has <see cref="Status"/>, and one that runs has <see cref="Phase"/>.
-/// </summary>
+/// <summary>A long command. One that has ended has <c>status</c> for 60 s, and one that runs has <c>phase</c>.</summary>
 internal sealed class ProgressResponse : ApiBody
 {
     public string Id { get; set; } = "";
@@ -28,23 +26,31 @@ internal sealed class ProgressResponse : ApiBody
 
     public DateTimeOffset StartedAt { get; set; }
 
+    /// <summary>The status code of the command's response.</summary>
     public long? Status { get; set; }
 
+    /// <summary>If false, the work is unfinished: repeat the POST.</summary>
     public bool? Final { get; set; }
 
-    /// <summary>The body of the command's response.</summary>
+    /// <summary>The body of the command's response, as a string. Only administrators get it.</summary>
     public string? Response { get; set; }
 
+    /// <summary>
+    /// <c>comparing</c>, <c>reading</c>, <c>moving</c>, <c>sending</c>, <c>waiting</c>, <c>checking</c>, <c>connecting</c>, <c>joining</c>,
+    /// <c>linking</c> or <c>working</c>.
+    /// </summary>
     public string? Phase { get; set; }
 
     public string[]? Sites { get; set; }
 
+    /// <summary>Why the command waits. Only administrators get it.</summary>
     public string? Reason { get; set; }
 
     public long? ItemsDone { get; set; }
 
     public long? ItemsTotal { get; set; }
 
+    /// <summary>The bytes of the running transfers, before compression.</summary>
     public long? BytesDone { get; set; }
 
     public long? BytesTotal { get; set; }

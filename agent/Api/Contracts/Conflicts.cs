@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace Cheops.Agent.Api.Contracts;
 
-/// <summary><c>GET /conflicts</c>, the oldest first.</summary>
+/// <summary>The conflicts, the oldest first.</summary>
 internal sealed class ConflictsResponse : ApiBody
 {
     public string Site { get; set; } = "";
@@ -10,11 +10,12 @@ internal sealed class ConflictsResponse : ApiBody
     [JsonRequired]
     public IEnumerable<ConflictInfo> Conflicts { get; set; } = [];
 
+    /// <summary>Whether the list is truncated.</summary>
     [JsonRequired]
     public bool More { get; set; }
 }
 
-/// <summary>A conflict, in the list and as the response of <c>/conflicts/ID</c>.</summary>
+/// <summary>An acknowledged change that has lost against another.</summary>
 internal sealed class ConflictInfo : ApiBody
 {
     public string Id { get; set; } = "";
@@ -23,6 +24,7 @@ internal sealed class ConflictInfo : ApiBody
 
     public string Path { get; set; } = "";
 
+    /// <summary>What has lost, such as a <c>field</c>, a <c>document</c> or an <c>action</c>.</summary>
     public string Kind { get; set; } = "";
 
     public string Field { get; set; } = "";
@@ -38,7 +40,7 @@ internal sealed class ConflictInfo : ApiBody
 /// <summary>The change that has lost, or the one that is kept.</summary>
 internal sealed class ConflictSideInfo
 {
-    /// <summary>JSON, or <c>(removed)</c>.</summary>
+    /// <summary>JSON in a string, or <c>(removed)</c>. Only administrators get it.</summary>
     public string? Value { get; set; }
 
     public string User { get; set; } = "";
@@ -49,7 +51,7 @@ internal sealed class ConflictSideInfo
     public DateTimeOffset At { get; set; }
 }
 
-/// <summary><c>POST /conflicts/ID/restore</c> and <c>/dismiss</c>.</summary>
+/// <summary>The ids of the conflicts that have ended, and the conflicts that could not be ended.</summary>
 internal sealed class ConflictsEndedResponse : ApiBody
 {
     public string Site { get; set; } = "";

@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace Cheops.Agent.Api.Contracts;
 
-/// <summary><c>GET /explain</c>, for a scope that is well-formed.</summary>
+/// <summary>The plan of a well-formed scope.</summary>
 internal sealed class ExplainResponse : ApiBody
 {
     public string Scope { get; set; } = "";
@@ -14,11 +14,13 @@ internal sealed class ExplainResponse : ApiBody
     /// <summary>Each service's location.</summary>
     public Dictionary<string, LocationInfo> Tree { get; set; } = [];
 
+    /// <summary>Null for a scope that is refused.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.Never)]
     public PlanInfo? Plan { get; set; }
 
     public RefusalInfo? Refusal { get; set; }
 
+    /// <summary>Why the request would fail now.</summary>
     public string? Obstacle { get; set; }
 
     public IEnumerable<LatencyInfo> Latencies { get; set; } = [];
@@ -28,7 +30,7 @@ internal sealed class ExplainResponse : ApiBody
     public string[] Notes { get; set; } = [];
 }
 
-/// <summary><c>GET /explain</c>, for a scope with a mistake.</summary>
+/// <summary>A syntax error in a scope.</summary>
 internal sealed class ScopeMistakeResponse : ApiBody
 {
     public string Error { get; set; } = "";

@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace Cheops.Agent.Api.Contracts;
 
-/// <summary><c>GET /fleets</c>.</summary>
+/// <summary>The fleets that this site knows.</summary>
 internal sealed class FleetsResponse : ApiBody
 {
     public string Site { get; set; } = "";
@@ -11,7 +11,7 @@ internal sealed class FleetsResponse : ApiBody
     public FleetInfo[] Fleets { get; set; } = [];
 }
 
-/// <summary>A fleet, in the list and as the response of <c>/fleets/NAME</c> and its <c>/proceed</c>.</summary>
+/// <summary>A fleet.</summary>
 internal sealed class FleetInfo : ApiBody
 {
     public const string IsStable = "stable", Writing = "writing", Rolling = "rolling out";
@@ -29,25 +29,28 @@ internal sealed class FleetInfo : ApiBody
     /// <summary>The number of the newest edition; 0 for none.</summary>
     public long Edition { get; set; }
 
-    /// <summary>That of the stable one.</summary>
+    /// <summary>The number of the stable edition.</summary>
     public long Stable { get; set; }
 
+    /// <summary>
+    /// <c>stable</c>, <c>writing</c>, <c>rolling out</c>, <c>halted</c>, <c>held</c>, <c>standing still</c> or <c>unknown</c>.
+    /// </summary>
     [JsonRequired]
     public string State { get; set; } = "";
 
-    /// <summary>Why it does not go on, and what to do; empty when it does.</summary>
+    /// <summary>Why the roll-out does not continue, and what to do. Empty while it continues.</summary>
     public string Reason { get; set; } = "";
 
-    /// <summary>The conflicts that this site keeps of it.</summary>
+    /// <summary>The number of the fleet's conflicts at this site.</summary>
     public long Conflicts { get; set; }
 
-    /// <summary>Null at a site that neither matches nor is the author.</summary>
+    /// <summary>This site's state. Left out at a site that neither matches nor is the author.</summary>
     public FleetSiteInfo? Here { get; set; }
 
-    /// <summary>Null unless the author has told them.</summary>
+    /// <summary>Only the author knows the waves.</summary>
     public WaveInfo[]? Waves { get; set; }
 
-    /// <summary>Some sites that are not ready, worst first.</summary>
+    /// <summary>Up to 20 sites that are not ready, worst first. Only the author knows them.</summary>
     public FleetSiteInfo[]? Sites { get; set; }
 }
 
@@ -79,13 +82,14 @@ internal sealed class FleetSiteInfo
 
     public string State { get; set; } = "";
 
-    /// <summary>Of this site: the edition that it has begun last.</summary>
+    /// <summary>Only for this site: the edition that it began last.</summary>
     public long? Edition { get; set; }
 
+    /// <summary>The reason for the state. Only administrators get it.</summary>
     public string Detail { get; set; } = "";
 }
 
-/// <summary><c>POST /fleets/NAME/take</c>.</summary>
+/// <summary>A fleet whose author this site has become.</summary>
 internal sealed class FleetTakenResponse : ApiBody
 {
     [JsonRequired]
@@ -101,7 +105,7 @@ internal sealed class FleetTakenResponse : ApiBody
     public string[] NotHonouredBy { get; set; } = [];
 }
 
-/// <summary><c>POST /labels</c>.</summary>
+/// <summary>The result of labelling sites.</summary>
 internal sealed class LabelsResponse : ApiBody
 {
     /// <summary>The labels that each of the sites has now.</summary>

@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace Cheops.Agent.Api.Contracts;
 
-/// <summary><c>GET /groups</c>.</summary>
+/// <summary>The groups of this site.</summary>
 internal sealed class GroupsResponse : ApiBody
 {
     public string Site { get; set; } = "";
@@ -18,12 +18,13 @@ internal sealed class GroupInfo
 
     public string[] Sites { get; set; } = [];
 
-    /// <summary>Only a group that merges has it.</summary>
+    /// <summary><c>&amp;~</c> for a group that merges. Left out for others.</summary>
     public string? Operator { get; set; }
 
     [JsonIgnore(Condition = JsonIgnoreCondition.Never)]
     public string? Witness { get; set; }
 
+    /// <summary>Null for an idle group, and for one that merges.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.Never)]
     public string? Leader { get; set; }
 
@@ -51,36 +52,42 @@ internal sealed class GroupInfo
 
     public string? Problem { get; set; }
 
-    /// <summary>The members that run an earlier release, or were never heard. Only a group with any has it.</summary>
+    /// <summary>The members that keep the group from being sealed: they need an upgrade, or were never heard. Left out for none.</summary>
     public string[]? UnsealedBy { get; set; }
 
-    /// <summary>An agent before 0.2.0 does not report them.</summary>
+    /// <summary>Each member, by its site.</summary>
     public Dictionary<string, GroupMemberInfo>? Members { get; set; }
 }
 
 /// <summary>How far one member of a group is.</summary>
 internal sealed class GroupMemberInfo
 {
+    /// <summary><c>leader</c>, <c>follower</c> or <c>witness</c>. With <c>&amp;~</c>, <c>peer</c>.</summary>
     public string Role { get; set; } = "";
 
+    /// <summary>
+    /// The operations that the site has yet to execute. With <c>&amp;~</c>, the replicants with changes that the site lacks.
+    /// </summary>
     public long PendingOperations { get; set; }
 
     public long FailedOperations { get; set; }
 
     public long InDoubtOperations { get; set; }
 
+    /// <summary>The age of the oldest pending operation.</summary>
     public double OldestSeconds { get; set; }
 
+    /// <summary>The log records that the site lacks. Present only where this site knows the number, as the leader does.</summary>
     public long? LagEntries { get; set; }
 }
 
-/// <summary><c>POST /groups/ID/lead/SITE</c>.</summary>
+/// <summary>The group's new leader.</summary>
 internal sealed class LeadResponse : ApiBody
 {
     public string Leader { get; set; } = "";
 }
 
-/// <summary><c>POST /removed-sites/SITE</c>.</summary>
+/// <summary>The result of removing a site.</summary>
 internal sealed class SiteRemovalResponse : ApiBody
 {
     [JsonRequired]

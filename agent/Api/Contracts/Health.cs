@@ -2,11 +2,12 @@ using System.Text.Json.Serialization;
 
 namespace Cheops.Agent.Api.Contracts;
 
-/// <summary><c>GET /readyz</c>.</summary>
+/// <summary>Whether the agent accepts requests.</summary>
 internal sealed class ReadyResponse : ApiBody
 {
     public bool Ready { get; set; }
 
+    /// <summary>Why the agent is not ready.</summary>
     public string? Reason { get; set; }
 
     public string Site { get; set; } = "";
@@ -18,45 +19,51 @@ internal sealed class ReadyResponse : ApiBody
     public string[] Services { get; set; } = [];
 }
 
-/// <summary><c>GET /status</c>.</summary>
+/// <summary>What <c>cheops status</c> shows.</summary>
 internal sealed class StatusResponse : ApiBody
 {
     public string Site { get; set; } = "";
 
+    /// <summary>The time at this site.</summary>
     public DateTimeOffset Time { get; set; }
 
+    /// <summary>The agent's version.</summary>
     public string Version { get; set; } = "";
 
+    /// <summary>True exactly when <c>alerts</c> is empty.</summary>
     public bool Ok { get; set; }
 
+    /// <summary>The first line of <c>cheops status</c>.</summary>
     public string Summary { get; set; } = "";
 
-    /// <summary>What the agent has warned of when it last read its settings. Left out when there is nothing.</summary>
+    /// <summary>The warnings about the settings that the agent read last. They do not change <c>ok</c>. Left out for none.</summary>
     public string[]? SettingWarnings { get; set; }
 
+    /// <summary>Each site with pending operations.</summary>
     public IEnumerable<WaitingInfo> Waiting { get; set; } = [];
 
     [JsonRequired]
     public IEnumerable<AlertInfo> Alerts { get; set; } = [];
 
-    /// <summary>Left out until the sweep has had a replicant.</summary>
+    /// <summary>Left out until the periodic check has found a replicant.</summary>
     public ChecksInfo? Checks { get; set; }
 
     /// <summary>The changed settings that only a restart applies; left out for none.</summary>
     public string[]? RestartNeeded { get; set; }
 }
 
-/// <summary>What this site's sweep has looked at, and what it could not.</summary>
+/// <summary>How many replicas this site checked in its last round, and how many it could not read.</summary>
 internal sealed class ChecksInfo
 {
     public long Checked { get; set; }
 
-    /// <summary>The default during the first round.</summary>
+    /// <summary>Left out during the first round.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public DateTimeOffset RoundEndedAt { get; set; }
 
     public long Unchecked { get; set; }
 
+    /// <summary>Why replicas are unchecked, or what to do about it.</summary>
     public string? Advice { get; set; }
 }
 
@@ -76,13 +83,15 @@ internal sealed class WaitingInfo
 /// <summary>An alert that holds.</summary>
 internal sealed class AlertInfo
 {
+    /// <summary><c>cheops explain NAME</c> describes the alert.</summary>
     public string Name { get; set; } = "";
 
+    /// <summary><c>critical</c> or <c>warning</c>.</summary>
     public string Severity { get; set; } = "";
 
     public string Topic { get; set; } = "";
 
-    /// <summary>The other site that it is about.</summary>
+    /// <summary>The site that the alert is about, if any.</summary>
     public string? Peer { get; set; }
 
     public string Summary { get; set; } = "";
@@ -92,7 +101,7 @@ internal sealed class AlertInfo
     public string[] Commands { get; set; } = [];
 }
 
-/// <summary><c>GET /incidents</c>.</summary>
+/// <summary>The open incidents.</summary>
 internal sealed class IncidentsResponse : ApiBody
 {
     public string Site { get; set; } = "";
@@ -112,7 +121,7 @@ internal sealed class IncidentInfo
     public string Summary { get; set; } = "";
 }
 
-/// <summary><c>POST /incidents/ID/dismiss</c>.</summary>
+/// <summary>The ids of the dismissed incidents.</summary>
 internal sealed class IncidentsEndedResponse : ApiBody
 {
     public string[] Ended { get; set; } = [];

@@ -2,11 +2,12 @@ using System.Text.Json.Serialization;
 
 namespace Cheops.Agent.Api.Contracts;
 
-/// <summary><c>POST /invitations</c>.</summary>
+/// <summary>A new invitation.</summary>
 internal sealed class InviteResponse : ApiBody
 {
     public string Site { get; set; } = "";
 
+    /// <summary>The invitation, for <c>cheops join</c>.</summary>
     [JsonRequired]
     public string Line { get; set; } = "";
 
@@ -24,13 +25,13 @@ internal sealed class InviteResponse : ApiBody
     public string[]? NotHonouredBy { get; set; }
 }
 
-/// <summary><c>GET /invitations</c>.</summary>
+/// <summary>This site's invitations.</summary>
 internal sealed class InvitationsResponse : ApiBody
 {
     [JsonRequired]
     public IEnumerable<InvitationInfo> Invitations { get; set; } = [];
 
-    /// <summary>With <c>?site=…</c>: that this site's invitation may let further ones in; else null.</summary>
+    /// <summary>With the parameter <c>site</c>: a warning that the invitation of that site may admit further sites.</summary>
     public string? Warning { get; set; }
 }
 
@@ -40,27 +41,29 @@ internal sealed class InvitationInfo
     [JsonRequired]
     public string Site { get; set; } = "";
 
+    /// <summary><c>open</c>, <c>used</c>, <c>withdrawn</c>, <c>expired</c> or <c>for the known site</c>.</summary>
     [JsonRequired]
     public string State { get; set; } = "";
 
     [JsonRequired]
     public DateTimeOffset Until { get; set; }
 
-    /// <summary>Of an invitation for many: how many sites may join.</summary>
+    /// <summary>For an invitation for many sites: how many may join.</summary>
     public long? Count { get; set; }
 
+    /// <summary>For an invitation for many sites: how many have joined.</summary>
     public long? Joined { get; set; }
 
     public string? Labels { get; set; }
 }
 
-/// <summary><c>POST /withdrawn-invitations</c>.</summary>
+/// <summary>The site whose invitation was withdrawn.</summary>
 internal sealed class WithdrawResponse : ApiBody
 {
     public string Site { get; set; } = "";
 }
 
-/// <summary><c>POST /joined</c>.</summary>
+/// <summary>The result of joining a mesh.</summary>
 internal sealed class JoinResponse : ApiBody
 {
     public string Site { get; set; } = "";
@@ -72,20 +75,21 @@ internal sealed class JoinResponse : ApiBody
 
     public string[] Sites { get; set; } = [];
 
-    /// <summary>Those of the sites that can never be linked.</summary>
+    /// <summary>The sites that are not linked on purpose.</summary>
     public string[]? Barred { get; set; }
 }
 
-/// <summary><c>POST /left</c>.</summary>
+/// <summary>The result of leaving the mesh.</summary>
 internal sealed class LeaveResponse : ApiBody
 {
     public string Site { get; set; } = "";
 
+    /// <summary>The sites that were down, and so were not told.</summary>
     [JsonRequired]
     public string[] Away { get; set; } = [];
 }
 
-/// <summary><c>POST /renewed</c>.</summary>
+/// <summary>The result of renewing certificates or keys.</summary>
 internal sealed class RenewResponse : ApiBody
 {
     public string Site { get; set; } = "";

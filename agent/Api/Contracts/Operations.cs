@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace Cheops.Agent.Api.Contracts;
 
-/// <summary><c>GET /operations</c>: each group's moves, then its operations.</summary>
+/// <summary>Each group's moves, then its operations.</summary>
 internal sealed class OperationsResponse : ApiBody
 {
     public string Site { get; set; } = "";
@@ -10,11 +10,12 @@ internal sealed class OperationsResponse : ApiBody
     [JsonRequired]
     public IEnumerable<OperationInfo> Operations { get; set; } = [];
 
+    /// <summary>Whether the list is truncated.</summary>
     [JsonRequired]
     public bool More { get; set; }
 }
 
-/// <summary>An operation or a move, in lists and as the response of <c>/operations/ID</c> and of its commands.</summary>
+/// <summary>An operation, or a move of a replicant to other sites.</summary>
 internal sealed class OperationInfo : ApiBody
 {
     [JsonRequired]
@@ -30,10 +31,13 @@ internal sealed class OperationInfo : ApiBody
 
     public string Replicant { get; set; } = "";
 
+    /// <summary>The method and target. Only administrators get the query string.</summary>
     public string Request { get; set; } = "";
 
+    /// <summary>The site at which the request entered.</summary>
     public string Origin { get; set; } = "";
 
+    /// <summary>The site whose service accepts or refuses the change for all sites.</summary>
     public string Decider { get; set; } = "";
 
     public string Decision { get; set; } = "";
@@ -46,7 +50,7 @@ internal sealed class OperationInfo : ApiBody
 
     public bool Diverged { get; set; }
 
-    /// <summary>What holds a move up.</summary>
+    /// <summary>What blocks a move. Only administrators get it.</summary>
     public string? Problem { get; set; }
 
     [JsonRequired]
@@ -62,16 +66,20 @@ internal sealed class OperationInfo : ApiBody
 /// <summary>How far one site is with an operation.</summary>
 internal sealed class StepInfo
 {
+    /// <summary>Such as <c>pending</c>, <c>applied</c>, <c>failed</c>, <c>in-doubt</c>, <c>skipped</c> or <c>refused</c>.</summary>
     public string Step { get; set; } = "";
 
+    /// <summary>The status code of the service's response.</summary>
     public long? Status { get; set; }
 
+    /// <summary>The service's response. Only administrators get it.</summary>
     public string? Answer { get; set; }
 
+    /// <summary>What the operation waits for. Only administrators get it.</summary>
     public string? Waits { get; set; }
 }
 
-/// <summary><c>POST /operations/ID/skip</c>, for a move.</summary>
+/// <summary>The result of skipping a move.</summary>
 internal sealed class MoveSkipResponse : ApiBody
 {
     public string Service { get; set; } = "";
@@ -84,7 +92,7 @@ internal sealed class MoveSkipResponse : ApiBody
     public bool CalledOff { get; set; }
 }
 
-/// <summary><c>POST /operations/retry?all=1</c>.</summary>
+/// <summary>The result of retrying all operations of a site.</summary>
 internal sealed class RetryAllResponse : ApiBody
 {
     public string Site { get; set; } = "";
@@ -98,6 +106,7 @@ internal sealed class RetryAllResponse : ApiBody
     [JsonRequired]
     public bool More { get; set; }
 
+    /// <summary>The errors of groups.</summary>
     [JsonRequired]
     public string[] Problems { get; set; } = [];
 }

@@ -2,7 +2,7 @@ using System.Text.Json.Serialization;
 
 namespace Cheops.Agent.Api.Contracts;
 
-/// <summary><c>POST /replicants/check</c>.</summary>
+/// <summary>The result of a check.</summary>
 internal sealed class CheckResponse : ApiBody
 {
     public string Site { get; set; } = "";
@@ -15,8 +15,10 @@ internal sealed class CheckResponse : ApiBody
 
     public IEnumerable<ReplicantKeyInfo>? Forgotten { get; set; }
 
+    /// <summary>The number of checked replicants that are not listed.</summary>
     public long? Unlisted { get; set; }
 
+    /// <summary>The number of unlisted replicants with a finding.</summary>
     public long? UnlistedWithFindings { get; set; }
 
     /// <summary>Why the site may have replicas that it does not know of, and so has not checked.</summary>
@@ -46,6 +48,7 @@ internal sealed class CheckedReplicaInfo
     [JsonRequired]
     public string State { get; set; } = "";
 
+    /// <summary>What differs. Only administrators get it.</summary>
     public string? Detail { get; set; }
 }
 
@@ -57,7 +60,7 @@ internal sealed class ReplicantKeyInfo
     public string Path { get; set; } = "";
 }
 
-/// <summary><c>POST /replicants/PATH/repair</c>.</summary>
+/// <summary>The result of repairing one replicant.</summary>
 internal sealed class RepairResponse : ApiBody
 {
     public string Service { get; set; } = "";
@@ -71,7 +74,7 @@ internal sealed class RepairResponse : ApiBody
     public string[]? NotCompared { get; set; }
 }
 
-/// <summary><c>POST /replicants/mend?site=SITE</c>.</summary>
+/// <summary>The result of repairing a site.</summary>
 internal sealed class SiteRepairResponse : ApiBody
 {
     public string Site { get; set; } = "";
@@ -91,10 +94,10 @@ internal sealed class SiteRepairResponse : ApiBody
     [JsonRequired]
     public IEnumerable<MendedInfo> Replicants { get; set; } = [];
 
-    /// <summary>Why there may be further replicants, of which nothing is known.</summary>
+    /// <summary>Why further replicants may be wrong. Replicants that the time limit has left unchecked are counted only here.</summary>
     public string[] Problems { get; set; } = [];
 
-    /// <summary>The fleets that the site follows, after their repair; null for none.</summary>
+    /// <summary>The fleets that the site follows, after their repair. Left out for none.</summary>
     public FleetInfo[]? Fleets { get; set; }
 }
 
@@ -120,7 +123,8 @@ internal sealed class RepairedReplicaInfo
 }
 
 /// <summary>
-/// <c>POST /replicants/PATH/sites</c>. With <c>deep=1</c> it has <see cref="More"/> and the lists after it, and no sites.
+/// The result of adding or removing a site. With <c>deep=1</c> it has <c>more</c>, <c>added</c>, <c>notes</c> and <c>problems</c>, and
+/// no <c>sites</c>.
 /// </summary>
 internal sealed class SiteChangeResponse : ApiBody
 {
@@ -140,17 +144,19 @@ internal sealed class SiteChangeResponse : ApiBody
 
     public string? Note { get; set; }
 
-    /// <summary>Whether the time has run out, and a repeated request goes on.</summary>
+    /// <summary>Whether the time ran out. Repeat the request to continue.</summary>
     public bool? More { get; set; }
 
+    /// <summary>The paths that were added.</summary>
     public string[]? Added { get; set; }
 
+    /// <summary>What was left out.</summary>
     public string[]? Notes { get; set; }
 
     public string[]? Problems { get; set; }
 }
 
-/// <summary><c>POST /replicants/PATH/mode</c>.</summary>
+/// <summary>The result of changing a replicant's operator.</summary>
 internal sealed class ModeResponse : ApiBody
 {
     public string Service { get; set; } = "";
@@ -169,10 +175,11 @@ internal sealed class ModeResponse : ApiBody
 
     public string? Problem { get; set; }
 
+    /// <summary>Says that the agent may not read the replicas to compare them.</summary>
     public string? Warning { get; set; }
 }
 
-/// <summary><c>POST /replicants/PATH/divide</c>.</summary>
+/// <summary>The new shares of a replicant.</summary>
 internal sealed class DivideResponse : ApiBody
 {
     public string Service { get; set; } = "";
@@ -185,24 +192,26 @@ internal sealed class DivideResponse : ApiBody
     public string[]? TakenOver { get; set; }
 }
 
-/// <summary><c>POST /replicants/PATH/confirm</c>.</summary>
+/// <summary>A confirmed replica.</summary>
 internal sealed class ConfirmResponse : ApiBody
 {
     public string Service { get; set; } = "";
 
     public string Path { get; set; } = "";
 
+    /// <summary>The site.</summary>
     public string ConfirmedAt { get; set; } = "";
 
     public string? Note { get; set; }
 }
 
-/// <summary><c>POST /replicants/PATH/reset</c>.</summary>
+/// <summary>A replica whose own fields were discarded.</summary>
 internal sealed class ResetResponse : ApiBody
 {
     public string Service { get; set; } = "";
 
     public string Path { get; set; } = "";
 
+    /// <summary>The site.</summary>
     public string ResetAt { get; set; } = "";
 }

@@ -2,11 +2,12 @@ using System.Text.Json.Serialization;
 
 namespace Cheops.Agent.Api.Contracts;
 
-/// <summary><c>GET /replicants</c>.</summary>
+/// <summary>The replicants that this site knows.</summary>
 internal sealed class ReplicantsResponse : ApiBody
 {
     public string Site { get; set; } = "";
 
+    /// <summary>Whether the list is truncated, or a search ran out of time.</summary>
     [JsonRequired]
     public bool More { get; set; }
 
@@ -14,7 +15,7 @@ internal sealed class ReplicantsResponse : ApiBody
     public IEnumerable<ReplicantInfo> Replicants { get; set; } = [];
 }
 
-/// <summary>A replicant, as lists have it. It is the base of <see cref="ReplicantResponse"/>.</summary>
+/// <summary>A replicant, as lists have it.</summary>
 internal class ReplicantInfo : ApiBody
 {
     [JsonRequired]
@@ -37,17 +38,19 @@ internal class ReplicantInfo : ApiBody
 
     public string[]? TakenOver { get; set; }
 
+    /// <summary>Each replica, by its site.</summary>
     [JsonRequired]
     public Dictionary<string, ReplicaInfo> Replicas { get; set; } = [];
 
     public string[]? MovingTo { get; set; }
 
+    /// <summary>The writers that keep overwriting each other.</summary>
     public string[]? Rivals { get; set; }
 
     public FindingInfo? Finding { get; set; }
 }
 
-/// <summary>A verdict that replicas differ in their existence, or in what users have written.</summary>
+/// <summary>A finding that a replica is missing, or differs in what users have written.</summary>
 internal sealed class FindingInfo
 {
     /// <summary>The rest of a sentence that begins with the replicant's path.</summary>
@@ -63,11 +66,14 @@ internal sealed class FindingInfo
 
     public DateTimeOffset Since { get; set; }
 
-    /// <summary>For one replicant by itself: each field that differs, with each site's value as JSON text, or empty for none.</summary>
+    /// <summary>
+    /// Only for a single replicant: each field that differs, with each site's value as JSON text, or empty for none. Only administrators
+    /// get it.
+    /// </summary>
     public Dictionary<string, Dictionary<string, string>>? Values { get; set; }
 }
 
-/// <summary><c>GET /replicants/PATH</c>. The orders put the inherited members after the site, and before the others.</summary>
+/// <summary>One replicant, with its dependencies and unfinished operations.</summary>
 internal sealed class ReplicantResponse : ReplicantInfo
 {
     [JsonPropertyOrder(-1)]
@@ -76,18 +82,22 @@ internal sealed class ReplicantResponse : ReplicantInfo
     [JsonPropertyOrder(1)]
     public string Group { get; set; } = "";
 
+    /// <summary>The resources that the replicant depends on.</summary>
     [JsonPropertyOrder(1), JsonRequired]
     public IEnumerable<NeedInfo> Needs { get; set; } = [];
 
+    /// <summary>The resources that depend on the replicant.</summary>
     [JsonPropertyOrder(1), JsonRequired]
     public IEnumerable<NeedInfo> NeededBy { get; set; } = [];
 
+    /// <summary>Whether <c>neededBy</c> is truncated.</summary>
     [JsonPropertyOrder(1)]
     public bool MoreNeededBy { get; set; }
 
     [JsonPropertyOrder(1), JsonRequired]
     public IEnumerable<OperationInfo> Operations { get; set; } = [];
 
+    /// <summary>Whether <c>operations</c> is truncated.</summary>
     [JsonPropertyOrder(1)]
     public bool MoreOperations { get; set; }
 }
@@ -103,41 +113,51 @@ internal sealed class ReplicaInfo
     [JsonRequired]
     public long PendingOperations { get; set; }
 
+    /// <summary>Left out for none.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public long FailedOperations { get; set; }
 
+    /// <summary>Left out for none.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public long InDoubtOperations { get; set; }
 
-    /// <summary>An agent of cac8c06 does not report it.</summary>
+    /// <summary>
+    /// <c>known</c>, <c>knownByNameOnly</c>, <c>same</c>, <c>unconfirmed</c>, <c>awaited</c>, <c>behind</c>, <c>missing</c>, <c>differs</c>
+    /// or <c>unknown</c>.
+    /// </summary>
     public string? State { get; set; }
 
+    /// <summary>True for a site that was removed from the group.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool Removed { get; set; }
 
     public string? NotAllowed { get; set; }
 
+    /// <summary>The site's own fields. Only administrators get their names.</summary>
     public string[]? OwnFields { get; set; }
 
+    /// <summary>What a check has found. Only administrators get it.</summary>
     public string? Detail { get; set; }
 
-    /// <summary>When a check found the replica missing or different; the default for no such finding.</summary>
+    /// <summary>When a check found the replica missing or different.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public DateTimeOffset FoundAt { get; set; }
 }
 
-/// <summary>A resource that a replicant needs, or is needed by.</summary>
+/// <summary>A dependency of a replicant, or a resource that depends on it.</summary>
 internal sealed class NeedInfo
 {
     [JsonRequired]
     public string Service { get; set; } = "";
 
+    /// <summary>Only administrators get a path that the API does not list otherwise.</summary>
     [JsonRequired]
     public string Path { get; set; } = "";
 
-    /// <summary>The other site of a loan.</summary>
+    /// <summary>The other site, for a dependency between sites.</summary>
     public string? Site { get; set; }
 
+    /// <summary>Whether that site is down.</summary>
     [JsonRequired]
     public bool Away { get; set; }
 
@@ -145,12 +165,13 @@ internal sealed class NeedInfo
     internal bool IsPathConfidential { get; set; }
 }
 
-/// <summary><c>GET /replicants/at-risk</c>.</summary>
+/// <summary>The resources at this site that depend on a site that is down.</summary>
 internal sealed class AtRiskResponse : ApiBody
 {
     [JsonRequired]
     public string Site { get; set; } = "";
 
+    /// <summary>Whether the list is truncated.</summary>
     [JsonRequired]
     public bool More { get; set; }
 
@@ -158,7 +179,7 @@ internal sealed class AtRiskResponse : ApiBody
     public IEnumerable<BorrowerInfo> Resources { get; set; } = [];
 }
 
-/// <summary>A resource of this site that relies on sites that are away.</summary>
+/// <summary>A resource at this site that depends on a site that is down.</summary>
 internal sealed class BorrowerInfo
 {
     [JsonRequired]
@@ -171,7 +192,7 @@ internal sealed class BorrowerInfo
     public IEnumerable<LoanInfo> ReliesOn { get; set; } = [];
 }
 
-/// <summary>A resource that another site has lent.</summary>
+/// <summary>A dependency at another site.</summary>
 internal sealed class LoanInfo
 {
     [JsonRequired]

@@ -10,7 +10,7 @@ internal sealed class TryResponse : ApiBody
     /// <summary>The lines to add, as a profile. Only at the run's end, and only if there are any.</summary>
     public string? Profile { get; set; }
 
-    /// <summary>What a person must decide. Only at the run's end.</summary>
+    /// <summary>What you must decide. Only at the run's end.</summary>
     public string[]? Notes { get; set; }
 }
 

@@ -10,6 +10,7 @@ using Cheops.Agent.Progress;
 using Cheops.Agent.Transport;
 using Cheops.Tests.Unit.Collaboration;
 using Cheops.Tests.Unit.Membership;
+using Cheops.Tests.Unit.Reference;
 using Microsoft.Extensions.Time.Testing;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
@@ -157,13 +158,16 @@ public sealed class ApiBodyTests
             Planning.Sites.Self("Site1", "glance"), Planning.Sites.Of("Site2", 3.25, "glance"), Planning.Sites.Of("Site3", 40, "glance"),
             Planning.Sites.Of("Down", 1, "glance") with { State = SiteState.Down, RoundTripAt = null },
         ];
-        return ScopeExplanation.Explain(scope, "glance", planner, mesh, Planning.Sites.Now);
+        var explained = ScopeExplanation.Explain(scope, "glance", planner, mesh, Planning.Sites.Now);
+        var response = new ApiAnswer(explained.IsPlanned ? 200 : 422, "application/json", Wire.Raw(explained.Json));
+        ApiConformance.Checked(HttpMethod.Get, AgentApi.ExplainPath, response);
+        return explained;
     }
 
     private async Task RecordAsync(
         IApiSection api, HttpMethod method, string path, ImmutableDictionary<string, string>? query = null, bool mayChange = true)
     {
-        var response = RecordedSites.Shown(await api.AnswerAsync(new(method, path, query ?? None, mayChange)));
-        _golden.Add($"{method} {path}{(mayChange ? "" : ", by any reader")}", response);
+        var response = ApiConformance.Checked(method, path, await api.AnswerAsync(new(method, path, query ?? None, mayChange)));
+        _golden.Add($"{method} {path}{(mayChange ? "" : ", by any reader")}", RecordedSites.Shown(response));
     }
 }

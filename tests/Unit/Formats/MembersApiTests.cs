@@ -3,6 +3,7 @@ using System.Text.RegularExpressions;
 using Cheops.Agent.Api;
 using Cheops.Agent.Membership;
 using Cheops.Tests.Unit.Membership;
+using Cheops.Tests.Unit.Reference;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Tests.Unit.Formats;
@@ -38,7 +39,7 @@ public sealed class MembersApiTests
 
     private async Task RecordAsync(MembersApi api, HttpMethod method, string path, ImmutableDictionary<string, string>? query = null)
     {
-        var response = RecordedSites.Shown(await api.AnswerAsync(new(method, path, query ?? None, MayChange: true)));
-        _golden.Add($"{method} {path}", Regex.Replace(response, @"cheops1-[\w-]+", "<line>"));
+        var response = ApiConformance.Checked(method, path, await api.AnswerAsync(new(method, path, query ?? None, MayChange: true)));
+        _golden.Add($"{method} {path}", Regex.Replace(RecordedSites.Shown(response), @"cheops1-[\w-]+", "<line>"));
     }
 }

@@ -8,6 +8,7 @@ using Cheops.Agent.Planning;
 using Cheops.Tests.Twins;
 using Cheops.Tests.Unit.Collaboration;
 using Cheops.Tests.Unit.Profiles;
+using Cheops.Tests.Unit.Reference;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Tests.Unit.Formats;
@@ -108,7 +109,7 @@ public abstract class RecordedSites : IAsyncLifetime
         var target = Wire.Raw($"/_cheops/v1/{request.Split(' ')[1]}");
         var response = await Sites.WithTimeAsync(api.AnswerAsync(method, target, mayChange).AsTask());
         await Sites.PassAsync(500);
-        return response;
+        return ApiConformance.Checked(method, Encoding.UTF8.GetString(target), response);
     }
 
     /// <summary>Adds the API's response to the transcript.</summary>
