@@ -13,6 +13,7 @@ namespace Cheops.Raft;
 /// <remarks>
 /// A site of an earlier version never says whom it has met, so its pair gets no later witness until it is upgraded. A former witness learns
 /// that another site has its place when it meets a member.
+/// An agent before 0.2.0 may found a pair with a witness that only one site links with. The group then has no leader until both do.
 /// </remarks>
 /// <param name="site">What the groups share.</param>
 internal sealed class Witnesses(GroupSite site)

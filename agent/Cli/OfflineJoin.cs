@@ -12,6 +12,10 @@ using Cheops.Agent.Transport;
 namespace Cheops.Agent.Cli;
 
 /// <summary>Joins while no agent runs here: what lasts is written where the agent finds it.</summary>
+/// <remarks>
+/// Other sites know no sealing key of this site until its agent has run. Earlier changes of <c>&amp;</c>, <c>&amp;&amp;</c> and <c>%</c>
+/// reach it without credentials. Those of <c>&amp;~</c> get them late, but only from the site where they entered.
+/// </remarks>
 internal static class OfflineJoin
 {
     /// <summary>Joins.</summary>

@@ -41,6 +41,7 @@ namespace Cheops.Agent.Hosting;
 /// <param name="deadlines">Where time is counted.</param>
 /// <param name="warn">Told what a person should know of.</param>
 /// <param name="tell">Told what was recovered.</param>
+/// <remarks>Until then, former replicas have their service's own ids again, and meta-ids get 404.</remarks>
 internal sealed class AgentReplication(
     AgentContext context, ProfileSet profiles, MeshNode mesh, FrozenDictionary<string, LocalService> services, ServiceCredentials credentials, Deadlines deadlines, Action<string> warn, Action<string> tell)
     : IApiSection, IAsyncDisposable
@@ -208,7 +209,8 @@ internal sealed class AgentReplication(
     /// <inheritdoc/>
     public ValueTask<ApiAnswer> AnswerAsync(ApiRequest request) => _api is { } api
         ? api.AnswerAsync(request)
-        : new(ApiAnswer.Failure(_site, 404, "not-replicating", "Nothing is replicated here", $"{_site} has no other site to replicate with: run 'cheops invite SITE', or add a site to CHEOPS_PEERS"));
+        : new(ApiAnswer.Failure(_site, 404, "not-replicating", "Nothing is replicated here",
+            $"{_site} has no other site to replicate with: run 'cheops invite SITE', or add a site to CHEOPS_PEERS"));
 
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()

@@ -4,6 +4,7 @@ using System.Text;
 namespace Cheops.Agent.Mesh;
 
 /// <summary>What an operator allows other sites here: <c>CHEOPS_ALLOW</c>, <c>CHEOPS_FOREIGN_USERS</c> and <c>CHEOPS_ADMINS</c>.</summary>
+/// <remarks>Only requests that cross a link are judged. A service's calls to other services of its site count as that site's own.</remarks>
 public sealed record SitePolicy
 {
     /// <summary>The defaults: every site may do everything.</summary>

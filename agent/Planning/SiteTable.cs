@@ -5,6 +5,7 @@ using Cheops.Proto.Scopes;
 namespace Cheops.Agent.Planning;
 
 /// <summary>One snapshot of the sites, by name.</summary>
+/// <remarks><c>around</c> omits a site without a standing link until a request has gone there, since its distance is unknown.</remarks>
 internal sealed class SiteTable
 {
     private readonly Dictionary<string, SiteStatus> _byName;

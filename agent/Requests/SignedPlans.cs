@@ -11,6 +11,7 @@ namespace Cheops.Agent.Requests;
 /// Fits a plan to a request that is good only as it was sent (<see cref="ISignedRequests"/>). One site, and one site after the other, get
 /// it unchanged. Every other plan needs reads or repetitions that the signature does not cover.
 /// </summary>
+/// <remarks>A replicated <c>DeleteObjects</c> fails at a site that is down until its signature has expired.</remarks>
 internal static class SignedPlans
 {
     /// <summary>The plan itself, the sites one after the other for a read of one resource, or a refusal.</summary>

@@ -7,6 +7,10 @@ namespace Cheops.Agent.Requests;
 /// while after that, and is then over for good.
 /// </summary>
 /// <param name="site">This site.</param>
+/// <remarks>
+/// Once one site has reported, no warning tells of a group whose other sites and witness are all down. An agent of 0.2.0 or earlier gives
+/// no report, and has 2 s to tell of its groups.
+/// </remarks>
 internal sealed class StartHold(string site)
 {
     private readonly TaskCompletionSource _released = new(TaskCreationOptions.RunContinuationsAsynchronously);

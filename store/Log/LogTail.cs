@@ -9,6 +9,7 @@ namespace Cheops.Store.Log;
 /// What lies behind the end that the slots of a log tell of. 1. Records that were synced after the last slot, and may have been
 /// acknowledged, are found by reading on. 2. What lies behind them is zeroed, so that nothing of a former life is ever taken for a record.
 /// </summary>
+/// <remarks>Damage to records that no slot tells of yet looks like a half-written end, and raises no incident.</remarks>
 internal sealed unsafe class LogTail : IDisposable
 {
     // FASTER puts a length before each record, and pads to 4 bytes after it.

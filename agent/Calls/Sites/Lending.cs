@@ -15,6 +15,10 @@ namespace Cheops.Agent.Calls.Sites;
 /// so may the user's client.
 /// </summary>
 /// <param name="book">Remembers.</param>
+/// <remarks>
+/// A resource that is no replica is known as a borrower only if its create's response has a <c>Location</c>. A loan lasts until the
+/// borrower is deleted through an agent, so a server that was rebuilt from another image still counts.
+/// </remarks>
 internal sealed class Lending(LoanBook book)
 {
     /// <summary>Most things of other sites that are remembered with one of this site.</summary>

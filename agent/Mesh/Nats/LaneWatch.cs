@@ -8,6 +8,10 @@ namespace Cheops.Agent.Mesh.Nats;
 /// <param name="probe">Whether the other site subscribes to all lanes; null when that cannot be told now.</param>
 /// <param name="dead">Called when the link has to be made anew.</param>
 /// <param name="time">The clock.</param>
+/// <remarks>
+/// The other site finds such a link after about 20 s and restarts its server, then once an hour if that does not help. With
+/// <c>CHEOPS_NATS_URL</c> the log asks for the restart. A link that is dead in both directions is not found.
+/// </remarks>
 internal sealed class LaneWatch(Func<Task<bool?>> probe, Action dead, TimeProvider time)
 {
     /// <summary>The least time between two probes.</summary>

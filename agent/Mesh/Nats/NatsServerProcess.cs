@@ -14,6 +14,10 @@ namespace Cheops.Agent.Mesh.Nats;
 /// Runs this site's nats-server as a child: writes and checks its configuration, starts it, and starts it again with
 /// growing pauses whenever it ends. The child cannot outlive the agent, however the agent ends.
 /// </summary>
+/// <remarks>
+/// While a site of <c>CHEOPS_PEERS</c> is down, a statically linked server asks DNS for that site's name on one attempt in nine. If no name
+/// server responds, the time-out may delay the link.
+/// </remarks>
 internal sealed partial class NatsServerProcess : IDisposable
 {
     /// <summary>How often the host names of other sites are looked up.</summary>

@@ -6,6 +6,9 @@ namespace Cheops.Agent.Mesh.Protocol;
 /// How much may be in flight on a link, on both lanes together: what the line delivers in a round trip plus a short queue. Everything else
 /// waits in the agent, where urgent frames can overtake it. Guarded by the link's lock.
 /// </summary>
+/// <remarks>
+/// A link yields to other traffic on its line. While that keeps the queue at a second or more, the link carries about 4 KiB per round trip.
+/// </remarks>
 internal sealed class SendWindow
 {
     /// <summary>Smallest window of a link.</summary>

@@ -7,6 +7,7 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Admin;
 
 /// <summary>Finds the resources that are parts of a replicant, and so follow the commands on it.</summary>
+/// <remarks>A part whose path is not below its parent's, such as a Gitea issue's comment, is not found.</remarks>
 internal sealed class ReplicantParts(ReplicationContext context, ResourceIndex index)
 {
     /// <summary>The paths of the parts that a copy brings along.</summary>

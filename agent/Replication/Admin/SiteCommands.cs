@@ -19,6 +19,8 @@ namespace Cheops.Agent.Replication.Admin;
 /// <remarks>
 /// A site is added in three steps. It is examined, which changes nothing. It gets its copy, in the group's order. The copy's outcome is
 /// awaited, and a site that has got no replica leaves again. The status is 200 only for a whole copy, and 202 for one that is under way.
+/// After an incomplete copy the command fails, and the resource stays a replicant. A kind with <c>newId</c> gets a new id, and the old one
+/// works only at the site that had the resource.
 /// </remarks>
 internal sealed class SiteCommands(
     ReplicationContext context,

@@ -22,6 +22,7 @@ namespace Cheops.Agent.Replication.Fleets;
 internal sealed record AuthorWrite(ExecutionOutcome Outcome, StepResult Recorded = default);
 
 /// <summary>Carries a client's write out at the author, and brings its result into the draft. The caller has the fleet's turn.</summary>
+/// <remarks>A dependent whose read is refused before a deletion, and gets 404 afterwards, counts as deleted with it.</remarks>
 internal sealed class AuthorWrites(
     ReplicationContext context, LocalInstance instance, OperationExecutor executor, DirectSender sender, FleetRecords records,
     ContentCapture capture)

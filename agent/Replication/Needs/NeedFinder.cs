@@ -25,6 +25,8 @@ namespace Cheops.Agent.Replication.Needs;
 /// A read that this site's service fails says nothing about the resource, so each method that reads throws an <see cref="IOException"/>.
 /// After such a read, <c>deep</c> ends with 503, and other writes leave the verdict to the services. A 404 at every site is called missing
 /// only where the agent asserts the user: other services may hide a resource behind it.
+/// Of a custom resource, only its namespace, its definition and a pod template at <c>spec.template</c> are known. Names in arguments,
+/// annotations and selectors are no references.
 /// </remarks>
 internal sealed class NeedFinder(
     ReplicationContext context, GroupRegistry groups, ResourceIndex index, LocalInstance instance, ReplicaProbe probe, Preflight preflight,

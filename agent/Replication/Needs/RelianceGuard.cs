@@ -26,6 +26,10 @@ namespace Cheops.Agent.Replication.Needs;
 /// <param name="index">Has what the replicants rely on.</param>
 /// <param name="lent">What other sites have borrowed.</param>
 /// <param name="before">Examines each write first.</param>
+/// <remarks>
+/// It knows only this site's replicas that have changed since 0.2.0, and borrowers at sites of 0.2.0 or later. The deletion of a collection
+/// or a container gets no warning.
+/// </remarks>
 internal sealed class RelianceGuard(
     ReplicationContext context, ResourceIndex index, LoanBook lent, SiteClient siteClient, IWriteGuard before)
     : IWriteGuard

@@ -15,7 +15,10 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Runs;
 
 /// <summary>Finds out when this site's runs end, and when all their sites have passed a wait for them.</summary>
-/// <remarks>It also reads in the background, since a service may remove a run soon after its end.</remarks>
+/// <remarks>
+/// It also reads in the background, since a service may remove a run soon after its end. A run that is gone before it was read counts as
+/// succeeded. Under <c>&amp;~</c>, a run may start before earlier changes have arrived.
+/// </remarks>
 internal sealed class RunWatch(ReplicationContext context, GroupRegistry groups, RunTable runs, LocalInstance instance)
 {
     private static readonly Backoff Pauses = new(Bounds.RunPauseMaxMs, Bounds.FollowPauseMaxMs);

@@ -18,6 +18,7 @@ namespace Cheops.Agent.Replication.Shares;
 /// Records the share that this site has given itself, by an autoscaler for example, so that totals and later divisions are right. The
 /// share is read from the service, and goes into the group's order when the group has a quorum.
 /// </summary>
+/// <remarks>If the agent restarts while its site is cut off, the other sites learn of the share only with its next change.</remarks>
 internal sealed class LocalShareReporter
 {
     private readonly ReplicationContext _context;

@@ -25,6 +25,9 @@ namespace Cheops.Agent.Replication.Writes;
 /// Looks at a write for <c>cheops profile try</c>, before its client gets the response and sends the next one. The replicas are
 /// compared as by <c>cheops replicants check</c>. All its requests are reads, as the write's user.
 /// </summary>
+/// <remarks>
+/// Only the item's own read is compared, with the parts that the profile describes. The deletion of a collection is not compared.
+/// </remarks>
 internal sealed class WriteObserver(WriteParts parts, WriteContext write, Observation seen)
 {
     /// <summary>How long the other sites may take to execute an observed write.</summary>

@@ -24,6 +24,7 @@ namespace Cheops.Agent.Spread.Changes;
 /// while the sites did not hear each other stay; 2. at its owner's site, since other sites would collect it at once; 3. else here.
 /// </summary>
 /// <param name="bodies">Keeps the body, in which all of that stands.</param>
+/// <remarks>A role without <c>get</c> does not see the other site's resource, and so can create its name again.</remarks>
 internal sealed class NewInPlace(string site, SiteClient siteClient, IBodyStore bodies)
 {
     private static readonly CallLimits Limits = new(Bounds.SummedAnswerSizeMax, Timeouts.NameAskedMs);

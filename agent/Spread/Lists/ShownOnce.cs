@@ -15,6 +15,11 @@ namespace Cheops.Agent.Spread.Lists;
 /// <param name="lists">The lists that are read for this page.</param>
 /// <param name="mayShare">Whether any of the sites may have replicas.</param>
 /// <param name="held">The lists that can be looked into before their turn.</param>
+/// <remarks>
+/// A paginated list may omit a replicant that the first of its sites does not list, as with a filter. Until a site that lost its data has
+/// caught up, its replicas may show twice. Without <c>listsOf</c>, a list whose elements have another path shows each replica, unless the
+/// id is a name or a UUID and the two paths are siblings.
+/// </remarks>
 internal sealed class ShownOnce(
     SharedElements shared, string[] ranked, IReadOnlyList<SiteList> lists, bool mayShare, HeldLists held, string here)
 {

@@ -20,6 +20,9 @@ internal enum ListVerdict
 }
 
 /// <summary>Tells a list from one resource by a response's path, headers and members.</summary>
+/// <remarks>
+/// A document with only an array and members such as <c>total</c> passes for a list, unless its path ends in an id or is a profile's item.
+/// </remarks>
 internal sealed class ListSigns
 {
     private static readonly string[] Plurals = ["all", "list", "search", "query", "detail", "data"];

@@ -14,6 +14,10 @@ internal delegate ValueTask<ListSurvey?> ProbeAsync(string site, string query);
 /// show is not guessed: one site is asked once more.
 /// </summary>
 /// <param name="surveys">The sites' responses that are lists.</param>
+/// <remarks>
+/// Pages by offset or number shift when a site goes down or returns between them. A position after the last element's time or key needs
+/// <c>sort</c> in the profile, or later pages may miss or repeat elements. A token in a header is not followed.
+/// </remarks>
 internal sealed class PagePlanner(ListQuery query, ListProfile lists, ListSurvey[] surveys, ProbeAsync probe)
 {
     /// <summary>Most elements of a list with replicants that is read whole for each page, so that its total is exact.</summary>

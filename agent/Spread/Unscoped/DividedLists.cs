@@ -20,6 +20,10 @@ namespace Cheops.Agent.Spread.Unscoped;
 /// </summary>
 /// <param name="replicants">Knows what is divided.</param>
 /// <param name="next">Carries out everything else.</param>
+/// <remarks>
+/// The share of a site that is down counts as not ready, with a warning only if it is within the list's first MiB. The total includes the
+/// share of a site that refuses the user. A role without <c>get</c> sees no other site's part of the status, and gets a warning.
+/// </remarks>
 internal sealed class DividedLists(
     string site, SiteClient siteClient, IMesh mesh, IReplicantIndex replicants, UserFinder users, ICollaboration next) : ICollaboration
 {

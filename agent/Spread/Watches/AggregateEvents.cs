@@ -24,6 +24,8 @@ namespace Cheops.Agent.Spread.Watches;
 /// <remarks>
 /// A watch begins with what lists and watches of the same path and selectors have held at this agent in the last 15 minutes. Another
 /// replica's event is dropped while the showing site's own is still to come, so that no version of an object follows a later one.
+/// No warning tells of a site that goes down, or refuses <c>get</c>, after the watch began. A site without a replica does not show a
+/// resource that has no status as unfinished.
 /// </remarks>
 /// <param name="replicants">Knows what is divided.</param>
 /// <param name="shared">Knows which elements are.</param>

@@ -19,6 +19,10 @@ namespace Cheops.Agent.Spread.Watches;
 /// are this site's own, as in its lists.
 /// </summary>
 /// <param name="replicants">Knows what is divided.</param>
+/// <remarks>
+/// A watch that began before the service's first divided resource shows the local share until it is restarted. A watch names a site that
+/// holds a rollout back only if that site did so at its start.
+/// </remarks>
 internal sealed class DividedWatches(string site, SiteClient siteClient, IMesh mesh, IReplicantIndex replicants)
 {
     /// <summary>Answers the request, unless this site cannot be watched from there: it says why.</summary>

@@ -14,6 +14,7 @@ namespace Cheops.Agent.Translation.Ids;
 /// It translates the resource's own id: alone, in lists (<c>{"images": […]}</c>, <c>{"items": […]}</c>, <c>[…]</c>) and in watch events. It
 /// also translates the references that the profile declares, and the ids in any string that is a URL or path of the service. A number stays
 /// a number.
+/// In a list across parents (<c>listsOf</c>), an element gets its meta-id only if its own URL comes before its id.
 /// </remarks>
 public sealed class JsonTranslator : IBodyFilter
 {

@@ -14,6 +14,9 @@ namespace Cheops.Agent.Translation.Resources;
 /// The identity that distinguishes a resource from another with the same name: fields that the service sets at creation and never changes.
 /// Where the profile names none, <see cref="FieldConventions.Identities"/> apply.
 /// </summary>
+/// <remarks>
+/// Where creation times have whole seconds, a resource that replaces a replica within a second of its creation passes for it.
+/// </remarks>
 public static class ResourceIdentity
 {
     /// <summary>The identity of a resource that has only its name.</summary>

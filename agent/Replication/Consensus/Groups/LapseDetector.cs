@@ -12,6 +12,9 @@ namespace Cheops.Agent.Replication.Consensus.Groups;
 /// the start, and that it has not executed since, proves that its data are older than they have been. The proof needs nothing of the other
 /// members but their log. The group's lock guards this class too.
 /// Reports of a doubt count as the site's own reports too.
+/// A site that gets a snapshot in place of the log has no such proof. Only a comparison then finds replicas that are behind, and nothing
+/// finds deleted resources that a restore has brought back. After a snapshot of the whole disk, an operation that was in flight then may
+/// show as applied.
 /// </remarks>
 internal sealed class LapseDetector(GroupFounding founding, GroupRunnerParts parts, GuardedState group, OperationDispatcher dispatcher)
 {

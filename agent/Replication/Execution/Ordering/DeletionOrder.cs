@@ -16,6 +16,7 @@ namespace Cheops.Agent.Replication.Execution.Ordering;
 /// A deletion follows the earlier changes that it may concern, and a change follows the earlier deletions of what it names. A protocol asks
 /// only about changes that come first in its own order, so no two wait for each other.
 /// A create follows the earlier creates of its collection, if the profile says that their order matters. For one thread.
+/// The order holds only among changes with the same service and sites, and not between <c>&amp;~</c> and other operators.
 /// </remarks>
 internal sealed class DeletionOrder(DecodedOperation operation)
 {

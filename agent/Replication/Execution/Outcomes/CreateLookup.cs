@@ -18,6 +18,7 @@ namespace Cheops.Agent.Replication.Execution.Outcomes;
 /// Finds the resource that a create has made when its response was lost. A resource of the same name counts only if it is not older than
 /// the create and has the same content. Where several resources may share a name, it must also not have existed before.
 /// </summary>
+/// <remarks>While a create is in doubt, nothing tells it from another create with the same natural key.</remarks>
 internal sealed class CreateLookup(
     ReplicationContext context, LocalInstance instance, RequestBuilder requests, JobReader replicas, IReplicaVariant variants)
 {

@@ -10,6 +10,7 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Execution.Outcomes;
 
 /// <summary>Finds out, by the journal or by a read, whether a request was executed whose response is lost or inconclusive.</summary>
+/// <remarks>If a service stores other values than it was sent, a read does not show the change, and the operation is in doubt.</remarks>
 internal sealed class OutcomeResolver(
     ReplicationContext context,
     ReplicaIds ids,

@@ -53,7 +53,11 @@ internal sealed record Original(DecodedOperation Template, ReplicantRecord Recor
 /// Turns this site's replica into operations that create it elsewhere. The representation becomes a create, by the method that made the
 /// replicant. Each path with data that the profile names below the item becomes a PUT. A repair follows, which completes the copy.
 /// </summary>
-/// <remarks>The current state is copied, because replaying the history would need every patch for ever.</remarks>
+/// <remarks>
+/// The current state is copied, because replaying the history would need every patch for ever. An agent before 0.2.0 does not compare its
+/// copy with the original, and gets a repair as a PUT. While a group has one, a check sees no additions at that site, and forgets no
+/// replicant.
+/// </remarks>
 internal sealed class ReplicaCopier(
     ReplicationContext context, ReplicaReader reader, ReplicaContents contents, NumberedReferences references, IdTranslation translation)
 {

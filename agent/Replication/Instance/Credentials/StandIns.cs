@@ -15,6 +15,9 @@ namespace Cheops.Agent.Replication.Instance.Credentials;
 /// that service has accepted it. Everything else needs <c>all</c>, and never reaches a path that may show or make a credential.
 /// Under Raft the origin must have decided or applied the change. Under <c>&amp;~</c> the signature shows that, since a site signs after
 /// its service has accepted.
+/// If the origin fails between executing a change and telling the group, a line without <c>all</c> refuses that change. If the origin has
+/// lost its data, its key is new, and its users' waiting changes need an administrator. A credential in a body, or under a name that
+/// <c>CredentialNames</c> does not know, is not replaced.
 /// </remarks>
 internal sealed class StandIns(ReplicationContext context, NameSignatures signatures)
 {

@@ -28,7 +28,12 @@ internal sealed record ReferenceMismatch(int Status, string Reason)
 /// number names there, and records its <see cref="Likeness"/> with the operation. Every other site reads for itself and compares.
 /// A replicant's number can name no other resource, so it only has to name one.
 /// </summary>
-/// <remarks>All reads are the user's. What the user may not read, or what is not JSON, is not compared.</remarks>
+/// <remarks>
+/// All reads are the user's. What the user may not read, or what is not JSON, is not compared. Numbers in XML, protobuf or compressed
+/// bodies are not found, and agents before 0.2.0 compare none. For a kind without a key, a site that catches up compares only the
+/// resource's strings. A change that refers to a replica which was deleted without the agent counts as applied if the service ignores
+/// unknown ids.
+/// </remarks>
 internal sealed class NumberedReferences(ReplicationContext context, ReplicaReader reader, IdTranslation translation)
 {
     private const string Header = "Cheops-References";

@@ -16,6 +16,8 @@ namespace Cheops.Agent.Replication.Instance.Rights;
 /// <remarks>
 /// Without dry runs no made-up change is harmless: an empty PATCH empties the resource at some services, and a resource that is written
 /// back loses what its read has masked. There the user's own request decides (<see cref="OperationHeaders.Tying"/>).
+/// An action that only increments a counter then passes for a change. When a create finds an equal resource, a service whose PATCH resets
+/// omitted fields may lose write-only ones.
 /// </remarks>
 internal sealed class ChangeRight(ReplicationContext context, InstanceClient client, ReplicaReader reader, DryRunCatalog catalog)
 {

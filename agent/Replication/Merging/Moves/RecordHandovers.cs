@@ -6,6 +6,7 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Merging.Moves;
 
 /// <summary>What a handover asks of a replicant's record. The caller holds the group's lock.</summary>
+/// <remarks>Open conflicts do not move: they stay listed at the replicant's former sites.</remarks>
 internal static class RecordHandovers
 {
     /// <inheritdoc cref="IHandoverSide.StateOf"/>

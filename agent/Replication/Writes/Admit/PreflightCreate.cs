@@ -11,6 +11,10 @@ namespace Cheops.Agent.Replication.Writes.Admit;
 /// Refuses a create for all sites when one of them would refuse it. A resource that has its name at another site and is equal is no
 /// reason: it becomes the replica there.
 /// </summary>
+/// <remarks>
+/// A create over 256 KiB is not checked. Nor is a PUT of a part of a replicant: it overwrites what another site has at that path, even with
+/// <c>If-None-Match: *</c>.
+/// </remarks>
 internal sealed class PreflightCreate(Preflight preflight, DryRuns dryRuns, Reconciler reconciler) : IWriteStep
 {
     /// <summary>Whether a write is a create for sites that a scope has chosen.</summary>

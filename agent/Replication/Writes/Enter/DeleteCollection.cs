@@ -25,7 +25,10 @@ namespace Cheops.Agent.Replication.Writes.Enter;
 /// shows that the service takes the request, the listed replicants go first, and the request then deletes the rest at this site. Most
 /// services refuse such a request, so any other gets it first, and the other sites delete what it has deleted.
 /// </summary>
-/// <remarks><c>submit</c> runs the phases from <see cref="Phase.Enter"/> on for one replicant.</remarks>
+/// <remarks>
+/// <c>submit</c> runs the phases from <see cref="Phase.Enter"/> on for one replicant. If the agent stops after the service's deletion and
+/// before it is recorded, the other sites keep their replicas. The client then has no response, and a check shows them.
+/// </remarks>
 internal sealed class DeleteCollection(
     ReplicationContext context,
     GroupRegistry groups,

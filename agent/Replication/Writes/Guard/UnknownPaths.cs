@@ -18,6 +18,8 @@ namespace Cheops.Agent.Replication.Writes.Guard;
 /// </summary>
 /// <remarks>
 /// Where a create's response has neither an id nor a name, no path can be read. Later changes of that resource stay at one site.
+/// A replicant keeps the ids that were found at its create, and a later profile does not correct a wrong one. Without a creation time, a
+/// change by that id may reach another resource. A change by another field than the id is not recognized if the item has no read.
 /// </remarks>
 internal sealed class UnknownPaths(WriteParts parts)
 {

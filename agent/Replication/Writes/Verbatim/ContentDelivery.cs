@@ -22,6 +22,8 @@ namespace Cheops.Agent.Replication.Writes.Verbatim;
 /// <remarks>
 /// What uploads make has no record in the index. Its id names its bytes, so sites that have that id have the same resource, and several
 /// groups may need it.
+/// A refused push leaves what it has delivered until the services collect garbage. Without a profile nothing is delivered, so a push
+/// without a scope succeeds although a slow site lacks its layers, and fails there.
 /// </remarks>
 internal sealed class ContentDelivery(VerbatimParts parts, WriteContext write)
 {
