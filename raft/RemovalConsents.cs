@@ -10,6 +10,8 @@ namespace Cheops.Raft;
 /// <remarks>
 /// The member that is asked for a removal polls the voters. The leader polls them again, since the member may be of a release that asks
 /// nobody. It knows only that member, not who began, so a voter remembers its consent for as long as a removal may take.
+/// In a pair without a witness, the other site can refuse only while it is up. If it was down, the asking site continues alone, and the
+/// other does not accept that. The two work together again when a scope or a command at the asking site names the other.
 /// </remarks>
 internal sealed class RemovalConsents(GroupSite site)
 {

@@ -6,6 +6,9 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Membership;
 
 /// <summary>Renews this site's certificates and keys, and accepts the new keys of other members.</summary>
+/// <remarks>
+/// Whoever holds a site's key can renew it, also a thief. Each site accepts the first renewal that it receives.
+/// </remarks>
 internal sealed class KeyRenewal(MembersParts parts, KeptMembership kept, MemberLinks links, MemberTalk talk)
 {
     /// <summary>Renews the certificates that this site shows, and those with which it dials others. Links stay up.</summary>

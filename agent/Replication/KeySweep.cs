@@ -8,6 +8,11 @@ using Cheops.Proto;
 namespace Cheops.Agent.Replication;
 
 /// <summary>Drops the keys of what this site stores and no longer needs: finished requests, their bodies, and replaced values.</summary>
+/// <remarks>
+/// A site drops a key only once it knows that the request is finished. So a site that is cut off or without power keeps what was unfinished
+/// there, and its last minutes. A copy of the data directory keeps what was readable when it was made. No key is dropped while a group is
+/// unreadable or the disk is full.
+/// </remarks>
 internal sealed class KeySweep(
     ReplicationContext context, Keyring keyring, IReplicationProtocol[] protocols, BlobStore blobs, DifferenceTable differences,
     TimeSpan period)

@@ -1,6 +1,9 @@
 namespace Cheops.Agent.Support;
 
 /// <summary>Marks a data directory that has begun empty, until other sites have reported what it lacks. So a restart still knows.</summary>
+/// <remarks>
+/// A group that never regains its quorum keeps the mark set. An administrator then deletes the file, and restarts the agent.
+/// </remarks>
 internal sealed class UnreportedMark(DataDirectory data, Action<string> warn)
 {
     /// <summary>The file's name in the data directory.</summary>

@@ -22,12 +22,29 @@ Installs or upgrades Cheops $version, and starts its agent. Run it as root. Runn
   --services LIST   CHEOPS_SERVICES, such as shop@127.0.0.1:8080=http://127.0.0.1:8081
   --set NAME=VALUE  any other setting; may be repeated
   --join LINE       the invitation that 'cheops invite NAME' printed at another site
-  --join-file FILE  the same from a file, or from /dev/tty, where no list of processes shows it; so is CHEOPS_JOIN in the environment
-  --redirect        have the services' traffic redirected to the agent (nftables)
+  --join-file FILE  read the invitation from a file or /dev/tty, which keeps it out of process lists; CHEOPS_JOIN works too
+  --redirect        redirect the services' traffic to the agent (nftables)
   --archive         install into /usr/local, even if there is apt
 
 Settings that are not named stay as they are. A machine without settings only gets the files, as 'cheops restore' needs.
-Exit codes: 0 done; 1 failed; 2 a mistake in the arguments, the settings or the invitation.
+A new site needs both --site and --services. To upgrade, give only --from.
+The agent restarts only for a new version or changed settings. An older version and another site name are refused.
+
+The machine needs systemd. The installer uses the Debian package if there is apt, and disables a nats-server that the package brings.
+Without apt, or if /usr/local/bin/cheops exists, it uses the archive. Install nats-server yourself then.
+
+Exit codes: 0 done; 1 failed; 2 an error in the arguments, the settings or the invitation. After a failure:
+
+  a download is incomplete or damaged   nothing has changed
+  the settings have an error            the files are installed, and the settings are as before
+  the agent does not start              systemd keeps retrying
+  the invitation is refused             the agent runs alone
+  the inviting site does not respond    the agent runs, and keeps retrying with CHEOPS_JOIN in its settings
+
+If curl fetches nothing, sh exits with 0. In a script, use 'set -o pipefail'.
+
+Beside the installer, SHA256SUMS has the checksums of all files. cheops-VERSION-linux-x64.dbg.gz has the debug symbols,
+which gdb and perf find as cheops.dbg beside the executable.
 END
 }
 

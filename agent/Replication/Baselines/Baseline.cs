@@ -26,6 +26,9 @@ internal enum WatchMarks : byte
 }
 
 /// <summary>A field of a baseline: its name, and the keyed hash of the values at and below it.</summary>
+/// <remarks>
+/// Whoever has the table and the sealing key can test guesses of a short secret against these hashes.
+/// </remarks>
 internal readonly record struct WatchedField(uint Name, uint Value, WatchMarks Marks)
 {
     public bool Has(WatchMarks marks) => (Marks & marks) != 0;

@@ -13,6 +13,9 @@ namespace Cheops.Agent.Replication.Consensus;
 /// <remarks>
 /// A pair stays as it is, since no third site has to go on. Of more sites, one that is barred leaves the roster, which Raft's host sees
 /// to. One that is refused a single service stays, and that service's replicants move to a group without it.
+/// A barred site and the witness may still accept changes until one of them hears of the bar. The barring site gets those when the bar
+/// ends, and one that would overwrite its own lone change fails there. A site is readmitted by itself only if an agent of the group was
+/// running when the bar ended.
 /// </remarks>
 internal sealed class Narrowings
 {

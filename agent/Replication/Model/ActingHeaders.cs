@@ -6,6 +6,10 @@ namespace Cheops.Agent.Replication.Model;
 /// Tells by their names the headers with which a client acts as another user or within a tenant, such as <c>Impersonate-User</c> and
 /// <c>Sudo</c>. Every request that the agent makes for that client has them.
 /// </summary>
+/// <remarks>
+/// A header with any other name is sent only with the client's own request, not with the agent's further calls. So is a query parameter
+/// other than <c>sudo</c> and credentials.
+/// </remarks>
 internal static class ActingHeaders
 {
     private static readonly string[] OfUser =

@@ -14,7 +14,10 @@ namespace Cheops.Agent.Replication.Probing;
 /// Responds with an error that tells what the index knows, before the service has judged the user. The service is first asked for the
 /// resource as that user. If it refuses, its refusal is the response.
 /// </summary>
-/// <remarks>A service that cannot be read, or fails, gives no verdict that a user could have caused. The error then stands.</remarks>
+/// <remarks>
+/// A service that cannot be read, or fails, gives no verdict that a user could have caused. The error then stands. A refused user can
+/// still tell a replicant by the response time, and by <c>Cheops-Site</c> if another site has decided the request.
+/// </remarks>
 internal sealed class RefusalGate(string site, ResourceIndex index, ReplicaProbe probe, SiteClient siteClient)
 {
     /// <summary>The replicant that has the name of a new resource; null for none.</summary>

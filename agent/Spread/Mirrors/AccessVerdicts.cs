@@ -10,6 +10,10 @@ namespace Cheops.Agent.Spread.Mirrors;
 /// Remembers whom other sites have admitted to their known resources and whom they have refused, so that a refusal still holds while the
 /// site is away. It is for services whose users the agent asserts: there each site has its own rules for the same user.
 /// </summary>
+/// <remarks>
+/// The verdicts are only in memory. The local roles judge a user for whom there is none. A refused user gets 503, which still reveals that
+/// the resource exists.
+/// </remarks>
 internal sealed class AccessVerdicts(TimeProvider time)
 {
     /// <summary>Most remembered admissions and refusals of users by the sites of mirrored resources.</summary>

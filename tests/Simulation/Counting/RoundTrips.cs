@@ -30,6 +30,12 @@ internal sealed record Write(string What, string Method, string Collection, int 
 }
 
 /// <summary>Counts the round trips of writes with <c>&amp;</c>, and holds them against their limits.</summary>
+/// <remarks>
+/// A request that another site only serves takes one round trip. Each of these adds one to a write: <c>kubectl apply</c> of an existing
+/// replicant, a create with <c>&amp;&amp;</c> or <c>%</c>, a required dependency without dry runs, the first change after a start, and a
+/// body over 256 KiB. A create that another site refuses or adopts takes up to five more. Between near sites, or with an older agent,
+/// a write takes up to twice as many.
+/// </remarks>
 internal sealed class RoundTrips(TextWriter output)
 {
     private static readonly Setting Three = new("three sites", 3, 3);

@@ -11,6 +11,11 @@ namespace Cheops.Agent.Replication.Instance.Credentials;
 /// as whom an asserted user arrives (<see cref="ForeignUsers"/>). So a site signs the operations of such users, and of those that
 /// it names to <see cref="StandIns"/>.
 /// </summary>
+/// <remarks>
+/// A member that may write is still trusted to follow the protocol. With a modified agent it can replay a signed change, also one that its
+/// origin then refused, and act as a user whose change has passed through it. Under <c>&amp;~</c> it can attach other values to a signed
+/// request, or pass a change off as another member's. It can also forge records, and so receive a resource of this site in a comparison.
+/// </remarks>
 internal sealed class OperationOrigins(ReplicationContext context, ISiteSigner signer)
 {
     private const string Signature = "Cheops-Signature";

@@ -14,6 +14,8 @@ namespace Cheops.Agent.Replication.Merging.Moves;
 /// <remarks>
 /// Each site has an epoch, which is odd while it is removed. The highest wins. The others drop what they have all carried out, so a site
 /// that comes back cannot repeat that. It is brought to the merged documents instead.
+/// Its own changes are merged then. It may keep its replicas of resources that were deleted meanwhile, and lacks those that were created
+/// meanwhile until a repair.
 /// </remarks>
 /// <param name="context">The site.</param>
 /// <param name="store">The group.</param>
