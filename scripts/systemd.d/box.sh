@@ -32,7 +32,7 @@ prepare_base() {
 }
 
 make_base() {
-  local packages=(systemd systemd-sysv dbus nftables iproute2 curl ca-certificates procps)
+  local packages=(systemd systemd-sysv dbus nftables iproute2 curl ca-certificates procps tzdata)
   local new=$base.new debs=var/local/debs one
   rm -rf --one-file-system "$new"
   debian_root "$new" "$work/base.log" "${BOX_SUITE:-}"
