@@ -154,11 +154,23 @@ internal static class Joining
             ? await call.AskAsync(JoinTalk.Exchange, JoinTalk.AskExchange(own, authority.IssueFor(inviter, time.GetUtcNow())), cancellation)
             : await call.AskAsync(JoinTalk.Enter, own.Written, cancellation);
         var welcome = JoinTalk.ReadWelcome(answer, out refusal) ?? throw Refused(refusal, line);
-        return (now, policy) => now.WithOwn(own).Enter(welcome, policy) with
+
+        // Who comes with the same line again is still a newcomer, and could not judge the members that have come since.
+        return (now, policy) => (now.EnteredBy == line.Id ? now.WithOwn(own).Take(welcome) : now.WithOwn(own).Enter(welcome, policy)) with
         {
             EnteredBy = line.Id,
             Certificates = welcome.Certificates.ToImmutableDictionary(one => one.By),
         };
+    }
+
+    /// <summary>Asks for the welcome again with the entry as it is, which changes no link.</summary>
+    /// <exception cref="IOException">There is none now; a final <see cref="JoinException"/> when there will be none.</exception>
+    public static async Task<Welcome> AskAgainAsync(MemberState state, JoinLine line, TimeProvider time, CancellationToken cancellation)
+    {
+        using var certificate = Certificate(line);
+        await using var call = await ConnectAsync(line, certificate, time, cancellation);
+        var answer = await call.AskAsync(JoinTalk.Enter, state.Own.Written, cancellation);
+        return JoinTalk.ReadWelcome(answer, out var refusal) ?? throw Refused(refusal, line);
     }
 
     private static JoinException Refused(string why, JoinLine line) => why.Length > 0

@@ -233,7 +233,8 @@ internal sealed class KeptMembership(MembersParts parts) : IDisposable
     {
         lock (_gate)
         {
-            var before = _state ?? (founds ? Joining.Found(parts.Site, parts.Listen(null)) : throw new IOException($"{parts.Site} has left the mesh"));
+            var before = _state
+                ?? (founds ? Joining.Found(parts.Site, parts.Listen(null)) : throw new IOException($"{parts.Site} has left the mesh"));
             var after = change(before);
             if (!ReferenceEquals(after, _state)) Keep(after);
             return _state = after;

@@ -29,7 +29,8 @@ internal sealed class LinkIdentities(MembersParts parts, KeptMembership kept, Me
     /// <exception cref="IOException">It may not be linked, or did not issue a certificate.</exception>
     public async ValueTask<LinkIdentity> OfAsync(string site, bool calls)
     {
-        if (kept.State is not { } state || state.Other(site) is not { } other || !kept.MayLink(state, other)) throw new IOException($"{site} may not be linked");
+        if (kept.State is not { } state || state.Other(site) is not { } other || !kept.MayLink(state, other))
+            throw new IOException($"{site} may not be linked");
         try
         {
             var own = SiteAuthority.Pair(calls ? await GivenByAsync(state, other) : links.Shown, state.LinkKey);

@@ -17,6 +17,10 @@ namespace Cheops.Agent.Membership;
 /// taken, there is nothing of it: no key, no file, no port. It runs the loop that reconciles the links with the stored membership, and
 /// hands each command to the part that executes it.
 /// </summary>
+/// <remarks>
+/// Keys are made at the first invitation or join, since the cryptographic library would cost a site without a mesh 4 MB. Certificates are
+/// renewed over the link of the site that gives them, or over another one that hears it.
+/// </remarks>
 internal sealed class Members : IAsyncDisposable
 {
     private readonly MembersParts _parts;
@@ -26,9 +30,11 @@ internal sealed class Members : IAsyncDisposable
     private readonly Inviter _inviter;
     private readonly Newcomers _newcomers;
     private readonly Departures _departures;
+    private readonly FirstLink _firstLink;
     private readonly CancellationTokenSource _closing = new();
     private readonly ConditionalWeakTable<GivenCertificates, object> _ends = [];
     private Task? _running;
+    private Task _watching = Task.CompletedTask;
 
     /// <summary>Reads what was kept.</summary>
     /// <exception cref="IOException">It is damaged, or another site's.</exception>
@@ -41,6 +47,7 @@ internal sealed class Members : IAsyncDisposable
         _inviter = new Inviter(parts, _kept, _links, _talk.Reach, Run);
         _newcomers = new Newcomers(parts, _kept, _links, _talk);
         _departures = new Departures(parts, _kept, _links, _talk);
+        _firstLink = new FirstLink(parts, _kept, EnterAgainAsync, _closing.Token);
         Renewal = new KeyRenewal(parts, _kept, _links, _talk);
         Answers = new MemberAnswers(parts, _kept, _talk, _inviter, _departures, Renewal);
         Identities = new LinkIdentities(parts, _kept, _links, _talk);
@@ -227,9 +234,7 @@ internal sealed class Members : IAsyncDisposable
         await _links.Turn.WaitAsync(cancellation);
         try
         {
-            var forGroups = GroupFacts.Of(_parts.SealingKey(), _parts.Mesh.Policy.UserServices);
-            var enter = await Joining.EnterAsync(_kept.State ?? state, forGroups, line, _parts.Time, _parts.Warn, cancellation, progress);
-            _kept.Change(now => enter(now, _parts.Mesh.Policy));
+            await EnterAsync(_kept.State ?? state, line, progress, cancellation);
         }
         finally
         {
@@ -246,9 +251,34 @@ internal sealed class Members : IAsyncDisposable
         {
             // The site is in, so no repetition comes this far: the loop must try the links again.
             Run();
+            _watching = Task.WhenAll(_watching, _firstLink.WatchAsync(line));
         }
 
         return true;
+    }
+
+    private async Task EnterAsync(MemberState state, JoinLine line, CommandProgress? progress, CancellationToken cancellation)
+    {
+        var forGroups = GroupFacts.Of(_parts.SealingKey(), _parts.Mesh.Policy.UserServices);
+        var enter = await Joining.EnterAsync(state, forGroups, line, _parts.Time, _parts.Warn, cancellation, progress);
+        _kept.Change(now => enter(now, _parts.Mesh.Policy));
+    }
+
+    // It goes to the end of the order of joining, so it dials all its neighbours, and the welcome has their certificates.
+    private async Task EnterAgainAsync(JoinLine line)
+    {
+        await _links.Turn.WaitAsync(_closing.Token);
+        try
+        {
+            if (_kept.State is not { } state || state.EnteredBy != line.Id) throw new IOException($"{_parts.Site} has left the mesh");
+            await EnterAsync(state, line, null, _closing.Token);
+        }
+        finally
+        {
+            _links.Turn.Release();
+        }
+
+        _kept.Wake();
     }
 
     /// <summary>Something was heard of a site. After a start or a move, the first link that is up is used at once.</summary>
@@ -301,6 +331,7 @@ internal sealed class Members : IAsyncDisposable
     {
         _closing.Cancel();
         if (_running is not null) await _running;
+        await _watching;
         await _talk.Asking;
         try
         {

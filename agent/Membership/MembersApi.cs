@@ -53,8 +53,11 @@ internal sealed class MembersApi(string site, Members members, LongCommands comm
     {
         if (request.Path == InvitationsPath && request.Method is HttpMethod.Get or HttpMethod.Head)
             return List(request.Query.GetValueOrDefault("site", ""));
-        if (request.Method != HttpMethod.Post) return Failure(405, "method-not-allowed", "Method not allowed", $"{request.Path} takes POST");
-        if (!request.MayChange) return Failure(403, "not-local", "Only from this machine", "membership can be changed only from the agent's machine. Log in there");
+        if (request.Method != HttpMethod.Post)
+            return Failure(405, "method-not-allowed", "Method not allowed", $"{request.Path} takes POST");
+        if (!request.MayChange)
+            return Failure(
+            403, "not-local", "Only from this machine", "membership can be changed only from the agent's machine. Log in there");
         return await (request.Path == JoinedPath
             ? commands.RunAsync(request, "join", site, progress => ChangeAsync(request, progress))
             : ChangeAsync(request, null));
@@ -169,7 +172,8 @@ internal sealed class MembersApi(string site, Members members, LongCommands comm
 
     private async Task<ApiAnswer> JoinAsync(ApiRequest request, CommandProgress? progress)
     {
-        if (JoinLine.TryRead(Encoding.UTF8.GetString(request.Body.Span), out var line) is { } mistake) return Failure(422, "not-done", "The command failed", mistake);
+        if (JoinLine.TryRead(Encoding.UTF8.GetString(request.Body.Span), out var line) is { } mistake)
+            return Failure(422, "not-done", "The command failed", mistake);
         if (Addresses(request.Query, out var addresses) is { } wrong) return wrong;
         var isNew = await members.JoinAsync(line!, addresses, CancellationToken.None, progress);
         string[] others = [.. (members.State?.Others ?? []).Select(other => other.Site).Order(StringComparer.Ordinal)];

@@ -33,6 +33,7 @@ internal sealed class Newcomers(MembersParts parts, KeptMembership kept, MemberL
         {
             // Once, whoever comes at the same time: only what was kept counts.
             var why = "";
+            var asksAgain = state.Catalog.Of(entry.Key)?.Joined == entry.Joined;
             state = kept.Change(now =>
             {
                 why = Obstacle(now, id, entry) ?? "";
@@ -48,7 +49,7 @@ internal sealed class Newcomers(MembersParts parts, KeptMembership kept, MemberL
             if (why.Length > 0) return JoinTalk.Refuse(why);
             if (MemberTalk.ReadGiven(offered, entry.Key) is { } given) talk.Keep(given);
             await links.StepAsync();
-            parts.Tell($"{entry.Site} has joined");
+            if (!asksAgain) parts.Tell($"{entry.Site} has joined");
             var certificates = (await talk.CertificatesForAsync(state, entry)).OfType<GivenCertificates>().ToArray();
             kept.Wake();
 

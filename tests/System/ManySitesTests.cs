@@ -46,6 +46,32 @@ public sealed class ManySitesTests : IAsyncLifetime
         Wait.UntilAsync(what, async () => (await Task.WhenAll(_sites.Select(holds))).All(one => one), more: Logs);
 
     [Fact]
+    public async Task A_newcomer_whose_welcome_leads_to_no_link_gets_its_links_later()
+    {
+        // The seventh has the third to the sixth as neighbours, and no link with the first. Its welcome has none of their certificates.
+        var (inviter, neighbours, newcomer) = (_sites[0], _sites[2..6], _sites[6]);
+        foreach (var site in _sites[1..6])
+        {
+            (await site.CheopsAsync("join", await InviteAsync(site))).Succeeded();
+            await inviter.SeesAsync(site.Name, "up");
+        }
+
+        foreach (var site in neighbours) await site.EndAsync();
+        foreach (var site in neighbours) await inviter.SeesAsync(site.Name, "down");
+        await newcomer.EndAsync();
+        newcomer.Settings["CHEOPS_JOIN"] = await InviteAsync(newcomer);
+        await newcomer.StartAsync();
+        await newcomer.SeesAsync(neighbours[0].Name, "down");
+
+        await Task.WhenAll(neighbours.Select(site => site.StartAsync()));
+        await Wait.UntilAsync("the newcomer has its links", async () => (await InStateAsync(newcomer, "up")).Length >= 4, more: Logs);
+        var response = await Client.GetAsync(newcomer.Of(NumbersSites.Service), "/v1/things", inviter.Name);
+        Assert.True(response.Status == 200, $"{response.Status} {response.Body}\n{Logs()}");
+
+        async Task<string> InviteAsync(Site site) => (await inviter.CheopsAsync("invite", site.Name)).Succeeded().Output.TrimEnd('\n');
+    }
+
+    [Fact]
     public async Task Each_has_few_links_and_any_two_work_together_over_one_that_is_made_for_it()
     {
         for (var next = 1; next < Count; next++)

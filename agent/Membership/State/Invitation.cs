@@ -62,7 +62,8 @@ internal sealed record Invitation
         if (IsForKnown && key.Length > 0 && key != UsedBy)
             return $"the invitation is for the existing {Site}, and this is another machine. "
                 + $"To replace {Site}, run 'cheops sites remove {Site}' and 'cheops invite {Site}' at {inviter}";
-        if (UsedBy.Length > 0 && !IsForKnown) return key == UsedBy || key.Length == 0 ? null : $"the invitation was used at {Time(EndedAt)}, and works only once. {remedy}";
+        if (UsedBy.Length > 0 && !IsForKnown)
+            return key == UsedBy || key.Length == 0 ? null : $"the invitation was used at {Time(EndedAt)}, and works only once. {remedy}";
         if (IsWithdrawn) return $"the invitation was withdrawn at {Time(EndedAt)}. {remedy}";
         return now < Until ? null : $"the invitation expired at {Time(Until)}. {remedy}";
     }

@@ -24,6 +24,10 @@ internal sealed record GivenCertificates(string By, ReadOnlyMemory<byte> Control
 /// All that a site must not forget of its membership, kept as one text: after a crash there is this one, or the one before, never a
 /// mixture. Whatever else there is, such as files for nats-server, is made from it.
 /// </summary>
+/// <remarks>
+/// A site that has moved cannot tell those who dialled it. So it goes to the end of the order of joining, and dials them. For that it keeps
+/// certificates of 8 of them in advance. It tells its address as soon as a link is up: the other end may move next.
+/// </remarks>
 internal sealed record MemberState
 {
     /// <summary>Most signed invitations, or removals, of one key that a call carries beside gossip.</summary>
@@ -154,9 +158,11 @@ internal sealed record MemberState
     public MemberState Review(SitePolicy policy) => Tidied(Honouring.Judge(this, Catalog.Empty, policy));
 
     /// <summary>After this site was let in. A newcomer takes the inviting site's members as they are; a member judges them as any news.</summary>
-    public MemberState Enter(Welcome welcome, SitePolicy policy)
+    public MemberState Enter(Welcome welcome, SitePolicy policy) => Others.Any() ? Learn(welcome.Catalog, policy) : Take(welcome);
+
+    /// <summary>With the members of a welcome, as a newcomer takes them: unjudged.</summary>
+    public MemberState Take(Welcome welcome)
     {
-        if (Others.Any()) return Learn(welcome.Catalog, policy);
         var exempt = Exempt;
         foreach (var one in welcome.Further) exempt = exempt.SetItem(one, "");
         var heard = Heard.Merge(welcome.Catalog).Merge(welcome.Declined);

@@ -14,7 +14,8 @@ internal static class SiteNames
     /// <param name="named">Those that <c>CHEOPS_PEERS</c> names: each may be invited, to prove its name.</param>
     public static string? Mistake(string name, IEnumerable<string> others, IReadOnlyCollection<string> named)
     {
-        if (!ScopeParser.IsName(name)) return $"a site name is a letter followed by letters, digits, '_', '.' or '-', at most {Bounds.SiteNameLengthMax} characters";
+        if (!ScopeParser.IsName(name))
+            return $"a site name is a letter followed by letters, digits, '_', '.' or '-', at most {Bounds.SiteNameLengthMax} characters";
         if (WhyUnlinkable(name) is { } reason) return reason;
         if (Words.Contains(name, StringComparer.OrdinalIgnoreCase)) return $"'{name}' is a keyword in scopes. Choose another name";
         foreach (var other in others.Concat(named.Where(one => one != name)))

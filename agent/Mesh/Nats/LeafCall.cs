@@ -87,7 +87,9 @@ internal sealed class LeafCall : IAsyncDisposable
         {
             socket.Dispose();
             if (e is LeafException) throw;
-            if (e is OperationCanceledException or SocketException or IOException) throw new LeafException(LeafFailure.NotReached, $"{address}: {(e is OperationCanceledException ? "timed out" : e.Message)}", e);
+            if (e is OperationCanceledException or SocketException or IOException)
+                throw new LeafException(
+                LeafFailure.NotReached, $"{address}: {(e is OperationCanceledException ? "timed out" : e.Message)}", e);
             throw;
         }
     }
@@ -183,7 +185,8 @@ internal sealed class LeafCall : IAsyncDisposable
                 if (line.StartsWith("-ERR", StringComparison.Ordinal)) throw new LeafException(LeafFailure.Refused, $"{_address}: {line[4..].Trim()}");
                 if (!line.StartsWith("LMSG ", StringComparison.Ordinal)) continue;
                 var words = line.Split(' ');
-                if (!int.TryParse(words[^1], NumberStyles.None, CultureInfo.InvariantCulture, out var size) || size > 2 * 1024 * 1024) throw new IOException("the response is not a NATS message");
+                if (!int.TryParse(words[^1], NumberStyles.None, CultureInfo.InvariantCulture, out var size) || size > 2 * 1024 * 1024)
+                    throw new IOException("the response is not a NATS message");
                 var payload = await ReadAsync(size, silence);
                 if (words[1] == answer) return payload;
             }

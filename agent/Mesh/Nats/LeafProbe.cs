@@ -114,7 +114,7 @@ internal sealed class LeafProbe(SslClientAuthenticationOptions? tls, bool signsI
             var hello = $"CONNECT {{{new string(' ', Padding)}\"name\":\"cheops-asks-{Guid.NewGuid():N}\"}}\r\nPING\r\n";
             await secured.WriteAsync(Encoding.ASCII.GetBytes(hello), cancellation);
             return (await ReadUntilAsync(secured, "PONG\r\n", cancellation)).Contains("-ERR '", StringComparison.Ordinal)
-                ? new(PingStep.Agent, $"{at} accepts the certificate, but not this site. See CHEOPS_PEERS, 'cheops sites' and the log there")
+                ? new(PingStep.Agent, $"{at} accepts the certificate, but not this site. See CHEOPS_PEERS, 'cheops sites' and its log")
                 : null;
         }
         catch (OperationCanceledException)

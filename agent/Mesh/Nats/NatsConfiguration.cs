@@ -86,7 +86,8 @@ internal static class NatsConfiguration
         if (options.Listen is { } listen && !IPAddress.IsLoopback(listen.Address))
             return $"without certificates the mesh listens on loopback only, not on {listen}. Set CHEOPS_MESH_CERT, _KEY and _CA";
         var far = options.Peers.FirstOrDefault(peer => peer.IsDialable && !IsLoopback(peer.Host!));
-        return far is null ? null : $"without certificates the mesh dials loopback addresses only, not {far.Site} at {far.Host}. Set CHEOPS_MESH_CERT, _KEY and _CA";
+        return far is null ? null : $"without certificates the mesh dials loopback addresses only, not {far.Site} at {far.Host}. "
+            + "Set CHEOPS_MESH_CERT, _KEY and _CA";
     }
 
     private static string[] CertificateNames(string site) => [MeshTls.NameOf(site, bulk: false), MeshTls.NameOf(site, bulk: true)];

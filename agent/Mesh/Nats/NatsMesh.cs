@@ -116,7 +116,8 @@ public sealed class NatsMesh : IAsyncDisposable
     private async Task StartServerAsync(NatsServerProcess server, MeshOptions options)
     {
         if (NatsConfiguration.Mistake(options) is { } mistake) throw new IOException(mistake);
-        if (options.SharesBulk) _log($"no {MeshTls.BulkPath(options.Tls!.Certificate)}: large transfers share one connection with other traffic", false);
+        if (options.SharesBulk)
+            _log($"no {MeshTls.BulkPath(options.Tls!.Certificate)}: large transfers share one connection with other traffic", false);
         await server.StartAsync();
     }
 
@@ -273,7 +274,8 @@ public sealed class NatsMesh : IAsyncDisposable
         {
             { Peers.IsEmpty: true } => "CHEOPS_PEERS names no other site: no NATS server is needed",
             { NatsUrl: null } => $"CHEOPS_NATS_URL is not set. {Wanted}",
-            { NatsUrl.Scheme: not "nats" } => "this command writes no TLS settings for the agent. Run it with a nats:// URL, then add a tls block to its output",
+            { NatsUrl.Scheme: not "nats" } =>
+                "this command writes no TLS settings for the agent. Run it with a nats:// URL, then add a tls block to its output",
             _ when PasswordOf(options.NatsUrl).Length == 0 => $"CHEOPS_NATS_URL has no password. {Wanted}",
             _ => NatsConfiguration.Mistake(options) ?? "",
         };

@@ -49,7 +49,8 @@ public sealed class FewMembersTests
         Assert.Null(sites["Site2"].State);
         Assert.Superset(new HashSet<string> { "Site1", "Site3" }, sites.Of("Site2").Proven);
         await sites.UntilAsync("it is marked", () => sites["Site1"].Gone.Contains("Site2"));
-        Assert.Contains("no other site can be notified", (await Assert.ThrowsAsync<JoinException>(() => sites["Site3"].LeaveAsync(evenIfAlone: false))).Message, StringComparison.Ordinal);
+        Assert.Contains("no other site can be notified", (await Assert.ThrowsAsync<JoinException>(
+            () => sites["Site3"].LeaveAsync(evenIfAlone: false))).Message, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -82,7 +83,8 @@ public sealed class FewMembersTests
     {
         await using var sites = new FewMembers("Site1", "Site2");
         Assert.Contains("--again", (await Assert.ThrowsAsync<JoinException>(() => sites["Site1"].InviteAsync("Site2", TimeSpan.FromHours(1), []))).Message, StringComparison.Ordinal);
-        Assert.Contains("Omit --again", (await Assert.ThrowsAsync<JoinException>(() => sites["Site1"].InviteAsync("Site3", TimeSpan.FromHours(1), [], again: true))).Message, StringComparison.Ordinal);
+        Assert.Contains("Omit --again", (await Assert.ThrowsAsync<JoinException>(
+            () => sites["Site1"].InviteAsync("Site3", TimeSpan.FromHours(1), [], again: true))).Message, StringComparison.Ordinal);
         var line = await sites["Site1"].InviteAsync("Site2", TimeSpan.FromHours(1), [], again: true);
         Assert.Null(JoinTalk.ReadWelcome(await sites["Site1"].AnswerNewcomerAsync(line.Id, JoinTalk.Enter, Known.Entry(0, "Site2").Written), out var refusal));
         Assert.Contains("this is another machine", refusal, StringComparison.Ordinal);
@@ -200,7 +202,8 @@ public sealed class FewMembersTests
         await sites.PassAsync(TimeSpan.FromSeconds(60));
         Assert.Equal(4, probes);
         Assert.False(sites["Site1"].State!.Other("Site2")!.IsReached);
-        Assert.Single(sites.Of("Site2").Log, line => line.StartsWith("other sites cannot connect to 127.0.0.1:7001", StringComparison.Ordinal));
+        Assert.Single(
+            sites.Of("Site2").Log, line => line.StartsWith("other sites cannot connect to 127.0.0.1:7001", StringComparison.Ordinal));
     }
 
     [Fact]

@@ -56,9 +56,11 @@ public sealed class JoinLineTests
     public void One_that_was_cut_or_changed_is_told_as_such()
     {
         var text = Line.Text();
-        Gen.Int[JoinLine.Prefix.Length, text.Length - 1].Sample(at => Assert.Contains("incomplete", Read(text[..at], out _), StringComparison.Ordinal));
+        Gen.Int[JoinLine.Prefix.Length, text.Length - 1].Sample(
+            at => Assert.Contains("incomplete", Read(text[..at], out _), StringComparison.Ordinal));
         Gen.Int[JoinLine.Prefix.Length, text.Length - 2].Sample(at =>
-            Assert.Contains("incomplete", Read(text[..at] + (text[at] == 'A' ? 'B' : 'A') + text[(at + 1)..], out _), StringComparison.Ordinal));
+            Assert.Contains(
+                "incomplete", Read(text[..at] + (text[at] == 'A' ? 'B' : 'A') + text[(at + 1)..], out _), StringComparison.Ordinal));
         Assert.Contains("is empty", Read(" ", out _), StringComparison.Ordinal);
         Assert.Contains(JoinLine.Prefix, Read("K10abc::server:xyz", out _), StringComparison.Ordinal);
     }
@@ -67,5 +69,6 @@ public sealed class JoinLineTests
     public void No_text_is_too_strange_for_it() => Gen.OneOf(Gen.String, Gen.String.Select(text => JoinLine.Prefix + text)).Sample(text => Assert.NotNull(Read(text, out _)));
 
     [Fact]
-    public void It_is_for_one_name() => Assert.Contains("is for Site2, but this site is called Site3", Line.MistakeFor("Site3"), StringComparison.Ordinal);
+    public void It_is_for_one_name() =>
+        Assert.Contains("is for Site2, but this site is called Site3", Line.MistakeFor("Site3"), StringComparison.Ordinal);
 }

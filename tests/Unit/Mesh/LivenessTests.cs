@@ -321,7 +321,7 @@ public sealed class LivenessTests
             await mesh.Simulator.Wait(TimeSpan.FromMilliseconds(10));
             Assert.Equal(SiteState.Incompatible, mesh.Status("Site1", "Site2").State);
             Assert.Single(mesh.Warnings, warning => warning.Contains("version 2", StringComparison.Ordinal));
-            Assert.Contains("upgrade", mesh.Status("Site1", "Site2").Reason, StringComparison.Ordinal);
+            Assert.Contains("Upgrade this site", mesh.Status("Site1", "Site2").Reason, StringComparison.Ordinal);
             Assert.Throws<LinkException>(() => mesh.Open());
 
             // A newer minor: a longer header, a member that is not known, and a kind that is not known.

@@ -1,0 +1,81 @@
+using System.Security.Cryptography;
+using Cheops.Agent.Membership.State;
+using Cheops.Agent.Support;
+using Cheops.Proto;
+
+namespace Cheops.Agent.Membership;
+
+/// <summary>
+/// Gets a newcomer its first lasting link. News and certificates travel over links only, and a welcome may lead to none: it has no
+/// certificates of neighbours that are down or join at the same time, and the next newcomer may give the inviting site other neighbours.
+/// The invitation still opens its door then, so the newcomer joins again with it.
+/// </summary>
+/// <param name="parts">What membership is made from.</param>
+/// <param name="kept">The membership.</param>
+/// <param name="enterAgain">Joins again with a line.</param>
+/// <param name="closing">Ends everything.</param>
+internal sealed class FirstLink(MembersParts parts, KeptMembership kept, Func<JoinLine, Task> enterAgain, CancellationToken closing)
+{
+    /// <summary>For how long a link must hold until the newcomer surely has the news and the certificates of its neighbours.</summary>
+    private const int HeldMs = 60_000;
+
+    private static readonly TimeSpan WatchedMax = TimeSpan.FromHours(1);
+    private static readonly Backoff Pauses = new(3_000, 30_000);
+
+    /// <summary>Watches until a link has held.</summary>
+    /// <param name="joinedBy">The line with which this site has just joined.</param>
+    public async Task WatchAsync(JoinLine joinedBy)
+    {
+        if (joinedBy.All.FirstOrDefault(one => one.Id == kept.State?.EnteredBy) is not { } used) return;
+        var (line, begun) = (used with { Else = null }, parts.Time.GetTimestamp());
+        var (upMs, downMs, pauseMs) = (0, 0, Pauses.MinMs);
+        while (upMs < HeldMs && parts.Time.GetElapsedTime(begun) < WatchedMax)
+        {
+            await Task.Delay(TimeSpan.FromMilliseconds(Bounds.MemberTickMs), parts.Time, closing)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (closing.IsCancellationRequested || kept.State is not { } state || state.EnteredBy != line.Id) return;
+            (upMs, downMs) = IsLinked(state, line) ? (upMs + Bounds.MemberTickMs, 0) : (0, downMs + Bounds.MemberTickMs);
+            if (downMs < pauseMs) continue;
+            (downMs, pauseMs) = (0, Pauses.After(pauseMs));
+            if (!await TryAsync(state, line)) return;
+        }
+    }
+
+    // False when a further try is in vain.
+    private async Task<bool> TryAsync(MemberState state, JoinLine line)
+    {
+        try
+        {
+            var welcome = await Joining.AskAgainAsync(state, line, parts.Time, closing);
+            if (kept.State is not { } now || IsLinked(now, line)) return true;
+            if (!IsStranded(now, kept.NeighbourhoodOf(now), welcome, line.InviterKey)) return true;
+            await enterAgain(line);
+            parts.Tell($"no link came up, so this site joined the mesh of {line.Inviter} again");
+            return true;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException or OperationCanceledException)
+        {
+            // The inviting site may be down too, which is reported elsewhere.
+            return e is not JoinException { IsFinal: true };
+        }
+    }
+
+    private bool IsLinked(MemberState state, JoinLine line) => kept.UpNow(state).Any(other => Leads(state, other, line.InviterKey));
+
+    // A link from a later newcomer proves nothing: the two may have only each other.
+    private static bool Leads(MemberState state, SiteEntry other, string inviter) => other.Key == inviter || state.Own.Dials(other);
+
+    /// <summary>Whether a newcomer has neighbours that are up, and will get a link with none of them by waiting.</summary>
+    /// <param name="state">Its membership.</param>
+    /// <param name="here">The neighbourhood as it knows it.</param>
+    /// <param name="welcome">What the inviting site tells now. It has certificates of that site, and of the neighbours that are up.</param>
+    /// <param name="inviter">The key of the inviting site.</param>
+    internal static bool IsStranded(MemberState state, Neighbourhood here, Welcome welcome, string inviter)
+    {
+        var there = here.Of(welcome.Catalog);
+        var up = welcome.Certificates.Select(one => one.By)
+            .Where(key => key != inviter || (welcome.Catalog.Of(key) is { } entry && there.AreLinked(state.Own, entry))).ToArray();
+        return up.Length > 0 && !up.Any(key => state.Certificates.ContainsKey(key)
+            && state.Catalog.Of(key) is { } other && here.AreLinked(state.Own, other) && Leads(state, other, inviter));
+    }
+}
