@@ -139,7 +139,8 @@ internal sealed class GroupPost : IDisposable
     {
         foreach (var question in _questions.Values)
         {
-            if (string.Equals(question.Site, site, StringComparison.Ordinal)) question.Answer.TrySetException(new TimeoutException($"{site} is down"));
+            if (string.Equals(question.Site, site, StringComparison.Ordinal))
+                question.Answer.TrySetException(new TimeoutException($"{site} is down"));
         }
     }
 

@@ -70,7 +70,8 @@ internal static class CallProblems
         Members = [("target", error.Site)],
     };
 
-    public static Problem Lost() => Begun("answer-lost", "The response was lost", 502, "a site may have executed the request, but its response was lost", Stage.Forward);
+    public static Problem Lost() => Begun(
+        "answer-lost", "The response was lost", 502, "a site may have executed the request, but its response was lost", Stage.Forward);
 
     /// <summary>How an exchange failed that was begun.</summary>
     public static Problem? Of(CallFailure failure, string service, UpstreamConnection connection, HttpRefusal bodyRefusal) => failure switch
@@ -80,7 +81,8 @@ internal static class CallProblems
         _ when connection.Error is { } error && DiskErrors.IsOfDisk(error) => Problems.OfDisk(error),
         CallFailure.BodyRefused => BodyRefused(bodyRefusal),
         CallFailure.AnswerLate => Begun(
-            "answer-late", "The service did not respond in time", 504, $"{service} did not respond within {Bounds.ResponseTimeMaxMs / 1000} s", Stage.Respond),
+            "answer-late", "The service did not respond in time", 504,
+                $"{service} did not respond within {Bounds.ResponseTimeMaxMs / 1000} s", Stage.Respond),
         CallFailure.AnswerInvalid => Begun(
             "answer-invalid", "The service's response is not valid HTTP", 502, $"{service}: {connection.Detail}", Stage.Respond),
         _ => Begun("answer-lost", "The service's response was lost", 502, $"{service}: {connection.Detail}", Stage.Respond),

@@ -194,7 +194,8 @@ public sealed class UpstreamConnection : IAsyncDisposable, IInputOwner
         var kept = new ArrayBufferWriter<byte>();
         await AskAsync(request, limits.TimeMaxMs, piece =>
         {
-            if (kept.WrittenCount + piece.Length > limits.SizeMax) throw new IOException($"the response is larger than {limits.SizeMax} bytes");
+            if (kept.WrittenCount + piece.Length > limits.SizeMax)
+                throw new IOException($"the response is larger than {limits.SizeMax} bytes");
             kept.Write(piece.Span);
             return default;
         });
@@ -215,7 +216,9 @@ public sealed class UpstreamConnection : IAsyncDisposable, IInputOwner
         {
             step = TakeHead(await Input.ReadAsync());
             if (step == HeadStep.Refused) throw new IOException(Detail);
-            if (step == HeadStep.End) throw new IOException(HasAnswerBegun ? "the connection was closed in the middle of a response" : "the connection was closed before a response");
+            if (step == HeadStep.End)
+                throw new IOException(
+                HasAnswerBegun ? "the connection was closed in the middle of a response" : "the connection was closed before a response");
         }
 
         for (ReadOnlyMemory<byte> piece; !(piece = await Body.ReadAsync()).IsEmpty; Call.AwaitBody(timeMaxMs)) await take(piece);

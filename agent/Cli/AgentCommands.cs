@@ -101,7 +101,8 @@ internal static partial class AgentCommands
         return settings;
     }
 
-    [LoggerMessage(EventId = 10, EventName = "NotReloaded", Level = LogLevel.Error, Message = "the settings were not reloaded, so the old ones still apply: {Mistake}")]
+    [LoggerMessage(EventId = 10, EventName = "NotReloaded", Level = LogLevel.Error,
+        Message = "the settings were not reloaded, so the old ones still apply: {Mistake}")]
     private static partial void NotReloaded(ILogger log, string mistake);
 
     internal static int FailAll(Invocation invocation, IReadOnlyCollection<string> mistakes, params string[] warnings)
@@ -147,10 +148,13 @@ internal static partial class AgentCommands
         var links = $"{LinksOf(named.Mesh, found.Invited.Count)}\n{DialingOf(named)}{found.Server}";
         var own = string.Join(", ", settings.Services.Where(service => !service.TakesPathScopes).Select(service => service.Name));
         var paths = own.Length == 0 ? "" : $"a path that begins with /@ gives no scope, and reaches the service unchanged, at: {own}\n";
-        var defaults = string.Concat(settings.Services.Where(service => !service.DefaultScopes.IsEmpty).Select(service => $"{service.Name}: creates without a scope get {string.Join(", ", service.DefaultScopes)}\n"));
+        var defaults = string.Concat(settings.Services.Where(service => !service.DefaultScopes.IsEmpty)
+            .Select(service => $"{service.Name}: creates without a scope get {string.Join(", ", service.DefaultScopes)}\n"));
         var scoped = string.Concat(settings.Services.SelectMany(service => service.ScopedListeners.Select(one =>
             $"{service.Name}: requests at {one.Address}{(service.Tls is null ? "" : " (TLS)")} have the scope {one.Scope}\n")));
-        var proxies = settings.TrustedProxies.Equals(TrustedProxies.Loopback) ? "" : $"trusted proxies: {(settings.TrustedProxies.ToString() is { Length: > 0 } some ? some : "none")}\n";
+        var proxies = settings.TrustedProxies.Equals(TrustedProxies.Loopback)
+            ? ""
+            : $"trusted proxies: {(settings.TrustedProxies.ToString() is { Length: > 0 } some ? some : "none")}\n";
         var table = TextTable.Format(["SERVICE", "LISTEN", "INSTANCE"], rows);
         var traces = settings.Tracing is { } tracing ? $"traces are exported to {tracing.Url}\n" : "";
         return $"site {settings.Site}: the settings are valid\n{table}{links}\n{paths}{scoped}{defaults}{proxies}{traces}"

@@ -115,13 +115,15 @@ internal sealed class ArgumentParser(ImmutableArray<Command> commands, CliContex
 
     private static string? CheckPositionals(Command command, ImmutableArray<string>.Builder given)
     {
-        if (given.Count > command.Positionals.Length && command.Positionals is not [.., { IsRepeated: true }]) return $"unexpected argument '{given[command.Positionals.Length]}'";
+        if (given.Count > command.Positionals.Length && command.Positionals is not [.., { IsRepeated: true }])
+            return $"unexpected argument '{given[command.Positionals.Length]}'";
         for (var i = 0; i < command.Positionals.Length; i++)
         {
             var expected = command.Positionals[i];
             if (i >= given.Count) return expected.IsOptional ? null : $"{expected.Name} is missing: {expected.Help}";
             if (!expected.Choices.IsEmpty && !expected.Choices.Contains(given[i]))
-                return $"{expected.Name} must be {string.Join(" or ", expected.Choices)}, not '{given[i]}'{NearestName.Hint(given[i], expected.Choices)}";
+                return $"{expected.Name} must be {string.Join(" or ", expected.Choices)}, "
+                    + $"not '{given[i]}'{NearestName.Hint(given[i], expected.Choices)}";
         }
 
         return null;

@@ -9,7 +9,8 @@ namespace Cheops.Agent.Cli;
 /// <summary><c>cheops invite</c>, <c>invites</c> and <c>leave</c>: how sites come to know each other.</summary>
 internal static class MembershipCommands
 {
-    private static readonly Option For = new("--for", "TIME", "how long the invitation is valid, such as 1h or 7d (default: 24h; at most 31d)");
+    private static readonly Option For =
+        new("--for", "TIME", "how long the invitation is valid, such as 1h or 7d (default: 24h; at most 31d)");
     internal static readonly Option Address =
         new("--address", "HOST:PORT", "the addresses that others dial, separated by commas (default: this machine's)");
     private static readonly Option Again = new("--again", "", "reconnect a member, as after its certificates have expired");

@@ -65,7 +65,8 @@ internal static class MeshCommands
         var reply = await client.PostAsync($"{MembersApi.RenewedPath}{(isKey ? "?key=1" : "")}", Bounds.JoinTimeMaxMs);
         if (reply.Status != 200) return MembershipCommands.Failed(invocation, reply);
         var missing = string.Join(", ", reply.Read<RenewResponse>().Missing);
-        await invocation.Out.WriteLineAsync(isKey ? "this site has new keys, and the old ones are refused from now on" : "the certificates were renewed");
+        await invocation.Out.WriteLineAsync(
+            isKey ? "this site has new keys, and the old ones are refused from now on" : "the certificates were renewed");
         if (isKey) await invocation.Out.WriteLineAsync("earlier backups have the old keys. Take a new one: cheops backup FILE");
         if (missing.Length > 0) await invocation.Out.WriteLineAsync(isKey
             ? $"sites that are down learn of the new keys from the others: {missing}"

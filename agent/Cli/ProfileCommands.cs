@@ -73,15 +73,20 @@ internal static class ProfileCommands
         var file = invocation.Positionals[0];
         var name = invocation.Value(Name) ?? invocation.Value(Service) ?? (file == "-" ? "" : Path.GetFileName(file).Split('.')[0]);
         var service = invocation.Value(Service) ?? name;
-        if (!ScopeParser.IsName(name)) return invocation.Fail(ExitCode.Mistake, $"'{name}' is not a valid service name. Give --service SERVICE, as in CHEOPS_SERVICES");
+        if (!ScopeParser.IsName(name))
+            return invocation.Fail(
+            ExitCode.Mistake, $"'{name}' is not a valid service name. Give --service SERVICE, as in CHEOPS_SERVICES");
         if (!ScopeParser.IsName(service)) return invocation.Fail(ExitCode.Mistake, $"--service: '{service}' is not a valid service name");
         try
         {
             var inferred = ProfileInference.Infer(KnownApplications.Catalog, Read(file), name, service, out var leftOut);
             await invocation.Out.WriteAsync(inferred);
             if (invocation.Value(Service) is null)
-                await invocation.Error.WriteLineAsync($"the profile is for a service called '{service}' in CHEOPS_SERVICES. --service NAME chooses another");
-            if (!leftOut.IsEmpty) await invocation.Error.WriteLineAsync($"these paths belong to no collection, and were left out:\n  {string.Join("\n  ", leftOut)}");
+                await invocation.Error.WriteLineAsync(
+                    $"the profile is for a service called '{service}' in CHEOPS_SERVICES. --service NAME chooses another");
+            if (!leftOut.IsEmpty)
+                await invocation.Error.WriteLineAsync(
+                $"these paths belong to no collection, and were left out:\n  {string.Join("\n  ", leftOut)}");
             return ExitCode.Ok;
         }
         catch (FormatException e)
@@ -129,9 +134,12 @@ internal static class ProfileCommands
         if (ProfileLoader.TryRead(
             isBuiltIn ? BuiltInProfiles.Json(file) : WrittenFile.Read(file, Bounds.ProfileSizeMax), out var profile, out var mistakes))
         {
-            invocation.Out.WriteLine($"{profile.Name}: the profile is valid; services: {string.Join(", ", profile.Services.Keys.Order(StringComparer.Ordinal))}");
+            invocation.Out.WriteLine($"{profile.Name}: the profile is valid; services: "
+                + $"{string.Join(", ", profile.Services.Keys.Order(StringComparer.Ordinal))}");
             var whole = profile.Services.Values.Select(service => (service.Name, Kinds: NotDivisible(service))).Where(static one => one.Kinds.Length > 0).OrderBy(static one => one.Name, StringComparer.Ordinal).ToArray();
-            if (whole.Length > 0) invocation.Out.WriteLine("these kinds have no 'divisible' number, so 'Site1 % Site2' creates them at Site1 and does not divide them:");
+            if (whole.Length > 0)
+                invocation.Out.WriteLine(
+                "these kinds have no 'divisible' number, so 'Site1 % Site2' creates them at Site1 and does not divide them:");
             foreach (var (service, kinds) in whole) invocation.Out.WriteLine($"  {service}: {kinds}");
             return invocation.Value(OpenApi) is { } document ? PrintCoverage(invocation, profile, document) : ExitCode.Ok;
         }

@@ -11,7 +11,8 @@ internal static class RemoveSiteCommand
 {
     private static readonly Option Force = new("--force", "", "remove the site even if it is up");
 
-    private static readonly Option Key = new("--key", "KEY", "if two machines joined as SITE: the key of the one to remove, from 'cheops sites'");
+    private static readonly Option Key =
+        new("--key", "KEY", "if two machines joined as SITE: the key of the one to remove, from 'cheops sites'");
 
     public static readonly Command Command = new()
     {

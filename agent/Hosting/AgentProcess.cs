@@ -132,7 +132,8 @@ public sealed partial class AgentProcess(Func<AgentContext, IAgent> compose, Tim
     [LoggerMessage(EventId = 2, EventName = "NotStarted", Level = LogLevel.Error, Message = "the agent cannot start: {Reason}")]
     private static partial void NotStarted(ILogger log, string reason);
 
-    [LoggerMessage(EventId = 3, EventName = "Draining", Level = LogLevel.Information, Message = "stopping: the agent accepts no new requests, and finishes those in progress")]
+    [LoggerMessage(EventId = 3, EventName = "Draining", Level = LogLevel.Information,
+        Message = "stopping: the agent accepts no new requests, and finishes those in progress")]
     private static partial void Draining(ILogger log);
 
     [LoggerMessage(EventId = 4, EventName = "Ended", Level = LogLevel.Information, Message = "the agent ended")]

@@ -39,7 +39,8 @@ internal sealed class NamedPeers
     public ImmutableArray<MeshPeer> Taken => _applied.Taken;
 
     /// <summary>The warning for a site of CHEOPS_PEERS that has joined by invitation.</summary>
-    public static string InvitedWarning(string site) => $"{site} is an invited site, so its entry in CHEOPS_PEERS has no effect: remove the entry";
+    public static string InvitedWarning(string site) =>
+        $"{site} is an invited site, so its entry in CHEOPS_PEERS has no effect: remove the entry";
 
     /// <summary>Whether a new link of a site needs no proof.</summary>
     public bool Takes(string site) => _wanted.Names.Contains(site);

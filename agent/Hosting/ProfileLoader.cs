@@ -52,7 +52,8 @@ public static class ProfileLoader
             var (profile, variable) = (profiles.For(service.Name), $"{Variables.DefaultScopes}_{Variables.SuffixOf(service.Name)}");
             var named = service.DefaultScopes.FirstOrDefault(one => one.Place.Length > 0);
             if (profile.Resources.Values.All(static resource => resource.Collection.IsConvention))
-                yield return new SettingMistake(variable, $"no profile describes the creates of {service.Name}; start one with 'cheops profile infer', or set {variable} to an empty value");
+                yield return new SettingMistake(variable, $"no profile describes the creates of {service.Name}; start one with 'cheops "
+                    + $"profile infer', or set {variable} to an empty value");
             else if (named is not null && profile.Identity != IdentityRule.ServiceCredential && profile.Resources.Values.All(static resource => resource.Contains.Length == 0))
                 yield return new SettingMistake(variable, $"'{Shown.Of(named.Place)}': {service.Name} has neither namespaces nor projects; give a scope alone");
             else if (named is not null && profile is { Identity: IdentityRule.ServiceCredential, Rules.Identity.Service: var issuer }
@@ -61,7 +62,9 @@ public static class ProfileLoader
                     variable,
                     $"'{Shown.Of(named.Place)}': a request's project is looked up in {issuer}, which is not in {Variables.Services}");
             foreach (var site in service.DefaultScopes.SelectMany(static one => one.Sites).Distinct().Where(site => site != settings.Site && !settings.Mesh.Peers.IsEmpty && settings.Mesh.Peers.All(peer => peer.Site != site)))
-                yield return new SettingMistake(variable, $"'{site}' is not in {Variables.Peers}: creates with this default are refused until a site of that name is linked{NearestName.Hint(site, settings.Mesh.Peers.Select(peer => peer.Site))}") { IsWarning = true };
+                yield return new SettingMistake(
+                    variable, $"'{site}' is not in {Variables.Peers}: creates with this default are refused until a site of that name is "
+                    + $"linked{NearestName.Hint(site, settings.Mesh.Peers.Select(peer => peer.Site))}") { IsWarning = true };
         }
     }
 

@@ -73,7 +73,9 @@ internal static class ServerCheck
             {
                 // A warning, since a script that starts the server need not pass --version on.
                 version = ConfigurationCheck.VersionOf(program);
-                var what = version is null ? "does not identify itself as nats-server (--version)" : $"is nats-server {version}, which is too old";
+                var what = version is null
+                    ? "does not identify itself as nats-server (--version)"
+                    : $"is nats-server {version}, which is too old";
                 if (version is null || version < ConfigurationCheck.Oldest) mistakes.Add(new SettingMistake(Variables.NatsServer, $"{program} {what}; {Remedy}") { IsWarning = true });
             }
         }
@@ -92,7 +94,8 @@ internal static class ServerCheck
     }
 
     private static SettingMistake Refused(string program, string whom, string why) =>
-        new(Variables.NatsServer, $"{program} refuses the configuration for {whom} ({why}). If that names a file, correct the file. Otherwise {Remedy}");
+        new(Variables.NatsServer,
+            $"{program} refuses the configuration for {whom} ({why}). If that names a file, correct the file. Otherwise {Remedy}");
 
     // Null where the agent starts no server for invited sites. The file is replaced whole, so it is read without the agent's lock.
     private static MemberState? MembershipOf(AgentSettings settings, List<SettingMistake> mistakes)

@@ -39,7 +39,8 @@ internal static class SiteMesh
 
     /// <summary>What this machine lacks for links with invited sites; null for nothing.</summary>
     public static string? Missing(AgentSettings settings, string searchPath) => Programs.Find(settings.Mesh.NatsServer, searchPath) is null
-        ? $"'{settings.Mesh.NatsServer}' is not a program that can be started: install nats-server (2.9 or newer; apt-get install nats-server), or set CHEOPS_NATS_SERVER"
+        ? $"'{settings.Mesh.NatsServer}' is not a program that can be started: "
+            + "install nats-server (2.9 or newer; apt-get install nats-server), or set CHEOPS_NATS_SERVER"
             + (settings.Mesh.NatsUrl is null ? "" : ". The server of CHEOPS_NATS_URL cannot serve invited sites, so the agent runs its own")
         : null;
 
@@ -63,6 +64,7 @@ internal static class SiteMesh
         if (listen is null && LocalAddress.IsAbsent(before.Address))
             return new(before.AddressFamily == AddressFamily.InterNetwork ? IPAddress.Any : IPAddress.IPv6Any, before.Port);
         if (listen is null || listen.Port != before.Port) return before;
-        throw new IOException($"links of invited sites arrive at {before}, so the links of CHEOPS_PEERS cannot use {listen}: give CHEOPS_MESH_LISTEN another port");
+        throw new IOException($"links of invited sites arrive at {before}, so the links of CHEOPS_PEERS cannot use {listen}: "
+            + "give CHEOPS_MESH_LISTEN another port");
     }
 }

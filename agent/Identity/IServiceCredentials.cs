@@ -24,11 +24,13 @@ public interface IServiceCredentials
 
     /// <summary>The field lines by which what is made belongs to a project, where the credential's user has a role in it.</summary>
     /// <exception cref="IOException">None could be obtained; the message says why, and holds no secret.</exception>
-    ValueTask<ReadOnlyMemory<byte>> GetForAsync(string service, string project, CancellationToken cancellation) => throw new IOException($"the credential for {service} does not support projects");
+    ValueTask<ReadOnlyMemory<byte>> GetForAsync(string service, string project, CancellationToken cancellation) =>
+        throw new IOException($"the credential for {service} does not support projects");
 
     /// <summary>Whose a user's token is, also when it has expired; null when it is not known at this site, or was withdrawn.</summary>
     /// <exception cref="IOException">It cannot be told; the message says why, and holds no secret.</exception>
-    ValueTask<UserToken?> FindUserAsync(string service, string token, CancellationToken cancellation) => throw new IOException($"the credential for {service} cannot look up the owner of a token");
+    ValueTask<UserToken?> FindUserAsync(string service, string token, CancellationToken cancellation) =>
+        throw new IOException($"the credential for {service} cannot look up the owner of a token");
 }
 
 /// <summary>The credentials of a site that has none.</summary>

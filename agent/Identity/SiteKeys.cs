@@ -23,7 +23,8 @@ public sealed class SiteKeys
     /// <param name="keep">Keeps text durably in place of the one before; throws <see cref="IOException"/> when it cannot.</param>
     /// <param name="warn">Told once when keys cannot be kept; that is tried again each time.</param>
     /// <param name="what">What is kept, for a person: something else than keys that sites tell of themselves is kept in the same way.</param>
-    public SiteKeys(string kept, Action<string> keep, Action<string> warn, string what = "the keys that encrypt credentials for other sites")
+    public SiteKeys(
+        string kept, Action<string> keep, Action<string> warn, string what = "the keys that encrypt credentials for other sites")
     {
         (_kept, _keep, _warn, _what) = (kept, keep, warn, what);
         foreach (var line in kept.Split('\n', StringSplitOptions.RemoveEmptyEntries))

@@ -77,7 +77,8 @@ public sealed class Listener : IAsyncDisposable
         _own = new ListenerService(options.Service, context);
         _warn = warn;
         _acceptor = TcpAcceptor.Listen(options.Address);
-        if (_acceptor.LacksIpv4) warn($"{options.Service}: {options.Address} serves only IPv6, since another program has the port for IPv4");
+        if (_acceptor.LacksIpv4)
+            warn($"{options.Service}: {options.Address} serves only IPv6, since another program has the port for IPv4");
     }
 
     /// <summary>The address listened on.</summary>

@@ -61,6 +61,7 @@ internal sealed class Companions(Planner planner)
 
     private static PlanRefusal Refuse(string service, MadeKind kind, Plan plan, Plan there) => new(
         PlanRefusalKind.Apart,
-        $"the scope has {service} at {plan} and {kind.Service} at {there}, but this request makes {service} create {kind.Resource} in {kind.Service}, which work only at their own site. "
+        $"the scope has {service} at {plan} and {kind.Service} at {there}, "
+            + $"but this request makes {service} create {kind.Resource} in {kind.Service}, which work only at their own site. "
         + $"Name the same site for both, such as '{{{service}: {there}, {kind.Service}: {there}}}'");
 }

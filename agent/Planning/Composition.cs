@@ -43,7 +43,8 @@ internal static class Composition
     {
         var seen = new HashSet<string>();
         return Named(plan).FirstOrDefault(site => !seen.Add(site)) is { } twice
-            ? new PlanRefusal(PlanRefusalKind.TwoShares, $"'{plan}' gives {twice} two shares of one resource, but a site can hold only one. Name each site once")
+            ? new PlanRefusal(PlanRefusalKind.TwoShares,
+                $"'{plan}' gives {twice} two shares of one resource, but a site can hold only one. Name each site once")
             : null;
     }
 

@@ -67,7 +67,8 @@ internal sealed class PlanEvaluation(string service, SiteTable table, FastestOrd
     private SitePlan? EvaluateSite(string name)
     {
         if (++_siteCount > Bounds.PlanSiteCountMax)
-            return Refuse(new PlanRefusal(PlanRefusalKind.TooLarge, $"the scope expands to more than {Bounds.PlanSiteCountMax} sites. Name fewer"));
+            return Refuse(
+                new PlanRefusal(PlanRefusalKind.TooLarge, $"the scope expands to more than {Bounds.PlanSiteCountMax} sites. Name fewer"));
         if (!table.Knows(name))
             return Refuse(ScopeCheck.RefuseSite(name, table));
         if (name == table.Here)

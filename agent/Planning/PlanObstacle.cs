@@ -25,7 +25,8 @@ internal static class PlanObstacle
     private static string? OfSite(string name, string service, ImmutableArray<SiteStatus> sites)
     {
         if (sites.FirstOrDefault(one => one.Name == name) is not { } site) return null;
-        return Away(site) ?? NotAllowed(site, Access.Read, service, sites) ?? (site.Troubles.TryGetValue(service, out var trouble) ? $"{service} at {name} does not respond ({trouble})" : null);
+        return Away(site) ?? NotAllowed(site, Access.Read, service, sites)
+            ?? (site.Troubles.TryGetValue(service, out var trouble) ? $"{service} at {name} does not respond ({trouble})" : null);
     }
 
     /// <summary>Which sites of a plan allow this one less than everything, for a person.</summary>
@@ -60,7 +61,8 @@ internal static class PlanObstacle
         if (refusals.FirstOrDefault(reason => reason is not null) is { } refusal) return $"no change is allowed: {refusal}";
         string[] away = [.. sites.Where(one => named.Contains(one.Name)).Select(Away).OfType<string>()];
         var witnesses = named.Count == 2 && sites.Any(one => one.State == SiteState.Up && !named.Contains(one.Name)) ? 1 : 0;
-        if (named.Count + witnesses - away.Length <= (named.Count + witnesses) / 2) return $"changes have no quorum: {string.Join("; ", away)}";
+        if (named.Count + witnesses - away.Length <= (named.Count + witnesses) / 2)
+            return $"changes have no quorum: {string.Join("; ", away)}";
         return sites.FirstOrDefault(one => one.IsSelf) is { } here && named.Contains(here.Name) ? OfSite(here.Name, service, sites) : null;
     }
 }

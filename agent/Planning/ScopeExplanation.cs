@@ -33,7 +33,8 @@ public sealed record ScopeExplanation(bool IsPlanned, string Text, string Json)
         var request = new PlanRequest { Service = service, Scope = scope, Origin = RequestOrigin.Client };
         var result = planner.Plan(request, sites);
         var notes = result.Notes;
-        if (result.Plan is { } whole && Composition.Chosen(whole, sites) is var chosen && Composition.WhyNotDivided(chosen) is { } why) notes = notes.Add($"new resources that would be divided are refused: {why.Detail}");
+        if (result.Plan is { } whole && Composition.Chosen(whole, sites) is var chosen && Composition.WhyNotDivided(chosen) is { } why)
+            notes = notes.Add($"new resources that would be divided are refused: {why.Detail}");
         if (result.Plan is AllPlan all && GroupSize.WhyTooLarge(Composition.SitesOf(Composition.Chosen(all, sites)).Length) is { } limit)
             notes = notes.Add($"creates are refused: {limit}");
         if (result.Plan is { } plan && profile is not null) notes = [.. notes, .. new Companions(planner).Explain(profile, service, plan, scope, sites)];

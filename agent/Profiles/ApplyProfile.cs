@@ -38,7 +38,8 @@ public sealed record ApplyProfile(string Field, string Value, ImmutableArray<Fie
         var text = apply.Text("read", required: true) ?? "";
         var colon = text.IndexOf(": ", StringComparison.Ordinal);
         var isField = colon > 0 && colon + 2 < text.Length && text[..colon].All(static c => char.IsAsciiLetterOrDigit(c) || c == '-') && text.All(static c => c is >= ' ' and <= '~');
-        if (text.Length > 0 && !isField) apply.Mistake(apply.PathOf("read"), $"'{text}' is not a header with a value, such as Kubectl-Command: kubectl apply");
+        if (text.Length > 0 && !isField)
+            apply.Mistake(apply.PathOf("read"), $"'{text}' is not a header with a value, such as Kubectl-Command: kubectl apply");
         var keeps = apply.Has("keeps") ? apply.Each("keeps", FieldPath.Parse, ResourceReader.AField) : [];
         var (shows, previews) = (apply.Texts("shows"), apply.Texts("previews"));
         apply.Done();

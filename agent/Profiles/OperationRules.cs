@@ -56,7 +56,8 @@ public static class OperationRules
         if (resource.Visibility == Visibility.Local)
             refusal = $"{resource.Name} belong to their site (the profile says visibility: local)";
         else if (rule == ActionRule.Local)
-            refusal = $"{action} changes one of the {resource.Name} at one site only (the profile says local). Changes to the resource itself are replicated";
+            refusal = $"{action} changes one of the {resource.Name} at one site only (the profile says local). "
+                + "Changes to the resource itself are replicated";
         else if (resource.Instead.Length > 0 && match.Kind == PathKind.Collection && isPost)
             refusal = resource.Instead;
         else if (match.Kind == PathKind.Collection && !isPost)

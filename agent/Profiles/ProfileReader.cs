@@ -125,7 +125,8 @@ public sealed class ProfileReader
             Apply = ApplyProfile.Read(document) ?? defaults.Apply,
             Operators = document.Has("operators") ? document.Texts("operators") : defaults.Operators,
             OwnUsers = document.Has("ownUsers") ? document.Texts("ownUsers") : defaults.OwnUsers,
-            OfSite = document.Has("ofSite") ? document.Each("ofSite", static text => text.Length > 1 ? text : null, "a user name, or a prefix of user names followed by *") : defaults.OfSite,
+            OfSite = document.Has("ofSite") ? document.Each("ofSite", static text => text.Length > 1 ? text
+                : null, "a user name, or a prefix of user names followed by *") : defaults.OfSite,
             Version = ReadVersion(document) ?? defaults.Version,
             Discovery = DiscoveryProfile.Read(document) ?? defaults.Discovery,
             Lists = ListReader.Read(document, defaults.Lists, _applications) with { Ids = defaults.Rules.Fields.Ids },
@@ -228,7 +229,8 @@ public sealed class ProfileReader
                 foreach (var made in resource.Makes)
                 {
                     if (!services.TryGetValue(made.Service, out var other) || other.Resources.GetValueOrDefault(made.Resource)?.Visibility != Visibility.Local)
-                        _mistakes.Add(new ProfileMistake($"$.services.{service.Name}.resources.{resource.Name}.makes", $"'{made.Service}/{made.Resource}' is not a kind of this profile with visibility: local"));
+                        _mistakes.Add(new ProfileMistake($"$.services.{service.Name}.resources.{resource.Name}.makes",
+                            $"'{made.Service}/{made.Resource}' is not a kind of this profile with visibility: local"));
                 }
 
                 foreach (var reference in resource.References)

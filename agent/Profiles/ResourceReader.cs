@@ -228,7 +228,8 @@ internal sealed class ResourceReader
             return;
         var known = resource.NaturalKey.Select(field => field.Segments[^1]).Concat(collection.Variables).ToArray();
         foreach (var variable in lookup.Variables.Where(variable => !known.Contains(variable)))
-            document.Mistake(document.PathOf("lookup"), $"'{variable}' is neither a field of the natural key nor a variable of the collection; known are {string.Join(", ", known)}");
+            document.Mistake(document.PathOf("lookup"), $"'{variable}' is neither a field of the natural key nor a variable of the "
+                + $"collection; known are {string.Join(", ", known)}");
     }
 
     private static PathTemplate? ReadPath(ProfileObject document, string member, string text)
@@ -330,7 +331,8 @@ internal sealed class ResourceReader
                 all.Mistake(path, $"'{name}' is neither create nor a path below an item, such as /os-interface");
             foreach (var (service, resource) in all.Texts(name).Select(ReadTarget))
             {
-                if (service == _service.Name) all.Mistake(path, $"'{resource}' belong to the same service; name resources of other services, such as neutron/ports");
+                if (service == _service.Name)
+                    all.Mistake(path, $"'{resource}' belong to the same service; name resources of other services, such as neutron/ports");
                 made.Add(new MadeKind(name.TrimEnd('/'), service, resource));
             }
         }

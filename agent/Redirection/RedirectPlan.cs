@@ -24,7 +24,8 @@ public static class RedirectPlan
         {
             if (service.Upstream.Tls != service.Tls is not null)
             {
-                wrong.Add($"{service.Name}: its instance speaks {(service.Upstream.Tls ? "TLS" : "plain HTTP")} and its listener {(service.Tls is null ? "plain HTTP" : "TLS")}; redirection needs TLS on both or on neither");
+                wrong.Add($"{service.Name}: its instance speaks {(service.Upstream.Tls ? "TLS" : "plain HTTP")} and its listener "
+                    + $"{(service.Tls is null ? "plain HTTP" : "TLS")}; redirection needs TLS on both or on neither");
                 continue;
             }
 
@@ -38,7 +39,8 @@ public static class RedirectPlan
 
                 var redirect = new Redirect(service.Name, new IPEndPoint(address, service.Upstream.Port), listener);
                 if (redirect.CrossesToLoopback && listener.AddressFamily == AddressFamily.InterNetworkV6)
-                    wrong.Add($"{service.Name}: other hosts reach its instance at {address}, but their connections cannot be redirected to the agent at {listener}; have the agent listen on an address of this host");
+                    wrong.Add($"{service.Name}: other hosts reach its instance at {address}, but their connections cannot be redirected to "
+                        + $"the agent at {listener}; have the agent listen on an address of this host");
                 else
                     redirects.Add(redirect);
             }

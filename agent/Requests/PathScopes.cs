@@ -9,6 +9,7 @@ internal static class PathScopes
     /// <summary>The problem, with what the operator can do if the path was meant for the service.</summary>
     public static Problem Explain(Problem problem, string service) => problem with
     {
-        Detail = $"{RequestProblems.AsSentence(problem.Detail)} A path that begins with '/@' gives a scope. If {service} has such paths of its own, set {Variables.PathScopes}_{Variables.SuffixOf(service)}=off at this site",
+        Detail = $"{RequestProblems.AsSentence(problem.Detail)} A path that begins with '/@' gives a scope. "
+            + $"If {service} has such paths of its own, set {Variables.PathScopes}_{Variables.SuffixOf(service)}=off at this site",
     };
 }

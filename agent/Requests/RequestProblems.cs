@@ -18,7 +18,8 @@ internal static class RequestProblems
     public static Problem InvalidScope(ScopeError error) =>
         InvalidScope(error.Message) with { Members = [("column", error.ColumnFromOne), ("found", error.Found), ("expected", error.Expected)] };
 
-    public static Problem TwoScopes() => InvalidScope("the request has more than one Scope header. Combine them into one, such as '{glance: Site2, nova: Site1}'");
+    public static Problem TwoScopes() =>
+        InvalidScope("the request has more than one Scope header. Combine them into one, such as '{glance: Site2, nova: Site1}'");
 
     private static Problem InvalidScope(string detail) => new()
     {
@@ -135,7 +136,8 @@ internal static class RequestProblems
         Kind = "loop",
         Title = "The request came back to the agent",
         Status = 508,
-        Detail = $"this request for {service} has already passed this agent. Check that the service's address is not one of the agent's own listeners, and that the service does not call itself",
+        Detail = $"this request for {service} has already passed this agent. "
+            + "Check that the service's address is not one of the agent's own listeners, and that the service does not call itself",
         Stage = Stage.Plan,
         RetrySafe = true,
     };

@@ -151,7 +151,9 @@ internal sealed class SiteRequests(
             return replicants.Index.IsStrongElsewhere(service, exchange.ResourcePath);
         var isStrong = replicant.Operator == ReplicationOperator.Strong;
         if (isRead) replicants.Tell(exchange, replicant);
-        else if (isChange && !isStrong && replicant.Sites.Length > 1) exchange.ForAdmitted.Add("Warning"u8, WarningHeader.Of(site, $"{replicant.MetaId} is at {string.Join(" & ", replicant.Sites)}, but this request changes only {site}. Name all its sites in the scope, or the replicas will differ"));
+        else if (isChange && !isStrong && replicant.Sites.Length > 1)
+            exchange.ForAdmitted.Add("Warning"u8, WarningHeader.Of(site, $"{replicant.MetaId} is at {string.Join(" & ", replicant.Sites)}, "
+            + $"but this request changes only {site}. Name all its sites in the scope, or the replicas will differ"));
         return isStrong;
     }
 

@@ -41,7 +41,8 @@ public sealed record DefaultScope(string Place, Scope Scope)
             else if (!ScopeParser.TryParse(entry[(equals + 1)..].Trim(), out var scope, out var error))
                 mistake($"'{Shown.Of(entry)}': {error.Message}");
             else if (!IsFoundAgain(scope, site))
-                mistake($"'{scope}' cannot be a default: requests without a scope must find the new resource. Join this site and others by &, such as '{site} & Site2', or write 'here'");
+                mistake($"'{scope}' cannot be a default: requests without a scope must find the new resource. "
+                    + $"Join this site and others by &, such as '{site} & Site2', or write 'here'");
             else if (read.Exists(one => one.Place == place))
                 mistake($"there are two scopes for {(place.Length == 0 ? "everything" : $"'{Shown.Of(place)}'")}");
             else

@@ -31,7 +31,8 @@ internal static class MeshCertificateCheck
         if (own.Count == 0 || authorities.Count == 0) yield break;
         var certificate = own[0];
         var begins = certificate.NotBefore.ToUniversalTime();
-        if (now < begins) yield return $"the certificate in {file} is not valid before {begins:u}, so other sites refuse it; check the clocks";
+        if (now < begins)
+            yield return $"the certificate in {file} is not valid before {begins:u}, so other sites refuse it; check the clocks";
 
         // By its own time, so that what follows is about all others in the chain. In the second of its end it is past that already.
         var ends = certificate.NotAfter.ToUniversalTime().AddSeconds(-1);
@@ -41,7 +42,8 @@ internal static class MeshCertificateCheck
         var found = TrustAnchors.Verify(chain, certificate, own, out var length);
         var links = chain.ChainElements.Take(length).Select(element => element.Certificate).ToArray();
         if ((found & (X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.UntrustedRoot | X509ChainStatusFlags.NotSignatureValid)) != 0)
-            yield return $"other sites refuse the certificate in {file}: no CA in {authoritiesFile} has issued it. Use a certificate from a trusted CA, and append any intermediate certificates to the file";
+            yield return $"other sites refuse the certificate in {file}: no CA in {authoritiesFile} has issued it. "
+                + "Use a certificate from a trusted CA, and append any intermediate certificates to the file";
         else if ((found & X509ChainStatusFlags.NotTimeValid) != 0)
             yield return $"other sites refuse the certificate in {file}: its CA's certificate has expired, or is not valid yet";
         else if (found != X509ChainStatusFlags.NoError)

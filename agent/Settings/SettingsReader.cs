@@ -238,7 +238,8 @@ public sealed class SettingsReader
         {
             // Where a URL with a password stands in its place, nothing of it is shown.
             var shown = ScopeParser.IsName(entry.Split('=', '@')[0]) ? $"'{Shown.Of(entry.Split('=', '@')[0])}...'" : "an entry";
-            Mistake(Variables.Services, $"{shown} is not a service; expected name@listen=instance, such as glance@127.0.1.1:19292=http://127.0.1.1:9292");
+            Mistake(Variables.Services,
+                $"{shown} is not a service; expected name@listen=instance, such as glance@127.0.1.1:19292=http://127.0.1.1:9292");
             return null;
         }
 
@@ -381,7 +382,8 @@ public sealed class SettingsReader
         string[] names = [Variables.MeshCert, Variables.MeshKey, Variables.MeshCa];
         var missing = names.Where(name => OptionalText(name) is null).ToArray();
         if (missing.Length is 1 or 2)
-            Mistake(missing[0], $"{string.Join(" and ", names.Except(missing))} {(missing.Length == 2 ? "is" : "are")} set, but a site needs all three mesh files: set {string.Join(" and ", missing)} too");
+            Mistake(missing[0], $"{string.Join(" and ", names.Except(missing))} {(missing.Length == 2 ? "is" : "are")} set, "
+                + $"but a site needs all three mesh files: set {string.Join(" and ", missing)} too");
         return missing.Length > 0
             ? mesh
             : mesh with { Tls = new MeshTlsSettings(Text(Variables.MeshCert), Text(Variables.MeshKey), Text(Variables.MeshCa)) };
@@ -432,7 +434,9 @@ public sealed class SettingsReader
         if (OptionalText(Variables.Relay) is not { } text || text == "on") return RelayLimits.Default;
         if (text == "off") return null;
         if (RelayLimits.Read(text) is { } limits) return limits;
-        Mistake(Variables.Relay, $"'{Shown.Of(text)}' is not on, off, or a rate and a number of links, such as {RelayLimits.Default}. The rate must be 1MB/s or more, and each 1MB/s allows {RelayLimits.LinksForMegabyte} links, up to {Bounds.RelayLinksMax} in all");
+        Mistake(
+            Variables.Relay, $"'{Shown.Of(text)}' is not on, off, or a rate and a number of links, such as {RelayLimits.Default}. The rate "
+            + $"must be 1MB/s or more, and each 1MB/s allows {RelayLimits.LinksForMegabyte} links, up to {Bounds.RelayLinksMax} in all");
         return null;
     }
 
@@ -458,7 +462,8 @@ public sealed class SettingsReader
             HostPort? address = null;
             if (!ScopeParser.IsName(name) || IsReserved(name))
                 Mistake(
-                    Variables.Peers, $"'{Shown.Of(name)}' is not a valid site name; {NameRule}. A peer is name@address:port, or name alone");
+                    Variables.Peers,
+                        $"'{Shown.Of(name)}' is not a valid site name; {NameRule}. A peer is name@address:port, or name alone");
             else if (SiteNames.WhyUnlinkable(name) is { } unlinkable)
                 Mistake(Variables.Peers, unlinkable);
             else if (at >= 0 && HostPort.TryParse(entry[(at + 1)..].Trim(), out address) is { } wrong)
@@ -478,7 +483,8 @@ public sealed class SettingsReader
         if (OptionalText(Variables.NatsUrl) is not { } text) return null;
         if (!text.Any(char.IsWhiteSpace) && Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Scheme is "nats" or "tls" && url.Host.Length > 0 && url.PathAndQuery is "/" or "")
             return new NatsUrl(url);
-        Mistake(Variables.NatsUrl, "expected the URL of a NATS server: nats://host:port or tls://host:port, with user:password@ before the host if the server requires them");
+        Mistake(Variables.NatsUrl, "expected the URL of a NATS server: nats://host:port or tls://host:port, "
+            + "with user:password@ before the host if the server requires them");
         return null;
     }
 }

@@ -54,7 +54,8 @@ internal sealed unsafe class Reactor
         var ping = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var pending = Interlocked.CompareExchange(ref _pinged, ping, null) ?? ping;
         var one = 1UL;
-        if (Native.Write(_pings, (byte*)&one, sizeof(ulong)) < 0) throw new IOException($"an I/O thread cannot be woken: error {Marshal.GetLastPInvokeError()}");
+        if (Native.Write(_pings, (byte*)&one, sizeof(ulong)) < 0)
+            throw new IOException($"an I/O thread cannot be woken: error {Marshal.GetLastPInvokeError()}");
         return pending.Task;
     }
 

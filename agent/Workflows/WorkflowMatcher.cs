@@ -164,7 +164,8 @@ internal sealed class WorkflowMatcher
             if (_workflows is null)
             {
                 return IsGone
-                    ? new WorkflowMatch(MatchKind.Gone, Detail: "this request's workflow has expired, so its scope is unknown. If the service works long after it has responded, raise 'keep' in its profile")
+                    ? new WorkflowMatch(MatchKind.Gone, Detail: "this request's workflow has expired, so its scope is unknown. "
+                        + "If the service works long after it has responded, raise 'keep' in its profile")
                     : new WorkflowMatch(IsCarried ? MatchKind.Foreign : MatchKind.None);
             }
 

@@ -54,7 +54,7 @@ public sealed class GroupException(GroupError error, string detail, bool surelyN
     /// <summary>What has failed, without <see cref="Advice"/>.</summary>
     public string Failure => base.Message;
 
-    /// <summary>What to do, where a caller may have something to say before it; otherwise empty.</summary>
+    /// <summary>What to do, if there is advice that a caller may have to leave out; otherwise empty.</summary>
     public string Advice { get; init; } = "";
 
     /// <inheritdoc/>

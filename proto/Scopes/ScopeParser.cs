@@ -117,7 +117,8 @@ public static class ScopeParser
             }
 
             if (!_scanner.Take(':') && !_scanner.Take('/'))
-                return Fail<Binding>(ScopeErrorKind.BareBesideBindings, $"':' after '{service}', since every location needs a service once one has a service");
+                return Fail<Binding>(ScopeErrorKind.BareBesideBindings,
+                    $"':' after '{service}', since every location needs a service once one has a service");
             return ParsePlace(service);
         }
 
@@ -365,7 +366,8 @@ public static class ScopeParser
         }
 
         private Scope? FailAfter(Scope scope) => scope.IsBare && _scanner.Peek is ',' or ':'
-            ? Fail<Scope>(ScopeErrorKind.BareBesideBindings, "the end, since a location without a service must be the whole scope (or write service: location, …)")
+            ? Fail<Scope>(ScopeErrorKind.BareBesideBindings,
+                "the end, since a location without a service must be the whole scope (or write service: location, …)")
             : Fail<Scope>(ScopeErrorKind.Unexpected, scope.IsBare ? AnOperator : "an operator, ',' or the end");
 
         private T? Fail<T>(ScopeErrorKind kind, string expected) where T : class

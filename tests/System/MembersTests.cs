@@ -126,7 +126,9 @@ public sealed class MembersTests() : HostsTest(4)
 
         // Who is behind NAT invites by a site that others reach.
         var invited = await CheopsAsync(2, "invite", "Site4");
-        await Wait.UntilAsync("Site2 has Site1 take the newcomer", async () => (invited = await CheopsAsync(2, "invite", "Site4")).Error.Contains("Site4 joins through Site1", StringComparison.Ordinal), more: () => invited.All + _agents[2]!.Log);
+        await Wait.UntilAsync(
+            "Site2 has Site1 take the newcomer", async () => (invited = await CheopsAsync(2, "invite", "Site4")).Error.Contains(
+            "Site4 joins through Site1", StringComparison.Ordinal), more: () => invited.All + _agents[2]!.Log);
         (await CheopsAsync(4, "join", invited.Output.Trim())).Succeeded();
         await SeesAsync(2, "Site1 up Site4 up Site3 idle");
         await SeesAsync(3, "Site1 up Site4 up Site2 idle");

@@ -62,7 +62,8 @@ public sealed class ProofTests() : HostsTest(3)
         File.Move(members, members + ".aside");
         await Task.WhenAll(StartAsync(1, named(1, 2, 3)), StartAsync(2, named(2, 1, 3)), StartAsync(3, named(3, 1, 2)));
         await Wait.UntilAsync("Site2 tries through Site3", () => _agents[3]!.Log.Contains("Site2 and Site1 are linked through this site", StringComparison.Ordinal), more: Logs);
-        await Wait.UntilAsync("Site2 is told", () => _agents[2]!.Log.Contains("Site2 must prove its name", StringComparison.Ordinal), more: Logs);
+        await Wait.UntilAsync(
+            "Site2 is told", () => _agents[2]!.Log.Contains("Site2 must prove its name", StringComparison.Ordinal), more: Logs);
         for (var tries = 0; tries < 10; tries++) Assert.DoesNotMatch("^Site", await WhoAsync(2, "Site1"));
 
         // Site1 needs CHEOPS_PEERS no more, and Site2 wants proof from all.

@@ -30,7 +30,8 @@ internal static class CatalogPlan
             var there = catalog.Where(entry => entry.Region == scope.Name).ToArray();
             if (scope.Name == home || (there.Length > 0 && !IsOurs(there)))
             {
-                mistake = $"the catalog has a region '{scope.Name}' that was not created by this command. Choose other names with a prefix, such as --prefix at-";
+                mistake = $"the catalog has a region '{scope.Name}' that was not created by this command. "
+                    + "Choose other names with a prefix, such as --prefix at-";
                 return [];
             }
 

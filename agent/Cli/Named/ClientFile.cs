@@ -70,7 +70,8 @@ internal sealed record ClientFile(string Path, YamlText Yaml)
             catch (IOException e) when (File.Exists(lockFile))
             {
                 if (Stopwatch.GetElapsedTime(start).TotalMilliseconds > LockTimeMaxMs)
-                    throw new IOException($"{lockFile} exists, so another program may be changing the file. If none is, delete the lock file", e);
+                    throw new IOException(
+                        $"{lockFile} exists, so another program may be changing the file. If none is, delete the lock file", e);
                 await Task.Delay(LockPauseMs);
             }
         }

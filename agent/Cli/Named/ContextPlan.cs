@@ -113,7 +113,8 @@ internal static class ContextPlan
         var entry = Find(config, list, name);
         return entry is null || OriginOf(entry) is not null
             ? entry
-            : throw new FormatException($"'{name}' in its {list} was not created by this command. Choose other names with a prefix, such as --prefix edge-");
+            : throw new FormatException(
+                $"'{name}' in its {list} was not created by this command. Choose other names with a prefix, such as --prefix edge-");
     }
 
     // An entry is its name beside what it is: {name: …, cluster: {…}}.

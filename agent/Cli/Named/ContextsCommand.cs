@@ -9,7 +9,8 @@ namespace Cheops.Agent.Cli.Named;
 /// <summary><c>cheops contexts</c>: scopes as contexts of a kubeconfig.</summary>
 internal static class ContextsCommand
 {
-    private static readonly Option Context = new("--context", "NAME", "the context whose user, namespace and server the new ones get (default: the current one)");
+    private static readonly Option Context =
+        new("--context", "NAME", "the context whose user, namespace and server the new ones get (default: the current one)");
 
     private static readonly Option File = new("--kubeconfig", "FILE", "the kubeconfig to change (default: as for kubectl)") { IsFile = true };
 
@@ -55,14 +56,16 @@ internal static class ContextsCommand
         // Whoever uses one of these contexts already means the one that it was made from.
         if (ContextPlan.OriginOf(from) is { Length: > 0 } origin) (file, from) = FindEntry(files, ContextPlan.Contexts, origin);
         var (clusterFile, cluster) = FindEntry(files, ContextPlan.Clusters, YamlText.TextOf(YamlText.ValueOf(from, "context"), "cluster"));
-        var inner = YamlText.ValueOf(cluster, "cluster") as YamlMappingNode ?? throw new IOException($"{clusterFile.Path}: the cluster '{YamlText.NameOf(cluster)}' is empty");
+        var inner = YamlText.ValueOf(cluster, "cluster") as YamlMappingNode
+            ?? throw new IOException($"{clusterFile.Path}: the cluster '{YamlText.NameOf(cluster)}' is empty");
         if (file.Directory != clusterFile.Directory) cluster = WithFullPath(cluster, clusterFile.Directory);
 
         var url = invocation.Value(Server) ?? YamlText.TextOf(inner, "server");
         using var client = new AddressClient(invocation.Context.Time);
         var trust = TrustOf(inner, clusterFile.Directory);
         if (await Entrance.FindAsync(url, one => client.AskAsync(one, trust)) is not { } entrance)
-            return invocation.Fail(ExitCode.Failed, $"the server at {Shown.Of(url)} is not an agent that accepts scopes in paths. Give --server URL, such as https://site1:16443");
+            return invocation.Fail(ExitCode.Failed, $"the server at {Shown.Of(url)} is not an agent that accepts scopes in paths. "
+                + "Give --server URL, such as https://site1:16443");
         var prefix = invocation.Value(Prefix) ?? "";
         var scopes = NamedScope.All(entrance.Serving, entrance.Sites, invocation.Positionals, scope => prefix + scope.ToLowerInvariant(), out var mistake);
         if (mistake.Length > 0) return invocation.Fail(ExitCode.Mistake, mistake);
@@ -90,7 +93,8 @@ internal static class ContextsCommand
         var listed = environment.GetValueOrDefault("KUBECONFIG", "").Split(':', StringSplitOptions.RemoveEmptyEntries);
         if (listed.Length == 0 && environment.GetValueOrDefault("HOME") is { Length: > 0 } home) listed = [Path.Combine(home, ".kube", "config")];
         ImmutableArray<ClientFile> found = [.. listed.Distinct().Where(System.IO.File.Exists).Select(ClientFile.Read)];
-        return !found.IsEmpty ? found : throw new IOException($"there is no kubeconfig{(listed.Length > 0 ? $" at {string.Join(" or ", listed)}" : "")}. Give --kubeconfig FILE");
+        return !found.IsEmpty ? found : throw new IOException(
+            $"there is no kubeconfig{(listed.Length > 0 ? $" at {string.Join(" or ", listed)}" : "")}. Give --kubeconfig FILE");
     }
 
     private static (ClientFile File, YamlNode Entry) FindEntry(ImmutableArray<ClientFile> files, string list, string name)

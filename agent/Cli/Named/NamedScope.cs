@@ -51,7 +51,9 @@ internal sealed record NamedScope(string Name, string Scope)
         var written = text[(equals + 1)..];
         var name = equals < 0 ? "" : text[..equals].Trim();
         if (!ScopeParser.TryParse(written, out var scope, out var error)) mistake = $"{error.Message}\n{error.Caret(written)}";
-        else if (equals >= 0 && !IsName(name)) mistake = $"'{name}' is not a valid name for {written}: a name has 1 to {Bounds.SiteNameLengthMax} printable characters, without '/'";
+        else if (equals >= 0 && !IsName(name))
+            mistake =
+            $"'{name}' is not a valid name for {written}: a name has 1 to {Bounds.SiteNameLengthMax} printable characters, without '/'";
         else if (scope.Bindings.SelectMany(binding => SitesOf(binding.Location)).FirstOrDefault(site => !known.IsEmpty && !known.Contains(site)) is { } unknown)
             mistake = $"no site '{unknown}' is known; known sites: {string.Join(", ", known)}{NearestName.Hint(unknown, known)}";
         if (mistake.Length > 0) return false;

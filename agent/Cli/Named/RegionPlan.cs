@@ -60,7 +60,8 @@ internal static class RegionPlan
         {
             var old = YamlText.ListOf(settings, Regions).FirstOrDefault(region => YamlText.NameOf(region) == scope.Name);
             if (scope.Name == home || (old is not null && ScopeOf(old) is null or ""))
-                throw new FormatException($"the cloud '{cloud}' has a region '{scope.Name}' that was not created by this command. Choose other names with a prefix, such as --prefix at-");
+                throw new FormatException($"the cloud '{cloud}' has a region '{scope.Name}' that was not created by this command. "
+                    + "Choose other names with a prefix, such as --prefix at-");
             var addresses = new YamlMappingNode(services.SelectMany(service => service.Entrance is null
                 ? new YamlNode[] { FieldOf(service.Type, RegionName), YamlText.Scalar(home) }
                 : [FieldOf(service.Type, "endpoint_override"), YamlText.Scalar(service.With(scope))]));

@@ -13,13 +13,15 @@ internal static class RegionsCommand
 
     private static readonly string[] Extensions = [".yaml", ".yml", ".json"];
 
-    private static readonly Option Cloud = new("--cloud", "NAME", "the cloud that gets the regions (default: OS_CLOUD, else the only one in the file)");
+    private static readonly Option Cloud =
+        new("--cloud", "NAME", "the cloud that gets the regions (default: OS_CLOUD, else the only one in the file)");
 
     private static readonly Option File = new("--file", "FILE", "the clouds.yaml to change (default: as for openstack)") { IsFile = true };
 
     private static readonly Option Prefix = new("--prefix", "TEXT", "put TEXT before the names");
 
-    private static readonly Option Catalog = new("--catalog", "", "print the openstack commands that add these regions to the cloud's catalog");
+    private static readonly Option Catalog =
+        new("--catalog", "", "print the openstack commands that add these regions to the cloud's catalog");
 
     public static readonly Command Command = new()
     {
@@ -55,7 +57,9 @@ internal static class RegionsCommand
         var clouds = RegionPlan.CloudsIn(file.Yaml);
         var given = invocation.Value(Cloud) ?? invocation.Context.Environment.GetValueOrDefault("OS_CLOUD", "");
         var name = given.Length == 0 && clouds is [var only] ? only : given;
-        if (name.Length == 0) return invocation.Fail(ExitCode.Mistake, $"give --cloud NAME. {file.Path} has {(clouds.IsEmpty ? "none" : string.Join(", ", clouds))}");
+        if (name.Length == 0)
+            return invocation.Fail(
+            ExitCode.Mistake, $"give --cloud NAME. {file.Path} has {(clouds.IsEmpty ? "none" : string.Join(", ", clouds))}");
         if (RegionPlan.Find(file.Yaml, name) is not YamlMappingNode cloud) return invocation.Fail(ExitCode.Mistake, $"{file.Path} has no cloud '{name}'{NearestName.Hint(name, clouds)}");
         if (invocation.Has(NamedOptions.Remove) && !invocation.Has(Catalog))
             return await NamedOptions.ChangeAsync(invocation, file, "REGION", yaml => (RegionPlan.Remove(yaml, name, invocation.Positionals, out var changes), changes));
@@ -65,13 +69,17 @@ internal static class RegionsCommand
         var home = RegionPlan.HomeOf(cloud);
         if (home.Length == 0 && catalog.Select(entry => entry.Region).Distinct().ToArray() is var regions)
         {
-            if (regions.Length != 1) return invocation.Fail(ExitCode.Mistake, $"the cloud '{name}' has the regions {string.Join(", ", regions)}. Set region_name in {file.Path} to the one that you use");
+            if (regions.Length != 1)
+                return invocation.Fail(ExitCode.Mistake,
+                $"the cloud '{name}' has the regions {string.Join(", ", regions)}. Set region_name in {file.Path} to the one that you use");
             home = regions[0];
         }
 
         var services = await ServicesAsync(invocation, cloud, [.. catalog.Where(entry => entry.Region == home)]);
         var entrances = services.Select(service => service.Entrance).OfType<Entrance>().ToArray();
-        if (entrances.Length == 0) return invocation.Fail(ExitCode.Failed, $"no agent serves the cloud '{name}' in its region '{home}': point the cloud's catalog to the agents' addresses");
+        if (entrances.Length == 0)
+            return invocation.Fail(ExitCode.Failed,
+            $"no agent serves the cloud '{name}' in its region '{home}': point the cloud's catalog to the agents' addresses");
         string[] Union(Func<Entrance, IEnumerable<string>> sites) => [.. entrances.SelectMany(sites).Distinct().Order(StringComparer.Ordinal)];
         var prefix = invocation.Value(Prefix) ?? "";
         var scopes = NamedScope.All([.. Union(one => one.Serving)], [.. Union(one => one.Sites)], invocation.Positionals, scope => prefix + scope, out var mistake);
@@ -79,7 +87,8 @@ internal static class RegionsCommand
         if (mistake.Length > 0) return invocation.Fail(ExitCode.Mistake, mistake);
         if (invocation.Has(Catalog)) return Print(invocation, commands);
         if (scopes.Any(scope => catalog.All(entry => entry.Region != scope.Name)))
-            await invocation.Error.WriteLineAsync("cheops regions: the cloud's catalog lacks some of these regions. Commands that look only there fail with 'endpoint … not found' until an administrator adds the regions: see --catalog");
+            await invocation.Error.WriteLineAsync("cheops regions: the cloud's catalog lacks some of these regions. "
+                + "Commands that look only there fail with 'endpoint … not found' until an administrator adds the regions: see --catalog");
         return await NamedOptions.ChangeAsync(invocation, file, "REGION", yaml => (RegionPlan.Put(yaml, name, home, services, scopes, out var changes), changes));
     }
 
@@ -103,7 +112,8 @@ internal static class RegionsCommand
                 var entrance = entry.Type == Identity ? null : await Entrance.FindAsync(entry.Url, one => client.AskAsync(one, trust));
                 services.Add(new RegionService(entry.Type, entry.Url, entrance));
                 if (entrance is null && entry.Type != Identity)
-                    await invocation.Error.WriteLineAsync($"cheops regions: {entry.Type} is not behind an agent that accepts scopes in paths ({entry.Url}), and is the same in every region");
+                    await invocation.Error.WriteLineAsync($"cheops regions: {entry.Type} is not behind an agent that accepts scopes in "
+                        + $"paths ({entry.Url}), and is the same in every region");
             }
             catch (IOException e)
             {
@@ -126,7 +136,8 @@ internal static class RegionsCommand
         var found = directories.SelectMany(directory => Extensions.Select(extension => Path.Combine(directory, "clouds" + extension))).FirstOrDefault(System.IO.File.Exists);
         return found is not null
             ? ClientFile.Read(found)
-            : throw new IOException($"there is no clouds.yaml in {string.Join(", ", directories.Distinct())}. Write one, or give --file FILE");
+            : throw new IOException(
+                $"there is no clouds.yaml in {string.Join(", ", directories.Distinct())}. Write one, or give --file FILE");
     }
 
     private static ServerTrust TrustOf(YamlNode cloud, IReadOnlyDictionary<string, string> environment)

@@ -42,7 +42,8 @@ internal sealed class YamlText
         }
         catch (YamlException e)
         {
-            throw new FormatException(YamlJson.SlipIn(text) ?? $"it is not YAML at line {e.Start.Line}, column {e.Start.Column}: {e.Message}", e);
+            throw new FormatException(
+                YamlJson.SlipIn(text) ?? $"it is not YAML at line {e.Start.Line}, column {e.Start.Column}: {e.Message}", e);
         }
         catch (InvalidOperationException e)
         {

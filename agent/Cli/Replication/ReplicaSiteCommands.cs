@@ -31,7 +31,7 @@ internal static class ReplicaSiteCommands
             replicant must be up.
 
             If the new site already has a resource of that name:
-              - An equal resource is adopted as the replica.
+              - An equal resource is adopted as the replica. Deleting the replicant then deletes it too.
               - A different resource stays, and the command fails. --replace overwrites a JSON resource.
               - A namespace or a CustomResourceDefinition stays the site's own until
                 'cheops replicants confirm'.

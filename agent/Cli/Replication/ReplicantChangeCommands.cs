@@ -88,7 +88,7 @@ internal static class ReplicantChangeCommands
               - A namespace or a CustomResourceDefinition that the site had before. Once it is confirmed,
                 deleting the replicant destroys all its contents here, including this site's own.
               - Any other replica that is unconfirmed, such as one that is older than the replicant.
-              - An adopted resource. It gets changes already, but a deletion leaves it here until it is
+              - A resource that a create has adopted. It gets changes, but a deletion spares it until it is
                 confirmed.
 
             The command reports whether the replica differs. 'cheops replicants repair' then makes the replicas

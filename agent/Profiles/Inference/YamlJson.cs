@@ -37,7 +37,8 @@ internal sealed class YamlJson
         }
         catch (YamlException e)
         {
-            throw new FormatException(SlipIn(written) ?? $"the document is not YAML at line {e.Start.Line}, column {e.Start.Column}: {e.Message}", e);
+            throw new FormatException(
+                SlipIn(written) ?? $"the document is not YAML at line {e.Start.Line}, column {e.Start.Column}: {e.Message}", e);
         }
         catch (InvalidOperationException e)
         {
@@ -47,7 +48,8 @@ internal sealed class YamlJson
     }
 
     /// <summary>
-    /// The slip in a text that is not YAML, in words for its writer; null for another mistake. What cannot be seen on a screen, or comes along
+    /// The slip in a text that is not YAML, in words for its writer; null for another mistake. What cannot be seen on a screen, or comes
+    /// along
     /// when text is copied, the parser finds in another place than the reader would.
     /// </summary>
     internal static string? SlipIn(string yaml)
@@ -56,7 +58,8 @@ internal sealed class YamlJson
         {
             var text = line.TrimStart(' ');
             if (text.StartsWith('\t') && text.Trim().Length > 0) return $"line {index + 1} is indented with a tab; YAML takes spaces only";
-            if (text.Contains('\u00A0', StringComparison.Ordinal)) return $"line {index + 1} has a no-break space, which YAML treats as a letter; use an ordinary space";
+            if (text.Contains('\u00A0', StringComparison.Ordinal))
+                return $"line {index + 1} has a no-break space, which YAML treats as a letter; use an ordinary space";
             if (text.StartsWith("```", StringComparison.Ordinal)) return $"line {index + 1} is a Markdown code fence; remove it";
         }
 
@@ -82,7 +85,8 @@ internal sealed class YamlJson
         if (_parser.Current is AnchorAlias alias)
             return _anchors.TryGetValue(alias.Value, out var known) ? known : throw new FormatException($"line {alias.Start.Line} refers to *{alias.Value}, which is not defined before it");
         // The parser leaves out nodes of some texts, such as a key after a tab.
-        if (_parser.Current is not NodeEvent { Anchor: var anchor }) throw new FormatException($"the document is not YAML at line {_parser.Current?.Start.Line}");
+        if (_parser.Current is not NodeEvent { Anchor: var anchor })
+            throw new FormatException($"the document is not YAML at line {_parser.Current?.Start.Line}");
         var node = _parser.Current switch
         {
             Scalar scalar => ValueOf(scalar),
@@ -113,7 +117,8 @@ internal sealed class YamlJson
         var mapping = new Dictionary<string, object?>();
         while (Next() is not MappingEnd)
         {
-            if (_parser.Current is not Scalar key) throw new FormatException($"line {_parser.Current!.Start.Line} has a key that is not a string");
+            if (_parser.Current is not Scalar key)
+                throw new FormatException($"line {_parser.Current!.Start.Line} has a key that is not a string");
             Next();
             if (!mapping.TryAdd(key.Value, ReadNode(depth + 1))) throw new FormatException($"line {key.Start.Line}: '{key.Value}' occurs twice");
         }

@@ -236,9 +236,6 @@ internal sealed class WriteResponder(
         var subject = write.NameAddress is null ? ReplicaWarnings.NameOf(key) : "the resource";
         if (kind == OperationKind.Create && key.MetaId.Length == 0) subject = "the resource";
         var verb = kind switch { OperationKind.Create => "created", OperationKind.Delete => "deleted", _ => "changed" };
-        if (!error.SurelyNotCommitted) return $"{subject} may or may not be {verb}: {error.Message}";
-        return error.Advice.Length > 0 && kind != OperationKind.Create && write.Operation.Operator != Operation.Strong
-            ? $"{subject} cannot be {verb}: {error.Failure}. Reads still work. {error.Advice}"
-            : $"{subject} cannot be {verb}: {error.Message}";
+        return $"{subject} {(error.SurelyNotCommitted ? "cannot" : "may or may not")} be {verb}: {error.Message}";
     }
 }

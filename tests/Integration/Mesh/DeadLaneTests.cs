@@ -39,7 +39,8 @@ public sealed class DeadLaneTests : IDisposable
         var restarted = DateTimeOffset.UtcNow;
         await UntilAsync(() => IsUpSince(one, restarted) && IsUpSince(two, restarted), "the link comes back");
         Assert.True(await MeshContract.RoundTripAsync(two.Node, "Site1", 300_000));
-        Assert.Contains(warnings, line => line.StartsWith($"messages from {receiverName} arrive, but messages to it are lost", StringComparison.Ordinal));
+        Assert.Contains(warnings,
+            line => line.StartsWith($"messages from {receiverName} arrive, but messages to it are lost", StringComparison.Ordinal));
         Assert.Equal((2, 1), (sender.ServerStarts, receiver.ServerStarts));
 
         async Task UntilAsync(Func<bool> holds, string what)

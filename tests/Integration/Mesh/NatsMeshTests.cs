@@ -304,7 +304,8 @@ public class NatsTlsMeshTests : NatsMeshTests
         foreach (var (wrong, toldThere, toldHere) in new[]
         {
             (strangers.Issue("Site2", true) with { Ca = _authority.Ca }, "certificate", "Site1"),
-            (_authority.Issue("Site9", true), "a link from site9 is refused", "Site1 refuses this site: CHEOPS_PEERS there does not name Site2"),
+            (_authority.Issue("Site9", true), "a link from site9 is refused",
+                "Site1 refuses this site: CHEOPS_PEERS there does not name Site2"),
         })
         {
             WrongTls = wrong;
@@ -323,7 +324,9 @@ public class NatsTlsMeshTests : NatsMeshTests
 
     private bool IsTold(int before, string site, string text)
     {
-        lock (Serious) return Serious.Skip(before).Any(line => line.StartsWith(site + ": ", StringComparison.Ordinal) && line.Contains(text, StringComparison.Ordinal) && !line.Contains("is down", StringComparison.Ordinal));
+        lock (Serious)
+            return Serious.Skip(before).Any(line => line.StartsWith(site + ": ", StringComparison.Ordinal)
+            && line.Contains(text, StringComparison.Ordinal) && !line.Contains("is down", StringComparison.Ordinal));
     }
 
     [Fact]

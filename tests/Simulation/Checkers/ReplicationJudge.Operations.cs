@@ -86,7 +86,8 @@ public sealed partial class ReplicationJudge
     /// <param name="operation">The operation, as an agent tells it.</param>
     /// <param name="site">The site.</param>
     public static bool MayBeDone(JsonElement operation, string site) =>
-        operation.GetProperty("sites").GetProperty(site).TryGetProperty("answer", out var answer) && answer.GetString()!.StartsWith("the operation may have been executed, but", StringComparison.Ordinal);
+        operation.GetProperty("sites").GetProperty(site).TryGetProperty("answer", out var answer)
+            && answer.GetString()!.StartsWith("the operation may have been executed, but", StringComparison.Ordinal);
 
     private bool IsExcused(string operation, bool mayBeDone) => Allowances.Excuse(Allowance.SkippedMayBeDone, operation, mayBeDone);
 

@@ -90,7 +90,8 @@ public sealed partial class ReplicationJudgeTests
         AssertLie("A tells that op is left out at B, whose service has carried it out");
 
         // Unless that is what it tells.
-        Operation("accepted", "A=applied", "B=skipped")["sites"]!["B"]!["answer"] = "the operation may have been executed, but the resource was deleted";
+        Operation("accepted", "A=applied", "B=skipped")["sites"]!["B"]!["answer"] =
+            "the operation may have been executed, but the resource was deleted";
         AssertTrue();
 
         // In the group that the thing has left it is left out everywhere.

@@ -35,7 +35,8 @@ public sealed class CurrentKubernetesTests(CurrentKubernetesSites sites) : IClas
         // A site that is killed keeps its share, and gets the new one when it is back.
         await sites.Mesh[3].KillAsync();
         await sites.Mesh[1].SeesAsync("Site3", "down");
-        Assert.Contains("at Site3: not applied yet", (await RunAsync(1, "", "scale", "deployment", "web", "--replicas=4")).Succeeded().Error, StringComparison.Ordinal);
+        Assert.Contains("at Site3: not applied yet",
+            (await RunAsync(1, "", "scale", "deployment", "web", "--replicas=4")).Succeeded().Error, StringComparison.Ordinal);
         await HavePodsAsync(2, 1, 2);
         await sites.Mesh[3].StartAsync();
         await HavePodsAsync(2, 1, 1);
@@ -56,7 +57,8 @@ public sealed class CurrentKubernetesTests(CurrentKubernetesSites sites) : IClas
         Assert.Contains("kube-api-access-", read, StringComparison.Ordinal);
         (await sites.RunWithAsync(read.Replace("shop:1", "shop:2", StringComparison.Ordinal), 2, "admin", "", "replace", "-f", "-")).Succeeded();
         await AreAsync("shop:2 shop:2 shop:2", ImageAsync);
-        Assert.Contains("all in sync", (await sites.Mesh[1].CheopsAsync("replicants", "check")).Succeeded().Output, StringComparison.Ordinal);
+        Assert.Contains(
+            "all in sync", (await sites.Mesh[1].CheopsAsync("replicants", "check")).Succeeded().Output, StringComparison.Ordinal);
         (await RunAsync(1, "", "delete", "pod", "one")).Succeeded();
         await AreAsync("  ", ImageAsync);
 

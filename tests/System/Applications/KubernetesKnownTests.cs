@@ -31,7 +31,8 @@ public sealed partial class KubernetesReplicationTests
             Assert.Equal("grey", read.Output);
             Assert.Contains("a cached copy from Site1, as of", read.Error, StringComparison.Ordinal);
             Assert.Matches(@"colours +<unknown> +<unknown> +Site1\s", (await sites.RunAsync(2, "admin", "", "get", "configmaps")).Succeeded().Output);
-            Assert.Contains("exists only at Site1", (await sites.RunAsync(2, "admin", "", "label", "configmap", "colours", "a=b")).Error, StringComparison.Ordinal);
+            Assert.Contains("exists only at Site1", (await sites.RunAsync(2, "admin", "", "label", "configmap", "colours", "a=b")).Error,
+                StringComparison.Ordinal);
         }
         finally
         {

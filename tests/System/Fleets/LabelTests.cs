@@ -30,7 +30,8 @@ public sealed class LabelTests : Chain
         // The box that waits for the name gets it, with the invitation's labels alone.
         await first.EndAsync();
         var removed = (await Office.CheopsAsync("sites", "remove", "shop-1", "--force")).Succeeded();
-        Assert.Contains("still open, so the machine can join again. Run: cheops invites withdraw 's*'", removed.Error, StringComparison.Ordinal);
+        Assert.Contains(
+            "still open, so the machine can join again. Run: cheops invites withdraw 's*'", removed.Error, StringComparison.Ordinal);
         await twin.SeesAsync("office", "up");
         Assert.Equal("kind=shop", (await Office.SitesAsync())["shop-1"].GetProperty("labels").GetString());
 

@@ -73,7 +73,8 @@ public sealed class TakenOverTests : IAsyncLifetime
         await _mesh[3].KillAsync();
         await HaveAsync("3 3 2");
         Assert.Equal(6, (await Client.GetAsync(_mesh[2].Of(Service), Order)).Json.GetProperty("quantity").GetInt32());
-        Assert.Contains("taken over the share of Site3", (await _mesh[1].CheopsAsync("replicants")).Succeeded().Output, StringComparison.Ordinal);
+        Assert.Contains(
+            "taken over the share of Site3", (await _mesh[1].CheopsAsync("replicants")).Succeeded().Output, StringComparison.Ordinal);
 
         await _mesh[3].StartAsync();
         await HaveAsync("2 2 2");

@@ -63,7 +63,8 @@ public sealed class ServerCheckTests : IDisposable
     {
         var (code, error) = await CheckAsync("/bin/true");
         Assert.Equal(0, code);
-        Assert.StartsWith("warning: CHEOPS_NATS_SERVER: /bin/true does not identify itself as nats-server", error, StringComparison.Ordinal);
+        Assert.StartsWith(
+            "warning: CHEOPS_NATS_SERVER: /bin/true does not identify itself as nats-server", error, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -100,7 +101,8 @@ public sealed class ServerCheckTests : IDisposable
         var (code, error) = await CheckAsync("/bin/true", ("CHEOPS_PEERS", "Site2@127.0.2.1:7422,Site3@127.0.3.1:7422"));
         Assert.Equal(0, code);
         Assert.StartsWith("warning: CHEOPS_PEERS: Site2 is an invited site", error, StringComparison.Ordinal);
-        Assert.Contains("\n1 other site, unencrypted, on loopback only; 1 invited site, with mutual TLS\nthis site dials Site3\n", _out.ToString(), StringComparison.Ordinal);
+        Assert.Contains("\n1 other site, unencrypted, on loopback only; 1 invited site, with mutual TLS\nthis site dials Site3\n",
+            _out.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]

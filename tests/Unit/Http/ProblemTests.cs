@@ -107,7 +107,8 @@ public sealed class ProblemTests
     {
         var document = JsonDocument.Parse(new OpenStackErrors().Write(Refused)).RootElement;
         var error = Assert.Single(document.EnumerateObject()).Value;
-        Assert.Equal((409, "The scope cannot be executed: no site 'Site9'"), (error.GetProperty("code").GetInt32(), error.GetProperty("message").GetString()));
+        Assert.Equal((409, "The scope cannot be executed: no site 'Site9'"),
+            (error.GetProperty("code").GetInt32(), error.GetProperty("message").GetString()));
         Assert.Equal(("urn:cheops:problem:scope-not-possible", "UnknownSite", 409), (error.GetProperty("type").GetString(), error.GetProperty("reason").GetString(), error.GetProperty("status").GetInt32()));
     }
 

@@ -177,7 +177,8 @@ public sealed class ServiceCredentialsTests : IDisposable
     [InlineData("Authorization:", "is empty")]
     [InlineData("Authorization: \u00e9s3cret", "cannot carry")]
     [InlineData("s3cret", "are missing")]
-    [InlineData("OS_AUTH_URL=http://h/\nOS_USERNAME=u\nread -sr OS_PASSWORD_INPUT\nexport OS_PASSWORD=$OS_PASSWORD_INPUT\nOS_PROJECT_NAME=p", "OS_PASSWORD refers to another variable")]
+    [InlineData("OS_AUTH_URL=http://h/\nOS_USERNAME=u\nread -sr OS_PASSWORD_INPUT\nexport "
+        + "OS_PASSWORD=$OS_PASSWORD_INPUT\nOS_PROJECT_NAME=p", "OS_PASSWORD refers to another variable")]
     [InlineData("OS_AUTH_URL=s3cret\nOS_USERNAME=u\nOS_PASSWORD=s3cret\nOS_PROJECT_NAME=p", "OS_AUTH_URL is not a URL")]
     [InlineData("OS_AUTH_URL=http://u:s3cret@h/\nOS_USERNAME=u\nOS_PASSWORD=s3cret\nOS_PROJECT_NAME=p", "OS_AUTH_URL is not a URL")]
     public void A_mistake_is_told_without_the_secret(string text, string told)

@@ -89,7 +89,8 @@ public sealed class TokenUsersTests
     [InlineData(201, """{"status":{"authenticated":true,"user":{}}}""", "not a TokenReview")]
     [InlineData(201, """{"status":{"authenticated":true,"user":{"username":""}}}""", "names no user")]
     [InlineData(201, """{"status":{"authenticated":true,"user":{"username":"a\r\nX-Remote-User: b"}}}""", "cannot be carried")]
-    [InlineData(201, """{"status":{"authenticated":true,"user":{"username":"a","extra":{"b":["c\r\nX-Remote-User: b"]}}}}""", "cannot be sent in a header")]
+    [InlineData(201, """{"status":{"authenticated":true,"user":{"username":"a","extra":{"b":["c\r\nX-Remote-User: b"]}}}}""",
+        "cannot be sent in a header")]
     [InlineData(201, """{"status":{"authenticated":"yes"}}""", "not a TokenReview")]
     public async Task An_answer_that_cannot_be_believed_is_an_error(int status, string body, string reason)
     {

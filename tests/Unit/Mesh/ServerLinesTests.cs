@@ -69,9 +69,12 @@ public sealed class ServerLinesTests
         const string named = "[DBG] 10.0.0.9:54668 - lid:42 - User in cert [\"CN=site9.cheops.internal\"], not found";
         Assert.True(ServerLines.TellsName(named));
         Assert.Contains("from site9.cheops.internal is refused: CHEOPS_PEERS here does not name", NewsOf(named), StringComparison.Ordinal);
-        Assert.StartsWith("a link from site8.cheops.internal is", NewsOf(named.Replace("site9", "site8-bulk", StringComparison.Ordinal)), StringComparison.Ordinal);
-        Assert.Contains("is set to dial Site1", NewsOf(named.Replace("site9", "site1-bulk", StringComparison.Ordinal)), StringComparison.Ordinal);
-        Assert.Contains("is set to dial Site4", NewsOf(named.Replace("site9.cheops.internal", "Site4", StringComparison.Ordinal)), StringComparison.Ordinal);
+        Assert.StartsWith("a link from site8.cheops.internal is", NewsOf(named.Replace("site9", "site8-bulk", StringComparison.Ordinal)),
+            StringComparison.Ordinal);
+        Assert.Contains(
+            "is set to dial Site1", NewsOf(named.Replace("site9", "site1-bulk", StringComparison.Ordinal)), StringComparison.Ordinal);
+        Assert.Contains("is set to dial Site4", NewsOf(named.Replace("site9.cheops.internal", "Site4", StringComparison.Ordinal)),
+            StringComparison.Ordinal);
     }
 
     [Fact]

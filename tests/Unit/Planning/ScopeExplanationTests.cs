@@ -45,7 +45,8 @@ public class ScopeExplanationTests
         ];
         using var json = JsonDocument.Parse(ScopeExplanation.Explain(scope, "glance", Planner, sites, Sites.Now).Json);
         Assert.Equal(expected, json.RootElement.TryGetProperty("obstacle", out var obstacle) ? obstacle.GetString() : null);
-        Assert.DoesNotContain("cannot work", ScopeExplanation.Explain(scope, "glance", Planner, sites, Sites.Now, isLive: false).Text, StringComparison.Ordinal);
+        Assert.DoesNotContain("cannot work", ScopeExplanation.Explain(scope, "glance", Planner, sites, Sites.Now, isLive: false).Text,
+            StringComparison.Ordinal);
     }
 
     [Fact]

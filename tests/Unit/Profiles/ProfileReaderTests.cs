@@ -142,7 +142,8 @@ public class ProfileReaderTests
     [InlineData("""{"collection": "/a", "naturalKey": "k", "lookup": "a?k={k}"}""", ".lookup", "a target starts with '/'")]
     [InlineData("""{"collection": "/a", "naturalKey": "k", "lookup": "/a?k={}"}""", ".lookup", "a variable is written {name}")]
     [InlineData("""{"collection": "/a", "naturalKey": "k", "lookup": "/a?k=}{k}"}""", ".lookup", "a variable is written {name}")]
-    [InlineData("""{"collection": "/{p}/a", "naturalKey": "o.k", "lookup": "/{p}/a?k={key}"}""", ".lookup", "'key' is neither a field of the natural key nor a variable of the collection; known are k, p")]
+    [InlineData("""{"collection": "/{p}/a", "naturalKey": "o.k", "lookup": "/{p}/a?k={key}"}""", ".lookup",
+        "'key' is neither a field of the natural key nor a variable of the collection; known are k, p")]
     [InlineData("""{"collection": "/a", "actions": {"file": "never"}}""", ".actions.file", "is not a path below an item")]
     [InlineData("""{"collection": "/a", "actions": {"/file": "nver"}}""", ".actions['/file']", "did you mean 'never'?")]
     [InlineData("""{"collection": "/a", "references": {"b": {"dependency": "reliance"}}}""", ".references.b", "'resource' is missing")]

@@ -35,7 +35,8 @@ public sealed class AdoptionTests : TwoClusters
         await StatusAsync("Site2", "POST", Maps, Json, ConfigMaps.Object("web", "another"));
         var refused = await AskAsync("Site1", "PATCH", Web, Both + Merge, """{"data":{"of":"now"}}""");
         Assert.Contains(" 409 ", refused.FirstLine, StringComparison.Ordinal);
-        Assert.Contains($"Site2 has a different web of its own (data.of). To adopt it, run 'cheops replicants add-site {Web} Site2 --replace' at Site1", refused.Content, StringComparison.Ordinal);
+        Assert.Contains($"Site2 has a different web of its own (data.of). To adopt it, "
+            + $"run 'cheops replicants add-site {Web} Site2 --replace' at Site1", refused.Content, StringComparison.Ordinal);
         Assert.Equal(("one", "another"), Seen);
         Assert.Equal(409, (await TellAsync("sites", ("add", "Site2"))).Status);
 
@@ -93,7 +94,8 @@ public sealed class AdoptionTests : TwoClusters
         });
         var (status, told) = await TellAsync("sites", ("add", "Site2"));
         Assert.True(status == 200, told);
-        Assert.Matches($"Site2 may lack a recent change .*: run 'cheops replicants repair {Web}' at Site1", JsonNode.Parse(told)!["problem"]?.ToString());
+        Assert.Matches($"Site2 may lack a recent change .*: run 'cheops replicants repair {Web}' at Site1",
+            JsonNode.Parse(told)!["problem"]?.ToString());
         await Sites.UntilAsync("nothing is under way", () => Clusters.Keys.All(site => Sites[site].Replication!.Groups.All(runner => runner.Read(state => state.Open.All(one => !one.Sites.Any(one.IsOpenAt))))));
         Assert.Equal(("meanwhile", "one"), Seen);
 

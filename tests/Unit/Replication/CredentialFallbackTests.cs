@@ -80,7 +80,8 @@ public sealed class CredentialFallbackTests
         _time.Advance(TimeSpan.FromHours(5));
         Assert.Equal("X-Auth-Token: own;", await FindAsync(byPerson: true));
         Assert.Equal("X-Auth-Token: own-for-p;", await FindAsync(OperationOf(OperationKind.Create), byPerson: true));
-        Assert.Contains("would have the wrong owner", await FindAsync(OperationOf(OperationKind.Create), "withdrawn", byPerson: true), StringComparison.Ordinal);
+        Assert.Contains("would have the wrong owner", await FindAsync(OperationOf(OperationKind.Create), "withdrawn", byPerson: true),
+            StringComparison.Ordinal);
     }
 
     private sealed class Identities : IServiceCredentials

@@ -255,7 +255,8 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
         foreach (var site in Names[..2]) Assert.Equal(6, Replicas(await AskAsync(site, "GET", Web)));
         await AskAsync("Site2", "PATCH", Web, Patch, """{"spec":{"replicas":9}}""");
         await HaveAsync("5 4 2");
-        Assert.Contains(_sites["Site1"].Warnings.Concat(_sites["Site2"].Warnings), told => told.Contains("Site3 has been down for 5s", StringComparison.Ordinal));
+        Assert.Contains(_sites["Site1"].Warnings.Concat(_sites["Site2"].Warnings),
+            told => told.Contains("Site3 has been down for 5s", StringComparison.Ordinal));
 
         // What is made meanwhile is not left to wait for it either.
         await AskAsync("Site1", "POST", Deployments, Json + "Scope: everywhere\r\n", """{"metadata":{"name":"api"},"spec":{"replicas":3}}""");
@@ -430,7 +431,8 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
         var answer = await _sites.WithTimeAsync(_sites["Site2"].AskAsync("kube", "GET", Deployments, Json));
         Assert.InRange(_sites.Time.GetUtcNow() - begun, TimeSpan.FromSeconds(4), TimeSpan.FromSeconds(8));
         Assert.Equal([7, 7, 7], JsonNode.Parse(answer.Content)!["items"]!.AsArray().Select(one => Replicas(one!)));
-        Assert.Contains("the totals in this list omit Site1, which did not respond within 5 s", answer.Field("Warning"), StringComparison.Ordinal);
+        Assert.Contains(
+            "the totals in this list omit Site1, which did not respond within 5 s", answer.Field("Warning"), StringComparison.Ordinal);
 
         var seen = (string)JsonNode.Parse(answer.Content)!["metadata"]!["resourceVersion"]!;
         var watching = _sites["Site2"].AskAsync("kube", "GET", $"{Deployments}?watch=true&resourceVersion={seen}&timeoutSeconds=7", Json);

@@ -329,7 +329,8 @@ public sealed class GroupRunnerTests(ITestOutputHelper output)
         Assert.Empty(runner.Read(state => state.AllHere().ToArray()));
         runner.ReleaseDrained();
         Assert.Single(runner.Read(state => state.Held));
-        Assert.Contains("and has lost its data of that group", runner.WhyWaiting(runner.Read(state => state.Open.Single())), StringComparison.Ordinal);
+        Assert.Contains(
+            "and has lost its data of that group", runner.WhyWaiting(runner.Read(state => state.Open.Single())), StringComparison.Ordinal);
         all.Gone.Add("Site4");
         runner.ReleaseDrained();
         Assert.Single(runner.Read(state => state.AllHere().ToArray()));

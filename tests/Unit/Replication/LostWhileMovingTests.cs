@@ -33,7 +33,8 @@ public sealed class LostWhileMovingTests : IAsyncLifetime
         await _sites.Sites.UntilAsync("the move has begun", () => _sites.Sites["Site1"].Replication!.Groups.Any(runner => runner.Read(state => state.Moving.Any())));
         _sites.Lose("Site2");
         await _sites.Sites.UntilAsync("Site1 has noted why it waits", () => _sites.Sites["Site1"].Replication!.Groups.Any(
-            runner => runner.Read(state => state.Moving.ToArray()).Any(move => _sites.Sites["Site1"].Replication!.Mover.WhyWaiting(runner, move).Contains("has not finished the earlier", StringComparison.Ordinal))));
+            runner => runner.Read(state => state.Moving.ToArray()).Any(move => _sites.Sites["Site1"].Replication!.Mover.WhyWaiting(
+                runner, move).Contains("has not finished the earlier", StringComparison.Ordinal))));
         var told = (await OperationsAsync("Site3")).Single(one => one.GetProperty("kind").GetString() == "move");
         Assert.StartsWith("Site1 completes the move", told.GetProperty("problem").GetString(), StringComparison.Ordinal);
         _sites["Site1"].Fault = null;
@@ -73,7 +74,9 @@ public sealed class LostWhileMovingTests : IAsyncLifetime
         foreach (var site in Others) _sites.Sites[site].Opening = null;
 
         // Who is only away may come back with it.
-        if (isDecided) Assert.All(Others, site => Assert.Contains("no site that is up has the body", _sites.Sites[site].Replication!.Groups.Select(runner => runner.Problem).Append("").Max(), StringComparison.Ordinal));
+        if (isDecided)
+            Assert.All(Others, site => Assert.Contains("no site that is up has the body",
+            _sites.Sites[site].Replication!.Groups.Select(runner => runner.Problem).Append("").Max(), StringComparison.Ordinal));
         await RemoveAsync("Site2", "Site1");
 
         if (isDecided)

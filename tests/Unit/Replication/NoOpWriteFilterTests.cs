@@ -83,7 +83,8 @@ public sealed class NoOpWriteFilterTests : TwoClusters
             }
         }
 
-        const string Told = "299 - \"a client at Site1 and a client at Site2 keep overwriting each other's changes of configmaps/web. Let only one of them write it\"";
+        const string Told = "299 - \"a client at Site1 and a client at Site2 keep overwriting each other's changes of configmaps/web. "
+            + "Let only one of them write it\"";
         Assert.Equal([null, null, null, Told, Told, Told], warnings);
         foreach (var site in Clusters.Keys)
         {

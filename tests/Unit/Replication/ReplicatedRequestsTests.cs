@@ -258,12 +258,14 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
         await QuietAsync();
         _clusters["Site2"].Fault = WritesWith("x");
         await AskAsync("Site1", "PATCH", $"{Pods}/kept", Merge, """{"spec":{"x":1}}""");
-        await _sites.UntilAsync("it waits", () => _sites["Site2"].Warnings.Any(warning => warning.Contains("the service responded with 500", StringComparison.Ordinal)));
+        await _sites.UntilAsync("it waits",
+            () => _sites["Site2"].Warnings.Any(warning => warning.Contains("the service responded with 500", StringComparison.Ordinal)));
 
         // The other site decides, and nobody waits.
         var answer = await AskInTimeAsync("Site2", "PATCH", $"{Pods}/kept", scope + Merge, """{"spec":{"x":2}}""");
         Assert.Equal(("200", "Site1=applied; Site2=pending"), (Status(answer), answer.Field("Cheops-Replicas")));
-        Assert.Equal("299 - \"pods/kept at Site2: waits there for an earlier change of this resource. Run 'cheops operations' at Site2 to see why\"", answer.Field("Warning"));
+        Assert.Equal("299 - \"pods/kept at Site2: waits there for an earlier change of this resource. "
+            + "Run 'cheops operations' at Site2 to see why\"", answer.Field("Warning"));
         Assert.Equal("200", Status(await AskInTimeAsync("Site1", "PATCH", $"{Pods}/kept", Merge, """{"spec":{"x":3}}""")));
         _clusters["Site2"].Fault = null;
         await QuietAsync();
@@ -419,7 +421,8 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
         _clusters["Site2"].Fault = WritesOfAllBut("Bearer own");
         var answer = await AskAsync("Site1", "POST", Pods, Both + Json + "Authorization: Basic user\r\n", """{"metadata":{"name":"kept"}}""");
         Assert.Equal("201", Status(answer));
-        await _sites.UntilAsync("it says why it waits", () => _sites["Site2"].Warnings.Any(warning => warning.Contains("responded with 401; no service credential is set (CHEOPS_SERVICE_CREDENTIAL_KUBE)", StringComparison.Ordinal)));
+        await _sites.UntilAsync("it says why it waits", () => _sites["Site2"].Warnings.Any(warning => warning.Contains("responded with "
+            + "401; no service credential is set (CHEOPS_SERVICE_CREDENTIAL_KUBE)", StringComparison.Ordinal)));
         var open = _sites["Site2"].Replication!.Groups.Single();
         var create = open.Read(state => state.Open.Single());
         Assert.Contains("401; no service credential", open.WhyWaiting(create), StringComparison.Ordinal);
@@ -440,7 +443,8 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
         _clusters["Site2"].Fault = WritesOfAllBut("Basic somebody-else");
         _own.Credential = "Basic somebody-else";
         await AskAsync("Site1", "POST", Pods, Both + Json + "Authorization: Basic user\r\n", Kept);
-        await _sites.UntilAsync("it waits", () => _sites["Site2"].Warnings.Any(warning => warning.Contains("refuses the user's credential", StringComparison.Ordinal)));
+        await _sites.UntilAsync("it waits",
+            () => _sites["Site2"].Warnings.Any(warning => warning.Contains("refuses the user's credential", StringComparison.Ordinal)));
         Assert.Equal("200", Status(await AskAsync("Site1", "DELETE", $"{Pods}/kept", "Authorization: Basic user\r\n")));
         await QuietAsync();
         Assert.DoesNotContain(Changes("Site2"), one => one.Field("Authorization") == "Basic somebody-else");
@@ -454,7 +458,8 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
         await QuietAsync();
         _clusters["Site2"].Fault = WritesWith("webhooked");
         await AskAsync("Site1", "POST", Pods, Both + Json, """{"metadata":{"name":"webhooked"}}""");
-        await _sites.UntilAsync("it waits", () => _sites["Site2"].Warnings.Any(warning => warning.Contains("the service responded with 500", StringComparison.Ordinal)));
+        await _sites.UntilAsync("it waits",
+            () => _sites["Site2"].Warnings.Any(warning => warning.Contains("the service responded with 500", StringComparison.Ordinal)));
         var (type, invalid) = ("Content-Type: application/json-patch+json\r\n", """[{"op":"remove","path":"/none"}]""");
         var begun = _sites.Time.GetTimestamp();
         Assert.Equal("422", Status(await AskAsync("Site2", "PATCH", $"{Pods}/kept", type, invalid)));

@@ -47,10 +47,12 @@ public class DefaultScopeTests
 
     [Theory]
     [InlineData("kubernetes", "kube", "a-*=here & Site2", null)]
-    [InlineData("openstack", "nova", "demo=here & Site2", "'demo': a request's project is looked up in keystone, which is not in CHEOPS_SERVICES")]
+    [InlineData(
+        "openstack", "nova", "demo=here & Site2", "'demo': a request's project is looked up in keystone, which is not in CHEOPS_SERVICES")]
     [InlineData("openstack", "nova", "here & Site2", null)]
     [InlineData("rest", "shop", "here & Site2", "no profile describes the creates of shop; start one")]
-    [InlineData("kubernetes", "kube", "here & Stie2", "'Stie2' is not in CHEOPS_PEERS: creates with this default are refused until a site of that name is linked; did you mean 'Site2'?")]
+    [InlineData("kubernetes", "kube", "here & Stie2",
+        "'Stie2' is not in CHEOPS_PEERS: creates with this default are refused until a site of that name is linked; did you mean 'Site2'?")]
     public void What_a_service_cannot_have_is_told(string profile, string service, string text, string? expected)
     {
         var variables = new Dictionary<string, string>

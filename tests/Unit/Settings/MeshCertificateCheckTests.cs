@@ -45,7 +45,8 @@ public sealed class MeshCertificateCheckTests
         Assert.Equal("", Check($"{pem}\n{between.ExportCertificatePem()}\n{root.ExportCertificatePem()}", between));
         Assert.Contains("no CA in ca.crt has issued it", Check(pem, root), StringComparison.Ordinal);
         using var other = Issue("root", null, isAuthority: true, from: -9, until: 9);
-        Assert.Contains("no CA in ca.crt has issued it", Check(pem + "\n" + between.ExportCertificatePem(), other), StringComparison.Ordinal);
+        Assert.Contains(
+            "no CA in ca.crt has issued it", Check(pem + "\n" + between.ExportCertificatePem(), other), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -76,7 +76,8 @@ public sealed class SettingsFilesTests : IDisposable
         var path = Write("shop.rc", "Authorization: Basic abc=\n");
         settings = settings with { Services = [settings.Services[0] with { CredentialFile = path }] };
         File.SetUnixFileMode(path, UnixFileMode.UserRead | UnixFileMode.GroupRead);
-        Assert.Equal($"CHEOPS_SERVICE_CREDENTIAL: {path} holds a secret, but other users can access it: chmod 600 {path} (of shop)", Check(settings));
+        Assert.Equal($"CHEOPS_SERVICE_CREDENTIAL: {path} holds a secret, but other users can access it: chmod 600 {path} (of shop)",
+            Check(settings));
         File.SetUnixFileMode(path, UnixFileMode.UserRead);
         Assert.Equal("", Check(settings));
     }
@@ -137,7 +138,8 @@ public sealed class SettingsFilesTests : IDisposable
         {
             DataOwner.Claim(data, "Site1");
             DataOwner.Claim(data, "Site1");
-            Assert.Contains("belong to Site1, not to Site2", Assert.Throws<IOException>(() => DataOwner.Claim(data, "Site2")).Message, StringComparison.Ordinal);
+            Assert.Contains("belong to Site1, not to Site2", Assert.Throws<IOException>(() => DataOwner.Claim(data, "Site2")).Message,
+                StringComparison.Ordinal);
         }
 
         Assert.Equal("", Check(settings));
@@ -177,14 +179,16 @@ public sealed class SettingsFilesTests : IDisposable
         Assert.Empty(SettingsFiles.Check(alone with { Site = "" }, [new SettingMistake("CHEOPS_SITE", "required")], _time, ""));
 
         var (bulk, bulkKey) = MakePair("mesh-bulk", Now.AddDays(1), "site1-bulk.cheops.internal");
-        Assert.Contains($"other sites refuse the certificate in {bulk}: no CA in {cert} has issued it", Check(alone), StringComparison.Ordinal);
+        Assert.Contains(
+            $"other sites refuse the certificate in {bulk}: no CA in {cert} has issued it", Check(alone), StringComparison.Ordinal);
         var authorities = Write("ca.crt", File.ReadAllText(cert) + "\n" + File.ReadAllText(bulk));
         alone = alone with { Mesh = new MeshSettings { Tls = new MeshTlsSettings(cert, key, authorities) } };
         Assert.Equal("", Check(alone));
         File.Delete(bulkKey);
         Assert.Equal($"CHEOPS_MESH_KEY: {bulkKey} does not exist", Check(alone));
         File.Copy(key, bulkKey);
-        Assert.Contains($"CHEOPS_MESH_KEY: the key in {bulkKey} does not match the certificate in {bulk}", Check(alone), StringComparison.Ordinal);
+        Assert.Contains(
+            $"CHEOPS_MESH_KEY: the key in {bulkKey} does not match the certificate in {bulk}", Check(alone), StringComparison.Ordinal);
         MakePair("mesh-bulk", Now.AddDays(-1), "site1.cheops.internal");
         Assert.Contains("is not for site1-bulk.cheops.internal", Check(alone), StringComparison.Ordinal);
         Assert.Contains($"the certificate in {bulk} expired", Check(alone), StringComparison.Ordinal);

@@ -71,7 +71,8 @@ public sealed class PlacingTests : ThreeClusters
         await CreateAsync(Deep, $"{Core}/persistentvolumeclaims", Named("data"));
         var body = Deployment(""" "volumes":[{"persistentVolumeClaim":{"claimName":"data"}}] """, """ "replicas":2, """);
         Says(
-            "depends on persistentvolumeclaims/data, which exists only once. With '&'", await SendAsync(422, Deep, "POST", Deployments, body));
+            "depends on persistentvolumeclaims/data, which exists only once. With '&'",
+                await SendAsync(422, Deep, "POST", Deployments, body));
         Assert.Equal(("persistentvolumeclaims/data", ""), (ObjectsOf(One), ObjectsOf(Two)));
     }
 
