@@ -327,7 +327,7 @@ change_settings() {
   fi
   "$cheops" check --env-file $settings ||
     mistake "version $version is installed, but the settings fail its check, so they stay as they were." \
-      "Mend what is named above, and run this again"
+      "Fix the errors above, and run this again"
   unchecked=''
 }
 

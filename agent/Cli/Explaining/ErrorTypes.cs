@@ -323,7 +323,7 @@ internal static class ErrorTypes
             new("not-confirmed", "409", Safe,
                 "`cheops replicants confirm` does not accept the resource as the replica."u8,
                 "Follow `detail`."u8),
-            new("not-done", "409, 422, 500", Varies,
+            new("not-done", "404, 409, 422, 500, 503", Varies,
                 "`cheops invite`, `cheops join`, `cheops leave` or `cheops mesh renew` failed, or `cheops backup` could not read the "u8
                 + "values of `only`."u8,
                 "Follow `detail`. A 409 may be temporary."u8),

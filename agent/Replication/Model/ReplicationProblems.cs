@@ -232,8 +232,8 @@ internal static class ReplicationProblems
         // A client takes a 4xx for a request that has changed nothing.
         Status = isNowhere && status is >= 400 and < 500 ? StatusForClient(status) : 502,
         Detail =
-            $"{decider} has {(decision == Decision.Accepted ? "executed" : "not executed")} the change (status {status}), "
-            + "but its response is not available here. Read the resource to see its state",
+            $"the service at {decider} has responded to the change with {status}, "
+            + "but that response is not available here. Read the resource to see its state",
         Stage = Stage.Apply,
         RetrySafe = isNowhere,
         Members = [("operation", operation.ToString())],

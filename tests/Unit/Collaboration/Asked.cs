@@ -27,7 +27,8 @@ internal sealed record Asked(string Head, string Body)
     }
 
     /// <summary>Whether the one warning is that of a create with <c>+</c>, which is made at the first site alone.</summary>
-    public bool WarnsOfOneSiteOnly => Head.Split("\r\nWarning:") is [_, var only] && only.Contains(" alone, ", StringComparison.Ordinal);
+    public bool WarnsOfOneSiteOnly =>
+        Head.Split("\r\nWarning:") is [_, var only] && only.Contains(" are created only at ", StringComparison.Ordinal);
 
     public string? Field(string name) =>
         Head.Split("\r\n").Skip(1).FirstOrDefault(line => line.StartsWith(name + ":", StringComparison.OrdinalIgnoreCase))

@@ -16,7 +16,7 @@ public class ScopeExplanationTests
     [InlineData("Site1 && Site3", null)]
     [InlineData("Site1 &~ (Site2 ; Site3)", null)]
     [InlineData("(Site1 & Site2) ; (Site2 && Site3)", null)]
-    [InlineData("Site1 % (Site2 &~ Site3)", "has '&~' beside '%'")]
+    [InlineData("Site1 % (Site2 &~ Site3)", "mixes '&~' and '%'")]
     [InlineData("Site1 && everywhere", "mixes '&&' and '%'")]
     [InlineData("Site1 ; (Site1 & Site2 && Site3)", "mixes '&&' and '&'")]
     [InlineData("Site1 &~ Site2 && Site3", "mixes '&&' and '&~'")]

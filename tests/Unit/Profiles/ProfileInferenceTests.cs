@@ -114,7 +114,7 @@ public sealed class ProfileInferenceTests
 
     [Theory]
     [InlineData("openapi: 3.0.0", "no 'paths'")]
-    [InlineData("{\n\"paths\" {}}", "no JSON at line 2")]
+    [InlineData("{\n\"paths\" {}}", "not JSON at line 2")]
     [InlineData("paths:\n\t/a: {}", "line 2 is indented with a tab")]
     [InlineData("paths:\n  /a: {}\n  /a: {}", "line 3: '/a' occurs twice")]
     [InlineData("paths: *nothing", "line 1 refers to *nothing")]

@@ -127,7 +127,7 @@ public class ProfileReaderTests
     [InlineData("""{"collection": "/a/%20"}""", ".collection", "'%20' is not a path segment")]
     [InlineData("""{"collection": "/a/{id}"}""", ".collection", "a collection has no {id}")]
     [InlineData("""{"collection": "/{a}/{a}"}""", ".collection", "the variable 'a' occurs twice")]
-    [InlineData("""{"collection": "/{a}/{b+}/{c}"}""", ".collection", "'{b+}' is not a variable")]
+    [InlineData("""{"collection": "/{a}/{b+}/{c}"}""", ".collection", "'{b+}' is not allowed there")]
     [InlineData("""{"collection": "/a/x{b}"}""", ".collection", "'x{b}' is not a path segment")]
     [InlineData("""{"collection": "/a", "item": "/a/{name}"}""", ".item", "does not end in /{id}")]
     [InlineData("""{"collection": "/{p}/a", "item": "/{q}/a/{id}"}""", ".item", "has the variable 'q', which neither")]

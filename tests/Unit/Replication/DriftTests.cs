@@ -49,7 +49,7 @@ public sealed class DriftTests : TwoClusters
         Assert.Equal(("both", "both"), (ValueAt("Site1"), ValueAt("Site2")));
         Clusters["Site2"].Remove(Now);
         LaterThanLastLook();
-        Assert.Equal("Site1 known; Site2 missing it is gone", await ListedAsync());
+        Assert.Equal("Site1 known; Site2 missing not found", await ListedAsync());
         Assert.Contains("\"Site2\":{\"was\":\"missing\"", (await TellOfAsync($"{Made}/web", "repair")).Told, StringComparison.Ordinal);
         await QuietAsync();
         Assert.Equal(("both", "both"), (ValueAt("Site1"), ValueAt("Site2")));
@@ -74,7 +74,7 @@ public sealed class DriftTests : TwoClusters
         Assert.Equal("Site1 known; Site2 known", await ListedAsync());
         Clusters["Site2"].Remove(Web);
         LaterThanLastLook();
-        Assert.Equal("Site1 known; Site2 missing it is gone", await ListedAsync());
+        Assert.Equal("Site1 known; Site2 missing not found", await ListedAsync());
     }
 
     [Theory]

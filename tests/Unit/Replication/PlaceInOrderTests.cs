@@ -190,7 +190,7 @@ public sealed class PlaceInOrderTests : CommandedSites
         await StockAsync("&");
         var move = await MoveAsync();
         First.Instead = (_, path) => path == Tea ? 403 : null;
-        Assert.Contains($"earlier changes: operation {move};", (await AskAsync(204, "DELETE", Old)).Head, StringComparison.Ordinal);
+        Assert.Contains($"earlier changes: operation {move}.", (await AskAsync(204, "DELETE", Old)).Head, StringComparison.Ordinal);
     }
 
     [Theory]

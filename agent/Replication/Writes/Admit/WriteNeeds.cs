@@ -105,7 +105,7 @@ internal sealed class WriteNeeds(
         var hasFailed = response is null ? await dryRuns.IsOfferedAsync(operation) : ServiceStatus.IsBusy(response.Status);
         if (!hasFailed) return response;
 
-        var reason = response is null ? "no complete response" : $"the service answered {response.Status}";
+        var reason = response is null ? "no complete response" : $"the service responded with {response.Status}";
         throw new IOException($"the dry run that shows the request's dependencies failed ({reason}). Retry the request");
     }
 

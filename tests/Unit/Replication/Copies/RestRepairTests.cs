@@ -89,7 +89,7 @@ public sealed class RestRepairTests : CommandedSites
     {
         await CreateAsync();
         _first.Things.Clear();
-        Assert.Equal("Site1 missing it is gone", await CheckAsync());
+        Assert.Equal("Site1 missing not found", await CheckAsync());
         await FailsAsync(RepairAsync(_path), "run the command at Site2", 404);
         _second.Things.Clear();
         Assert.Equal("", await CheckAsync());
