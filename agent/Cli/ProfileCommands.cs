@@ -75,7 +75,7 @@ internal static class ProfileCommands
         var service = invocation.Value(Service) ?? name;
         if (!ScopeParser.IsName(name))
             return invocation.Fail(
-            ExitCode.Mistake, $"'{name}' is not a valid service name. Give --service SERVICE, as in CHEOPS_SERVICES");
+                ExitCode.Mistake, $"'{name}' is not a valid service name. Give --service SERVICE, as in CHEOPS_SERVICES");
         if (!ScopeParser.IsName(service)) return invocation.Fail(ExitCode.Mistake, $"--service: '{service}' is not a valid service name");
         try
         {
@@ -86,7 +86,7 @@ internal static class ProfileCommands
                     $"the profile is for a service called '{service}' in CHEOPS_SERVICES. --service NAME chooses another");
             if (!leftOut.IsEmpty)
                 await invocation.Error.WriteLineAsync(
-                $"these paths belong to no collection, and were left out:\n  {string.Join("\n  ", leftOut)}");
+                    $"these paths belong to no collection, and were left out:\n  {string.Join("\n  ", leftOut)}");
             return ExitCode.Ok;
         }
         catch (FormatException e)
@@ -139,7 +139,7 @@ internal static class ProfileCommands
             var whole = profile.Services.Values.Select(service => (service.Name, Kinds: NotDivisible(service))).Where(static one => one.Kinds.Length > 0).OrderBy(static one => one.Name, StringComparer.Ordinal).ToArray();
             if (whole.Length > 0)
                 invocation.Out.WriteLine(
-                "these kinds have no 'divisible' number, so 'Site1 % Site2' creates them at Site1 and does not divide them:");
+                    "these kinds have no 'divisible' number, so 'Site1 % Site2' creates them at Site1 and does not divide them:");
             foreach (var (service, kinds) in whole) invocation.Out.WriteLine($"  {service}: {kinds}");
             return invocation.Value(OpenApi) is { } document ? PrintCoverage(invocation, profile, document) : ExitCode.Ok;
         }

@@ -27,7 +27,8 @@ internal sealed class OnlyValuesApi(string site, DataDirectory data, SiteSecrets
     /// <inheritdoc/>
     public async ValueTask<ApiAnswer> AnswerAsync(ApiRequest request)
     {
-        if (request.Path != Path) return ApiAnswer.Failure(site, 404, "not-found", "The API has no such route", $"{Path} has nothing below it");
+        if (request.Path != Path)
+            return ApiAnswer.Failure(site, 404, "not-found", "The API has no such route", $"{Path} has nothing below it");
         if (request is not { Method: HttpMethod.Post, MayChange: true })
         {
             var allowed = new FieldLines().Add("Allow"u8, "POST");

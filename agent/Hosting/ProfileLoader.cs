@@ -64,7 +64,10 @@ public static class ProfileLoader
             foreach (var site in service.DefaultScopes.SelectMany(static one => one.Sites).Distinct().Where(site => site != settings.Site && !settings.Mesh.Peers.IsEmpty && settings.Mesh.Peers.All(peer => peer.Site != site)))
                 yield return new SettingMistake(
                     variable, $"'{site}' is not in {Variables.Peers}: creates with this default are refused until a site of that name is "
-                    + $"linked{NearestName.Hint(site, settings.Mesh.Peers.Select(peer => peer.Site))}") { IsWarning = true };
+                    + $"linked{NearestName.Hint(site, settings.Mesh.Peers.Select(peer => peer.Site))}")
+                {
+                    IsWarning = true,
+                };
         }
     }
 

@@ -57,7 +57,7 @@ internal sealed class MembersApi(string site, Members members, LongCommands comm
             return Failure(405, "method-not-allowed", "Method not allowed", $"{request.Path} takes POST");
         if (!request.MayChange)
             return Failure(
-            403, "not-local", "Only from this machine", "membership can be changed only from the agent's machine. Log in there");
+                403, "not-local", "Only from this machine", "membership can be changed only from the agent's machine. Log in there");
         return await (request.Path == JoinedPath
             ? commands.RunAsync(request, "join", site, progress => ChangeAsync(request, progress))
             : ChangeAsync(request, null));

@@ -33,7 +33,7 @@ internal sealed class Newcomers(MembersParts parts, KeptMembership kept, MemberL
         {
             // Once, whoever comes at the same time: only what was kept counts.
             var why = "";
-            var asksAgain = state.Catalog.Of(entry.Key)?.Joined == entry.Joined;
+            var asksAgain = HasJoined(state, entry);
             state = kept.Change(now =>
             {
                 why = Obstacle(now, id, entry) ?? "";
@@ -61,6 +61,8 @@ internal sealed class Newcomers(MembersParts parts, KeptMembership kept, MemberL
             return JoinTalk.Postpone(parts.Site, e.Message);
         }
     }
+
+    private static bool HasJoined(MemberState state, SiteEntry entry) => state.Catalog.Of(entry.Key)?.Joined == entry.Joined;
 
     // A site that had struck this one off its list has no link over which to say that it lists it again.
     private void LearnOfRefused(string key, ReadOnlyMemory<byte> written)

@@ -59,7 +59,7 @@ internal static class RegionsCommand
         var name = given.Length == 0 && clouds is [var only] ? only : given;
         if (name.Length == 0)
             return invocation.Fail(
-            ExitCode.Mistake, $"give --cloud NAME. {file.Path} has {(clouds.IsEmpty ? "none" : string.Join(", ", clouds))}");
+                ExitCode.Mistake, $"give --cloud NAME. {file.Path} has {(clouds.IsEmpty ? "none" : string.Join(", ", clouds))}");
         if (RegionPlan.Find(file.Yaml, name) is not YamlMappingNode cloud) return invocation.Fail(ExitCode.Mistake, $"{file.Path} has no cloud '{name}'{NearestName.Hint(name, clouds)}");
         if (invocation.Has(NamedOptions.Remove) && !invocation.Has(Catalog))
             return await NamedOptions.ChangeAsync(invocation, file, "REGION", yaml => (RegionPlan.Remove(yaml, name, invocation.Positionals, out var changes), changes));

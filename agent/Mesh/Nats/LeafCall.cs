@@ -89,7 +89,7 @@ internal sealed class LeafCall : IAsyncDisposable
             if (e is LeafException) throw;
             if (e is OperationCanceledException or SocketException or IOException)
                 throw new LeafException(
-                LeafFailure.NotReached, $"{address}: {(e is OperationCanceledException ? "timed out" : e.Message)}", e);
+                    LeafFailure.NotReached, $"{address}: {(e is OperationCanceledException ? "timed out" : e.Message)}", e);
             throw;
         }
     }
