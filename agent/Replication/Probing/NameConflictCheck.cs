@@ -50,7 +50,10 @@ internal sealed class NameConflictCheck(
         if (!HasUniqueKey(create) || ids.NaturalKeyOf(create) is not { Key.IsWhole: true } search) return null;
         var found = await reader.FindByKeyAsync(create, search, ReadOptions.None, cancellation, stopsAtFirst: true);
         return found.Ids is [var id, ..]
-            ? new PreflightRefusal(site, 409, $"{site} has another resource of that name: {id}", AlreadyExists: true) { HasAnotherId = true }
+            ? new PreflightRefusal(site, 409, $"{site} has another resource of that name: {id}", AlreadyExists: true)
+            {
+                HasAnotherId = true,
+            }
             : RefusalOfUser(create, found.LastReply);
     }
 
