@@ -11,7 +11,7 @@ internal static class UserProblems
     /// <summary>Says that a site's service does not know a credential, and names the setting.</summary>
     public static string UnknownAt(string site, int status) =>
         $"{site} does not accept the user's credential (its service responded with {status}). "
-        + $"If each site issues its own tokens, {site} needs a line for the user in {StandIn.Variable}";
+        + $"If tokens or passwords differ between sites, {site} needs a line for the user in {StandIn.Variable}";
 
     /// <summary>Another site does not act for the user. It is no 401, after which a client would sign in again in vain.</summary>
     public static Problem NotTaken(string detail) => new()

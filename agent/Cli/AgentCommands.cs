@@ -172,7 +172,7 @@ internal static partial class AgentCommands
         }
 
         return policy.Admins is { } admins
-            ? $"{text}invitations and removals are honoured from {string.Join(", ", admins.Prepend(settings.Site).Distinct())}\n"
+            ? $"{text}invitations and removals are accepted from {string.Join(", ", admins.Prepend(settings.Site).Distinct())}\n"
             : text;
     }
 

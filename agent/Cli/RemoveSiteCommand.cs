@@ -34,7 +34,7 @@ internal static class RemoveSiteCommand
             The exit code is 1 in these cases:
               - A group has no quorum yet.
               - The site is of CHEOPS_PEERS, and another site is down.
-              - Another site does not honour this site's removals.
+              - Another site does not accept this site's removals.
 
             Each replicant still lists the removed site, until 'cheops replicants remove-site'. To bring the
             site back, let a machine join under its name, and run 'cheops replicants repair --site SITE --wait'.
@@ -92,7 +92,7 @@ internal static class RemoveSiteCommand
         var table = rows.Length == 0 ? "" : TextTable.Format(["GROUP", "RESULT", "REASON"], rows);
         var end = (isForGood, isDone) switch
         {
-            (true, _) when isDisputed => $"{site} is removed for good here, and at the sites that honour this site's removals",
+            (true, _) when isDisputed => $"{site} is removed for good here, and at the sites that accept this site's removals",
             (true, true) => $"{site} is removed for good, and counts in no group any more",
             (true, false) => $"{site} is removed for good. The groups marked 'not yet' remove it by themselves as soon as they can",
             (false, true) => $"{site} counts in no group any more",

@@ -38,7 +38,7 @@ public static class SettingsFiles
                 CheckPair(
                     mistakes, Variables.UpstreamCert, Variables.UpstreamKey, suffix, upstream.CertificateFile, upstream.KeyFile, time);
             if (service.CredentialFile is { } file && SiteCredentials.MistakeIn(file) is { Length: > 0 } mistake)
-                mistakes.Add(new SettingMistake(Variables.ServiceCredential, mistake + suffix));
+                mistakes.Add(new SettingMistake(Variables.ServiceCredential, $"for {service.Name}, {mistake}"));
         }
 
         if (settings.Tracing?.Tls is { } collector) CheckCollector(mistakes, collector, time);

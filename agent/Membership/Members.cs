@@ -251,7 +251,9 @@ internal sealed class Members : IAsyncDisposable
         {
             // The site is in, so no repetition comes this far: the loop must try the links again.
             Run();
-            _watching = Task.WhenAll(_watching, _firstLink.WatchAsync(line));
+
+            // Joining again takes the inviting site's members unjudged, which only a newcomer may do.
+            if (!state.Others.Any()) _watching = Task.WhenAll(_watching, _firstLink.WatchAsync(line));
         }
 
         return true;

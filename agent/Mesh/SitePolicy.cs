@@ -65,7 +65,8 @@ public sealed record SitePolicy
 
     /// <summary>What other sites may do at a service, for a person.</summary>
     public string Describe(string service) => ServiceRules.GetValueOrDefault(service, Rules) is { } rules
-        ? $"allows {string.Join(", ", rules.Keys.Order(StringComparer.Ordinal).Select(site => $"{site}={rules[site]}"))}, and no other site"
+        ? $"allows {string.Join(", ", rules.Keys.Order(StringComparer.Ordinal).Select(site => $"{site}={rules[site]}"))}"
+            + ", and nothing to unmatched sites"
         : "all sites may write";
 
     /// <summary>The rules of <c>CHEOPS_ALLOW</c> as heartbeats carry them.</summary>

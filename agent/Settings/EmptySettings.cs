@@ -21,7 +21,7 @@ internal static class EmptySettings
     private static string? Meaning(string name, string site) => Variables.WithoutSuffix(name) switch
     {
         Variables.Allow => "all sites may write; write *=none to allow none, or *=write to allow all",
-        Variables.Admins => $"invitations and removals are not restricted; write {site} to honour only this site's, or remove the line",
+        Variables.Admins => $"invitations and removals are not restricted; write {site} to accept only this site's, or remove the line",
         Variables.Admit => "all invited sites are linked; write listed to link none, or invited to link all",
         Variables.Proof => "sites need not prove their names; write required or optional",
         Variables.Relay => "this site relays for others; write off or on",

@@ -26,13 +26,13 @@ internal static class MeshDescriptions
                 `cheops sites` shows the reason for a refused link at both ends. So do the errors of requests for that site.
                 """u8),
             new(Variables.Admins, Reload, "the sites that may write to every service", "Site1,Site2",
-                "The sites whose invitations and removals this site honours."u8,
+                "The sites whose invitations and removals this site accepts."u8,
                 """
-                Each site signs its invitations and removals. A site honours its own, and those of the admin sites that it names here. Each
+                Each site signs its invitations and removals. A site accepts its own, and those of the admin sites that it names here. Each
                 site decides for itself, so give all sites the same list. With a list for each service, a site must be in all the lists.
 
                 Without this variable, the admin sites are those that `CHEOPS_ALLOW` lets write to every service. Without both variables,
-                this site honours all members, and also unsigned invitations and removals.
+                this site accepts all members, and also unsigned invitations and removals.
 
                 - A site that no admin site has invited gets no link and no certificate here. It reserves no name, and matches no pattern of
                   `CHEOPS_ALLOW`. `cheops sites` gives the reason at both ends. `cheops invite` names the sites that will refuse the new
@@ -48,7 +48,7 @@ internal static class MeshDescriptions
                 - If an admin site is behind NAT, another site admits the new site on its behalf. The admin site signs when it learns of the
                   join. So its agent must run again no later than 7 days after the invitation expires.
                 - Every site may leave and replace its own keys, even a site that is allowed `none`.
-                - A site honours a stolen admin site until it learns of that site's removal.
+                - A site accepts a stolen admin site until it learns of that site's removal.
                 """u8),
             new(Variables.Proof, ReloadAlone, "`optional`", "required",
                 "Whether this site links only with sites that prove their names."u8,

@@ -58,8 +58,11 @@ internal static partial class Posix
     public static int Execute(string file, IEnumerable<string> arguments, IEnumerable<KeyValuePair<string, string>> environment)
     {
         // The runtime ignores SIGPIPE, and what is ignored stays so in the new program.
-        _ = Signal(SignalPipe, 0);
+        StopIgnoring(SignalPipe);
         _ = ExecuteWithPath(file, [.. arguments, null], [.. environment.Select(pair => $"{pair.Key}={pair.Value}"), null]);
         return Marshal.GetLastPInvokeError();
     }
+
+    /// <summary>Gives a signal its default action.</summary>
+    public static void StopIgnoring(int signal) => _ = Signal(signal, 0);
 }

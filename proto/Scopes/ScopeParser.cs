@@ -67,7 +67,7 @@ public static class ScopeParser
             if (!_scanner.CheckLength())
                 return null;
             if (_scanner.AtEnd)
-                return Fail<Scope>(ScopeErrorKind.Empty, "a location such as Site1, or bindings such as glance: Site1, nova: Site2");
+                return Fail<Scope>(ScopeErrorKind.Empty, "a site such as Site1, or services with sites, as in glance: Site1, nova: Site2");
             var braces = _scanner.Take('{');
             var scope = StartsBinding() ? ParseBindings() : ParseBare();
             if (scope is null)
@@ -118,7 +118,7 @@ public static class ScopeParser
 
             if (!_scanner.Take(':') && !_scanner.Take('/'))
                 return Fail<Binding>(ScopeErrorKind.BareBesideBindings,
-                    $"':' after '{service}', since every location needs a service once one has a service");
+                    $"':' after '{service}', since each part between commas begins with a service");
             return ParsePlace(service);
         }
 
@@ -143,7 +143,7 @@ public static class ScopeParser
                 : new Binding(service, location, mode);
         }
 
-        private static string EnclosesAll(string word) => $"'{word}' encloses the whole location, as in "
+        private static string EnclosesAll(string word) => $"'{word}' stands outside all operators, as in "
             + word switch { "deep" => "deep(Site1 & Site2)", "fleet" => "fleet(till, kind=shop)", _ => "only(Site2)" };
 
         private FleetLocation? ParseFleet()
@@ -367,7 +367,7 @@ public static class ScopeParser
 
         private Scope? FailAfter(Scope scope) => scope.IsBare && _scanner.Peek is ',' or ':'
             ? Fail<Scope>(ScopeErrorKind.BareBesideBindings,
-                "the end, since a location without a service must be the whole scope (or write service: location, …)")
+                "an operator, as in Site1 + Site2 or Site1 & Site2. Commas separate services, as in glance: Site1, nova: Site2")
             : Fail<Scope>(ScopeErrorKind.Unexpected, scope.IsBare ? AnOperator : "an operator, ',' or the end");
 
         private T? Fail<T>(ScopeErrorKind kind, string expected) where T : class

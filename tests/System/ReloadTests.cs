@@ -42,7 +42,8 @@ public sealed class ReloadTests : IAsyncLifetime
 
     private Daemon Start(Site site)
     {
-        var agent = Daemon.Start([Places.Cheops, "agent", "--env-file", FileOf(site)], new Dictionary<string, string>());
+        // Under nohup, a process begins with SIGHUP ignored.
+        var agent = Daemon.Start(["nohup", Places.Cheops, "agent", "--env-file", FileOf(site)], new Dictionary<string, string>());
         _agents.Add(agent);
         return agent;
     }

@@ -11,6 +11,8 @@ namespace Cheops.Agent.Applications.OpenStack;
 /// </remarks>
 internal sealed class OpenRcFormat : ICredentialFormat
 {
+    private const string Expected = "the file must hold header lines such as 'Authorization: token …', or OpenStack's OS_ variables";
+
     /// <summary>
     /// How long OpenStack's identity service remembers by default that a token was withdrawn, after it has expired, in seconds.
     /// </summary>
@@ -29,7 +31,7 @@ internal sealed class OpenRcFormat : ICredentialFormat
         account = null;
         mistake = EnvironmentFile.TryParse("the file", text, out var variables, out var mistakes, isScript: true)
             ? Read(name => variables.GetValueOrDefault(name) ?? "", out account)
-            : $"{mistakes[0]}; expected one line Authorization: …, or OS_ variables as in an openrc file";
+            : $"{Expected}, but {mistakes[0]}";
         return account is not null;
     }
 
@@ -37,11 +39,8 @@ internal sealed class OpenRcFormat : ICredentialFormat
     {
         account = null;
         var missing = Needed.Where(name => valueOf(name).Length == 0).ToArray();
-        if (missing.Length > 0)
-        {
-            return $"{string.Join(" and ", missing)} {(missing.Length == 1 ? "is" : "are")} missing; "
-                + "expected OS_ variables as in an openrc file, or one line Authorization: …";
-        }
+        if (missing.Length == Needed.Length) return Expected;
+        if (missing.Length > 0) return $"{string.Join(" and ", missing)} {(missing.Length == 1 ? "is" : "are")} missing";
 
         // A script from OpenStack's dashboard prompts for the password when it runs.
         var indirect = Needed.FirstOrDefault(name => valueOf(name) is ['$', ..] value && value.Contains("OS_", StringComparison.Ordinal));

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Cheops.Agent.Support;
 
 namespace Cheops.Agent.Hosting.Lifecycle;
 
@@ -14,12 +15,17 @@ public sealed class ProcessSignals : IDisposable
     private readonly PosixSignalRegistration[] _registrations;
 
     /// <summary>Takes the signals over.</summary>
-    public ProcessSignals() => _registrations =
-    [
-        PosixSignalRegistration.Create(PosixSignal.SIGTERM, OnStop),
-        PosixSignalRegistration.Create(PosixSignal.SIGINT, OnStop),
-        PosixSignalRegistration.Create(PosixSignal.SIGHUP, OnReload),
-    ];
+    public ProcessSignals()
+    {
+        // nohup ignores SIGHUP, and the runtime sets no handler for a signal that is ignored.
+        Posix.StopIgnoring(Posix.SignalHangUp);
+        _registrations =
+        [
+            PosixSignalRegistration.Create(PosixSignal.SIGTERM, OnStop),
+            PosixSignalRegistration.Create(PosixSignal.SIGINT, OnStop),
+            PosixSignalRegistration.Create(PosixSignal.SIGHUP, OnReload),
+        ];
+    }
 
     /// <summary>Completes when the process is asked to end.</summary>
     public Task Stop => _stop.Task;

@@ -175,7 +175,7 @@ public sealed class CommandLineTests : IDisposable
         _environment["CHEOPS_ADMINS"] = "Site2";
         Assert.Equal(0, await RunAsync("check"));
         Assert.EndsWith(
-            ": allows Site2=write, edge-*=read, and no other site\ninvitations and removals are honoured from Site1, Site2\n",
+            ": allows Site2=write, edge-*=read, and nothing to unmatched sites\ninvitations and removals are accepted from Site1, Site2\n",
             _out.ToString(),
             StringComparison.Ordinal);
     }

@@ -173,10 +173,11 @@ public sealed class ServiceCredentialsTests : IDisposable
     }
 
     [Theory]
-    [InlineData("", "OS_AUTH_URL and OS_USERNAME and OS_PASSWORD and OS_PROJECT_NAME are missing")]
+    [InlineData("", "must hold header lines")]
     [InlineData("Authorization:", "is empty")]
     [InlineData("Authorization: \u00e9s3cret", "cannot carry")]
-    [InlineData("s3cret", "are missing")]
+    [InlineData("s3cret", "must hold header lines")]
+    [InlineData("OS_USERNAME=u\nOS_PASSWORD=s3cret", "OS_AUTH_URL and OS_PROJECT_NAME are missing")]
     [InlineData("OS_AUTH_URL=http://h/\nOS_USERNAME=u\nread -sr OS_PASSWORD_INPUT\nexport "
         + "OS_PASSWORD=$OS_PASSWORD_INPUT\nOS_PROJECT_NAME=p", "OS_PASSWORD refers to another variable")]
     [InlineData("OS_AUTH_URL=s3cret\nOS_USERNAME=u\nOS_PASSWORD=s3cret\nOS_PROJECT_NAME=p", "OS_AUTH_URL is not a URL")]

@@ -23,7 +23,7 @@ public sealed class MetricsPageTests
         ("ConflictFound", "for each change that has lost in a merge"),
         ("DriftDetected ReplicaLapsed", "when replicas are found missing or different"),
         ("DriftRepaired", "when `CHEOPS_DRIFT=repair` has repaired a replica, or cannot"),
-        ("OwnValuesMade", "once for a kind of resource for which each site's service generates its own value"),
+        ("OwnValuesMade", "once for a kind for which each site generates its own value. List the field in `handedOn` or `siteSpecific`"),
         ("ReplicantsUnknown", "when an agent that has started without data begins to serve requests with a warning"),
         ("WitnessMissing", "when a pair of sites has no witness"),
         ("TraceExportFailed TraceExportRecovered",

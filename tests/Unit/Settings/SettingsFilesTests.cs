@@ -76,7 +76,7 @@ public sealed class SettingsFilesTests : IDisposable
         var path = Write("shop.rc", "Authorization: Basic abc=\n");
         settings = settings with { Services = [settings.Services[0] with { CredentialFile = path }] };
         File.SetUnixFileMode(path, UnixFileMode.UserRead | UnixFileMode.GroupRead);
-        Assert.Equal($"CHEOPS_SERVICE_CREDENTIAL: {path} holds a secret, but other users can access it: chmod 600 {path} (of shop)",
+        Assert.Equal($"CHEOPS_SERVICE_CREDENTIAL: for shop, {path} holds a secret, but other users can access it: chmod 600 {path}",
             Check(settings));
         File.SetUnixFileMode(path, UnixFileMode.UserRead);
         Assert.Equal("", Check(settings));

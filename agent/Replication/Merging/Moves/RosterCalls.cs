@@ -108,7 +108,7 @@ internal sealed class RosterCalls(ReplicationContext context, Func<IEnumerable<R
         var (site, evenIfUp) = (reader.Text(Bounds.SiteNameLengthMax), reader.Byte() != 0);
         if (!reader.IsWhole) return new(400);
         var isHeard = !evenIfUp && context.Mesh.Sites.Any(known => known is { State: SiteState.Up, IsIdle: false } && known.Name == site);
-        var refusal = !context.Mesh.Honours(from) ? $"{context.Site} does not honour removals by {from} (CHEOPS_ADMINS)"
+        var refusal = !context.Mesh.Honours(from) ? $"{context.Site} does not accept removals by {from} (CHEOPS_ADMINS)"
             : isHeard ? $"{context.Site} still has a link to {site}"
             : "";
         var removals = await RemoveHereAsync(site, _ => refusal);
