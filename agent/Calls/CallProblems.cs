@@ -30,9 +30,9 @@ internal static class CallProblems
         Kind = "service-unreachable",
         Title = "The service does not respond",
         Status = 503,
-        Detail = $"{service} at {site}: " is var place && error.Message.StartsWith(place, StringComparison.Ordinal)
+        Detail = $"{service} at {site}" is var place && error.Message.StartsWith(place, StringComparison.Ordinal)
             ? error.Message
-            : place + error.Message,
+            : $"{place}: {error.Message}",
         Stage = Stage.Connect,
         RetrySafe = true,
     };

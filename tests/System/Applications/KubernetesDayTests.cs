@@ -148,7 +148,7 @@ public sealed partial class KubernetesReplicationTests
             // The oldest kubectl does not say that its read is part of an apply, so the read gets Site2's refusal.
             string[] expected = sites.IsOldest
                 ? ["response is from Site2", "configmaps \"coupons\" is forbidden: User \"dev\" cannot get"]
-                : ["Site2 answers 403: configmaps is forbidden: User \"dev\" cannot"];
+                : ["Site2 responds 403: configmaps is forbidden: User \"dev\" cannot"];
             Assert.All(expected, text => Assert.Contains(text, refused.Error, StringComparison.Ordinal));
             Assert.Null(await FieldAsync(1, "configmap", "coupons", "{.metadata.name}"));
         }

@@ -219,7 +219,7 @@ public sealed class VerbatimTests : IAsyncLifetime
     {
         await StartAsync("rest", "shop");
         await UploadAsync("Site1", "", "layer");
-        AssertLacksProfile("424", "Site2 answers 400", await PutAsync("Site1", Both, "latest", ManifestOf("layer")));
+        AssertLacksProfile("424", "Site2 responds 400", await PutAsync("Site1", Both, "latest", ManifestOf("layer")));
     }
 
     private static void AssertLacksProfile(string status, string reason, Asked answer)

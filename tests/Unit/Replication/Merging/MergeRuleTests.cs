@@ -112,7 +112,7 @@ public sealed class MergeRuleTests : MergingSites
             (await SendAsync(3, "PATCH", "{'a':4}")).Field("Warning")!, (await SendAsync(2, "GET")).Field("Warning")!,
             Assert.Single(Sites["Site1"].Warnings),
         ];
-        Assert.All(told, text => Assert.Contains(": a from Site1 at 20", text, StringComparison.Ordinal));
+        Assert.All(told, text => Assert.Contains(": Site1's change of a (20", text, StringComparison.Ordinal));
         Assert.All(told, text => Assert.DoesNotContain("hush", text, StringComparison.Ordinal));
         var lost = (await ConflictsAsync("Site2", mayChange: false))[0]!["lost"]!;
         Assert.Equal((Confidential.Hidden, "ann"), (lost["value"]!.ToString(), lost["user"]!.ToString()));
