@@ -20,6 +20,9 @@ internal sealed record ValueWrite(List<Field> Values, List<Field> Held, List<Fie
     /// an element without them is one that nobody has asked for.
     /// </summary>
     public List<string> Awaited { get; init; } = [];
+
+    /// <summary>Whether a request also names the values that the replica has already, since the service clears what it omits.</summary>
+    public bool RepeatsValues { get; init; }
 }
 
 /// <summary>Makes the requests that write some values into a replica, and leave all its other fields as they are.</summary>
@@ -130,7 +133,7 @@ internal sealed class FittedRequests
         var (whole, members) = (Inner(WithUnread()), new JsonObject());
         foreach (var (name, value) in whole)
         {
-            var path = FieldPointer.Member(_wrapper is null ? "" : FieldPointer.Member("", _wrapper), name);
+            var path = PathOf(name);
             if (isComplete || Sent is null || Inner(Sent).ContainsKey(name) || _write.Values.Exists(IsIn)
                 || (_wrapper is null && _write.Held.Exists(IsIn)))
             {
@@ -161,10 +164,24 @@ internal sealed class FittedRequests
             if (patch.ContainsKey(name) && patch[name] is null && sent is JsonArray { Count: 0 }) patch[name] = new JsonArray();
         }
 
-        return Guarded(Wrapped(patch));
+        return Guarded(Wrapped(WithRepeatedValues(patch)));
 
         bool IsHidden(string name) => CredentialNames.Has(name) || !Inner(_replica).ContainsKey(name);
     }
+
+    private JsonObject WithRepeatedValues(JsonObject patch)
+    {
+        foreach (var (name, value) in _write.RepeatsValues ? Inner(_target) : [])
+        {
+            var path = PathOf(name);
+            if (value is not null && !patch.ContainsKey(name) && _write.Values.Exists(field => FieldPointer.IsWithin(field.Path, path)))
+                patch[name] = value.DeepClone();
+        }
+
+        return patch;
+    }
+
+    private string PathOf(string member) => FieldPointer.Member(_wrapper is null ? "" : FieldPointer.Member("", _wrapper), member);
 
     private JsonArray Steps() => JsonPatch.Of(DocumentDiff.Exact.ByMember(_replica, _target));
 

@@ -51,7 +51,7 @@ internal sealed class WrittenValues(ValueSender sender, ReplicaDocuments documen
     public bool AddClearedValues()
     {
         var cleared = _write.Held.FindAll(held => IsShownValueOfItem(held) && IsCleared(held));
-        _write = _write with { Values = [.. _write.Values, .. cleared] };
+        _write = _write with { Values = [.. _write.Values, .. cleared], RepeatsValues = cleared.Count > 0 };
         return cleared.Count > 0;
     }
 

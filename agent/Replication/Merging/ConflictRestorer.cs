@@ -4,6 +4,7 @@ using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Documents;
 using Cheops.Agent.Replication.Execution;
+using Cheops.Agent.Replication.Execution.Senders;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance.Copies;
 using Cheops.Agent.Replication.Instance.Credentials;
@@ -42,7 +43,8 @@ internal sealed class ConflictRestorer(ProtocolParts parts, ReplicaDocuments doc
 
         if (note.Request is { } request)
         {
-            Require(await SubmitAsync(AsOperator(parts.Context.Decode(request))));
+            var repeated = AsOperator(parts.Context.Decode(request));
+            RequireWhole(repeated, await SubmitAsync(repeated));
             return;
         }
 
@@ -76,7 +78,7 @@ internal sealed class ConflictRestorer(ProtocolParts parts, ReplicaDocuments doc
                     + "Then dismiss the conflict");
         }
 
-        var result = await writer.WriteAsync(form, replicant, read, new(values, [], []), SubmitAsync);
+        var result = await writer.WriteAsync(form, replicant, read, new(values, HeldIn(group, key, form, replica), []), SubmitAsync);
         if (result.Refusal is not null) Require(new(ReplyKind.Responded, result.Refusal, ""));
         if (!result.IsDone)
             throw new CommandException(409, $"the service has not applied {result.Lacking}: make the change with the service's own client");
@@ -93,6 +95,18 @@ internal sealed class ConflictRestorer(ProtocolParts parts, ReplicaDocuments doc
             await large.AppendAsync(made.Body, cancellation);
             return made with { Body = default, BodyHash = (await lease.StoreAsync(large, cancellation)).Hash };
         }
+    }
+
+    // A service may clear what a request leaves out. Only a merging group knows which values users have written.
+    private static List<Field> HeldIn(ISiteGroup group, ReplicantKey key, RequestForm form, Document replica) => group is MergeGroup merging
+        ? merging.UsersValuesIn(key)
+        : [.. replica.Fields.All.Where(field => !form.Shape.LooksSiteOwn(field))];
+
+    private static void RequireWhole(DecodedOperation request, ServiceReply reply)
+    {
+        Require(reply);
+        if (ReportedFailures.In(request, reply.Response) is { Length: > 0 } failures)
+            throw new CommandException(409, $"the request was repeated, and {failures}: make the change with the service's own client");
     }
 
     private static ServiceReply ReplyOf(Submission submission) => submission.Response is { } response

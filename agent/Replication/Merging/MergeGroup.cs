@@ -10,6 +10,7 @@ using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Replication.Merging.Sync;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
+using Cheops.Agent.Translation.Documents;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
@@ -266,6 +267,16 @@ internal sealed class MergeGroup : ISiteGroup
         if (Partners.DescribeCut() is { } cut) named = named.Append(cut);
         return conflicts.Count > MergeWarningsMax ? named.Append($"{key.MetaId} has {conflicts.Count} conflicts in all") : named;
     }
+
+    /// <summary>The values of a replicant that users have written, and that a read can show.</summary>
+    public List<Field> UsersValuesIn(ReplicantKey key) => Store.Read(() =>
+    {
+        using var loan = Store.Shelf.Borrow(Store.Find(key));
+        return Store.Find(key) is { } slot
+            ? new MergedDocument(slot.Record).Shown.Select(static one => one.Field)
+                .Where(static field => field is { IsDerived: false, IsWriteOnly: false }).ToList()
+            : [];
+    });
 
     public Task BarrierAsync(CancellationToken cancellation) => Task.CompletedTask;
 

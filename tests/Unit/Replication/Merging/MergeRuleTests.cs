@@ -327,6 +327,25 @@ public sealed class MergeRuleTests : MergingSites
     }
 
     [Fact]
+    public async Task A_restore_keeps_what_the_service_clears_where_a_patch_omits_it()
+    {
+        await ApartAsync("{'a':'x','b':'y'}", "PATCH {'a':'lost'}", "PATCH {'a':'won','b':'kept'}");
+        await LinkAsync();
+        foreach (var store in Stores.Values)
+        {
+            store.AfterPatch = static (document, sent) =>
+            {
+                foreach (var name in "a b".Split(' ').Where(name => !sent.ContainsKey(name))) document[name] = "";
+            };
+        }
+
+        await ApiAsync("Site1", HttpMethod.Post, "conflicts/restore");
+        await Sites.PassAsync(10_000);
+        Assert.All(Stores.Values, store => Assert.Equal("lost kept", $"{store.Documents[Item]["a"]} {store.Documents[Item]["b"]}"));
+        Assert.Empty(await ConflictsAsync("Site2"));
+    }
+
+    [Fact]
     public async Task A_value_that_only_this_replica_has_is_not_called_restored()
     {
         await ApartAsync("{'a':1}", "PATCH {'a':2}", "PATCH {'a':3}");
