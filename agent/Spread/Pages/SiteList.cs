@@ -1,10 +1,12 @@
 using System.Collections.Immutable;
+using System.Security.Cryptography;
 using System.Text;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Spread.Asking;
 using Cheops.Agent.Translation.Ids;
 using Cheops.Agent.Translation.Json;
+using Cheops.Proto;
 
 namespace Cheops.Agent.Spread.Pages;
 
@@ -49,6 +51,7 @@ internal sealed class SiteList : IListed
     private string? _firstName;
     private string? _firstOfPage;
     private byte[] _firstElement = [];
+    private HashSet<UInt128>? _ofFirstPage;
     private int _inPage;
     private string _beginsAfter = "";
     private bool _isUnlimited;
@@ -143,6 +146,7 @@ internal sealed class SiteList : IListed
             if (!_hasVersion) NoteVersion();
             if (!isElement) End();
             else if (IsRepeated()) EndList();
+            else if (RepeatsWholeList()) _passed++;
             else if (!IsPassedOver()) HasElement = true;
         }
     }
@@ -237,6 +241,17 @@ internal sealed class SiteList : IListed
                 + "Ask for a page that holds all elements, or name one site")
             : false;
     }
+
+    // A service may return its whole list, and still link to a second page that repeats a part of it. Gitea does so without 'page'.
+    private bool RepeatsWholeList()
+    {
+        if (Pages is null || StatedTotal is not (> 0 and <= Bounds.ListIdsKeptMax)) return false;
+        if (_firstFrame is not null) return FirstPageCount == StatedTotal && _ofFirstPage?.Contains(Digest()) == true;
+        if (_inPage <= StatedTotal) (_ofFirstPage ??= []).Add(Digest());
+        return false;
+    }
+
+    private UInt128 Digest() => BitConverter.ToUInt128(SHA256.HashData(Element.Span));
 
     // Of a page in which the one before ended, what was shown then: by its order, since others may have come or gone since.
     private bool IsPassedOver()

@@ -298,6 +298,23 @@ public sealed class ListPagingTests : ListingSites
         Assert.Equal(422, Status(await GetAsync($"{Things}?kind=tea")));
     }
 
+    [Theory]
+    [InlineData("b", "a b")]
+    [InlineData("c", "a b c")]
+    public async Task A_link_beside_a_whole_list_adds_only_new_elements(string onSecondPage, string expected)
+    {
+        const string Link = $"Link: <http://here{Things}?limit=100&page=2>; rel=\"next\"\r\n";
+        foreach (var name in Names)
+        {
+            Sites[name].Services["items"] = asked => Task.FromResult<string?>(asked.FirstLine.Contains("page=2", StringComparison.Ordinal)
+                ? SimulatedSites.Answer(200, $$"""[{"id":"{{name}}{{onSecondPage}}"}]""", Json + "X-Total-Count: 2\r\n")
+                : SimulatedSites.Answer(200, $$"""[{"id":"{{name}}a"},{"id":"{{name}}b"}]""", Json + "X-Total-Count: 2\r\n" + Link));
+        }
+
+        var listed = JsonNode.Parse((await GetAsync($"{Things}?limit=100")).Content)!.AsArray().Select(static one => (string)one!["id"]!);
+        Assert.Equal(Names.SelectMany(name => expected.Split(' ').Select(id => name + id)), listed.Order(StringComparer.Ordinal));
+    }
+
     [Fact]
     public async Task A_HEAD_counts_the_elements_of_allSites()
     {
