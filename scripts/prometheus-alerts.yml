@@ -220,6 +220,13 @@ groups:
           summary: "Resources that depend on a site that is down: {{ $value }}"
           description: "Run 'cheops replicants at-risk' for the list, and bring that site up."
 
+      - alert: CheopsReloadFailed
+        expr: cheops_reload_failed > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The agent at {{ $labels.instance }} has refused its new settings"
+          description: "Run 'cheops check' for the error. Correct the settings, and reload."
+
       - alert: CheopsRestartNeeded
         expr: cheops_restart_needed > 0
         labels: {severity: warning}

@@ -5,12 +5,11 @@ using Cheops.Agent.Hosting;
 using Cheops.Agent.Hosting.Systemd;
 using Cheops.Agent.Mesh.Nats;
 using Cheops.Agent.Settings;
-using Microsoft.Extensions.Logging;
 
 namespace Cheops.Agent.Cli;
 
 /// <summary><c>cheops agent</c>, <c>check</c> and <c>health</c>.</summary>
-internal static partial class AgentCommands
+internal static class AgentCommands
 {
     public static readonly Command Agent = new()
     {
@@ -91,19 +90,9 @@ internal static partial class AgentCommands
         }
 
         var process = new AgentProcess(compose, invocation.Context.Time);
-        return await process.RunAsync(settings, log => ReadAgain(invocation, log), invocation.Context.Environment, invocation.Error);
+        return await process.RunAsync(
+            settings, (out found) => SettingsLoader.Load(invocation, out found), invocation.Context.Environment, invocation.Error);
     }
-
-    private static AgentSettings? ReadAgain(Invocation invocation, ILogger log)
-    {
-        var settings = SettingsLoader.Load(invocation, out var mistakes);
-        foreach (var mistake in mistakes) NotReloaded(log, mistake);
-        return settings;
-    }
-
-    [LoggerMessage(EventId = 10, EventName = "NotReloaded", Level = LogLevel.Error,
-        Message = "the settings were not reloaded, so the old ones still apply: {Mistake}")]
-    private static partial void NotReloaded(ILogger log, string mistake);
 
     internal static int FailAll(Invocation invocation, IReadOnlyCollection<string> mistakes, params string[] warnings)
     {

@@ -157,6 +157,10 @@ internal static class AlertKinds
             + "site is up.",
             "Run 'cheops replicants at-risk' for the list, and bring that site up."),
         new(
+            "CheopsReloadFailed", Warning, AtOnce,
+            "The last reload has found an error in the settings, so the old settings still apply.",
+            "Run 'cheops check' for the error. Correct the settings, and reload."),
+        new(
             "CheopsRestartNeeded", Warning, AtOnce,
             "A reload has found changed settings that only a restart applies.",
             "Run 'systemctl restart cheops'. Or undo the change, and reload."),

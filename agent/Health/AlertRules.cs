@@ -225,6 +225,13 @@ internal static class AlertRules
                 "A change that uses the dependency fails until that site is up.",
                 "cheops replicants at-risk"),
         },
+        new("CheopsReloadFailed", "agent", Gauges.ReloadFailed, Breach.Above, 0)
+        {
+            Describe = static one => new(
+                $"the last reload has failed: {one.Detail}",
+                "The old settings still apply, and a restart would fail. Correct the settings, and reload.",
+                "systemctl reload cheops"),
+        },
         new("CheopsRestartNeeded", "agent", Gauges.RestartNeeded, Breach.Above, 0)
         {
             Describe = static one => new(

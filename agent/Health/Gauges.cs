@@ -55,6 +55,11 @@ internal static class Gauges
         "1 for each listener's address that the machine lacks. Absent otherwise.",
         static now => now.AbsentAddresses.Select(static one => new Reading(1, new(Setting, one.Setting), new(Address, one.Address))));
 
+    public static readonly Gauge ReloadFailed = new(
+        "cheops_reload_failed",
+        "1 while the agent runs with its old settings, because the last reload found an error. Absent otherwise.",
+        static now => now.ReloadFailure.Length > 0 ? [new(1) { Detail = now.ReloadFailure }] : []);
+
     public static readonly Gauge RestartNeeded = new(
         "cheops_restart_needed",
         "Changed settings that only a restart applies, as of the last reload.",
@@ -236,7 +241,7 @@ internal static class Gauges
         Ready, LinkUp, ServiceUp, ServiceErrors, Duplicated, ClockOffset, Operations, OldestOperation, LagSeconds, LagEntries, Leaders,
         Groups, UnavailableGroups, Differing, Conflicts, FleetStopped, FleetSites,
         Contested, AtRisk, Incidents, DiskFree, DiskSize, CertificateExpiry, Unauthorized,
-        Findings, Unchecked, MemberAlerts, ReportedDown, JoinFailed, AddressAbsent, RestartNeeded, RedirectionUp,
+        Findings, Unchecked, MemberAlerts, ReportedDown, JoinFailed, AddressAbsent, ReloadFailed, RestartNeeded, RedirectionUp,
     ];
 
     public static void Write(MetricsWriter metrics, Vitals now)

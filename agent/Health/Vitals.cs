@@ -31,6 +31,9 @@ internal sealed record Vitals(string Site, DateTimeOffset At, TimeSpan SilentAft
     /// <summary>Why <c>CHEOPS_JOIN</c> has not let this site in; empty when nothing has failed.</summary>
     public string JoinFailure { get; init; } = "";
 
+    /// <summary>Why the last reload was refused; empty when it was not.</summary>
+    public string ReloadFailure { get; init; } = "";
+
     /// <summary>The addresses of listeners that the machine lacks.</summary>
     public IReadOnlyList<AbsentAddress> AbsentAddresses { get; init; } = [];
 

@@ -243,6 +243,9 @@ public sealed partial class Agent : IAgent, IAgentStatus
     }
 
     /// <inheritdoc/>
+    public void NoteReloadFailure(string reason) => _health.ReloadFailure = reason;
+
+    /// <inheritdoc/>
     public async Task ReloadAsync(AgentSettings settings)
     {
         var before = _settings;

@@ -32,6 +32,9 @@ internal sealed partial class AgentHealth(
     /// <summary>Where the agent's servers take links now.</summary>
     public required Func<IEnumerable<IPEndPoint>> MeshListens { get; init; }
 
+    /// <inheritdoc cref="Vitals.ReloadFailure"/>
+    public string ReloadFailure { get; set; } = "";
+
     /// <inheritdoc cref="Vitals.NeedingRestart"/>
     public ImmutableArray<string> NeedingRestart { get; set; } = [];
 
@@ -47,6 +50,7 @@ internal sealed partial class AgentHealth(
         JoinFailure = membership.Members.HasOthers ? "" : membership.JoinFailure,
         AbsentAddresses = [.. AbsentAddresses.Of(context.Settings), .. AbsentAddresses.Among(Variables.MeshListen, MeshListens())],
         NeedingRestart = NeedingRestart,
+        ReloadFailure = ReloadFailure,
         RedirectionFailure = RedirectionFailure(),
         Incidents = replication.Incidents.All,
         Replication = replication.Opened?.Vitals.Read() ?? new(),

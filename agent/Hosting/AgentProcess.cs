@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Cheops.Agent.Hosting.Lifecycle;
 using Cheops.Agent.Logging;
 using Cheops.Agent.Settings;
@@ -5,6 +6,9 @@ using Cheops.Agent.Support;
 using Microsoft.Extensions.Logging;
 
 namespace Cheops.Agent.Hosting;
+
+/// <summary>Reads and checks the settings; null when they have mistakes.</summary>
+public delegate AgentSettings? ReadSettings(out ImmutableArray<string> mistakes);
 
 /// <summary>
 /// The life of <c>cheops agent</c>: settings are read, the data directory is locked, the agent starts, the service
@@ -24,13 +28,13 @@ public sealed partial class AgentProcess(Func<AgentContext, IAgent> compose, Tim
 
     /// <summary>Runs an agent until it is asked to end.</summary>
     /// <param name="settings">The settings it starts with, checked.</param>
-    /// <param name="readAgain">Reads the settings again; null when they have a mistake, which it has told of by itself.</param>
+    /// <param name="readAgain">Reads the settings again.</param>
     /// <param name="environment">The process's environment.</param>
     /// <param name="logOutput">Where the log goes.</param>
     /// <returns>0 after an orderly end; 1 when it could not start, or was asked twice to end.</returns>
     public async Task<int> RunAsync(
         AgentSettings settings,
-        Func<ILogger, AgentSettings?> readAgain,
+        ReadSettings readAgain,
         IReadOnlyDictionary<string, string> environment,
         TextWriter logOutput)
     {
@@ -70,7 +74,7 @@ public sealed partial class AgentProcess(Func<AgentContext, IAgent> compose, Tim
     }
 
     private async Task<int> ServeAsync(
-        IAgent agent, string site, ProcessSignals signals, ServiceManager manager, LogFactory logs, ILogger log, Func<ILogger, AgentSettings?> readAgain)
+        IAgent agent, string site, ProcessSignals signals, ServiceManager manager, LogFactory logs, ILogger log, ReadSettings readAgain)
     {
         var status = $"{site}: serving {string.Join(", ", agent.Status.Readiness.Services)}";
         manager.Ready(status);
@@ -93,7 +97,7 @@ public sealed partial class AgentProcess(Func<AgentContext, IAgent> compose, Tim
 
     private static async Task ReloadAsync(
         IAgent agent, string status, ProcessSignals signals, ServiceManager manager, LogFactory logs, ILogger log,
-        Func<ILogger, AgentSettings?> readAgain, CancellationToken ending)
+        ReadSettings readAgain, CancellationToken ending)
     {
         try
         {
@@ -101,7 +105,10 @@ public sealed partial class AgentProcess(Func<AgentContext, IAgent> compose, Tim
             {
                 await signals.ReloadAsync(ending);
                 manager.Reloading();
-                if (readAgain(log) is { } settings)
+                var settings = readAgain(out var mistakes);
+                foreach (var mistake in mistakes) NotReloaded(log, mistake);
+                agent.NoteReloadFailure(mistakes.FirstOrDefault(""));
+                if (settings is not null)
                 {
                     logs.Level = settings.LogLevel;
                     await agent.ReloadAsync(settings);
@@ -141,4 +148,8 @@ public sealed partial class AgentProcess(Func<AgentContext, IAgent> compose, Tim
 
     [LoggerMessage(EventId = 5, EventName = "Reloaded", Level = LogLevel.Information, Message = "settings and certificates were read again")]
     private static partial void Reloaded(ILogger log);
+
+    [LoggerMessage(EventId = 10, EventName = "NotReloaded", Level = LogLevel.Error,
+        Message = "the settings were not reloaded, so the old ones still apply: {Mistake}")]
+    private static partial void NotReloaded(ILogger log, string mistake);
 }

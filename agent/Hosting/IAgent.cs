@@ -20,6 +20,9 @@ public interface IAgent : IAsyncDisposable
     /// <param name="settings">The settings as they are now, checked.</param>
     Task ReloadAsync(AgentSettings settings);
 
+    /// <summary>Takes the reason for which a reload was refused; empty for one that was not.</summary>
+    void NoteReloadFailure(string reason);
+
     /// <summary>Takes nothing new and lets what is under way finish, within <c>AgentListeners.DrainTimeMaxMs</c>.</summary>
     Task DrainAsync();
 

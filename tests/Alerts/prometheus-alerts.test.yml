@@ -245,6 +245,21 @@ tests:
               description: "Bring the address up: the listener then works at once. Or correct the setting, and restart the agent."
       - {alertname: CheopsAddressAbsent, eval_time: 10m}
 
+  - name: CheopsReloadFailed
+    interval: 1m
+    input_series:
+      - {series: 'cheops_reload_failed{instance="a:7070"}', values: "0+0x1 1+0x7 0+0x2"}
+    alert_rule_test:
+      - {alertname: CheopsReloadFailed, eval_time: 1m}
+      - alertname: CheopsReloadFailed
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: warning, instance: "a:7070"}
+            exp_annotations:
+              summary: "The agent at a:7070 has refused its new settings"
+              description: "Run 'cheops check' for the error. Correct the settings, and reload."
+      - {alertname: CheopsReloadFailed, eval_time: 10m}
+
   - name: CheopsRestartNeeded
     interval: 1m
     input_series:

@@ -81,4 +81,19 @@ public sealed class ReloadTests : IAsyncLifetime
         await AnswersAsync(one, "Site2");
         Assert.Contains("event=PeersChanged", first.Log, StringComparison.Ordinal);
     }
+
+    [Fact]
+    public async Task ARefusedReloadIsAnAlertUntilOneSucceeds()
+    {
+        await using var site = new Site("Site1", Places.NewAddress()) { Reloads = true };
+        site.Services.Add(new FrontedService("shop", _service.Url, 18001));
+        await site.StartAsync();
+        site.Reload("CHEOPS_ALLOW", "*=wirte");
+        site.Settings.Remove("CHEOPS_ALLOW");
+        await Wait.UntilAsync("the status names the error", async () =>
+            (await site.CheopsAsync("status")).Output.Contains("the last reload has failed", StringComparison.Ordinal));
+        site.Reload("CHEOPS_ALLOW", "*=write");
+        await Wait.UntilAsync("the alert ends", async () =>
+            !(await site.CheopsAsync("status")).Output.Contains("the last reload", StringComparison.Ordinal));
+    }
 }

@@ -28,7 +28,7 @@ public sealed class LongStartTests : IDisposable
         var settings = new AgentSettings { Site = "Site1", Services = [], DataDirectory = Path.Combine(_directory.FullName, "data") };
         var environment = new Dictionary<string, string> { ["NOTIFY_SOCKET"] = path, ["JOURNAL_STREAM"] = "1:1" };
         var process = new AgentProcess(context => new Recovering(this, context), _time);
-        Assert.Equal(1, await process.RunAsync(settings, _ => null, environment, log));
+        Assert.Equal(1, await process.RunAsync(settings, (out _) => throw new InvalidOperationException("no reload"), environment, log));
         Assert.Equal(0, _socket.Available);
 
         // The journal reads another stream.
@@ -60,6 +60,8 @@ public sealed class LongStartTests : IDisposable
         }
 
         public Task ReloadAsync(AgentSettings settings) => Task.CompletedTask;
+
+        public void NoteReloadFailure(string reason) => throw new InvalidOperationException(reason);
 
         public Task DrainAsync() => Task.CompletedTask;
 

@@ -68,6 +68,8 @@ public sealed class AlertRuleTests
         ["CheopsAddressAbsent"] = (
             Well with { AbsentAddresses = [new("CHEOPS_SERVICES", "10.0.0.9")] },
             "this machine lacks the address 10.0.0.9 of CHEOPS_SERVICES"),
+        ["CheopsReloadFailed"] = (
+            Well with { ReloadFailure = "CHEOPS_ALLOW: no such right" }, "the last reload has failed: CHEOPS_ALLOW: no such right"),
         ["CheopsRestartNeeded"] = (
             Well with { NeedingRestart = ["CHEOPS_DATA", "CHEOPS_DRIFT"] }, "a change of CHEOPS_DATA, CHEOPS_DRIFT needs a restart"),
         ["CheopsRedirectionLost"] = (
