@@ -84,7 +84,7 @@ internal sealed class FleetsApi(IFleetTrust trust, LabelBook labels, Func<FleetC
         {
             if (!members.Contains(site))
                 throw new FleetException(
-                    422, $"no invited site is called '{Printable.Line(site)}'{NearestName.Hint(site, [.. members])}. Nothing was labelled");
+                    422, $"nothing was labelled: no invited site is called '{Printable.Line(site)}'{NearestName.Hint(site, [.. members])}");
             changed[site] = labels.Of(site).TryChange(change, out var now) is { } mistake ? throw new FleetException(422, mistake) : now;
         }
 

@@ -29,6 +29,9 @@ internal readonly record struct Conclusion(Call? Call, Problem Problem, string? 
 /// </remarks>
 internal sealed class Attempts : IDisposable
 {
+    /// <summary>Most locations whose reasons an error repeats.</summary>
+    private const int ReasonsMax = 4;
+
     private readonly string _site;
     private readonly RequestHead _head;
     private readonly ImmutableArray<Plan> _alternatives;
@@ -37,6 +40,7 @@ internal sealed class Attempts : IDisposable
     private readonly string? _number;
     private readonly bool _isOfItem;
     private FirstStep _step = new(FirstAction.TryNext, 0, true);
+    private ImmutableArray<string> _reasons = [];
     private bool _mayBeAnother;
     private OwnedCall? _kept;
     private OwnedCall? _last;
@@ -67,6 +71,7 @@ internal sealed class Attempts : IDisposable
         var outcome = last.Outcome;
         Trail.Add(Next, outcome);
         if (last.Problem is { Kind: CallProblems.NotAllowedKind } refusal) _notAllowed.Add(refusal.Detail);
+        NoteReason(last);
 
         // The site has refused a change of its own resource. The next one may have any other under that number.
         if (_isOfItem && last is { HasAnswer: true, Outcome: { Kind: AttemptKind.Answered, Status: 400 or 409 or 412 or 422 } })
@@ -112,6 +117,12 @@ internal sealed class Attempts : IDisposable
         return at < 2 || at < segments.Length - 2 ? default : (segments[at], at == segments.Length - 1 && !isPost);
     }
 
+    private void NoteReason(Call call)
+    {
+        if (call.Problem is { Detail.Length: > 0 } problem && _reasons.Length < ReasonsMax)
+            _reasons = _reasons.Add($"{Next}: {problem.Detail}");
+    }
+
     private bool IsWorthKeeping(Call call) =>
         call.Outcome.Kind == AttemptKind.Answered || (IsComposed && call is { HasAnswer: true, Outcome.Kind: AttemptKind.NotReached });
 
@@ -126,7 +137,7 @@ internal sealed class Attempts : IDisposable
 
         // Asking again would not help.
         if (_notAllowed.Count == _alternatives.Length) return new(null, CallProblems.NotAllowed(string.Join("; ", _notAllowed)));
-        var problem = OtherwiseProblems.NoneReached(_step.RetrySafe, Trail.ToString());
+        var problem = OtherwiseProblems.NoneReached(_step.RetrySafe, Trail.ToString(), _reasons);
         if (_step.Action == FirstAction.AnswerLost || (_step.Action == FirstAction.NothingReached && _kept is null))
         {
             // Another site's own account of what went wrong is worth more than ours.

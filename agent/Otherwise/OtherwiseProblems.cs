@@ -18,15 +18,18 @@ internal static class OtherwiseProblems
         Members = [("plan", trail)],
     };
 
-    public static Problem NoneReached(bool retrySafe, string trail) =>
-        (retrySafe ? NoneReached() : CallProblems.Lost()) with { Members = [("plan", trail)] };
+    /// <param name="retrySafe">Whether no location can have executed the request.</param>
+    /// <param name="trail">What each location did.</param>
+    /// <param name="reasons">Why the first locations were not reached.</param>
+    public static Problem NoneReached(bool retrySafe, string trail, IEnumerable<string> reasons) =>
+        (retrySafe ? NoneReached(reasons) : CallProblems.Lost()) with { Members = [("plan", trail)] };
 
-    private static Problem NoneReached() => new()
+    private static Problem NoneReached(IEnumerable<string> reasons) => new()
     {
         Kind = "no-location-reached",
         Title = "No site of the scope responds",
         Status = 503,
-        Detail = "every alternative of the scope was tried. Run 'cheops status' to see which sites are down",
+        Detail = string.Join(". ", ["every alternative of the scope has failed", .. reasons, "Run 'cheops status' to see what is down"]),
         Stage = Stage.Forward,
         RetrySafe = true,
     };

@@ -56,7 +56,7 @@ public static class ScopeParser
     // Recursive descent; its depth is bounded by ScopeDepthMax. Every method returns null once an error is recorded.
     private ref struct Descent(ReadOnlySpan<char> text)
     {
-        private const string AnOperator = "';', '&', '&&', '&~', '%' or the end";
+        private const string AnOperator = "';', '&', '&&', '&~', '+' or the end";
         private ScopeScanner _scanner = new(text);
         private int _depth;
 

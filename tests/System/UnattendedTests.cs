@@ -28,7 +28,7 @@ public sealed class UnattendedTests() : HostsTest(2)
         var status = await CheopsAsync(1, "status", "-o", "wide");
         Assert.Equal(1, status.ExitCode);
         foreach (var setting in (string[])["SERVICES", "SCOPED_LISTENERS", "MESH_LISTEN"])
-            Assert.Contains($"10.77.0.51 of CHEOPS_{setting} is not an address", status.Output, StringComparison.Ordinal);
+            Assert.Contains($"lacks the address 10.77.0.51 of CHEOPS_{setting}", status.Output, StringComparison.Ordinal);
         Assert.Contains("fd77::51 of CHEOPS_SERVICES is not an address", _agents[1]!.Log, StringComparison.Ordinal);
 
         await AddressAsync("add", "10.77.0.51/24");

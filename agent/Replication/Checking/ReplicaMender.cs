@@ -68,7 +68,8 @@ internal sealed class ReplicaMender(
     {
         var judgement = await judge.JudgeAsync(key);
         if (index.Find(key) is not { } record || groups.Find(record.Group) is not { } group) return new(MendState.Right);
-        if (WhyNot(judgement, record, site) is { } result) return result;
+        if (WhyNot(judgement, record, site) is { } result)
+            return mode == MendMode.Automatic ? result : await WithPartsAsync(result, record, site, cancellation);
         var finding = judgement.Finding!.Among(one => one == site)!;
         if (mode == MendMode.Look) return new(finding.Missing.IsEmpty ? MendState.Wrong : MendState.Missing, finding.Describe());
         var kind = context.ResourceOf(record);
@@ -99,7 +100,21 @@ internal sealed class ReplicaMender(
         }
 
         checks.Forget(key, but: []);
-        return await ConcludeAsync(record, site, finding, own);
+        var concluded = await ConcludeAsync(record, site, finding, own);
+        return mode == MendMode.Automatic ? concluded : await WithPartsAsync(concluded, record, site, cancellation);
+    }
+
+    // Parts change by actions, which leave no baseline. So no verdict covers them, and none can say which site is right.
+    private async Task<MendResult> WithPartsAsync(MendResult result, ReplicantRecord record, string site, CancellationToken cancellation)
+    {
+        if (result.State is not (MendState.Right or MendState.Mended) || context.ResourceOf(record) is not { Copy.Parts.IsEmpty: false })
+            return result;
+        var compared = await checks.CompareAsync(record, withData: false, isUnlimited: false, cancellation);
+        var other = compared.FirstOrDefault(check => check.State == ReplicaState.Differs && (check.Site == site || site == context.Site));
+        return other is null ? result : new(
+            MendState.Unmended,
+            $"{context.Site} and {other.Site} differ in {other.Detail}. "
+            + $"Name the right site: {record.Key.Advice("repair", "--from", "SITE")}");
     }
 
     private MendResult Refused(Shortfall shortfall, Finding finding, ReplicantRecord record)
@@ -125,7 +140,7 @@ internal sealed class ReplicaMender(
         if (context.ResourceOf(record) is { ExpiresIf.IsEmpty: false } || record.IsUnconfirmedAt(site)) return new(MendState.Right);
         return context.IsUp(site) && record.LocalIds.Keys.Any(other => other != site && context.IsUp(other))
             ? new(MendState.Unmended, "the agents cannot read the resource: "
-                + "give its kind a profile, or set CHEOPS_SERVICE_CREDENTIAL if none is set")
+                + "check that each site has a valid CHEOPS_SERVICE_CREDENTIAL, and a profile for its kind")
             : new(MendState.Postponed, "the replicant's other sites are down");
     }
 

@@ -265,7 +265,7 @@ internal sealed class ReplicaRepairer(ReplicationContext context, LocalInstance 
             : "";
 
     private static string Explain(BufferedResponse? refusal) => refusal is null
-        ? ", which no request has changed"
+        ? ", which the agent cannot write"
         : $". The service responded with {refusal.Status}: {ResponseText.MessageIn(Excerpts.Of(refusal))}";
 
     // No user's later request brings a credential for an operator's repair, and the users' changes would wait behind it.

@@ -69,8 +69,8 @@ internal sealed class FleetRequests(ReplicationContext context, FleetSite site, 
 
         return !named.Labels.IsEmpty ? null : FleetProblems.Refused(
             422,
-            $"there is no fleet {named.Name}{Proto.NearestName.Hint(named.Name, [.. site.All.Select(static one => one.Name)])}. "
-            + $"To create the fleet, name its sites by their labels, as in fleet({named.Name}, kind=shop)");
+            $"there is no fleet {named.Name}. To create the fleet, name its sites by their labels, as in fleet({named.Name}, kind=shop)"
+            + Proto.NearestName.Hint(named.Name, [.. site.All.Select(static one => one.Name)]));
     }
 
     // A request that has come from another site is not handed on: the sites disagree on the author for a moment.

@@ -9,7 +9,7 @@ public sealed partial class KubernetesReplicationTests
     public async Task AConfigMapOfTheFirstSiteIsKnownAtTheOther()
     {
         var made = await sites.RunAsync(2, "admin", "/@Site1+Site2", "create", "configmap", "colours", "--from-literal=sky=blue");
-        Assert.Matches(@"^Warning: with this scope, new configmaps are at Site1 alone.*\n$", made.Succeeded().Error);
+        Assert.Matches(@"^Warning: with this scope, new configmaps are created only at Site1, .*\n$", made.Succeeded().Error);
         Assert.Equal("blue", await SkyAsync(""));
         Assert.Matches(@"colours .* Site1\s", (await sites.RunAsync(2, "admin", "", "get", "configmaps")).Succeeded().Output);
         Assert.DoesNotContain("colours", (await sites.RunAsync(2, "kcm", "", "get", "configmaps", "-o", "name")).Succeeded().Output, StringComparison.Ordinal);

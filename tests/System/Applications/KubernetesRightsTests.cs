@@ -111,7 +111,7 @@ public sealed partial class KubernetesReplicationTests
         await GrantAsync(2, Space, "maker", "create,delete,update");
         (await sites.RunAsync(1, "admin", "", "delete", "secret", "both", "-n", Space)).Succeeded();
         var made = await AsMakerAsync(1, Plus, "create", "secret", "generic", "db");
-        Assert.Matches(@"^Warning: with this scope, new secrets are at Site1 alone.*\n$", made.Error);
+        Assert.Matches(@"^Warning: with this scope, new secrets are created only at Site1, .*\n$", made.Error);
         await AsMakerAsync(2, "", "delete", "secret", "db", "--wait=false");
         Assert.Null(await LabelAsync(1, Space));
         (await sites.RunAsync(1, "admin", "", "delete", "secret", "planted", "db", "--ignore-not-found", "-n", Space)).Succeeded();

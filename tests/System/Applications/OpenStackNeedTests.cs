@@ -50,8 +50,8 @@ public sealed partial class OpenStackTests
         await RefusedAsync(demo, Both, withKey, "Retry the request with the scope deep(Site1 & Site2)");
         await WhileSite2PausesAsync(() => RefusedAsync(demo, Both, withKey, "Retry the request with the scope deep(Site1 & Site2)"));
         await MakeAsync(admin, 1, Both, "os-keypairs", KeyPair);
-        await RefusedAsync(demo, Both, withKey, "another user's replicant has its name");
-        await WhileSite2PausesAsync(() => RefusedAsync(demo, Both, withKey, "another user's replicant has its name"));
+        await RefusedAsync(demo, Both, withKey, "Another user's replicant has its name");
+        await WhileSite2PausesAsync(() => RefusedAsync(demo, Both, withKey, "Another user's replicant has its name"));
         await DoAsync(demo, 1, HttpMethod.Delete, "/v2.1/os-keypairs/mine");
         Assert.Equal(422, (await AskAsync(demo, 1, HttpMethod.Post, "/v2.1/os-keypairs", KeyPair, Both)).Status);
 

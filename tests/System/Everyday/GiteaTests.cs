@@ -65,6 +65,36 @@ public sealed class GiteaTests(GiteaServers servers) : IAsyncLifetime
         await HoldsAsync($"/orgs/{_name}/repos", all => Each(all, "name"), "");
     }
 
+    // Gitea clears the texts of an organization that a PATCH leaves out.
+    [Fact]
+    public async Task ARestoredFieldLeavesTheOtherFieldsAsTheyAre()
+    {
+        var org = $"/orgs/{_name}";
+        await SendAsync(1, "Site1 &~ Site2", "POST", "/orgs", new { username = _name });
+        await HoldsAsync(org, found => found.Text("username"), _name);
+        await ApartAsync(
+            () => SendAsync(1, null, "PATCH", org, new { description = "first" }),
+            () => SendAsync(2, null, "PATCH", org, new { description = "second", website = "http://b.example" }));
+        await HoldsAsync(org, Texts, "second http://b.example");
+        (await _sites.Mesh[1].CheopsAsync("conflicts", "restore", "--all")).Succeeded();
+        await HoldsAsync(org, Texts, "first http://b.example");
+
+        static string Texts(JsonElement found) => $"{found.Text("description")} {found.Text("website")}";
+    }
+
+    [Fact]
+    public async Task APushThatGitRefusesAgainIsNotRestored()
+    {
+        await SendAsync(1, "Site1 &~ Site2", "POST", "/user/repos", new { name = _name });
+        await HoldsAsync($"/repos/boss/{_name}", found => found.Text("name"), _name);
+        await GitAsync("init", "--initial-branch=main", ".");
+        await ApartAsync(() => CommitAndPushAsync("first", UrlOf(1)), () => CommitAndPushAsync("second", UrlOf(2)));
+        var restored = await _sites.Mesh[1].CheopsAsync("conflicts", "restore", "--all");
+        Assert.True(restored.ExitCode == 1 && restored.All.Contains("1 of its parts failed", StringComparison.Ordinal), restored.All);
+
+        string UrlOf(int site) => $"http://boss:boss-secret@{_sites.Agent(site).Authority}/boss/{_name}.git";
+    }
+
     [Fact]
     public async Task AnActionThatChangesNothingTiesNoRepositories()
     {
@@ -126,6 +156,12 @@ public sealed class GiteaTests(GiteaServers servers) : IAsyncLifetime
         // Site2's branch has moved on past the agents, so its git refuses the next push in a response with the status 200.
         await CommitAndPushAsync("aside", UrlOf(_sites.Direct(2), ""));
         Assert.Contains("branches", (await _sites.Mesh[1].CheopsAsync("replicants", "check")).Output, StringComparison.Ordinal);
+        foreach (var (at, site) in new[] { (1, "Site2"), (2, "Site2"), (2, "Site1") })
+        {
+            var repair = await _sites.Mesh[at].CheopsAsync("replicants", "repair", "--site", site);
+            Assert.True(repair.ExitCode == 1 && repair.Output.Contains("differ in branches", StringComparison.Ordinal), repair.All);
+        }
+
         await CommitAndPushAsync("third", UrlOf(_sites.Agent(1), ""));
         await Poll.UntilAsync("the push is failed at Site2", async () =>
             (await _sites.Mesh[1].CheopsAsync("operations")).Output.Contains("failed", StringComparison.Ordinal));
@@ -222,6 +258,31 @@ public sealed class GiteaTests(GiteaServers servers) : IAsyncLifetime
 
     private async Task DirectAsync(int site, string method, string path, object body) =>
         Accepted(await _sites.DirectAsync(site, method, $"/api/v1{path}", JsonSerializer.Serialize(body)));
+
+    // Each site makes its change while the other's agent is stopped. The sites then find a conflict.
+    private async Task ApartAsync(Func<Task> atSite1, Func<Task> atSite2)
+    {
+        await StopAsync(_sites.Mesh[2]);
+        await atSite1();
+        await StopAsync(_sites.Mesh[1]);
+        await _sites.Mesh[2].StartAsync();
+        await atSite2();
+        await _sites.Mesh[1].StartAsync();
+        await Poll.UntilAsync(
+            "Site1 has a conflict",
+            async () => (await _sites.Mesh[1].CheopsAsync("conflicts")).Output.Contains(_name, StringComparison.Ordinal),
+            more: _sites.Mesh.Logs);
+
+        // A restore acts with the site's own credential.
+        async Task StopAsync(Site site)
+        {
+            site.Agent.Signal(Daemon.SigTerm);
+            await site.Agent.WaitAsync();
+            var file = site.Settings["CHEOPS_SERVICE_CREDENTIAL"] = Path.Combine(site.Directory, "credential");
+            await File.WriteAllLinesAsync(file, servers.Credential.Select(header => $"{header.Item1}: {header.Item2}"));
+            File.SetUnixFileMode(file, UnixFileMode.UserRead | UnixFileMode.UserWrite);
+        }
+    }
 
     private async Task GitAsync(params string[] arguments) =>
         (await _sites.RunAsync(["git", "-c", "user.name=Boss", "-c", "user.email=boss@site.example", .. arguments])).Succeeded();

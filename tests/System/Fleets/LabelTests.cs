@@ -24,7 +24,7 @@ public sealed class LabelTests : Chain
         await UntilAsync(
             "an admin's name is refused", () => admin.Log.Contains("needs its own invitation", StringComparison.Ordinal));
         await UntilAsync(
-            "a member's name is refused", () => twin.Log.Contains("a site is called shop-1 already", StringComparison.Ordinal));
+            "a member's name is refused", () => twin.Log.Contains("a site called shop-1 already exists", StringComparison.Ordinal));
         await admin.EndAsync();
 
         // The box that waits for the name gets it, with the invitation's labels alone.

@@ -97,7 +97,7 @@ public class ScopeExplanationTests
         var explanation = ScopeExplanation.Explain("Site1 Site2", "glance", Planner, Mesh, Sites.Now);
         Assert.False(explanation.IsPlanned);
         Assert.Equal(
-            "scope, column 7: found 'Site2', expected ';', '&', '&&', '&~', '%' or the end\n  Site1 Site2\n        ^\n", explanation.Text);
+            "scope, column 7: found 'Site2', expected ';', '&', '&&', '&~', '+' or the end\n  Site1 Site2\n        ^\n", explanation.Text);
         using var json = JsonDocument.Parse(explanation.Json);
         Assert.Equal(7, json.RootElement.GetProperty("column").GetInt32());
     }

@@ -226,6 +226,15 @@ public sealed class StandInTests : TokenSites
     }
 
     [Fact]
+    public async Task A_failover_says_that_the_service_which_names_the_user_has_failed()
+    {
+        Users("Site2", "Site1:alice all");
+        Users("Site3", "Site1:alice all");
+        Intercept = static (site, _) => site == "Site1" ? Task.FromResult<string?>(null) : null;
+        Has(await SendAsync("Site2 ; Site3", $"GET {Tea}"), 503, "Site2: shop at Site1 must name the user", "Site3: shop at Site1 must");
+    }
+
+    [Fact]
     public async Task A_copy_for_a_site_that_was_away_needs_all_too()
     {
         Users("Site2", "Site1:alice");

@@ -48,7 +48,10 @@ internal sealed class WhoamiReader(
     private (NamedUser? User, Problem? Problem) Interpret(ServiceReply reply, string service, WhoamiProfile whoami)
     {
         if (reply.Response is not { } response || ServiceStatus.IsBusy(response.Status))
-            return (null, CallProblems.NotConnected(context.Site, service, new IOException($"{whoami.Target}: {reply.Describe()}")));
+        {
+            var reason = $"{service} at {context.Site} must name the user for a site with {StandIn.Variable}, but {whoami.Target} fails";
+            return (null, CallProblems.NotConnected(context.Site, service, new IOException($"{reason}: {reply.Describe()}")));
+        }
 
         var answers = $"{service} at {context.Site} responded to {whoami.Target} with";
         if (response.Status != 200)

@@ -48,7 +48,7 @@ public sealed class RestRepairTests : CommandedSites
     {
         await CreateAsync();
         (_second.Ignores, _second.Only["price"]) = (true, 9);
-        await FailsAsync(RepairAsync(_path), "Site2 is not repaired: the replica differs in price, which no request has changed");
+        await FailsAsync(RepairAsync(_path), "Site2 is not repaired: the replica differs in price, which the agent cannot write");
         await QuietAsync();
     }
 
