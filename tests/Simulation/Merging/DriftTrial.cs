@@ -99,7 +99,8 @@ internal sealed class DriftTrial(World world, Stores stores, StoreOperator perso
     private void TrySecondPath(Item item, string site, string repairedAt)
     {
         var warning = Ask(site, "PATCH", stores[site].SecondPathOf(item.Name), Change)?.Field("Warning");
-        if (warning?.Contains("alone", StringComparison.Ordinal) != true) world.Violate(Told, $"{item.Name} at {site}: {warning}");
+        if (warning?.Contains($"executed only at {site}", StringComparison.Ordinal) != true)
+            world.Violate(Told, $"{item.Name} at {site}: {warning}");
         pass(RoundMs);
         if (FindingsOn(item).ToList() is var told
             && !told.SequenceEqual(item.Sites.Select(at => $"{at} says that {site} differs in spec.a")))
