@@ -69,7 +69,7 @@ internal sealed class ReplicaMender(
         var judgement = await judge.JudgeAsync(key);
         if (index.Find(key) is not { } record || groups.Find(record.Group) is not { } group) return new(MendState.Right);
         if (WhyNot(judgement, record, site) is { } result)
-            return mode == MendMode.Automatic ? result : await WithPartsAsync(result, record, site, cancellation);
+            return mode == MendMode.Automatic ? result : await WithPartsAsync(result, record, site);
         var finding = judgement.Finding!.Among(one => one == site)!;
         if (mode == MendMode.Look) return new(finding.Missing.IsEmpty ? MendState.Wrong : MendState.Missing, finding.Describe());
         var kind = context.ResourceOf(record);
@@ -101,15 +101,15 @@ internal sealed class ReplicaMender(
 
         checks.Forget(key, but: []);
         var concluded = await ConcludeAsync(record, site, finding, own);
-        return mode == MendMode.Automatic ? concluded : await WithPartsAsync(concluded, record, site, cancellation);
+        return mode == MendMode.Automatic ? concluded : await WithPartsAsync(concluded, record, site);
     }
 
     // Parts change by actions, which leave no baseline. So no verdict covers them, and none can say which site is right.
-    private async Task<MendResult> WithPartsAsync(MendResult result, ReplicantRecord record, string site, CancellationToken cancellation)
+    private async Task<MendResult> WithPartsAsync(MendResult result, ReplicantRecord record, string site)
     {
         if (result.State is not (MendState.Right or MendState.Mended) || context.ResourceOf(record) is not { Copy.Parts.IsEmpty: false })
             return result;
-        var compared = await checks.CompareAsync(record, withData: false, isUnlimited: false, cancellation);
+        var compared = await checks.CompareAsync(record, withData: false, isUnlimited: false, context.Closing);
         var other = compared.FirstOrDefault(check => check.State == ReplicaState.Differs && (check.Site == site || site == context.Site));
         return other is null ? result : new(
             MendState.Unmended,
