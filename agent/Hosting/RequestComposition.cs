@@ -124,7 +124,7 @@ internal static class RequestComposition
         {
             Profiles = parts.Profiles,
             Passages = new Passages(parts.Site, parts.Services.Keys),
-            Scopes = new ScopeFinder(scopes, parts.Services, parts.Workflows, parts.Owner),
+            Scopes = new ScopeFinder(scopes, parts.Services, parts.Workflows, new(parts.Site, parts.Workflows, parts.Owner)),
             Replicants = replicants,
             Planner = planner,
             Fastest = fastest,

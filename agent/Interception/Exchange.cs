@@ -8,6 +8,7 @@ using Cheops.Agent.Profiles;
 using Cheops.Agent.Profiles.Observed;
 using Cheops.Agent.Tracing;
 using Cheops.Agent.Transport;
+using Cheops.Agent.Workflows;
 using Cheops.Proto;
 using Cheops.Proto.Http;
 using Cheops.Proto.Problems;
@@ -46,6 +47,7 @@ public sealed class Exchange : ITimed, IInputOwner
     private readonly IErrorFormat _errors;
     private byte[] _rootedTarget = [];
     private FieldLines? _forAdmitted;
+    private ServiceWork? _unscopedAt;
     private int _targetStart;
     private LazyMatch _match;
     private bool _closeAfter;
@@ -90,6 +92,9 @@ public sealed class Exchange : ITimed, IInputOwner
 
     /// <summary>What <c>cheops profile try</c> sees of the request; null unless that command watches it.</summary>
     internal Observation? Observation { get; set; }
+
+    /// <summary>The workflow whose warnings go with the response; null for none, and for a service's call within one.</summary>
+    internal Workflow? Workflow { get; set; }
 
     /// <summary>The request's span; null while tracing is off.</summary>
     internal TraceSpan? Trace { get; set; }
@@ -194,6 +199,20 @@ public sealed class Exchange : ITimed, IInputOwner
         RequestBody.Begin(Request.Framing, Request.ContentLength);
     }
 
+    /// <summary>A service works on the request, which belongs to no workflow, until its response has ended. From any thread.</summary>
+    internal void CountUnscoped(ServiceWork work)
+    {
+        if (Interlocked.CompareExchange(ref _unscopedAt, work, null) is null) work.BeginUnscoped();
+    }
+
+    /// <summary>The handler has returned.</summary>
+    internal void EndRequest()
+    {
+        _unscopedAt?.EndUnscoped();
+        _unscopedAt = null;
+        Workflow = null;
+    }
+
     /// <summary>Begins an exchange whose request was refused: the answer closes the connection.</summary>
     internal void BeginRefused()
     {
@@ -264,6 +283,16 @@ public sealed class Exchange : ITimed, IInputOwner
         var warnings = HeaderLines.Where(ResponseEdits.Added.Written, static name => name == "Warning");
         ResponseEdits.Clear();
         ResponseEdits.Added.AddEncoded(warnings);
+    }
+
+    // The response of another site may have the warning already.
+    private void WarnOfUnscopedCalls(ReadOnlySpan<byte> headers)
+    {
+        foreach (var call in Workflow?.UnscopedCalls ?? [])
+        {
+            var warning = System.Text.Encoding.Latin1.GetBytes(call.Warning);
+            if (headers.IndexOf(warning) < 0) ResponseEdits.Added.Add("Warning"u8, warning);
+        }
     }
 
     // Services answer OPTIONS for anybody, and may redirect a read to their login page.
@@ -338,6 +367,7 @@ public sealed class Exchange : ITimed, IInputOwner
     {
         AnswerStarted = true;
         Status = ResponseEdits.Status ?? head.Status;
+        WarnOfUnscopedCalls(head.Bytes);
         AdmitIfSuccess();
         Links?.EditHead(head.Status, head, ResponseEdits);
         if (framing == BodyFraming.UntilClose) framing = BodyFraming.Chunked;
@@ -501,6 +531,7 @@ public sealed class Exchange : ITimed, IInputOwner
     {
         AnswerStarted = true;
         Status = status;
+        WarnOfUnscopedCalls(fields is null ? default : fields.Written);
         AdmitIfSuccess();
         if (!BodyIsRead || IsDraining()) _closeAfter = true;
         var added = ResponseEdits.Added;

@@ -260,6 +260,7 @@ public sealed class ServerConnection
     private void Ended(long started)
     {
         _serving = false;
+        _exchange.EndRequest();
         _context.Counters.Received(_exchange.RequestBody.TotalRead - _readBefore);
         _context.Counters.Sent(_exchange.BytesSent);
         var status = _exchange.ClientGone && !_exchange.AnswerStarted ? 0 : _exchange.Status;

@@ -1,5 +1,4 @@
 using System.Collections.Frozen;
-using System.Net;
 using System.Text;
 using Cheops.Agent.Calls.Headers;
 using Cheops.Agent.Calls.Sites;
@@ -12,9 +11,6 @@ using Cheops.Proto.Problems;
 using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Requests;
-
-/// <summary>Tells which of this site's services owns the client's end of a connection; null when none does.</summary>
-internal delegate string? SocketOwner(string address, int port, IPEndPoint? reached);
 
 /// <summary>The scope of a request, and where it was found; all empty for none.</summary>
 /// <param name="Scope">The scope.</param>
@@ -40,8 +36,9 @@ internal readonly record struct FoundScope(Scope? Scope, Workflow? Workflow, str
 /// <param name="scopes">Parses.</param>
 /// <param name="services">Tell whether their paths give scopes.</param>
 /// <param name="workflows">Which workflows are under way.</param>
-/// <param name="owner">Tells who calls, where a service carries nothing on.</param>
-internal sealed class ScopeFinder(ScopeCache scopes, FrozenDictionary<string, LocalService> services, WorkflowTable workflows, SocketOwner owner)
+/// <param name="callers">Goes by who calls, where a service carries nothing on.</param>
+internal sealed class ScopeFinder(
+    ScopeCache scopes, FrozenDictionary<string, LocalService> services, WorkflowTable workflows, CallingServices callers)
 {
     /// <summary>Finds it. A prefix is taken off the target.</summary>
     public FoundScope Find(Exchange exchange, ServiceProfile profile)
@@ -91,8 +88,7 @@ internal sealed class ScopeFinder(ScopeCache scopes, FrozenDictionary<string, Lo
     private FoundScope FindWorkflow(Exchange exchange, ServiceProfile profile)
     {
         var match = workflows.Match(new HeadFields(exchange.Request));
-        if (match.Kind == MatchKind.None && exchange.Origin.ClientPort != 0 && workflows.AnyUnderWay)
-            match = workflows.MatchCaller(owner(exchange.Origin.ClientAddress, exchange.Origin.ClientPort, exchange.Origin.Reached), profile);
+        if (exchange.Origin.ClientPort != 0 && workflows.AnyUnderWay) match = callers.Complete(match, exchange, profile);
         if (exchange.Origin.Scope is { } own) return AtListener(own, exchange.Origin.Service, match.Workflow);
         return match.Kind switch
         {

@@ -64,6 +64,7 @@ internal sealed class SiteRequests(
             return;
         }
 
+        exchange.Workflow = workflow;
         try
         {
             if (replicants.Hold is { IsOver: false } hold) await hold.PassAsync(exchange);

@@ -33,6 +33,7 @@ internal sealed class WorkflowEntry(string site, WorkflowTable workflows)
         span?.Tracer.Enter(span, beginning.Workflow, isNew: true);
         beginning.Workflow.HasScope = found.Scope is not null;
         beginning.Workflow.IsOfListener = found.IsOfListener;
+        exchange.Workflow = beginning.Workflow;
         return (beginning.Workflow, beginning.Fields);
     }
 

@@ -9,6 +9,8 @@ namespace Cheops.Agent.Workflows;
 /// </summary>
 public sealed class Workflow
 {
+    private const int UnscopedCallsMax = 8;
+
     private string? _firstCalled;
 
     internal Workflow(WorkflowId id, Scope scope, string service, DateTimeOffset begunAt) =>
@@ -59,6 +61,12 @@ public sealed class Workflow
     /// <summary>What other sites gave for what it makes, or for what it changes.</summary>
     internal ImmutableArray<Loan> Loans = [];
 
+    /// <summary>The services here that got a call without its scope, which may have been its own.</summary>
+    internal ImmutableArray<string> MayHaveReached = [];
+
+    /// <summary>What its client is told of such calls.</summary>
+    internal ImmutableArray<UnscopedCall> UnscopedCalls = [];
+
     /// <summary>Whether its client gave a scope. Without one, a call that comes after it was forgotten runs here, as any other.</summary>
     internal bool HasScope { get; set; } = true;
 
@@ -73,6 +81,10 @@ public sealed class Workflow
 
     /// <summary>Its place among those in flight.</summary>
     internal LinkedListNode<Workflow>? Place { get; set; }
+
+    /// <summary>Notes a call that ran without its scope, although that names the called service.</summary>
+    internal void Note(UnscopedCall call) => ImmutableInterlocked.Update(
+        ref UnscopedCalls, static (all, call) => all.Length >= UnscopedCallsMax || all.Contains(call) ? all : all.Add(call), call);
 
     /// <summary>Notes a traced call to a service here. The first service is taken for the one that makes the sub-requests.</summary>
     internal void NoteCall(string service, TraceParent call)
@@ -105,4 +117,8 @@ public enum MatchKind
 /// <param name="Kind">What they tell.</param>
 /// <param name="Workflow">The workflow; null unless matched.</param>
 /// <param name="Detail">Why it is refused, in words for a person; empty unless it is.</param>
-public readonly record struct WorkflowMatch(MatchKind Kind, Workflow? Workflow = null, string Detail = "");
+public readonly record struct WorkflowMatch(MatchKind Kind, Workflow? Workflow = null, string Detail = "")
+{
+    /// <summary>The workflows whose call it may be, and whose scope it does not take; null for none.</summary>
+    internal Workflow[]? Withheld { get; init; }
+}

@@ -27,6 +27,9 @@ public sealed class WorkflowTable
     /// <summary>The capacity up to which the queue of finished workflows is never trimmed.</summary>
     internal const int WorkflowRoomKept = 2_048;
 
+    /// <summary>The pause after a caller was looked for in vain. A look reads the machine's table of sockets.</summary>
+    private static readonly TimeSpan LearningPause = TimeSpan.FromSeconds(1);
+
     private readonly TimeProvider _time;
     private readonly Func<WorkflowId> _newId;
     private readonly int _capacity;
@@ -43,6 +46,7 @@ public sealed class WorkflowTable
     private long _begun;
     private long _evicted;
     private long _expired;
+    private long _learnsFrom;
     private DateTimeOffset _goneAt;
     private volatile bool _anyGone;
 
@@ -124,9 +128,35 @@ public sealed class WorkflowTable
 
     /// <summary>Tells which workflow a request belongs to that carries no id, by the service that calls.</summary>
     /// <param name="caller">The calling service's name, by the owner of its socket; null when it is none of this site's.</param>
-    /// <param name="addressed">The profile of the service that is called.</param>
-    public WorkflowMatch MatchCaller(string? caller, ServiceProfile addressed) =>
-        SocketOwnerDecision.Decide(caller, caller is null ? [] : _visits.At(caller), addressed);
+    /// <param name="called">The called service's name.</param>
+    /// <param name="profile">Its profile.</param>
+    public WorkflowMatch MatchCaller(string? caller, string called, ServiceProfile profile)
+    {
+        if (caller is null) return default;
+        var causes = _visits.Of(caller).CausesOf(called, _time.GetUtcNow()) with { Indirect = _visits.MayHaveReached(caller) };
+        return SocketOwnerDecision.Decide(causes, profile);
+    }
+
+    /// <summary>Whether the caller of a call with a workflow's id is worth looking for, to learn that it passes ids on.</summary>
+    public bool MayLearnCaller(Workflow workflow, string called) =>
+        AnyUnderWay && _time.GetUtcNow().UtcTicks >= Volatile.Read(ref _learnsFrom) && _visits.MayLearn(workflow, called);
+
+    /// <summary>Notes who has made a call with a workflow's id; null when it is none of this site's services.</summary>
+    public void LearnCaller(string? caller, string called)
+    {
+        if (caller is null || !_visits.Of(caller).NotePassesIdsTo(called))
+            Volatile.Write(ref _learnsFrom, (_time.GetUtcNow() + LearningPause).UtcTicks);
+    }
+
+    /// <summary>What the local instance of a service works on.</summary>
+    internal ServiceWork WorkOf(string service) => _visits.Of(service);
+
+    /// <summary>Notes that a service may go on with a request, since it has responded with 202 or has lost its client.</summary>
+    /// <param name="workflow">The request's workflow; null for none.</param>
+    /// <param name="service">The service's name.</param>
+    /// <param name="profile">Its profile, which says how long it may work.</param>
+    public void GoOn(Workflow? workflow, string service, ServiceProfile profile) =>
+        _visits.Of(service).GoOn(workflow is { HasScope: true } ? workflow.Scope : null, _time.GetUtcNow(), profile.Correlation.Keep);
 
     /// <summary>Takes a request of a matched workflow up; <see cref="Finish"/> is called once its answer is through.</summary>
     public void Join(Workflow workflow)
@@ -137,6 +167,9 @@ public sealed class WorkflowTable
 
     /// <summary>Notes that the local instance of a service carries out a request of a workflow, until the result is disposed of.</summary>
     public ServiceVisit Visit(Workflow workflow, string service) => _visits.Begin(workflow, service);
+
+    /// <summary>The same for a request that belongs to no workflow.</summary>
+    public ServiceVisit Visit(string service) => _visits.Begin(null, service);
 
     /// <summary>Learns the ids that a service's answer names, for what the service goes on to do.</summary>
     public void Learn<T>(Workflow workflow, ServiceProfile service, in T fields) where T : IFieldSource, allows ref struct

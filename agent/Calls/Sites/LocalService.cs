@@ -1,5 +1,6 @@
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Workflows;
 
 namespace Cheops.Agent.Calls.Sites;
 
@@ -11,6 +12,9 @@ internal sealed record LocalService(string Name, ServiceProfile Profile, Upstrea
 {
     /// <summary>What was sent to it; null as long as nothing was.</summary>
     public SendingCounters? Sent { get; set; }
+
+    /// <summary>What it works on; null until its first request without a scope.</summary>
+    public ServiceWork? Work { get; set; }
 
     /// <summary>Whether a path that begins with <c>/@</c> gives a scope; else it is the service's own.</summary>
     public bool TakesPathScopes { get; init; } = true;

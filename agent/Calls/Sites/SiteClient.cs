@@ -176,7 +176,8 @@ internal sealed class SiteClient(
         if (!services.TryGetValue(request.Service, out var service))
             return new Call(exchange, CallProblems.UnknownService(site, request.Service));
         using var visit = request.Workflow is null ? default : workflows.Visit(request.Workflow, service.Name);
-        if (request.Workflow is not null) Lending.Borrow(request.Workflow, lending.OfChanged(exchange, service.Name, request.Profile));
+        if (request.Workflow is null) exchange.CountUnscoped(service.Work ??= workflows.WorkOf(service.Name));
+        else Lending.Borrow(request.Workflow, lending.OfChanged(exchange, service.Name, request.Profile));
         var asFrontProxy = request.User is not null && request.Profile.Identity == IdentityRule.FrontProxy;
         Rewriting? rewriting = null;
         var isTranslated = ids?.IsNeeded(request.Profile, request.Service) == true;
@@ -234,6 +235,7 @@ internal sealed class SiteClient(
             if (!again)
             {
                 sent.End(begun, exchange, AttemptKind.Lost);
+                workflows.GoOn(request.Workflow, request.Service, request.Profile);
                 return call;
             }
 
@@ -243,6 +245,7 @@ internal sealed class SiteClient(
 
     private void NoteInWorkflow(in PlannedRequest request, ResponseHead response)
     {
+        if (response.Status == 202) workflows.GoOn(request.Workflow, request.Service, request.Profile);
         if (request.Workflow is null) return;
         workflows.Learn(request.Workflow, request.Profile, new HeadFields(response));
         if (!request.IsProbe) lending.AnsweredHere(request, response);
@@ -320,10 +323,22 @@ internal sealed class SiteClient(
         if (request.Question is { Shared: true }) call.Edits.Added.Add(SharedField, SharedAsMarks);
         if (request.Chosen is { } chosen) call.Edits.Added.Add(ChosenField, chosen.ToString());
         Conclude(call, await call.SendAsync(request.OpenBody()), request.Service);
-        if (call.HasAnswer && !request.IsProbe) Lending.AnsweredThere(request, there, call.Outcome.Status);
+        if (call.HasAnswer && !request.IsProbe) NoteInWorkflow(request, there, call);
         if (VerdictIn(call, named) is > 0 and var status) Sees?.SeeOf(there, request, status);
         sent.End(begun, exchange, call.Outcome.Kind, call.HasAnswer ? call.Answer.Status : 0);
         return call;
+    }
+
+    // A service drops the warnings that its own call gets, so the workflow takes them to the client.
+    private static void NoteInWorkflow(in PlannedRequest request, string there, Call call)
+    {
+        Lending.AnsweredThere(request, there, call.Outcome.Status);
+        if (request.Workflow is not { } workflow) return;
+        foreach (ref readonly var line in call.Answer.Fields)
+        {
+            if (Ascii.EqualsIgnoreCase(call.Answer.Name(line), "warning"u8) && UnscopedCall.In(call.Answer.Value(line)) is { } unscoped)
+                workflow.Note(unscoped);
+        }
     }
 
     // What the other site says to this user; 0 for nothing. Its agent judges a named user before its service does.

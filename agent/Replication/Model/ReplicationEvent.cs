@@ -42,6 +42,9 @@ internal sealed record GroupUnreadable(GroupId Group, string Outage) : IncidentN
 /// <summary>An exception has interrupted a change that a service may have executed.</summary>
 internal sealed record ChangeInterrupted(ReplicantKey Key, OperationId Operation, string Error) : IncidentNotice($"change {Key}");
 
+/// <summary>A service's call ran without the scope of an operation that may have caused it.</summary>
+internal sealed record ScopeNotFollowed(ReplicantKey Key, OperationId Operation, string Warning) : IncidentNotice($"scope {Key.Service}");
+
 /// <summary>The index lacks something of a committed entry.</summary>
 internal sealed record EntryIncomplete(ImmutableArray<string> Sites, long Index, string Reason)
     : IncidentNotice($"entry {Index} of {string.Join(' ', Sites)}");

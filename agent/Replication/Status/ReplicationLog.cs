@@ -82,6 +82,7 @@ internal static class ReplicationLog
         GroupUnreadable e => $"group {e.Group}: {e.Outage}",
         ChangeInterrupted e =>
             $"operation {e.Operation} on {e.Key} was interrupted at {site}, whose service may have executed it: {e.Error}",
+        ScopeNotFollowed e => $"operation {e.Operation} on {e.Key}: {e.Warning}",
         RemovalNotRecorded e => $"replication: the removal of sites from {Group(e.Sites)} is not recorded yet: {e.Reason}",
         HousekeepingFailed e => $"replication: {e.Reason}",
         FinalCheckpointFailed e => $"replication: {e.Reason}. The next start replays the operation log",

@@ -155,6 +155,8 @@ internal sealed class SimulatedSites : IAsyncDisposable
 
     internal sealed class Site : IMesh, IRequestLog, IServiceClient, IAsyncDisposable
     {
+        private const string OfService = "service-";
+
         private readonly SimulatedSites _all;
         private readonly Deadlines _deadlines;
         private readonly RequestParts _parts;
@@ -180,6 +182,8 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 Workflows = new WorkflowTable(all.Time, () => new WorkflowId((UInt128)(ulong)Interlocked.Increment(ref all._workflows) << 64 | 7), profiles),
                 Bodies = all.Bodies,
                 Tokens = tokens,
+                Owner = static (address, _, _) =>
+                    address.StartsWith(OfService, StringComparison.Ordinal) ? address[OfService.Length..] : null,
                 DefaultScopes = _ => DefaultScopes,
             };
             _handler = RequestComposition.Compose(_parts);
@@ -365,6 +369,10 @@ internal sealed class SimulatedSites : IAsyncDisposable
         /// <summary>Sends a request to a service's listener and reads the whole answer, until the connection ends.</summary>
         public Task<Asked> AskAsync(string service, string method, string target, string fields = "", string body = "") =>
             AskAtAsync(new() { Service = service, Scheme = "http", ClientAddress = "192.0.2.1" }, method, target, fields, body);
+
+        /// <summary>The same as a call of one of this site's services, which its socket tells.</summary>
+        public Task<Asked> CallAsAsync(string caller, string service, string method, string target, string fields = "") => AskAtAsync(
+            new() { Service = service, Scheme = "http", ClientAddress = OfService + caller, ClientPort = 1 }, method, target, fields);
 
         /// <summary>The same at a listener of the test's own making.</summary>
         public async Task<Asked> AskAtAsync(ExchangeOrigin origin, string method, string target, string fields = "", string body = "")

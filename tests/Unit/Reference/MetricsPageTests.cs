@@ -19,7 +19,7 @@ public sealed class MetricsPageTests
         ("NotStarted NotReloaded", "when a start or a reload fails, with the reason"),
         ("OperationFailed OperationInDoubt", "for each operation, at the site where it has failed or is in doubt"),
         ("OperationWaiting", "when a site cannot execute an operation yet, with the reason"),
-        ("DataDamaged GroupUnreadable ChangeInterrupted EntrySkipped EntryIncomplete", "for each incident"),
+        ("DataDamaged GroupUnreadable ChangeInterrupted ScopeNotFollowed EntrySkipped EntryIncomplete", "for each incident"),
         ("ConflictFound", "for each change that has lost in a merge"),
         ("DriftDetected ReplicaLapsed", "when replicas are found missing or different"),
         ("DriftRepaired", "when `CHEOPS_DRIFT=repair` has repaired a replica, or cannot"),

@@ -16,17 +16,17 @@ public class SocketOwnerDecisionTests
     [Fact]
     public void A_service_works_for_the_only_scope_it_has_under_way()
     {
-        Assert.Equal(MatchKind.None, _table.MatchCaller("shop", TestProfiles.Plain).Kind);
+        Assert.Equal(MatchKind.None, Match("shop").Kind);
         var workflow = Begin("items: Site2");
         var visit = _table.Visit(workflow, "shop");
         var again = _table.Visit(workflow, "shop");
-        Assert.Same(workflow, _table.MatchCaller("shop", TestProfiles.Plain).Workflow);
-        Assert.Equal(MatchKind.None, _table.MatchCaller("items", TestProfiles.Plain).Kind);
-        Assert.Equal(MatchKind.None, _table.MatchCaller(null, TestProfiles.Plain).Kind);
+        Assert.Same(workflow, Match("shop").Workflow);
+        Assert.Equal(MatchKind.None, Match("items").Kind);
+        Assert.Equal(MatchKind.None, Match(null).Kind);
         visit.Dispose();
-        Assert.Same(workflow, _table.MatchCaller("shop", TestProfiles.Plain).Workflow);
+        Assert.Same(workflow, Match("shop").Workflow);
         again.Dispose();
-        Assert.Equal(MatchKind.None, _table.MatchCaller("shop", TestProfiles.Plain).Kind);
+        Assert.Equal(MatchKind.None, Match("shop").Kind);
     }
 
     [Fact]
@@ -36,7 +36,7 @@ public class SocketOwnerDecisionTests
         _time.Advance(TimeSpan.FromSeconds(1));
         var newest = Begin("items: Site2");
         using var second = _table.Visit(newest, "shop");
-        Assert.Same(newest, _table.MatchCaller("shop", TestProfiles.Plain).Workflow);
+        Assert.Same(newest, Match("shop").Workflow);
     }
 
     [Fact]
@@ -44,10 +44,10 @@ public class SocketOwnerDecisionTests
     {
         using var first = _table.Visit(Begin("items: Site2"), "shop");
         using var second = _table.Visit(Begin("items: Site3"), "shop");
-        var refused = _table.MatchCaller("shop", TestProfiles.Plain);
+        var refused = Match("shop");
         Assert.Equal(MatchKind.Ambiguous, refused.Kind);
         Assert.Contains("shop has requests of different scopes under way (items: Site2 | items: Site3)", refused.Detail, StringComparison.Ordinal);
-        Assert.Equal(MatchKind.None, _table.MatchCaller("shop", TestProfiles.Set.For("keystone")).Kind);
+        Assert.Equal(MatchKind.None, _table.MatchCaller("shop", "keystone", TestProfiles.Set.For("keystone")).Kind);
     }
 
     [Fact]
@@ -55,8 +55,10 @@ public class SocketOwnerDecisionTests
     {
         foreach (var i in Enumerable.Range(0, 9))
             _table.Visit(Begin($"items: Site{i}"), "shop");
-        Assert.Contains(" and 5 more", _table.MatchCaller("shop", TestProfiles.Plain).Detail, StringComparison.Ordinal);
+        Assert.Contains(" and 5 more", Match("shop").Detail, StringComparison.Ordinal);
     }
+
+    private WorkflowMatch Match(string? caller) => _table.MatchCaller(caller, "items", TestProfiles.Plain);
 
     private Workflow Begin(string scope) => _table.Begin(ScopeParserTests.Parse(scope), TestProfiles.Plain, Fields.None).Workflow;
 }

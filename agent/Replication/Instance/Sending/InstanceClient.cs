@@ -255,7 +255,7 @@ internal sealed class InstanceClient(
                 ? await service.SendAsync(request, cancellation)
                 : await service.ReadAsync(request, receive, cancellation);
             call?.End(reply.Response?.Status ?? 0, hasReached: reply.Kind != ReplyKind.Unreachable);
-            if (reply.Response is { } response) visit?.See(response);
+            reply = visit?.See(reply) ?? reply;
             limiters.Of(request.Service).Report(reply);
             InFlight.Note(operation, request, reply);
         }

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Security.Cryptography;
 using System.Text;
 using Cheops.Agent.Calls.Headers;
@@ -30,8 +31,13 @@ internal sealed class OperationWorkflows(ReplicationContext context, WorkflowTab
     private readonly Lending _lending = new(book);
     private readonly ScopeCache _scopes = new();
 
-    /// <summary>Puts a request into its workflow, until the result is disposed of; null when it needs none.</summary>
-    public Visit? Enter(DecodedOperation operation, TraceParent trace, ref InstanceRequest request)
+    /// <summary>Puts a request into its workflow, or counts it as one without, until the result is disposed of.</summary>
+    public Visit Enter(DecodedOperation operation, TraceParent trace, ref InstanceRequest request) =>
+        Adopt(operation, trace, ref request) is { } workflow
+            ? new Visit(this, operation, request, workflow, table.Visit(workflow, request.Service))
+            : new Visit(this, operation, request, null, table.Visit(request.Service));
+
+    private Workflow? Adopt(DecodedOperation operation, TraceParent trace, ref InstanceRequest request)
     {
         var (service, profile) = (request.Service, context.Profiles.For(request.Service));
         var loans = request.Method is "GET" or "HEAD" ? [] : _lending.Of(TargetParts.PathOf(request.Target.Span), service, profile);
@@ -50,7 +56,7 @@ internal sealed class OperationWorkflows(ReplicationContext context, WorkflowTab
         foreach (var (name, value) in WorkflowFields.ToSend(workflow, profile.Correlation, none))
             headers = HeaderLines.With(headers.Span, name, value);
         request = request with { Headers = headers };
-        return new Visit(this, workflow, request, table.Visit(workflow, service));
+        return workflow;
     }
 
     /// <summary>Notes what a new replica has borrowed. Not every response has a <c>Location</c>, and a response may be lost.</summary>
@@ -79,29 +85,44 @@ internal sealed class OperationWorkflows(ReplicationContext context, WorkflowTab
     private WorkflowId IdOf(DecodedOperation operation) => WorkflowId.FromBytes(
         SHA256.HashData(Encoding.UTF8.GetBytes($"{operation.Id} {context.Site} {OperationHeaders.ScopeOf(operation)}")));
 
-    private void See(Workflow workflow, InstanceRequest request, BufferedResponse response)
+    private ServiceReply See(DecodedOperation operation, Workflow? workflow, InstanceRequest request, ServiceReply reply)
     {
         var profile = context.Profiles.For(request.Service);
+        if (reply is { Kind: ReplyKind.Lost } or { Response.Status: 202 }) table.GoOn(workflow, request.Service, profile);
+        if (workflow is null || reply.Response is not { } response) return reply;
         foreach (var name in profile.Correlation.Learn) table.Learn(workflow, Encoding.Latin1.GetBytes(response.Header(name)));
-        if (response.Status is < 200 or > 299 || request.Method is "GET" or "HEAD" || request.IsDryRun) return;
+        if (response.Status is < 200 or > 299 || request.Method is "GET" or "HEAD" || request.IsDryRun) return reply;
         var (method, location) = (Encoding.ASCII.GetBytes(request.Method), Encoding.Latin1.GetBytes(response.Header("Location")));
         _lending.Changed(workflow, request.Service, profile, method, TargetParts.PathOf(request.Target.Span), location);
+        return workflow.UnscopedCalls is [_, ..] calls ? reply with { Response = Warn(operation, response, calls) } : reply;
+    }
+
+    // Only the deciding site's response reaches the client, and the replica may differ at any site.
+    private BufferedResponse Warn(DecodedOperation operation, BufferedResponse response, ImmutableArray<UnscopedCall> calls)
+    {
+        var headers = new FieldLines().AddEncoded(response.Headers.Span);
+        foreach (var call in calls) headers.Add("Warning"u8, call.Warning);
+        context.Events.Publish(new ScopeNotFollowed(operation.Replicant, operation.Id, WarningHeader.TextsIn(calls[0].Warning)[0]));
+        return response with { Headers = headers.Written.ToArray() };
     }
 
     private void Leave(Workflow workflow) => table.Finish(workflow);
 
-    /// <summary>One request within a workflow.</summary>
-    internal sealed class Visit(OperationWorkflows owner, Workflow workflow, InstanceRequest request, ServiceVisit visit) : IDisposable
+    /// <summary>One request to a service.</summary>
+    internal sealed class Visit(
+        OperationWorkflows owner, DecodedOperation operation, InstanceRequest request, Workflow? workflow, ServiceVisit visit) : IDisposable
     {
-        public Workflow Workflow => workflow;
+        /// <summary>Null when the request needs none.</summary>
+        public Workflow? Workflow => workflow;
 
-        public void See(BufferedResponse response) => owner.See(workflow, request, response);
+        /// <summary>Learns from the reply, and adds the workflow's warnings to it.</summary>
+        public ServiceReply See(ServiceReply reply) => owner.See(operation, workflow, request, reply);
 
         /// <inheritdoc/>
         public void Dispose()
         {
             visit.Dispose();
-            owner.Leave(workflow);
+            if (workflow is not null) owner.Leave(workflow);
         }
     }
 }

@@ -1,0 +1,43 @@
+using System.Collections.Immutable;
+using System.Net;
+using Cheops.Agent.Interception;
+using Cheops.Agent.Profiles;
+using Cheops.Agent.Workflows;
+
+namespace Cheops.Agent.Requests;
+
+/// <summary>Tells which of this site's services owns the client's end of a connection; null when none does.</summary>
+internal delegate string? SocketOwner(string address, int port, IPEndPoint? reached);
+
+/// <summary>Matches a call without an id by the service that makes it, and learns which services pass ids on.</summary>
+/// <param name="site">This site.</param>
+/// <param name="workflows">Which workflows are under way.</param>
+/// <param name="owner">Tells who calls.</param>
+internal sealed class CallingServices(string site, WorkflowTable workflows, SocketOwner owner)
+{
+    /// <summary>Adds what the caller tells to what a request's ids have told.</summary>
+    public WorkflowMatch Complete(WorkflowMatch byIds, Exchange exchange, ServiceProfile profile)
+    {
+        var origin = exchange.Origin;
+        var called = origin.Service;
+        if (byIds.Workflow is { } known && workflows.MayLearnCaller(known, called)) workflows.LearnCaller(OwnerOf(origin), called);
+        if (byIds.Kind != MatchKind.None || OwnerOf(origin) is not { } caller) return byIds;
+        var match = workflows.MatchCaller(caller, called, profile);
+
+        // Client libraries ask for an API's versions without the id that their other calls have.
+        if (!profile.IsDiscovery(exchange.Path))
+        {
+            foreach (var workflow in match.Withheld ?? []) NoteWithheld(workflow, caller, called);
+        }
+
+        return match;
+    }
+
+    private string? OwnerOf(ExchangeOrigin origin) => owner(origin.ClientAddress, origin.ClientPort, origin.Reached);
+
+    private void NoteWithheld(Workflow workflow, string caller, string called)
+    {
+        ImmutableInterlocked.Update(ref workflow.MayHaveReached, static (all, one) => all.Contains(one) ? all : all.Add(one), called);
+        if (workflow.Scope.LocationOf(called, addressed: false) is not null) workflow.Note(UnscopedCall.Of(site, caller, called));
+    }
+}
