@@ -150,7 +150,7 @@ public sealed class FasterReplicantTable : IReplicantTable
         {
             if (!_opened.Keys.MayHold(hash)) return false;
             var failures = _opened.Device.ReadFailures;
-            session.Read(key);
+            using (_writer.Readers.Read()) session.Read(key);
             var found = session.Reading;
             if (!found.IsFound && _writer.ReadFailure(failures) is { } failure) throw failure;
             if (found is { IsFound: true, IsWhole: false }) throw _writer.Damaged();

@@ -13,23 +13,16 @@ internal sealed class TableSession(FasterKV<SpanByte, SpanByte> store) : IDispos
     /// <summary>What the last read found.</summary>
     public TableReading Reading => _reading;
 
-    /// <summary>Reads a key, from the disk if need be.</summary>
+    /// <summary>Reads a key, from the disk if need be. Nothing may change the table meanwhile (<see cref="TableGate"/>).</summary>
     public unsafe void Read(ReadOnlySpan<byte> key)
     {
-        long begin;
-        do
+        _reading.Clear();
+        fixed (byte* at = key)
         {
-            // A record that compaction moved while it was looked for is found where it is now.
-            begin = store.Log.BeginAddress;
-            _reading.Clear();
-            fixed (byte* at = key)
-            {
-                var pinned = SpanByte.FromPointer(at, key.Length);
-                var status = _session.Read(ref pinned, ref _reading);
-                if (status.IsPending) _session.CompletePending(wait: true);
-            }
+            var pinned = SpanByte.FromPointer(at, key.Length);
+            var status = _session.Read(ref pinned, ref _reading);
+            if (status.IsPending) _session.CompletePending(wait: true);
         }
-        while (!_reading.IsFound && store.Log.BeginAddress != begin);
     }
 
     /// <summary>Writes what is stored for a key.</summary>

@@ -24,6 +24,9 @@ internal sealed class TableWriter(OpenedTable opened, ReplicantTableOptions opti
     private long _count = opened.Checkpoints.Latest.Count;
     private string? _failure;
 
+    /// <summary>What readers pass. The writer's own reads need not, since nothing changes beside them.</summary>
+    public TableGate Readers { get; } = new();
+
     /// <summary>Keys that are there.</summary>
     public long Count => Volatile.Read(ref _count);
 
@@ -59,7 +62,7 @@ internal sealed class TableWriter(OpenedTable opened, ReplicantTableOptions opti
         lock (_gate)
         {
             ThrowIfFailed();
-            _store.Log.Flush(wait: true);
+            using (Readers.Change()) _store.Log.Flush(wait: true);
             ThrowIfFailed();
             return _now with
             {
@@ -141,7 +144,7 @@ internal sealed class TableWriter(OpenedTable opened, ReplicantTableOptions opti
         try
         {
             TableRecord.Write(stored, number, kind, value);
-            _session.Write(key, stored);
+            using (Readers.Change()) _session.Write(key, stored);
             Account(before, kind == TableRecordKind.There ? (TableRecord.Checksum(key, stored), TableRecord.SizeOf(key.Length, size)) : default);
         }
         catch (FasterException e)
@@ -182,10 +185,14 @@ internal sealed class TableWriter(OpenedTable opened, ReplicantTableOptions opti
         Reserve(_store.Log.TailAddress + (2 * (until - begin)));
         var failures = opened.Device.ReadFailures;
         Check(begin, until);
-        _store.Log.Compact<Empty, TableReading, Empty, TableFunctions, TableCompaction>(
-            TableFunctions.Instance, default, until, CompactionType.Lookup);
-        // The rest of the last page holds nothing.
-        _store.Log.ShiftBeginAddress(until);
+        using (Readers.Change())
+        {
+            _store.Log.Compact<Empty, TableReading, Empty, TableFunctions, TableCompaction>(
+                TableFunctions.Instance, default, until, CompactionType.Lookup);
+            // The rest of the last page holds nothing.
+            _store.Log.ShiftBeginAddress(until);
+        }
+
         if (ReadFailure(failures) is not { } failure) return true;
         _failure = failure.Message;
         throw failure;
@@ -239,7 +246,7 @@ internal sealed class TableWriter(OpenedTable opened, ReplicantTableOptions opti
     private void GrowIndex()
     {
         if (TableExtent.BucketsFor(_count) <= _store.IndexSize) return;
-        _store.GrowIndex();
+        using (Readers.Change()) _store.GrowIndex();
         // The index that it had is half as large as the new one, and nothing else would make room of it for a long time.
         if (_store.IndexSize >= LargeIndexBuckets) GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
     }
@@ -252,5 +259,9 @@ internal sealed class TableWriter(OpenedTable opened, ReplicantTableOptions opti
             TableError.Failed, $"the replicant table cannot be written any more ({why}). Check the disk, and restart the agent", failure);
     }
 
-    public void Dispose() => _session.Dispose();
+    public void Dispose()
+    {
+        _session.Dispose();
+        Readers.Dispose();
+    }
 }

@@ -1,3 +1,4 @@
+using System.Buffers;
 using Cheops.Store.Table;
 
 namespace Cheops.Tests.Unit.Store.Table;
@@ -202,6 +203,37 @@ public sealed class FasterReplicantTableTests : ReplicantTableContract
         _disk.Log.FailReads = false;
         Table = _disk.Open();
         AssertIs(model, Table);
+    }
+
+    [Fact]
+    public async Task Readers_find_the_newest_values_on_the_disk_while_the_index_grows()
+    {
+        const int Watched = 500, Keys = 30_000;
+        var versions = new int[Watched];
+        for (var i = 0; i < Watched; i++) Table.Put(Key(i), BitConverter.GetBytes(0));
+        var writing = Task.Run(() =>
+        {
+            for (var i = Watched; i < Keys; i++)
+            {
+                Table.Put(Key(i), Value(i, 400));
+                Table.Put(Key(i % Watched), BitConverter.GetBytes(i));
+                Volatile.Write(ref versions[i % Watched], i);
+            }
+        });
+
+        await Task.WhenAll(writing, Task.Run(Read), Task.Run(Read));
+        Assert.Equal(Keys, Table.Count);
+
+        void Read()
+        {
+            var value = new ArrayBufferWriter<byte>();
+            for (var i = 0; !writing.IsCompleted; i = (i + 7) % Watched, value.ResetWrittenCount())
+            {
+                var acknowledged = Volatile.Read(ref versions[i]);
+                Assert.True(Table.TryGet(Key(i), value));
+                Assert.InRange(BitConverter.ToInt32(value.WrittenSpan), acknowledged, Keys);
+            }
+        }
     }
 
     [Fact]
