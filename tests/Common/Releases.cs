@@ -14,6 +14,12 @@ internal static class Releases
     /// <summary>Version 0.1.0. It has invitations, and knows no admins.</summary>
     public const string Second = "2735ef0";
 
+    /// <summary>Version 0.2.0. It has no baselines, stand-ins or fleets, and stores requests unencrypted.</summary>
+    public const string Third = "73c17b1a";
+
+    /// <summary>Whether a release has what 0.3.0 has brought, such as fleets and sealed entries.</summary>
+    public static bool HasFleets(string release) => release is not (First or Second or Third);
+
     /// <summary>Whether a release has what 0.2.0 has brought, such as <c>&amp;&amp;</c>, <c>&amp;~</c> and bundles of frames.</summary>
     public static bool HasAllOperators(string release) => release is not (First or Second);
 

@@ -11,6 +11,10 @@ public sealed class ReleasedAgentTests
 {
     public static TheoryData<string> All => [.. Releases.All];
 
+    public static TheoryData<string> WithAllOperators => [.. Releases.All.Where(Releases.HasAllOperators)];
+
+    public static TheoryData<string> BeforeSealing => [Releases.First, Releases.Second, Releases.Third];
+
     [Theory]
     [MemberData(nameof(All))]
     public async Task A_released_site_works_with_those_of_today_and_goes_on_when_it_is_upgraded(string release)
@@ -61,13 +65,14 @@ public sealed class ReleasedAgentTests
         await ChangeAtEachSiteAsync(sites, others, "upgraded");
     }
 
-    [Fact]
-    public async Task Drift_is_found_and_repaired_in_a_group_with_the_last_release()
+    [Theory]
+    [MemberData(nameof(WithAllOperators))]
+    public async Task Drift_is_found_and_repaired_in_a_group_with_a_release(string release)
     {
         await using var sites = await NumbersSites.StartAsync(3, 3, site =>
         {
             if (site.Name != "Site2") return;
-            site.Program = [Releases.Executable(Releases.All[^1])];
+            site.Program = [Releases.Executable(release)];
             site.Settings["CHEOPS_NATS_SERVER"] = Releases.NatsServer;
         });
         var metaId = await sites.CreatedAsync(1, "tea", "7");
@@ -83,7 +88,7 @@ public sealed class ReleasedAgentTests
             // Only a site with a baseline can know that it is the wrong one.
             var judge = sites.Mesh[site == 3 ? 3 : 1];
             Assert.Equal(1, (await judge.CheopsAsync("replicants", "check")).ExitCode);
-            var told = site == 3 ? "is wrong at Site3 in value" : "differs at Site2 in value";
+            var told = site == 3 || Releases.HasFleets(release) ? $"is wrong at Site{site} in value" : "differs at Site2 in value";
             await Wait.UntilAsync(
                 $"Site1 says that it {told}",
                 async () => (await sites.Mesh[1].CheopsAsync("status")).Output.Contains(told, StringComparison.Ordinal),
@@ -94,7 +99,7 @@ public sealed class ReleasedAgentTests
     }
 
     [Theory]
-    [MemberData(nameof(All))]
+    [MemberData(nameof(BeforeSealing))]
     public async Task A_release_does_not_start_with_replicants_that_it_could_not_read(string release)
     {
         await using var sites = await NumbersSites.StartAsync(2, 2);

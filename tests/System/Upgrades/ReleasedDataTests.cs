@@ -95,7 +95,7 @@ public sealed class ReleasedDataTests : IAsyncLifetime
 
     [Theory]
     [MemberData(nameof(Later))]
-    public async Task Invited_sites_know_each_other(string release)
+    public async Task Invited_sites_know_each_other_and_their_fleet(string release)
     {
         // Their data have the addresses at which they were recorded, so runs on one machine take turns.
         await Wait.UntilAsync("no other run has the recorded addresses", () =>
@@ -107,9 +107,14 @@ public sealed class ReleasedDataTests : IAsyncLifetime
 
         // Whether they link is not asked: their certificates expire.
         var reported = Releases.Json(release, "members.json")["sites"]!;
-        var resources = JsonNode.Parse("""{ "/v1/things/1": { "id": 1 } }""")!;
-        Restore(release, "Member1", "127.77.4.1", resources);
-        Restore(release, "Member2", "127.77.5.1", resources);
+        var fleet = Releases.HasFleets(release) ? Releases.Json(release, "fleet.json") : null;
+        foreach (var (name, address) in new[] { ("Member1", "127.77.4.1"), ("Member2", "127.77.5.1") })
+        {
+            var resources = fleet?[name]!["resources"] ?? JsonNode.Parse("""{ "/v1/things/1": { "id": 1 } }""")!;
+            var site = Restore(release, name, address, resources);
+            if (fleet is not null) site.Settings["CHEOPS_ADMINS"] = "Member1";
+        }
+
         await Task.WhenAll(_sites.Select(site => site.StartAsync()));
         foreach (var site in _sites)
         {
@@ -118,6 +123,26 @@ public sealed class ReleasedDataTests : IAsyncLifetime
                 .Select(member => KeyValuePair.Create(member.Key, member.Value?.DeepClone()))));
             await ReportsAsync(site, "sites", new JsonArray([.. known]));
         }
+
+        if (fleet is not null) await FleetGoesOnAsync(fleet);
+    }
+
+    // Each site has its edition without writing anything again, and the author publishes the next.
+    private async Task FleetGoesOnAsync(JsonNode reported)
+    {
+        foreach (var site in _sites)
+        {
+            var fleet = reported[site.Name]!["fleets"]![0]!.DeepClone().AsObject();
+            fleet.Remove("waves");
+            fleet.Remove("sites");
+            await ReportsAsync(site, "fleets", new JsonArray(fleet));
+        }
+
+        Assert.Empty(_services.SelectMany(service => service.Changes));
+        var path = $"/v1/things/{_services[0].Find("price")!["id"]}";
+        var answer = await Client.SendAsync(HttpMethod.Put, _sites[0].Of("shop"), path, "fleet(till)", """{"key":"price","value":"3"}""");
+        Assert.True(answer.Status == 200, $"{answer.Status} {answer.Body}\n{Logs()}");
+        await ReportsAsync(_sites[0], "fleets", JsonNode.Parse("""[{ "name": "till", "edition": 3 }]""")!);
     }
 
     /// <summary>Whether today's report says all that the release's said. It may say more.</summary>

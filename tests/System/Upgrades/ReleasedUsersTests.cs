@@ -15,7 +15,7 @@ public sealed class ReleasedUsersTests
 
     private readonly ConcurrentQueue<string> _writes = new();
 
-    public static TheoryData<string> Versions => [Releases.Second, Releases.All[^1]];
+    public static TheoryData<string> Versions => [Releases.Second, Releases.Third];
 
     [Theory]
     [MemberData(nameof(Versions))]

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
+using Cheops.Agent.Identity;
 using Cheops.Agent.Membership;
 using Cheops.Agent.Membership.State;
 using Cheops.Agent.Spread.Mirrors;
@@ -85,16 +86,18 @@ public sealed class ReleasedFileTests : IDisposable
         Assert.Equal(one.Read("loans"), book.Write());
 
         using var two = Open(release, "Site2");
-        var file = Assert.Single(Directory.GetFiles(two.PathOf("known")));
-        var known = Mirror.Read(File.ReadAllBytes(file));
+        using var secrets = new SiteSecrets(two, credentials: null);
+        var files = secrets.FilesIn("known");
+        var file = Assert.Single(files.Names);
+        var known = Mirror.Read(files.Read(file));
         Assert.NotNull(known);
         Assert.Equal(("Site1", "shop", $"/v1/things/{Resource("Site1", "known")["id"]}"), (known.Site, known.Service, known.Path));
 
         // From 0.2.0 on a site keeps no text that it may show to nobody.
         if (Releases.HasAllOperators(release)) Assert.Equal(("-", 0), (known.Readers, known.Text.Length));
         else Assert.True(JsonNode.DeepEquals(Resource("Site1", "known"), JsonNode.Parse(known.Text.Span)));
-        Assert.Equal(Path.GetFileName(file), known.Name);
-        Assert.Equal(File.ReadAllBytes(file), known.Write().ToArray());
+        Assert.Equal(file, known.Name);
+        Assert.Equal(files.Read(file), known.Write().ToArray());
     }
 
     private static long Time(JsonNode? text) => DateTimeOffset.Parse((string)text!, CultureInfo.InvariantCulture).ToUnixTimeMilliseconds();

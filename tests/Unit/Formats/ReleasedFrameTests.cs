@@ -210,7 +210,8 @@ public sealed class ReleasedFrameTests
             LeftEntry it => (34, Row(it.Move.ToString(), Of(it.Key), it.Sites)),
             _ => throw new NotSupportedException($"{entry.GetType().Name} is new: list its fields here and in tests/Releases/frames.py"),
         };
-        return new { version = entry.Needs, tag, fields };
+        var parts = entry.Parts.Select(it => Row(it.Id.ToString(), it.IsResponse ? 1 : 0, Digest(it.Keys), Digest(it.Content)));
+        return new { version = entry.Parts.IsEmpty ? entry.Needs : GroupEntry.Sealing, tag, fields = fields.Concat(parts) };
     }
 
     private static object?[] Of(Operation it) => Row(
