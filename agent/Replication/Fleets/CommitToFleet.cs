@@ -14,15 +14,7 @@ internal sealed class CommitToFleet(ReplicationContext context, FleetRecords rec
     /// <inheritdoc/>
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
-        // A write without a scope comes here as a part of a fleet's resource.
-        if (FleetRouting.NamedBy(write) is not { } named)
-        {
-            var whole = write.Replicant ?? write.Owner;
-            return whole is not null && records.FleetOf(whole) is { } owner
-                ? FleetProblems.NotItsScope(whole.Key.DisplayPath(), owner)
-                : new WriteOutcome.RunLocally();
-        }
-
+        var named = FleetRouting.NamedBy(write)!;
         var operation = write.Operation with { Options = new() { Spools = write.Spools } };
         try
         {
@@ -62,7 +54,8 @@ internal sealed class CommitToFleet(ReplicationContext context, FleetRecords rec
             : new(outcome, new(StepState.Failed, unfit ?? $"{fleet.Head.Author} has just created the same fleet. Retry the request"));
     }
 
-    private WriteOutcome Conclude(WriteContext write, string fleet, AuthorWrite made)
+    // Null for a write that is in the fleet, which goes on to the phase Report.
+    private WriteOutcome? Conclude(WriteContext write, string fleet, AuthorWrite made)
     {
         var (outcome, recorded) = made;
         if (outcome.MetaId.Length > 0)
@@ -89,6 +82,7 @@ internal sealed class CommitToFleet(ReplicationContext context, FleetRecords rec
         // Helm would print it for each object of a release.
         else if (records.Site.Find(fleet)?.Author?.IsHeld != true)
             write.Warn($"the other sites follow in waves: see 'cheops fleets {fleet} --wait'");
-        return new WriteOutcome.Relay(response);
+        write.NoteAcceptedAt(context.Site, outcome.Result, response);
+        return null;
     }
 }

@@ -9,6 +9,8 @@ namespace Cheops.Agent.Replication.Fleets;
 /// <summary>Refuses a write that no edition can hold, and names its user. The body is still unread.</summary>
 internal sealed class FleetAdmission(UserNaming naming) : IWriteStep
 {
+    public bool AppliesTo(WriteContext write) => FleetRouting.NamedBy(write) is not null;
+
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write) =>
         WhyNotHeld(write) is { } reason ? FleetProblems.Refused(422, reason) : await naming.RequireNameAsync(write.Request);
 

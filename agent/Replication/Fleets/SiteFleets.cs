@@ -53,9 +53,7 @@ internal sealed class SiteFleets
     public IAgentService Service { get; }
 
     public OperatorPolicy PolicyBeside(IReplicationProtocol protocol) =>
-        new FleetPolicy(
-            _shared.Context.Site, protocol, new(_shared.Context.Site, _records), new(_shared.Instance.Naming),
-                new(_shared.Context, _records, _writes));
+        new FleetPolicy(_shared.Context.Site, protocol, _records, new(_shared.Instance.Naming), new(_shared.Context, _records, _writes));
 
     /// <summary>Takes the sweep's look at a fleet's resource.</summary>
     public void Notice(ReplicantRecord record, bool isSuspect)

@@ -6,7 +6,6 @@ using Cheops.Agent.Replication.Instance.Credentials;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Admit;
 using Cheops.Agent.Replication.Writes.Context;
-using Cheops.Agent.Replication.Writes.Enter;
 using Cheops.Agent.Replication.Writes.Report;
 using Cheops.Agent.Replication.Writes.Route;
 using Cheops.Proto.Scopes;
@@ -17,6 +16,8 @@ namespace Cheops.Agent.Replication.Merging;
 internal sealed class MergePolicy(ReplicationContext context, MergeProtocol protocol, TokenUsers? tokens)
     : OperatorPolicy(ReplicationOperator.Mergeable, protocol)
 {
+    private const string NeedsAreAwaited = "no other site is asked. One that lacks a dependency fails the change, and retries it later";
+
     private readonly ControllerRouting _controllers = new(context.Site, protocol);
 
     public override int? ReplicaWaitMs => null;
@@ -28,19 +29,20 @@ internal sealed class MergePolicy(ReplicationContext context, MergeProtocol prot
     public override WritePhases PhasesFrom(WritePhases common) => common
         .Before<ForwardToMember>(new RefuseVerbatim())
         .Before<ForwardToMember>(_controllers)
-        .Before<RefuseByProfile>(new RefuseOrdered())
-        .Without<BlockedSiteRouting>()
-        .Without<LookUpNeeds>()
-        .Without<ChooseOptimism>()
-        .Without<AwaitNeedsOfItem>()
-        .Without<PreflightReferences>()
-        .Without<NoOpWriteFilter>()
-        .Without<PreflightCreate>()
-        .Without<AwaitNeedsOfOthers>()
-        .Without<AwaitReplicas>()
 
-        // Only a write that makes a replicant of an existing resource asks the other sites.
-        .Narrowing<AdoptExisting>(static write => write.Plan.Replicant is null);
+        // A create with a default scope has no phase Route.
+        .With(Phase.Screen, new RefuseVerbatim(), new RefuseOrdered())
+        .Without<BlockedSiteRouting>("each site decides its own writes, so a site that is stuck delays no other")
+        .Without<LookUpNeeds>(NeedsAreAwaited)
+        .Without<AwaitNeedsOfItem>(NeedsAreAwaited)
+        .Without<AwaitNeedsOfOthers>(NeedsAreAwaited)
+        .Without<ChooseOptimism>("there is no preflight to send beside the proposal")
+        .Without<PreflightReferences>("no other site is asked. Each compares the recorded references before it executes the change")
+        .Without<PreflightCreate>("no other site is asked. Each looks for a resource of that name before it executes the create")
+        .Without<NoOpWriteFilter>("the filter asks other sites, and the merge record leaves out what changes nothing")
+        .Without<AwaitReplicas>("the client waits for no other site")
+        .Narrowing<AdoptExisting>(
+            static write => write.Plan.Replicant is null, "only a write that makes a replicant of an existing resource asks other sites");
 
     public override ValueTask WakeAsync(IMesh mesh, ImmutableArray<string> sites) => default;
 

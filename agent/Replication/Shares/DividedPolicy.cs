@@ -30,14 +30,13 @@ internal sealed class DividedPolicy(
     public override WritePhases PhasesFrom(WritePhases common) => common
         .Before<ForwardToMember>(new ControllerShareRouting(context.Site, reporter))
         .Before<OperationCapture>(new RefuseLargeDivided())
-        .Replacing(new WarnOfAmounts(hasShares: true))
-        .Without<ChooseOptimism>()
-
-        // A total that equals this site's share changes nothing in a dry run, and yet divides anew.
-        .Narrowing<NoOpWriteFilter>(static write => OperationHeaders.SharesOf(write.Operation).Length == 0)
-
-        // A container, such as a namespace, is whole at each site. Any other resource would be mistaken for a share.
-        .Narrowing<AdoptEqual>(_division.IsContainer);
+        .Replacing(new WarnOfAmounts(hasShares: true), "each site has a share, also where the scope places no application")
+        .Without<ChooseOptimism>("the preflight recognizes only optimistic operations of '&', so the other sites are asked first")
+        .Narrowing<NoOpWriteFilter>(
+            static write => OperationHeaders.SharesOf(write.Operation).Length == 0,
+            "a total that equals this site's share changes nothing in a dry run, and yet divides anew")
+        .Narrowing<AdoptEqual>(
+            _division.IsContainer, "only a container is whole at each site. Any other resource would be mistaken for a share");
 
     /// <summary>What a divided resource needs is whole at each site.</summary>
     public override NeedPlan NewNeedPlan(WriteContext write, Principal user, ImmutableArray<string> sites) =>

@@ -30,12 +30,11 @@ internal sealed class StrongPolicy(
 
     public override IWriteStep Rules { get; } = new StrongRules(context, replicas, reader);
 
-    // The filter would send a write to the service outside the group's order.
     public override WritePhases PhasesFrom(WritePhases common) => common
         .Before<ForwardToMember>(new CurrentReplicaRouting(replicas, _mesh))
         .Before<SiteLocalResource>(new HoldForDryRun(replicas))
-        .Without<ChooseOptimism>()
-        .Without<NoOpWriteFilter>();
+        .Without<ChooseOptimism>("the preflight recognizes only optimistic operations of '&', so the other sites are asked first")
+        .Without<NoOpWriteFilter>("the filter would send a write to the service outside the group's order");
 
     public override string WhyNoOwnFields(ReplicantKey key) =>
         $"{key.MetaId} behaves as one copy (&&). Run {key.Advice("mode", "&")} to let its replicas differ";

@@ -7,7 +7,7 @@ namespace Cheops.Agent.Replication.Writes;
 /// Two checks have two steps each, of which a write meets one, because their place depends on the write. <c>SiteAdmission</c> judges in
 /// <c>AdmitSites</c>, but at one of a planned write's own sites only in <c>AdmitAsMember</c>, after dry runs and controllers' writes have
 /// left. An unmet need refuses the write of an item before its adoption (<c>AwaitNeedsOfItem</c>), and any other after the preflight
-/// (<c>AwaitNeedsOfOthers</c>).
+/// (<c>AwaitNeedsOfOthers</c>). <c>RefuseIssuedToken</c> is listed twice, so that a planned write is refused before its body is read.
 /// </remarks>
 internal static class CommonPhases
 {
@@ -54,11 +54,6 @@ internal static class CommonPhases
             steps.ResolveItemPath,
             steps.RefuseRenaming)
 
-        // What would each site say to the write? A dry run ends here.
-        .With(
-            Phase.DryRun,
-            steps.TryAtEachSite)
-
         // Which sites does the operation concern? Perhaps this one alone.
         .With(
             Phase.Place,
@@ -67,6 +62,18 @@ internal static class CommonPhases
             steps.ChangeOnly,
             steps.OtherUsersResource,
             steps.RequireUserName)
+
+        // Can the request mean the same at other sites? Every way to another site passes these, also one without the phase Route.
+        .With(
+            Phase.Screen,
+            steps.RefuseIssuedToken,
+            steps.RefuseSiteToken,
+            steps.RefuseByProfile)
+
+        // What would each site say to the write? A dry run ends here.
+        .With(
+            Phase.DryRun,
+            steps.TryAtEachSite)
 
         // Is there room, and will each site have the bytes? Verbatim resources end here: they are never adopted, filtered or repaired.
         .With(
@@ -80,8 +87,6 @@ internal static class CommonPhases
         .With(
             Phase.Enter,
             steps.AwaitHandover,
-            steps.RefuseSiteToken,
-            steps.RefuseByProfile,
             steps.DeleteCollection)
 
         // Everything that can refuse the operation before it is proposed, and what must precede it.

@@ -22,14 +22,16 @@ namespace Cheops.Agent.Replication.Writes;
 internal sealed class WritePipeline
 {
     // From a request to one operation with its sites. A write without a plan has sites to check only once its body has shown them.
-    private static readonly Phase[] OfPlan = [Phase.Sites, Phase.Route, Phase.Capture, Phase.Place, Phase.Content];
-    private static readonly Phase[] OfUnplannedCreate = [Phase.Capture, Phase.Place, Phase.Sites, Phase.Content];
-    private static readonly Phase[] OfCollection = [Phase.Capture, Phase.Place, Phase.Sites];
+    private static readonly Phase[] OfPlan = [Phase.Sites, Phase.Route, Phase.Capture, Phase.Place, Phase.Screen, Phase.Content];
+    private static readonly Phase[] OfUnplannedCreate = [Phase.Capture, Phase.Place, Phase.Sites, Phase.Screen, Phase.Content];
+    private static readonly Phase[] OfCollection = [Phase.Capture, Phase.Place, Phase.Sites, Phase.Screen];
     private static readonly Phase[] OfOnly = [Phase.RouteOnly, Phase.Capture, Phase.Place];
-    private static readonly Phase[] OfDryRun = [Phase.Sites, Phase.RouteDryRun, Phase.Capture, Phase.DryRun];
+    private static readonly Phase[] OfDryRun = [Phase.Sites, Phase.RouteDryRun, Phase.Capture, Phase.Place, Phase.Screen, Phase.DryRun];
 
     // From an operation to its decision. These run again after an objection, and for each replicant of a deleted collection.
-    private static readonly Phase[] OfOperation = [Phase.Enter, Phase.Admit, Phase.Commit, Phase.Report];
+    private static readonly Phase[] OfEntry = [Phase.Enter];
+    private static readonly Phase[] OfOperation = [Phase.Admit, Phase.Commit, Phase.Report];
+    private static readonly Phase[] OfMovedOperation = [Phase.Screen, .. OfOperation];
 
     private readonly WriteParts _parts;
     private readonly WriteResponder _responder;
@@ -43,7 +45,7 @@ internal sealed class WritePipeline
         var steps = new WriteSteps(parts, verbatim, DecideAsync);
         var common = CommonPhases.Of(steps);
         Overload = steps.RefuseOverload;
-        _phases = parts.Policies.All.ToDictionary(static policy => policy, policy => policy.PhasesFrom(common));
+        _phases = parts.Policies.All.ToDictionary(static policy => policy, common.For);
         (_parts, _responder, _bodies, _siteClient, _capture) = (parts, responder, bodies, verbatim.SiteClient, steps.OperationCapture);
     }
 
@@ -111,18 +113,27 @@ internal sealed class WritePipeline
         try
         {
             var captured = write.Operation;
-            var outcome = await RunAsync(OfOperation, write) ?? write.Result;
+            var outcome = await RunOperationAsync(write);
             if (!write.IsObjected) return outcome;
 
             // No site has executed it. The steps that ask first know what the objection means for the client.
             write.StartOver(captured);
             await _capture.ReissueAsync(write, write.Sites);
-            return await RunAsync(OfOperation, write) ?? write.Result;
+            return await RunOperationAsync(write);
         }
         finally
         {
             write.ReturnPass();
         }
+    }
+
+    // A handover may give the write other sites or another operator than those for which it was screened.
+    private async ValueTask<WriteOutcome> RunOperationAsync(WriteContext write)
+    {
+        var screened = write.Plan;
+        return await RunAsync(OfEntry, write)
+            ?? await RunAsync(ReferenceEquals(write.Plan, screened) ? OfOperation : OfMovedOperation, write)
+            ?? write.Outcome;
     }
 
     // Each phase has the steps of the policy at its start: Place and Enter may give the write another operator.

@@ -11,6 +11,7 @@ using Cheops.Agent.Replication.Writes.Enter;
 using Cheops.Agent.Replication.Writes.Place;
 using Cheops.Agent.Replication.Writes.Report;
 using Cheops.Agent.Replication.Writes.Route;
+using Cheops.Agent.Replication.Writes.Screen;
 using Cheops.Agent.Replication.Writes.Sites;
 using Cheops.Agent.Replication.Writes.Verbatim;
 
@@ -34,7 +35,7 @@ internal sealed class WriteSteps(WriteParts parts, VerbatimParts verbatim, Func<
 
     public RefuseMovesAndLocks RefuseMovesAndLocks => new(new MovesAndLocks(Index));
 
-    public Uploads Uploads => new(verbatim, OpenGroup);
+    public Uploads Uploads => new(verbatim, OpenGroup, RefuseSiteToken);
 
     public RefuseIssuedToken RefuseIssuedToken => new(parts.SiteBound);
 

@@ -48,7 +48,8 @@ public sealed class ArchitectureTests
         "Replication/Consensus/State", "Replication/Consensus/Groups", "Replication/Consensus/Moves", "Replication/Consensus",
         "Replication/Reconciliation", "Replication/Checking", "Replication/Needs",
         "Replication/Writes/Context", "Replication/Writes/Verbatim", "Replication/Writes/Sites", "Replication/Writes/Route",
-        "Replication/Writes/Capture", "Replication/Writes/Place", "Replication/Writes/Content", "Replication/Writes/Enter",
+        "Replication/Writes/Capture", "Replication/Writes/Place", "Replication/Writes/Screen", "Replication/Writes/Content",
+        "Replication/Writes/Enter",
         "Replication/Writes/Admit", "Replication/Writes/DryRun", "Replication/Writes/Commit", "Replication/Writes/Report",
         "Replication/Writes",
         "Replication/Writes/Guard",
@@ -126,13 +127,13 @@ public sealed class ArchitectureTests
     public void No_step_of_a_write_names_an_operator() => AssertNone(
         from file in Files
         where IsIn(file.Folder, "Replication/Writes")
-        from name in Matches(file.Text, @"\b((?:Operation|ReplicationOperator)\.(?:Strong|Mergeable|Divided))\b")
+        from name in Matches(file.Text, @"\b(Operation\.(?:Strong|Mergeable|Divided|OfFleet)|ReplicationOperator\.(?!Eventual)\w+)\b")
         select $"{file.Folder}/{file.Name} names {name}");
 
-    // A policy leaves steps out of its lists. These two questions are asked of other policies than the write's own.
+    // A policy leaves steps out of its lists. These questions are asked of other policies than the write's own too.
     [Fact]
     public void A_policy_has_no_flags_for_steps_to_ask() => Assert.Equal(
-        ["GuessesActions", "MayChangeAlone"],
+        ["GuessesActions", "HasUnlistedSites", "MayChangeAlone"],
         typeof(OperatorPolicy).GetMethods()
             .Where(method => method.DeclaringType == typeof(OperatorPolicy) && method.ReturnType == typeof(bool))
             .Select(method => method.Name.Replace("get_", "", StringComparison.Ordinal))

@@ -19,23 +19,27 @@ public sealed class WritePhasesTests : RecordedSites
 
     private WritePhases Common => CommonPhases.Of(new WriteSteps(Parts, Verbatim, decide: null!));
 
-    [Theory]
-    [InlineData(ReplicationOperator.Eventual, "", "", "")]
-    [InlineData(ReplicationOperator.Strong, "CurrentReplicaRouting HoldForDryRun", "ChooseOptimism NoOpWriteFilter", "")]
-    [InlineData(ReplicationOperator.Divided, "ControllerShareRouting RefuseLargeDivided", "ChooseOptimism", "NoOpWriteFilter AdoptEqual")]
-    [InlineData(
-        ReplicationOperator.Mergeable,
-        "RefuseVerbatim ControllerRouting RefuseOrdered",
-        "BlockedSiteRouting LookUpNeeds ChooseOptimism AwaitNeedsOfItem PreflightReferences NoOpWriteFilter PreflightCreate "
-        + "AwaitNeedsOfOthers AwaitReplicas",
-        "AdoptExisting")]
-    public void An_operator_adds_leaves_out_and_narrows_these_steps(ReplicationOperator of, string added, string leftOut, string narrowed)
+    [Fact]
+    public void Each_policy_has_every_common_step_or_a_reason_for_it() => Assert.All(Parts.Policies.All, policy =>
     {
-        var (common, own) = (StepsOf(Common), StepsOf(Parts.Policies.Of(of).PhasesFrom(Common)));
+        var own = Common.For(policy);
+        var whole = StepsOf(own).Where(listed => listed.Narrowing is null).Select(listed => listed.Step.GetType());
+        Assert.Empty(StepsOf(Common).Select(listed => listed.Step.GetType()).Except(whole).Except(own.Omissions.Select(one => one.Step)));
+    });
 
-        Assert.Equal(added, string.Join(' ', own.Select(NameOf).Except(common.Select(NameOf))));
-        Assert.Equal(leftOut, string.Join(' ', common.Select(NameOf).Except(own.Select(NameOf))));
-        Assert.Equal(narrowed, string.Join(' ', own.Where(listed => listed.Narrowing is not null).Select(NameOf)));
+    [Fact]
+    public void A_new_common_step_reaches_every_operator_in_any_phase() => Assert.All(Enum.GetValues<Phase>(), phase => Assert.All(
+        Parts.Policies.All, policy => Assert.Contains(Common.With(phase, new Third()).For(policy)[phase], listed => listed.Step is Third)));
+
+    [Fact]
+    public void A_policy_that_makes_its_lists_anew_is_refused() => Assert.Throws<InvalidOperationException>(() => Two.For(new Anew()));
+
+    [Fact]
+    public void No_step_is_left_out_narrowed_or_replaced_without_a_reason()
+    {
+        Assert.Throws<ArgumentException>(() => Two.Without<First>(" "));
+        Assert.Throws<ArgumentException>(() => Two.Narrowing<First>(_ => false, ""));
+        Assert.Throws<ArgumentException>(() => Two.Replacing(new First(), ""));
     }
 
     [Fact]
@@ -61,10 +65,11 @@ public sealed class WritePhasesTests : RecordedSites
     }
 
     [Fact]
-    public void A_step_cannot_be_listed_twice() => Assert.Throws<InvalidOperationException>(() => Two.With(Phase.Report, new First()));
+    public void A_phase_cannot_list_a_step_twice() => Assert.Throws<InvalidOperationException>(() => Two.With(Phase.Route, new First()));
 
     [Fact]
-    public void A_step_that_is_not_listed_cannot_be_left_out() => Assert.Throws<InvalidOperationException>(Two.Without<Third>);
+    public void A_step_that_is_not_listed_cannot_be_left_out() =>
+        Assert.Throws<InvalidOperationException>(() => Two.Without<Third>("unused"));
 
     [Theory]
     [InlineData(true, true, true)]
@@ -72,7 +77,7 @@ public sealed class WritePhasesTests : RecordedSites
     [InlineData(false, true, false)]
     public void A_narrowed_step_runs_only_where_both_conditions_hold(bool own, bool ofPolicy, bool applies)
     {
-        var phases = Two.Replacing(new First(own)).Narrowing<First>(_ => ofPolicy);
+        var phases = Two.Replacing(new First(own), "its own condition").Narrowing<First>(_ => ofPolicy, "that of the policy");
         Assert.Equal(applies, Assert.Single(phases[Phase.Route]).AppliesTo(null!));
     }
 
@@ -91,6 +96,11 @@ public sealed class WritePhasesTests : RecordedSites
     }
 
     private sealed class First(bool applies = true) : Idle(applies);
+
+    private sealed class Anew() : OperatorPolicy(ReplicationOperator.Eventual, null!)
+    {
+        public override WritePhases PhasesFrom(WritePhases common) => WritePhases.Empty.With(Phase.Route, new First());
+    }
 
     private sealed class Second : Idle;
 

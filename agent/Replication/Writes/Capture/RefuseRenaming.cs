@@ -9,7 +9,7 @@ namespace Cheops.Agent.Replication.Writes.Capture;
 internal sealed class RefuseRenaming : IWriteStep
 {
     public bool AppliesTo(WriteContext write) =>
-        write.Shape.Resource.RenamedBy is not null && (write.Source == SiteSource.Only || (write.NamesItem && write.Sites.Length > 1));
+        write.Shape.Resource.RenamedBy is not null && (write.Source == SiteSource.Only || (write.NamesItem && write.IsShared));
 
     public ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
@@ -17,8 +17,10 @@ internal sealed class RefuseRenaming : IWriteStep
         if (operation.Kind == OperationKind.Delete || write.Request.Match.Action.Length > 0)
             return default;
         if (JsonFields.Read(field, operation.Body.Span) is not { Length: > 0 } name || name == key.MetaId || name == "null") return default;
-        return new(ReplicationProblems.NotReplicable(
-            $"'{field}' would rename {key.MetaId}, and a replicant keeps its path. Remove the other sites with 'cheops replicants "
-            + "remove-site --keep-replica', then rename the resource at each site, bypassing the agent"));
+        var advice = write.Policy.HasUnlistedSites
+            ? "Create the resource under the new name, then delete this one"
+            : "Remove the other sites with 'cheops replicants remove-site --keep-replica', "
+                + "then rename the resource at each site, bypassing the agent";
+        return new(ReplicationProblems.NotReplicable($"'{field}' would rename {key.MetaId}, and a replicant keeps its path. {advice}"));
     }
 }

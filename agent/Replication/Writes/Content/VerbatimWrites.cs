@@ -99,7 +99,7 @@ internal sealed class VerbatimWrites(VerbatimParts parts, IWriteStep openGroup, 
     private async Task RecordOtherNameAsync(WriteContext write, ContentDelivery delivery)
     {
         var (put, kind) = (write.Operation, write.Shape.Resource);
-        var location = write.Result.Submission.Response?.Header("Location") ?? "";
+        var location = write.Response?.Header("Location") ?? "";
         if (VerbatimParts.KeyAt(write.Request, location, kind.Name) is not { } other || other == put.Replicant) return;
         if (other.Collection != put.Replicant.Collection) return;
         if (parts.Index.Find(other) is { } known

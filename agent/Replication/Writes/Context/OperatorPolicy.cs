@@ -31,6 +31,9 @@ internal class OperatorPolicy(ReplicationOperator replicationOperator, IReplicat
     /// <summary>Whether a site that allows none of a replicant's other sites changes its replica alone.</summary>
     public virtual bool MayChangeAlone => true;
 
+    /// <summary>Whether sites have replicas that neither a write nor a replicant lists, as the followers of a fleet do.</summary>
+    public virtual bool HasUnlistedSites => false;
+
     /// <summary>Whether a POST without a scope right below a replicant, which no profile describes, is an action on it.</summary>
     public virtual bool GuessesActions => false;
 
@@ -46,7 +49,7 @@ internal class OperatorPolicy(ReplicationOperator replicationOperator, IReplicat
     /// </summary>
     public virtual IWriteStep? Rules => null;
 
-    /// <summary>The operator's lists of steps: the common ones, less what it leaves out, and with its own.</summary>
+    /// <summary>The operator's lists of steps: the common ones, less each that it omits for a reason, and with its own.</summary>
     public virtual WritePhases PhasesFrom(WritePhases common) => common;
 
     /// <summary>Wakes the idle sites of a write, before it is judged by what they allow.</summary>

@@ -53,6 +53,7 @@ internal sealed class WriteContext(
     private WriteContext? _parent;
     private DecodedOperation? _operation;
     private WriteOutcome.Decided? _result;
+    private (OperationView Progress, BufferedResponse Response)? _ungrouped;
     private DeadlineScope? _deadline;
     private IDisposable? _pass;
     private ReplicaHold? _hold;
@@ -92,6 +93,9 @@ internal sealed class WriteContext(
 
     /// <summary>The sites, in ordinal order.</summary>
     public ImmutableArray<string> Sites { get; private set; } = sites;
+
+    /// <summary>Whether the write has an effect at more than one site. <see cref="Sites"/> need not list them all.</summary>
+    public bool IsShared => Sites.Length > 1 || Policy.HasUnlistedSites || Members.Any(static member => member.Sites.Length > 1);
 
     public SiteSource Source { get; private set; } = source;
 
@@ -136,7 +140,11 @@ internal sealed class WriteContext(
 
     public NeedChecks Needs { get; set; } = NeedChecks.None;
 
-    public ISiteGroup Group { get; set; } = null!;
+    public ISiteGroup Group
+    {
+        get => field ?? throw new InvalidOperationException($"a step asks for a group, and {Policy.GetType().Name} has opened none");
+        set;
+    }
 
     /// <summary>How long the client waits for a decision.</summary>
     public int WaitMs { get; private set; } = Proto.Bounds.OperationWaitMaxMs;
@@ -166,10 +174,16 @@ internal sealed class WriteContext(
     /// <summary>The decision, with the operation's latest progress.</summary>
     public WriteOutcome.Decided Result => _result!;
 
+    /// <summary>What the client gets unless a step of <see cref="Phase.Report"/> gives another outcome.</summary>
+    public WriteOutcome Outcome => _ungrouped is { Response: var response } ? new WriteOutcome.Relay(response) : Result;
+
+    /// <summary>The deciding site's response; null where this site does not have it.</summary>
+    public BufferedResponse? Response => _ungrouped?.Response ?? Result.Submission.Response;
+
     /// <summary>The operation's latest progress.</summary>
     public OperationView Progress
     {
-        get => Result.Submission.Operation;
+        get => _ungrouped?.Progress ?? Result.Submission.Operation;
         set => _result = Result with { Submission = Result.Submission with { Operation = value } };
     }
 
@@ -245,6 +259,13 @@ internal sealed class WriteContext(
     {
         (Group, _result) = (submission.Group, new(submission, Policy));
         PlaceInLoad?.Dispose();
+    }
+
+    /// <summary>Notes that this site's service has accepted a write that no group orders. It has no <see cref="Result"/>.</summary>
+    public void NoteAcceptedAt(string self, ServiceResult result, BufferedResponse response)
+    {
+        var accepted = new OperationView(Operation, 0, self, [self]) { Decision = Decision.Accepted };
+        _ungrouped = (accepted.With(self, SiteStep.Applied, result), response);
     }
 
     /// <summary>Forgets an objected operation, and goes back to the one that was captured.</summary>

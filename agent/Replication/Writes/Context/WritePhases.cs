@@ -10,8 +10,9 @@ internal enum Phase
     RouteOnly,
     RouteDryRun,
     Capture,
-    DryRun,
     Place,
+    Screen,
+    DryRun,
     Content,
     Enter,
     Admit,
@@ -25,20 +26,28 @@ internal sealed record ListedStep(Phase Phase, IWriteStep Step, Func<WriteContex
     public bool AppliesTo(WriteContext write) => Step.AppliesTo(write) && (Narrowing is null || Narrowing(write));
 }
 
+/// <summary>A common step that a policy leaves out, narrows or replaces, and why its writes are safe without it.</summary>
+internal sealed record Omission(Type Step, string Reason);
+
 /// <summary>The steps of each phase, in order. It is immutable: a policy derives its own lists from the common ones.</summary>
-/// <remarks>A step is listed once, so its type names it. An edit that names a step which is not listed throws.</remarks>
+/// <remarks>
+/// A step's type names it, in each phase that lists it. An edit throws if it names a step that is not listed. Whatever takes a step away
+/// needs that step's name and a reason, so a new common step reaches every operator.
+/// </remarks>
 internal sealed class WritePhases
 {
     private readonly ImmutableArray<ListedStep> _all;
     private readonly ImmutableArray<ListedStep>[] _byPhase;
 
-    private WritePhases(ImmutableArray<ListedStep> all)
+    private WritePhases(ImmutableArray<ListedStep> all, ImmutableArray<Omission> omissions)
     {
-        _all = all;
+        (_all, Omissions) = (all, omissions);
         _byPhase = Array.ConvertAll(Enum.GetValues<Phase>(), phase => all.RemoveAll(listed => listed.Phase != phase));
     }
 
-    public static WritePhases Empty { get; } = new([]);
+    public static WritePhases Empty { get; } = new([], []);
+
+    public ImmutableArray<Omission> Omissions { get; }
 
     public ImmutableArray<ListedStep> this[Phase phase] => _byPhase[(int)phase];
 
@@ -46,7 +55,7 @@ internal sealed class WritePhases
     public WritePhases With(Phase phase, params IWriteStep[] steps) =>
         steps.Aggregate(this, (phases, step) => phases.Insert(phases._all.Length, new(phase, step)));
 
-    /// <summary>Adds a step right before another, in that one's phase.</summary>
+    /// <summary>Adds a step right before another, in the first phase that lists that one.</summary>
     public WritePhases Before<TStep>(IWriteStep step)
         where TStep : IWriteStep
     {
@@ -54,28 +63,41 @@ internal sealed class WritePhases
         return Insert(at, new(_all[at].Phase, step));
     }
 
-    public WritePhases Without<TStep>()
-        where TStep : IWriteStep => new(_all.RemoveAt(IndexOf<TStep>()));
-
-    /// <summary>Leaves all steps of a phase out, but for those of some types.</summary>
-    public WritePhases Only(Phase phase, params Type[] kept) =>
-        new(_all.RemoveAll(listed => listed.Phase == phase && Array.IndexOf(kept, listed.Step.GetType()) < 0));
-
-    /// <summary>Puts a step in the place of the listed one of its type.</summary>
-    public WritePhases Replacing<TStep>(TStep step)
-        where TStep : IWriteStep => Edit(IndexOf<TStep>(), listed => listed with { Step = step });
+    /// <summary>Leaves a step out.</summary>
+    public WritePhases Without<TStep>(string reason)
+        where TStep : IWriteStep => Edit<TStep>(reason, static _ => null);
 
     /// <summary>Leaves a step out for the writes that fail a condition.</summary>
-    public WritePhases Narrowing<TStep>(Func<WriteContext, bool> condition)
-        where TStep : IWriteStep => Edit(IndexOf<TStep>(), listed => listed with { Narrowing = condition });
+    public WritePhases Narrowing<TStep>(Func<WriteContext, bool> condition, string reason)
+        where TStep : IWriteStep => Edit<TStep>(reason, listed => listed with { Narrowing = condition });
 
-    private WritePhases Insert(int at, ListedStep added) => _all.Any(listed => listed.Step.GetType() == added.Step.GetType())
+    /// <summary>Puts a step in the place of the listed one of its type.</summary>
+    public WritePhases Replacing<TStep>(TStep step, string reason)
+        where TStep : IWriteStep => Edit<TStep>(reason, listed => listed with { Step = step });
+
+    /// <summary>The lists of a policy whose common lists are these.</summary>
+    /// <exception cref="InvalidOperationException">The policy has lost a step that it does not name, as by starting anew.</exception>
+    public WritePhases For(OperatorPolicy policy)
+    {
+        var own = policy.PhasesFrom(this);
+        return _all.Except(own._all).FirstOrDefault(lost => !own.Omissions.Any(one => one.Step == lost.Step.GetType())) is { } unnamed
+            ? throw new InvalidOperationException($"{policy.GetType().Name} lacks {unnamed.Step.GetType().Name}, and gives no reason")
+            : own;
+    }
+
+    private WritePhases Insert(int at, ListedStep added) => this[added.Phase].Any(listed => listed.Step.GetType() == added.Step.GetType())
         ? throw new InvalidOperationException($"{added.Step.GetType().Name} is listed already")
-        : new(_all.Insert(at, added));
+        : new(_all.Insert(at, added), Omissions);
 
-    private WritePhases Edit(int at, Func<ListedStep, ListedStep> edit) => new(_all.SetItem(at, edit(_all[at])));
+    private WritePhases Edit<TStep>(string reason, Func<ListedStep, ListedStep?> edit)
+    {
+        ArgumentException.ThrowIfNullOrWhiteSpace(reason);
+        var type = _all[IndexOf<TStep>()].Step.GetType();
+        var edited = _all.Select(listed => listed.Step.GetType() == type ? edit(listed) : listed).OfType<ListedStep>();
+        return new([.. edited], Omissions.Add(new(type, reason)));
+    }
 
-    private int IndexOf<TStep>() => _all.FirstOrDefault(static listed => listed.Step is TStep) is { } found
+    private int IndexOf<TStep>() => _all.FirstOrDefault(static listed => listed.Step.GetType() == typeof(TStep)) is { } found
         ? _all.IndexOf(found)
         : throw new InvalidOperationException($"{typeof(TStep).Name} is not listed");
 }

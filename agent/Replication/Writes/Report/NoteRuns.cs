@@ -19,7 +19,7 @@ internal sealed class NoteRuns(RunTable table, RunWatch watch) : IWriteStep
             watch.NoteAccepted(write.Group.Id, operation);
 
         if (operation.Kind == OperationKind.Create && write.Shape.Resource is { Runs: true } kind
-            && write.Result.Submission.Response is { Body.Span: [(byte)'{', ..] } response
+            && write.Response is { Body.Span: [(byte)'{', ..] } response
             && table.Find(operation.Key, operation.Id) is { } made)
         {
             // The response spares the read of what is no run after all, such as a pod that is restarted for ever.

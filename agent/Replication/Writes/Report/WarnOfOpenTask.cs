@@ -7,7 +7,7 @@ namespace Cheops.Agent.Replication.Writes.Report;
 internal sealed class WarnOfOpenTask : IWriteStep
 {
     public bool AppliesTo(WriteContext write) =>
-        write.IsAccepted && (DeclaredResults.HasOpenTask(write.Result.Submission.Response) || IsOpenAtAnotherSite(write));
+        write.IsAccepted && (DeclaredResults.HasOpenTask(write.Response) || IsOpenAtAnotherSite(write));
 
     public ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
@@ -19,6 +19,6 @@ internal sealed class WarnOfOpenTask : IWriteStep
 
     // A task that has ended turns its 202 into a 200.
     private static bool IsOpenAtAnotherSite(WriteContext write) =>
-        write is { Shape.Resource.Task: not null, Result.Submission.Response.Status: not 202 }
+        write is { Shape.Resource.Task: not null, Response.Status: not 202 }
         && write.Progress.Sites.Any(site => write.Progress.ResultAt(site) is { Status: 202 });
 }

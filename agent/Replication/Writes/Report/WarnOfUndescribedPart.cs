@@ -7,18 +7,18 @@ namespace Cheops.Agent.Replication.Writes.Report;
 /// <summary>Tells the client that the id in its response holds at this site alone (<see cref="UndescribedParts"/>).</summary>
 internal sealed class WarnOfUndescribedPart(string site) : IWriteStep
 {
-    public bool AppliesTo(WriteContext write) => write is { IsAccepted: true, Sites.Length: > 1 };
+    public bool AppliesTo(WriteContext write) => write is { IsAccepted: true, IsShared: true };
 
     public ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
-        if (UndescribedParts.ChangedIdOf(write.Operation, write.Result.Submission.Response) is { } id)
+        if (UndescribedParts.ChangedIdOf(write.Operation, write.Response) is { } id)
         {
             write.Warn($"{ReplicaWarnings.NameOf(write.Progress.Key)}: the id {id} below it is not translated, so this may have changed "
                 + "another resource at other sites. The profile needs a kind with this path as its 'item'");
         }
 
         var itemId = write.Replicant?.AddressAt(site)?.Id;
-        if (UndescribedParts.IdOf(write.Operation, write.Result.Submission.Response, itemId) is null) return default;
+        if (UndescribedParts.IdOf(write.Operation, write.Response, itemId) is null) return default;
         write.Warn(
             $"{ReplicaWarnings.NameOf(write.Progress.Key)}: each site chose its own id for the new resource below it, so a change by that "
             + "id may reach another resource at other sites. The profile needs a kind with this path as its 'collection'");

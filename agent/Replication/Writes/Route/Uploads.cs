@@ -15,7 +15,7 @@ namespace Cheops.Agent.Replication.Writes.Route;
 /// Keeps an upload (<see cref="UploadProfile"/>) at this site, whose service has issued its location. The request that ends it succeeds
 /// only when what it has made is on its way to the other sites.
 /// </summary>
-internal sealed class Uploads(VerbatimParts parts, IWriteStep openGroup) : IWriteStep
+internal sealed class Uploads(VerbatimParts parts, IWriteStep openGroup, IWriteStep siteToken) : IWriteStep
 {
     private static readonly CallLimits Limits = new(Bounds.VerbatimSizeMax, Bounds.ResponseTimeMaxMs);
 
@@ -23,6 +23,8 @@ internal sealed class Uploads(VerbatimParts parts, IWriteStep openGroup) : IWrit
 
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
+        // The other sites get the content with the client's credential.
+        if (await siteToken.RunAsync(write) is { } refusal) return refusal;
         var (request, site, kind) = (write.Request, parts.Context.Site, write.Shape.Resource.Upload!.Of);
         var call = await parts.SiteClient.TryAsync(request, site);
         if (!call.HasAnswer) return call.Problem ?? throw new IOException("the client has disconnected");

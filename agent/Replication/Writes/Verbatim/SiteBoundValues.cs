@@ -33,7 +33,7 @@ internal sealed class SiteBoundValues(ReplicationContext context)
     /// <summary>Remembers the tokens in the query of an accepted write's <c>Location</c>.</summary>
     public void NoteResponse(WriteContext write)
     {
-        var location = write.Result.Submission.Response?.Header("Location") ?? "";
+        var location = write.Response?.Header("Location") ?? "";
         var (operation, id) = (write.Operation, write.Progress.ResultAt(context.Site)?.LocalId);
         foreach (var (parameter, value) in ParametersOf(location))
         {

@@ -3,15 +3,13 @@ using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Translation.Changes;
-using Cheops.Proto.Scopes;
 
-namespace Cheops.Agent.Replication.Writes.Enter;
+namespace Cheops.Agent.Replication.Writes.Screen;
 
 /// <summary>Refuses a write that the profile's <c>refuses</c> names, since it would not do the same at each site.</summary>
 internal sealed class RefuseByProfile : IWriteStep
 {
-    public bool AppliesTo(WriteContext write) => write.Operation.ResourceProfile is { Refuses.IsEmpty: false }
-        && (write.Sites.Length > 1 || write.Plan.Operator == ReplicationOperator.Fleet);
+    public bool AppliesTo(WriteContext write) => write is { IsShared: true, Operation.ResourceProfile.Refuses.IsEmpty: false };
 
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {

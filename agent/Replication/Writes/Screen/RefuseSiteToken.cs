@@ -6,12 +6,12 @@ using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Translation.Changes;
 using Cheops.Proto.Http;
 
-namespace Cheops.Agent.Replication.Writes.Enter;
+namespace Cheops.Agent.Replication.Writes.Screen;
 
 /// <summary>Refuses a write whose credential holds at one site only. A site without stand-ins would wait for ever to execute it.</summary>
 internal sealed class RefuseSiteToken(string self, NamingSites naming) : IWriteStep
 {
-    public bool AppliesTo(WriteContext write) => write.Sites.Length > 1 || write.Members.Any(static member => member.Sites.Length > 1);
+    public bool AppliesTo(WriteContext write) => write.IsShared;
 
     public ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
