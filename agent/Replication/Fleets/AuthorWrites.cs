@@ -5,12 +5,14 @@ using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Execution.Senders;
+using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Instance.Copies;
 using Cheops.Agent.Replication.Instance.Credentials;
 using Cheops.Agent.Replication.Instance.Reading;
 using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Resources;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
@@ -38,11 +40,17 @@ internal sealed class AuthorWrites(
     {
         var (fleet, key) = (author.Head.Name, write.Replicant);
         RequireOwnPath(fleet, write);
+        RequireOwner(author, write);
         var isNew = write.Kind != OperationKind.Delete && (key.MetaId.Length == 0 || author.Draft.Find(records.AddressOf(key)) is null);
         if (write.Kind == OperationKind.Delete) await NoteMissingDependentsAsync(author, write);
+        var evidence = write.Kind == OperationKind.Delete ? await ReadBeforeAsync(fleet, write) : null;
         await author.IntendAsync(IntentOf(write), mayAdd: isNew);
         _unsettled[fleet] = new(write, null);
-        return await RecordAsync(author, write, await SendAsync(fleet, write));
+        var outcome = await SendAsync(fleet, write);
+        if (evidence is null || await WhyKeptAsync(author, evidence, outcome) is not { } reason)
+            return await RecordAsync(author, write, outcome);
+        End(author, write).NoteSettled();
+        return new(outcome, new(StepState.Failed, reason));
     }
 
     /// <summary>Sends a write, and records nothing.</summary>
@@ -119,6 +127,22 @@ internal sealed class AuthorWrites(
             409, $"{owner.Key.DisplayPath()} belongs to {records.Describe(owner)} at {context.Site}, and a path has one owner");
     }
 
+    // Without an identity, no read tells a user's own resource from its namesake in the fleet. Followers would change the latter.
+    private void RequireOwner(Author author, DecodedOperation write)
+    {
+        if (write.ResourceProfile is not { IsOfUser: true } || OwnRecord(author.Head.Name, write.Replicant) is not { } record
+            || record.Identities.GetValueOrDefault(context.Site, "") is not ("" or ResourceIdentity.ByName)
+            || author.Fleet.Holdings.At(records.AddressOf(record.Key)) is not { Exists: true } held
+            || HeldReplica.Of(held).Actor.Name == Actor.Of(write).Name)
+        {
+            return;
+        }
+
+        throw new FleetException(
+            409, $"each user has their own {record.Resource}, and {record.Key.MetaId} in the fleet {author.Head.Name} is another user's. "
+                + "Nothing was changed. Send the request as that user, or name the kind's \"sameness\" in the profile");
+    }
+
     // A second POST might make a second resource.
     private string AdviceOn(DecodedOperation write)
     {
@@ -156,6 +180,7 @@ internal sealed class AuthorWrites(
         var isMade = outcome is { Kind: OutcomeKind.Done }
             && (outcome.Result.Status == 201 || write is { Method: "POST", Kind: OperationKind.Create });
         var record = own is null || isMade ? NewRecord(fleet, write, outcome, isMade) : own;
+        if (!ReferenceEquals(record, own) && await WhyNotInDefaultTenantAsync(write, record) is { } elsewhere) return elsewhere;
         if (!records.Claim(record))
         {
             await capture.BringAsync(author, write, actor, record.Key, write.ResourceProfile!);
@@ -166,6 +191,37 @@ internal sealed class AuthorWrites(
         var result = await capture.RecordAsync(author, write, new(record, actor), isMade);
         if (result.State != StepState.Done && own is null) records.Release(record);
         return result.State != StepState.Missing ? result : isKnown ? result with { State = StepState.Failed } : StepResult.Done;
+    }
+
+    // The edition gets what a read without the write's marks shows, which may be another resource with the same id.
+    private async Task<StepResult?> WhyNotInDefaultTenantAsync(DecodedOperation write, ReplicantRecord record) =>
+        await instance.Tenants.FindAsync(write, record.Key.ItemPath(record.LocalIds[context.Site])) switch
+        {
+            (Tenant.Other, var marks, _) => new StepResult(
+                StepState.Failed, $"with {marks}, the resource is another tenant's, and only those of the default tenant are replicated"),
+            (Tenant.Unavailable, _, var failure) => new StepResult(StepState.Waiting, failure),
+            _ => null,
+        };
+
+    private async Task<DeletionEvidence> ReadBeforeAsync(string fleet, DecodedOperation deletion)
+    {
+        using var documents = context.Documents.OpenUnlessWithin();
+        var record = OwnRecord(fleet, deletion.Replicant);
+        return new(deletion, record, record is null ? null : await ReadAsync(deletion, record));
+    }
+
+    // The deletion of a replica that is refused, or whose response is lost, is settled by a read anyway.
+    private async Task<string?> WhyKeptAsync(Author author, DeletionEvidence evidence, ExecutionOutcome outcome)
+    {
+        var (deletion, record, _) = evidence;
+        if (record is null)
+        {
+            var isInFleet = author.Draft.IsChangedBy(DraftChange.Of(DraftChangeKind.Delete, records.AddressOf(deletion.Replicant)));
+            return isInFleet ? evidence.WhyKept(context, outcome, null) : null;
+        }
+
+        using var documents = context.Documents.OpenUnlessWithin();
+        return outcome.Kind == OutcomeKind.Done ? evidence.WhyKept(context, outcome, await ReadAsync(deletion, record)) : null;
     }
 
     private ReplicantRecord NewRecord(string fleet, DecodedOperation write, ExecutionOutcome? outcome, bool isMade)

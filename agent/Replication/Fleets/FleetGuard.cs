@@ -6,6 +6,7 @@ using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Requests;
 using Cheops.Agent.Support;
 using Cheops.Proto.Problems;
+using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Replication.Fleets;
 
@@ -15,7 +16,7 @@ namespace Cheops.Agent.Replication.Fleets;
 internal sealed class FleetGuard(FleetSite site, ResourceIndex index, IWriteGuard next) : IWriteGuard
 {
     /// <inheritdoc/>
-    public bool MayApply(in PlannedRequest request, Plan plan) => Concerns(request, plan) || next.MayApply(request, plan);
+    public bool MayApply(in PlannedRequest request, Plan plan) => Concerns(request, plan) || next.MayApply(request, AsExecuted(plan));
 
     /// <inheritdoc/>
     public async ValueTask<(Plan Plan, Problem? Refusal)> CheckAsync(PlannedRequest request, Plan plan)
@@ -33,8 +34,17 @@ internal sealed class FleetGuard(FleetSite site, ResourceIndex index, IWriteGuar
             }
         }
 
-        return plan is not FleetPlan && next.MayApply(request, plan) ? await next.CheckAsync(request, plan) : (plan, null);
+        var executed = AsExecuted(plan);
+        if (!next.MayApply(request, executed)) return (plan, null);
+        var (admitted, refusal) = await next.CheckAsync(request, executed);
+        if (plan is not FleetPlan named) return (admitted, refusal);
+        return (admitted is AllPlan all ? named with { Replicant = all.Replicant } : named, refusal);
     }
+
+    // The other guards see a fleet's write as FleetRequests will execute it: at the author, which may be another site.
+    private Plan AsExecuted(Plan plan) => plan is not FleetPlan named ? plan
+        : site.Find(named.Name) is { Author: null } fleet ? new SitePlan(fleet.Head.Author, IsLocal: false)
+        : new AllPlan(ReplicationOperator.Fleet, [new SitePlan(site.Parts.Trust.Site, IsLocal: true)], named.Replicant);
 
     private static bool IsIn(Entry entry, string address) => entry.Containers.Contains(Entry.NameOf(address)) || entry.IsBelow(address);
 

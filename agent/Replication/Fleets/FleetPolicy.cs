@@ -41,7 +41,7 @@ internal sealed class FleetPolicy(
 
         .Without<RequireUserName>("FleetAdmission requires the user's name for every write that has a credential")
         .Without<RefuseSiteToken>("an edition holds no credential, and FleetAdmission requires the user's name instead")
-        .Without<VerbatimWrites>(NoRequestTravels)
+        .Without<VerbatimWrites>("FleetAdmission refuses a resource that is stored byte for byte")
         .Without<RefuseProbedContent>(FollowersReport)
 
         .Before<AwaitHandover>(new RequireFleetScope(records))

@@ -16,6 +16,7 @@ using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Replication.Writes.Place;
 using Cheops.Agent.Replication.Writes.Verbatim;
 using Cheops.Proto.Operations;
+using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Replication.Writes;
 
@@ -78,7 +79,15 @@ internal sealed record WriteParts
     public required IWriteStep SpareOwnFields { get; init; }
 
     /// <summary>Whether another site has a replicant. One that was taken from all others is changed like this site's own.</summary>
-    public bool IsShared(ReplicantRecord record) => Groups.SitesOf(record.Group).Any(site => site != Context.Site);
+    public bool IsShared(ReplicantRecord record) =>
+        HasUnlistedSites(record) || Groups.SitesOf(record.Group).Any(site => site != Context.Site);
+
+    /// <inheritdoc cref="OperatorPolicy.HasUnlistedSites"/>
+    public bool HasUnlistedSites(ReplicantRecord record) => Policies.Of((ReplicationOperator)record.Operator).HasUnlistedSites;
+
+    /// <summary>A replicant's sites, for a person.</summary>
+    public string DescribeSites(ReplicantRecord record) =>
+        HasUnlistedSites(record) ? "the sites of its fleet" : string.Join(" & ", Groups.SitesOf(record.Group));
 
     /// <summary>Whether this site has a replica of a replicant that <see cref="IsShared"/>.</summary>
     public bool IsSharedHere(ReplicantRecord record) => record.LocalIds.ContainsKey(Context.Site) && IsShared(record);

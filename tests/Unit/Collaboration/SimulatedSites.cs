@@ -5,6 +5,7 @@ using System.Text;
 using Cheops.Agent.Applications;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Sites;
+using Cheops.Agent.Fleets;
 using Cheops.Agent.Health;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Identity;
@@ -203,6 +204,9 @@ internal sealed class SimulatedSites : IAsyncDisposable
         /// <summary>The scopes of its services' creates that come without one.</summary>
         public ImmutableArray<Cheops.Agent.Settings.DefaultScope> DefaultScopes { get; set; } = [];
 
+        /// <summary>Its membership and files for fleets; null for a site that nobody has invited.</summary>
+        public FleetSurroundings? Fleets { get; set; }
+
         /// <summary>Its long commands; null before it replicates.</summary>
         public Cheops.Agent.Api.LongCommands? LongCommands { get; private set; }
 
@@ -282,6 +286,7 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 Journal = journal.Open(OperationLog, new LogRetention()),
                 MergeStorage = new(OpenMergeLog, Exists: MergeLog is not null) { Shelf = this.Shelf = new(), InMemorySizeMax = 0 },
                 Incidents = Incidents,
+                Fleets = Fleets ?? FleetSurroundings.None(Name, _all.Time),
                 Blobs = contents,
                 LongCommands = LongCommands = new(Name, _all.Time),
                 Tokens = _parts.Tokens,

@@ -41,7 +41,7 @@ internal sealed class PathSpellings(WriteParts parts)
         var isSame = Compare(request, own, asSpelled, other, asOwn, replica);
         if (isSame is null)
         {
-            var sites = string.Join(" & ", parts.Groups.SitesOf(record.Group));
+            var sites = parts.DescribeSites(record);
             var text =
                 $"{spelled} may be another spelling of {own}, which is replicated at {sites}. This request is not replicated: use {own}";
             exchange.ForAdmitted.Add("Warning"u8, WarningHeader.Of(parts.Context.Site, text));

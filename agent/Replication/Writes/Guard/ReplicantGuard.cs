@@ -170,7 +170,7 @@ internal sealed class ReplicantGuard(WriteParts parts) : IWriteGuard
         var mayChangeReplica = collection.Length == request.Exchange.Path.TrimEnd((byte)'/').Length
             ? PathCandidates.IdInRequest(resource, body.GetValueOrDefault().Span) is { } id && IsReplica(id)
             : body is { Length: <= Bounds.BodyMemorySizeMax } whole ? PathCandidates.ValuesIn(whole.Span).Any(IsReplica)
-            : parts.Index.ListCollection(service, CollectionOfBatch(request)).Any(member => member.Sites.Length > 1);
+            : parts.Index.ListCollection(service, CollectionOfBatch(request)).Any(member => parts.IsShared(member.Record!));
         if (!mayChangeReplica) return;
 
         var instead = resource.Instead;
@@ -201,8 +201,8 @@ internal sealed class ReplicantGuard(WriteParts parts) : IWriteGuard
             var advice = resource.Collection.IsConvention ? ", or describe that kind in a profile"
                 : resource.IsOfParent ? ""
                 : $", or give {resource.Name} \"belongsTo\": \"parent\" in a profile";
-            Warn("this request is below a replicant, and does not reach all of its sites. "
-                + $"Give it the scope {string.Join(" & ", above.Sites)}{advice}");
+            var scope = parts.Policies.Of(above.Operator).HasUnlistedSites ? "of its fleet" : string.Join(" & ", above.Sites);
+            Warn($"this request is below a replicant, and does not reach all of its sites. Give it the scope {scope}{advice}");
         }
         else if (resource.Collection.IsConvention && exchange.Request.Method != HttpMethod.Post
             && parts.Index.MayBeCollection(service, exchange.Path)
@@ -214,7 +214,8 @@ internal sealed class ReplicantGuard(WriteParts parts) : IWriteGuard
                 + $"replicant, or put \"collection\": \"{Encoding.ASCII.GetString(exchange.Path)}\" into a profile");
         }
 
-        bool MissesSites(ImmutableArray<Replicant> replicants) => replicants.Any(replicant => replicant.Sites.Except(reached).Any());
+        bool MissesSites(ImmutableArray<Replicant> replicants) => replicants.Any(replicant => replicant.Sites.Except(reached).Any()
+            || (parts.Policies.Of(replicant.Operator).HasUnlistedSites && (plan as AllPlan)?.Operator != replicant.Operator));
 
         void Warn(string text) => exchange.ForAdmitted.Add("Warning"u8, WarningHeader.Of(_site, text));
     }

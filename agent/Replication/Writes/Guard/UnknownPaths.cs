@@ -143,7 +143,7 @@ internal sealed class UnknownPaths(WriteParts parts)
         + record.Key.Service);
 
     private Problem Refusal(ReplicantRecord record, string reason, string advice) => ReplicationProblems.NotReplicable(
-        $"the resource was created at {string.Join(" & ", parts.Groups.SitesOf(record.Group))}, and {reason}. Nothing was changed. "
-        + $"{advice}. To change this resource site by site, "
-        + $"run {record.Key.Advice("remove-site", "SITE", "--keep-replica")} for all sites but one");
+        $"the resource was created at {parts.DescribeSites(record)}, and {reason}. Nothing was changed. "
+        + (parts.HasUnlistedSites(record) ? advice : $"{advice}. To change this resource site by site, "
+            + $"run {record.Key.Advice("remove-site", "SITE", "--keep-replica")} for all sites but one"));
 }
