@@ -49,7 +49,7 @@ internal sealed class DriftWatch(FleetParts parts, Fleet fleet)
     public IEnumerable<Holding> Comparable => fleet.Holdings.All.Where(static held => held.Exists && !held.Entry.Is(EntryMarks.Run));
 
     /// <summary>Compares the suspects, and marks those that the next steps are to mend. The caller has the fleet's turn.</summary>
-    /// <param name="isNewEdition">Whether all resources are compared and mended, whatever the setting.</param>
+    /// <param name="isNewEdition">Whether all resources are compared, and their drift is mended whatever the setting.</param>
     public async Task LookAsync(bool isNewEdition)
     {
         List<string> suspects;
@@ -66,11 +66,29 @@ internal sealed class DriftWatch(FleetParts parts, Fleet fleet)
             var result = await parts.Resources.CompareAsync(fleet.Head, held, content);
             if (result.State == StepState.Waiting) continue;
 
-            var finding = result.State == StepState.Missing ? Missing : Report.Shorten(result.Detail);
-            var mends = finding.Length > 0 && (isNewEdition || MayMend(held.Entry, finding));
+            parts.Resources.BeginRepair(held, out var cause)?.Dispose();
+            var finding = FindingOn(held, result, cause);
+            var mends = finding.Length > 0 && cause.Length == 0 && (isNewEdition || MayMend(held.Entry, finding));
             if (mends || finding != held.Finding) fleet.Holdings.Put(held with { Finding = finding, IsStale = mends });
             if (mends && result.State == StepState.Missing) await BringContainersAsync(held.Entry);
         }
+    }
+
+    /// <summary>Keeps a step from writing a resource that a client may have changed here. The caller has the fleet's turn.</summary>
+    /// <param name="held">The resource.</param>
+    /// <param name="wanted">The content that the step would write.</param>
+    /// <param name="cause">That client's request.</param>
+    /// <returns>The step's result; null when the resource has no such change.</returns>
+    public async Task<StepResult?> WithholdAsync(Holding held, byte[] wanted, string cause)
+    {
+        var result = await parts.Resources.CompareAsync(fleet.Head, held, wanted);
+        if (result.State == StepState.Failed && fleet.Editions.Read(held.Entry.Content) is { } former)
+            result = await parts.Resources.CompareAsync(fleet.Head, held, former);
+        if (result.State is StepState.Done or StepState.Waiting) return result.State == StepState.Done ? null : result;
+
+        var finding = FindingOn(held, result, cause);
+        if (held.IsStale || finding != held.Finding) fleet.Holdings.Put(held with { Finding = finding, IsStale = false });
+        return StepResult.Done;
     }
 
     /// <summary>Reads all resources for a person's check, after a pass without findings. Returns what is wrong; null for nothing.</summary>
@@ -93,6 +111,17 @@ internal sealed class DriftWatch(FleetParts parts, Fleet fleet)
             : $"{first}{(differing.Count > 1 ? $" (and {Plural.Of(differing.Count - 1, "more resource")})" : "")}. "
                 + $"No write to the fleet {fleet.Name} "
                 + "has set the differing fields. Set them with the fleet's scope, or list them as 'siteSpecific' in the profile";
+    }
+
+    // The cause that was named first stays, since later writes came after the difference.
+    private string FindingOn(Holding held, StepResult result, string cause)
+    {
+        var finding = result.State == StepState.Missing ? Missing : Report.Shorten(result.Detail);
+        if (finding.Length == 0 || cause.Length == 0) return finding;
+        finding += ", possibly by ";
+        return held.Finding.StartsWith(finding, StringComparison.Ordinal)
+            ? held.Finding
+            : Report.Shorten($"{finding}{cause}. No edition changes it until you run {fleet.RepairCommand}");
     }
 
     private bool MayMend(Entry entry, string finding)

@@ -17,7 +17,7 @@ internal sealed class FollowSteps(FleetParts parts, Fleet fleet)
 
     private IFleetResources Resources => parts.Resources;
 
-    /// <summary>Whether a person lets creates take over the site's own resources.</summary>
+    /// <summary>Whether a person lets creates take over the site's own resources, and writes undo its clients' changes.</summary>
     public bool Overwrites { get; set; }
 
     /// <summary>The holdings for a plan. The create that goes on is none yet.</summary>
@@ -114,6 +114,13 @@ internal sealed class FollowSteps(FleetParts parts, Fleet fleet)
             && Resources.Claim(fleet.Head, held))
             held = held with { State = HoldingState.Written };
         if (held is not { Exists: true }) return await CreateAsync(entry, held, content);
+
+        using var repair = Resources.BeginRepair(held, out var cause);
+        if (cause.Length > 0 && !Overwrites && !entry.Is(EntryMarks.Run)
+            && await fleet.Follower.Drift.WithholdAsync(held, content, cause) is { } withheld)
+        {
+            return withheld;
+        }
 
         if (!held.IsStale) held = Holdings.Put(held with { IsStale = true });
         if (await ChangeAsync(entry, held, content) is { State: not StepState.Missing } changed) return changed;

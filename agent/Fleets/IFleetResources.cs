@@ -56,6 +56,11 @@ internal interface IFleetResources
     /// <summary>Compares a resource with a content.</summary>
     Task<StepResult> CompareAsync(Head head, Holding held, ReadOnlyMemory<byte> content);
 
+    /// <summary>Asks whether a client may have changed a resource here. Such clients wait until the result is disposed of.</summary>
+    /// <param name="held">The resource.</param>
+    /// <param name="cause">Those clients' requests since the resource's last clean check; empty for none.</param>
+    IDisposable? BeginRepair(Holding held, out string cause);
+
     /// <summary>Compares also the fields that followers leave alone, since no write has named them.</summary>
     Task<StepResult> CompareWholeAsync(Head head, Holding held, ReadOnlyMemory<byte> content);
 

@@ -111,6 +111,7 @@ internal sealed class AgentReplication(
             Mesh = mesh,
             Table = _stores.Table,
             Journal = _stores.Journal,
+            Files = new(context.Data.Path),
             MergeStorage = new((visit, lost) => FasterOperationLog.Open(merge, visit, MergeStorage.Options, lost), Directory.Exists(merge))
             {
                 Incarnation = context.Data.Incarnation,

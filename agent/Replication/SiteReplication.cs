@@ -101,7 +101,8 @@ internal sealed class SiteReplication : IAsyncDisposable
         var containers = new UnconfirmedContainer(context, Index, groups);
         var (viewer, activity) = (new ReplicaViewer(context, instance, variants, parts.Seal), new ReplicaActivity());
         var creates = new RunningCreates(context, Index);
-        var effects = new EffectCheck(context, groups, Index.Notes, instance, requests, viewer, activity, creates);
+        (BroadWrites, var reach) = (new(context, Index.Notes, parts.Files), new WriteReach(Index, parts.Time));
+        var effects = new EffectCheck(context, groups, Index.Notes, instance, requests, viewer, activity, creates, BroadWrites, reach);
         var shared = new ProtocolParts
         {
             Context = context,
@@ -140,8 +141,8 @@ internal sealed class SiteReplication : IAsyncDisposable
         var conflicts = new WriteConflictDetector(context, changes);
         var retrier = new FailedReplicaRetrier(context, groups, Index, changes, reconciler, instance.Origins);
         var outcomes = new RepairOutcomes(context, Index, reconciler);
-        var looks = new ReplicaLooks(context, groups, Index, viewer, activity, probe);
-        Checking = new SiteChecking(context, groups, Index, instance, looks, checks, changes, outcomes, creates, parts.DriftOf);
+        var looks = new ReplicaLooks(context, groups, Index, viewer, activity, probe, BroadWrites);
+        Checking = new SiteChecking(context, groups, Index, instance, looks, checks, changes, outcomes, creates, reach, parts.DriftOf);
         Checking.Mender.HasOwnValues = restoreCalls.HasOwnValuesAsync;
 
         // Operators and reads.
@@ -149,7 +150,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         var reporter = new LocalShareReporter(context, groups, Index, instance, divider);
         _current = new CurrentReplicas(context, Protocol, Index, Ids);
         Fleets = new SiteFleets(
-            shared, parts.Fleets, new(context, instance, requests, variants), sender, viewer, parts.DriftOf,
+            shared, parts.Fleets, new(context, instance, requests, variants), sender, viewer, BroadWrites, parts.DriftOf,
             line => parts.Warn("Fleet", line));
         Checking.Sweep.LookedAtFleet = Fleets.Notice;
         var policies = new OperatorPolicies(
@@ -258,6 +259,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             differenceCalls.Tick,
             new RestoreSweep(differences, keeper, restoreCalls).Tick,
             new ReplicaVerifier(context, groups, Index, instance, probe, divider.RestoreAsync).Tick,
+            BroadWrites.Tick,
             Checking.Tick,
             new ShareRebalancer(context, groups, Index, silent, divider, parts.TakeOverAfter).Tick,
             reporter.Tick,
@@ -294,6 +296,8 @@ internal sealed class SiteReplication : IAsyncDisposable
     public AtRisk AtRisk { get; }
 
     public SiteChecking Checking { get; }
+
+    public BroadWrites BroadWrites { get; }
 
     public ReplicationStatus Status { get; }
 
@@ -370,6 +374,7 @@ internal sealed class SiteReplication : IAsyncDisposable
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
+        await BroadWrites.StopAsync();
         try
         {
             await Protocol.CheckpointAsync();

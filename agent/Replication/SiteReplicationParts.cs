@@ -16,6 +16,7 @@ using Cheops.Agent.Settings;
 using Cheops.Agent.Tracing;
 using Cheops.Agent.Transport;
 using Cheops.Agent.Workflows;
+using Cheops.Store;
 using Cheops.Store.Table;
 
 namespace Cheops.Agent.Replication;
@@ -40,6 +41,9 @@ internal sealed class SiteReplicationParts
     public required Journal Journal { get; init; }
 
     public required MergeStorage MergeStorage { get; init; }
+
+    /// <summary>Has the file of <see cref="Index.BroadWrites"/>.</summary>
+    public SmallFiles Files { get; init; } = new(null);
 
     public required BlobStore Blobs { get; init; }
 

@@ -30,7 +30,10 @@ internal interface IReplicants
     bool AreBeingCreated => false;
 
     /// <summary>Waits, for a moment at most, until the index knows whether a path is that of such a replica.</summary>
-    Task AwaitCreatedAsync(string service, byte[] path) => Task.CompletedTask;
+    /// <param name="service">The write's service.</param>
+    /// <param name="path">Its path.</param>
+    /// <param name="byName">Whether it also waits for a create of its name. A write with a scope is ordered behind that anyhow.</param>
+    Task AwaitCreatedAsync(string service, byte[] path, bool byName) => Task.CompletedTask;
 
     /// <summary>Whether all is known that was known before the start: asked first, since it costs nothing.</summary>
     bool AreKnown { get; }

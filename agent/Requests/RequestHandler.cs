@@ -121,14 +121,14 @@ internal sealed class RequestHandler(RequestSteps steps) : IExchangeHandler
 
     // 3. What may name a replicant is looked up off the threads that serve sockets.
     private ValueTask LookUpAsync(Exchange exchange, ServiceProfile profile, in FoundScope found) =>
-        steps.Replicants.Index.MayName(exchange.Origin.Service, exchange.ResourcePath) ? HandleNamedAsync(exchange, profile, found)
-        : found is { Scope: null, Workflow: null } && !RequestPlanner.IsRead(exchange.Request) && steps.Replicants.AreBeingCreated
+        found.Workflow is null && !RequestPlanner.IsRead(exchange.Request) && steps.Replicants.AreBeingCreated
             ? LookUpAfterCreatesAsync(exchange, profile, found)
+        : steps.Replicants.Index.MayName(exchange.Origin.Service, exchange.ResourcePath) ? HandleNamedAsync(exchange, profile, found)
         : PlanAsync(exchange, profile, found, mayNameReplicant: false);
 
     private async ValueTask LookUpAfterCreatesAsync(Exchange exchange, ServiceProfile profile, FoundScope found)
     {
-        await steps.Replicants.AwaitCreatedAsync(exchange.Origin.Service, exchange.ResourcePath.ToArray());
+        await steps.Replicants.AwaitCreatedAsync(exchange.Origin.Service, exchange.ResourcePath.ToArray(), byName: found.Scope is null);
         await (steps.Replicants.Index.MayName(exchange.Origin.Service, exchange.ResourcePath)
             ? HandleNamedAsync(exchange, profile, found)
             : PlanAsync(exchange, profile, found, mayNameReplicant: false));

@@ -70,6 +70,7 @@ internal sealed class SiteRequests(
             if (replicants.Hold is { IsOver: false } hold) await hold.PassAsync(exchange);
             replicants.LeftOut?.AddTo(exchange);
             if (!await AboutFinder.FindAsync(exchange, profile)) return;
+            await AwaitCreatedAsync(exchange, opening.Service);
             if (!await replicants.IsKnownAsync(exchange, opening.Service)) return;
             var request = new PlannedRequest
             {
@@ -101,6 +102,11 @@ internal sealed class SiteRequests(
             if (workflow is not null) workflows.Finish(workflow);
         }
     }
+
+    private Task AwaitCreatedAsync(Exchange exchange, string service) =>
+        replicants.AreBeingCreated && !RequestPlanner.IsRead(exchange.Request)
+            ? replicants.AwaitCreatedAsync(service, exchange.ResourcePath.ToArray(), byName: false)
+            : Task.CompletedTask;
 
     // A watch or a shell may outlast a reload.
     private string? WhyNotAllowed(Exchange exchange, InboundStream link, ServiceProfile profile)

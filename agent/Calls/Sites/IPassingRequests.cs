@@ -3,10 +3,16 @@ namespace Cheops.Agent.Calls.Sites;
 /// <summary>Watches the requests that an instance here gets without becoming operations, for signs that a replica has changed.</summary>
 internal interface IPassingRequests
 {
-    /// <summary>Whether a request may change a replica unrecognized. Asked for every one: never blocks, and allocates nothing.</summary>
+    /// <summary>Whether a request may change replicas that it does not name. It never blocks, and allocates nothing for a read.</summary>
+    bool MayBeBroad(in PlannedRequest request);
+
+    /// <summary>Sends such a request, and keeps automatic repairs from undoing it.</summary>
+    ValueTask<Call> SendBroadAsync(PlannedRequest request, Func<PlannedRequest, ValueTask<Call>> send);
+
+    /// <summary>Whether a request may name a replica by a second path or in its body. It never blocks, and allocates nothing.</summary>
     bool MayTouch(in PlannedRequest request);
 
-    /// <summary>Prepares to learn which replicas such a request names.</summary>
+    /// <summary>Prepares to learn which replicas such a request names, so that its client can be warned.</summary>
     /// <returns>
     /// The request to send, whose body is searched as it passes, and what looks at those replicas once the service has accepted it.
     /// </returns>

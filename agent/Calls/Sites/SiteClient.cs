@@ -109,7 +109,12 @@ internal sealed class SiteClient(
         : SendAsync(request, at);
 
     private ValueTask<Call> SendAsync(in PlannedRequest request, string at) =>
-        at != site ? TryThereAsync(request, at) : Passing?.MayTouch(request) == true ? TryExaminedAsync(request) : TryHereAsync(request);
+        at != site ? TryThereAsync(request, at)
+        : Passing?.MayBeBroad(request) == true ? Passing.SendBroadAsync(request, TryPassingAsync)
+        : TryPassingAsync(request);
+
+    private ValueTask<Call> TryPassingAsync(PlannedRequest request) =>
+        Passing?.MayTouch(request) == true ? TryExaminedAsync(request) : TryHereAsync(request);
 
     private ValueTask SeeAnsweredAsync(in PlannedRequest request, int status, long created)
     {

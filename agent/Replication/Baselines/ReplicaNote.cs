@@ -84,6 +84,9 @@ internal sealed record ReplicaNote
     /// <summary>When the newest operation entered that the baseline knows of.</summary>
     public long ChangedUnixMs { get; init; }
 
+    /// <summary>The number of the service's last broad write before the replica's last clean check; 0 for none.</summary>
+    public long CleanAfter { get; init; }
+
     /// <summary>The fields that lack an effect, or that a client has touched, for a person. The agent may be unable to read them.</summary>
     public string Suspected { get; init; } = "";
 
@@ -107,7 +110,7 @@ internal sealed record ReplicaNote
         Finding?.Write(writer);
         writer.Number(ChangedUnixMs).Text(Suspected).Byte((byte)Fields.Length);
         foreach (var field in Fields) writer.Small((int)field.Name).Small((int)field.Value).Byte((byte)field.Marks);
-        return writer.Written;
+        return (CleanAfter == 0 ? writer : writer.Number(CleanAfter)).Written;
     }
 
     /// <summary>Null when it is malformed, or of a later format.</summary>
@@ -124,6 +127,7 @@ internal sealed record ReplicaNote
         };
         var fields = new WatchedField[reader.Byte()];
         for (var at = 0; at < fields.Length; at++) fields[at] = new((uint)reader.Small(), (uint)reader.Small(), (WatchMarks)reader.Byte());
+        if (!reader.IsWhole) note = note with { CleanAfter = reader.Number() };
         return reader.IsWhole && fields.Length <= Baseline.FieldsMax ? note with { Fields = [.. fields] } : null;
     }
 }

@@ -18,7 +18,7 @@ internal sealed class LookCalls(ReplicationContext context, GroupRegistry groups
     /// <summary>Most fields whose values are shown.</summary>
     public const int ValuesMax = 16;
 
-    private const string LookPath = "/look", JudgePath = "/judge", ValuesPath = "/values";
+    private const string LookPath = "/look", JudgePath = "/judge", ValuesPath = "/values", CausePath = "/cause";
 
     private readonly AgentClient _client = context.ClientOf(LinkService, new(Bounds.ComparedSizeMax, Bounds.SlowProbeTimeMaxMs));
 
@@ -32,6 +32,16 @@ internal sealed class LookCalls(ReplicationContext context, GroupRegistry groups
 
     /// <summary>Has a site come to a verdict of its own now. No site takes another's word for a finding on its replica.</summary>
     public Task TellAsync(string site, ReplicantKey key) => CallAsync(site, JudgePath, key.Write(new()), key);
+
+    /// <summary>The broad writes that may have changed a site's replica; null when the site cannot tell.</summary>
+    public async Task<string?> CauseAsync(string site, ReplicantKey key)
+    {
+        if (site == context.Site) return looks.Writes.CauseOf(key);
+        if (await CallAsync(site, CausePath, key.Write(new()), key) is not { } body) return null;
+        var reader = new EntryReader(body);
+        var cause = reader.Text(Bounds.ResponseExcerptSizeMax / 2);
+        return reader.IsWhole ? cause : null;
+    }
 
     /// <summary>A site's values at some paths, as JSON text; empty for an absent one. Null when the site cannot tell.</summary>
     public async Task<string[]?> ValuesAsync(string site, ReplicantKey key, string[] paths)
@@ -55,6 +65,8 @@ internal sealed class LookCalls(ReplicationContext context, GroupRegistry groups
         {
             case LookPath:
                 return AgentResponse.Binary((await LookForAsync(request.Site, record, verdictKey)).Encode());
+            case CausePath:
+                return AgentResponse.Binary(new EntryWriter().Text(looks.Writes.CauseOf(key)).Written);
             case JudgePath:
                 await Judge(key).IgnoringErrors();
                 return new(200);
@@ -71,7 +83,7 @@ internal sealed class LookCalls(ReplicationContext context, GroupRegistry groups
         var key = ReplicantKey.Read(ref reader);
         var verdictKey = request.Target == LookPath ? reader.Bytes(OperationId.Size).ToArray() : [];
         var paths = request.Target == ValuesPath ? reader.Texts(ValuesMax, Bounds.TargetSizeMax) : [];
-        return reader.IsWhole && request.Target is LookPath or JudgePath or ValuesPath ? (key, verdictKey, paths) : null;
+        return reader.IsWhole && request.Target is LookPath or JudgePath or ValuesPath or CausePath ? (key, verdictKey, paths) : null;
     }
 
     // This site may have executed an operation of which the asking site has not heard yet.

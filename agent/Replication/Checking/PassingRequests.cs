@@ -1,6 +1,7 @@
 using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Headers;
 using Cheops.Agent.Calls.Sites;
+using Cheops.Agent.Planning;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Baselines;
 using Cheops.Agent.Replication.Index;
@@ -10,22 +11,19 @@ using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Watching;
 using Cheops.Agent.Requests;
 using Cheops.Agent.Support;
+using Cheops.Proto.Http;
 using Cheops.Proto.Operations;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Agent.Replication.Checking;
 
 /// <summary>
-/// Has a replica looked at when a request gets a 404 for it, or when a write that is no operation holds its id. Such a write may have
-/// changed the replica by a second path, at this site alone.
+/// Watches the requests that are no operations. It enters broad writes into <see cref="BroadWrites"/>. It has a replica looked at when a
+/// request gets a 404 for it, or when a write holds its id, and warns the client if that write has changed it at this site alone.
 /// </summary>
-/// <remarks>
-/// A write in which no id is found, such as a deletion by a filter or a compressed batch, counts as drift. <c>CHEOPS_DRIFT=repair</c>
-/// undoes it.
-/// </remarks>
 internal sealed class PassingRequests(
     ReplicationContext context, ResourceIndex index, LocalInstance instance, ReplicaLooks looks, Suspicions suspicions,
-    RunningCreates creates) : IPassingRequests
+    RunningCreates creates, WriteReach reach) : IPassingRequests
 {
     /// <summary>Most replicas that are looked at for one write.</summary>
     private const int NamedMax = 8;
@@ -33,6 +31,29 @@ internal sealed class PassingRequests(
     private readonly Lock _gate = new();
     private long _secondAt;
     private int _looks;
+
+    /// <inheritdoc/>
+    /// <remarks>A write that has stopped waiting for a create counts too, since the index cannot tell yet what it changes.</remarks>
+    public bool MayBeBroad(in PlannedRequest request)
+    {
+        var exchange = request.Exchange;
+        if (request.Question is not null || RequestPlanner.IsRead(exchange, request.Profile)) return false;
+        if (creates.AreRunning && creates.IsOverdueAt(request.Service, exchange.ResourcePath)) return true;
+        return (index.Any || !index.Expected.IsRecovered) && exchange.About is null && reach.MayBeBroad(
+            request.Service, exchange.ResourceMatchIn(request.Profile), exchange.Request.MethodBytes, exchange.ResourcePath,
+            hasQuery: !TargetParts.QueryOf(exchange.Target).IsEmpty);
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask<Call> SendBroadAsync(PlannedRequest request, Func<PlannedRequest, ValueTask<Call>> send)
+    {
+        using var write = await looks.Writes.BeginAsync(request.Service, NameOf(request));
+        if (write.IsBesideRepair)
+            Warn(request, $"an automatic repair at {context.Site} was running beside this request, and may undo it. Check its result");
+        var call = await send(request);
+        write.End = EndOf(request, call);
+        return call;
+    }
 
     /// <inheritdoc/>
     public bool MayTouch(in PlannedRequest request) => index.Any && request.Question is null && index.Store.Hints.MayHaveIds
@@ -59,22 +80,21 @@ internal sealed class PassingRequests(
     /// <inheritdoc/>
     public async Task SeeMetCreateAsync(PlannedRequest request, long created)
     {
-        var path = request.Exchange.ResourcePath.ToArray();
-        if (await creates.FindMadeSinceAsync(request.Service, path, created) is { } key)
+        var (made, isRunning) = await creates.FindMetAsync(request.Service, request.Exchange.ResourcePath.ToArray(), created);
+        if (made is null && !isRunning) return;
+        using (var write = await looks.Writes.BeginAsync(request.Service, NameOf(request))) write.End = WriteEnd.Executed;
+        if (made is { } key)
         {
-            await Scheduling.Yield();
-            index.Notes.MarkNew(key, NoteMarks.MaybeTouched);
             suspicions.Raise(key);
-            Warn($"just as {key.DisplayPath()} was replicated here. Retry the request");
+            WarnAlone($"just as {key.DisplayPath()} was replicated here. Retry the request");
         }
-        else if (creates.MayBeMaking(request.Service, path))
+        else
         {
-            Warn("while a replicated create of the same name was still running. "
+            WarnAlone("while a replicated create that may have made its resource was still running. "
                 + "Retry when 'cheops operations' no longer lists the create");
         }
 
-        void Warn(string when) => request.Exchange.ForAdmitted.Add(
-            "Warning"u8, WarningHeader.Of(context.Site, $"this request was executed only at {context.Site}, {when}"));
+        void WarnAlone(string when) => Warn(request, $"this request was executed only at {context.Site}, {when}");
     }
 
     /// <inheritdoc/>
@@ -83,6 +103,25 @@ internal sealed class PassingRequests(
         if (request.Question is null && index.MayName(request.Service, request.Exchange.ResourcePath) && TryCount())
             _ = LookAfterNotFoundAsync(request.Service, request.Exchange.ResourcePath.ToArray()).IgnoringErrors();
     }
+
+    private static string NameOf(in PlannedRequest request) =>
+        WriteReach.NameOf(request.Profile, request.Exchange.Request.MethodBytes, request.Exchange.Path);
+
+    // An error of the server may come after a part of the work, and a response without a length may be sent while the work goes on.
+    private WriteEnd EndOf(in PlannedRequest request, Call call)
+    {
+        if (!call.HasAnswer) return call.Outcome.Kind == AttemptKind.NotReached ? WriteEnd.Harmless : WriteEnd.Unfinished;
+        var (exchange, response) = (request.Exchange, call.Answer);
+        var isHarmless = response.Status is (>= 400 and < 500) or 501 || reach.IsCreate(
+            request.Service, exchange.ResourceMatchIn(request.Profile), exchange.Request.MethodBytes, exchange.ResourcePath,
+            response.Status, response.Has(KnownField.Location));
+        return isHarmless ? WriteEnd.Harmless
+            : response.Status is 202 or >= 500 || response.Framing is not (BodyFraming.None or BodyFraming.Length) ? WriteEnd.Unfinished
+            : WriteEnd.Executed;
+    }
+
+    private void Warn(in PlannedRequest request, string text) =>
+        request.Exchange.ForAdmitted.Add("Warning"u8, WarningHeader.Of(context.Site, text));
 
     // A profile's path for items also matches a batch, such as POST /db/_bulk_docs.
     private bool IsUndescribed(in PlannedRequest request) => request.Match.Kind is PathKind.None or PathKind.Convention
@@ -143,7 +182,7 @@ internal sealed class PassingRequests(
         using var documents = context.Documents.OpenUnlessWithin();
         using var visit = looks.Activity.Look(record.Key);
         var (note, site) = (index.Notes.Of(record), context.Site);
-        if (note.Has(NoteMarks.Ended) || note.Finding is { ChangedAt: "" } || note.LacksEffect) return true;
+        if (note.Has(NoteMarks.Ended) || note.Finding is { ChangedAt: "", Cause: "" } || note.LacksEffect) return true;
         if (note.Has(NoteMarks.Unsure)) return false;
         var reader = instance.Operations.Read(Principal.ClientOf(request, [site], instance.Credentials), record);
         var sight = await looks.Viewer.ReadAsync(record, reader, note.Has(NoteMarks.Bulky), cancellation);
@@ -163,7 +202,7 @@ internal sealed class PassingRequests(
         suspicions.Raise(record.Key);
         var text = $"this request was executed only at {site}, where the replicant {record.Key.DisplayPath()} "
             + $"{(isGone ? "is now missing" : $"has changed in {what}")}. Only a request to the replicant's own path reaches all its sites";
-        request.Exchange.ForAdmitted.Add("Warning"u8, WarningHeader.Of(site, text));
+        Warn(request, text);
         return true;
     }
 }

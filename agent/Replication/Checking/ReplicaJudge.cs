@@ -69,6 +69,7 @@ internal sealed class ReplicaJudge
     {
         using var documents = _context.Documents.OpenUnlessWithin();
         using var visit = _looks.Activity.Look(key);
+        var lastWrite = _looks.Writes.LastIn(key.Service);
         if (await _looks.LookAsync(key, isForVerdict: true) is not { } own || _groups.Find(own.Record.Group) is not { } group
             || !group.RemainingSites.Contains(_site))
         {
@@ -81,14 +82,15 @@ internal sealed class ReplicaJudge
         var (looks, judgement) = _context.AreAllChecking(group.RemainingSites)
             ? await CompareAsync(group, own)
             : ([], await CompareAsReleasedAsync(own));
-        if (judgement.IsPostponed || visit.IsCrossed || group.BacklogOf(key).OpenAt(_site) > 0) return later;
+        if (judgement.IsPostponed) return later;
 
-        var finding = WithUncompared(judgement, own, looks, group);
+        var finding = await WithCauseAsync(key, WithUncompared(judgement, own, looks, group), earlier);
+        if (visit.IsCrossed || group.BacklogOf(key).OpenAt(_site) > 0) return later;
         if (finding is not null && finding != earlier && MayBeExplained(key, finding, judgement, group)) return later;
         if (AwaitsBusySite(finding, judgement, looks)) return later;
         finding = finding is null ? null
             : finding with { SinceUnixMs = earlier?.SinceUnixMs ?? _context.Time.GetUtcNow().ToUnixTimeMilliseconds() };
-        var renewed = finding is null && IsConclusive(own, judgement, looks, group) ? Renewed(own, judgement.Verdict) : null;
+        var renewed = finding is null && IsConclusive(own, judgement, looks, group) ? Renewed(own, judgement.Verdict, lastWrite) : null;
         Record(key, earlier, finding, () => visit.IsCrossed ? null : renewed);
         if (tellsOthers) await TellAsync(key, looks, earlier, finding);
         return judgement with { Finding = finding };
@@ -105,6 +107,17 @@ internal sealed class ReplicaJudge
         }
 
         return judgement;
+    }
+
+    // The cause that was named first stays, since later writes came after the difference.
+    private async Task<Finding?> WithCauseAsync(ReplicantKey key, Finding? finding, Finding? earlier)
+    {
+        if (finding is null) return null;
+        var known = earlier is not null && finding with { Cause = earlier.Cause } == earlier ? earlier.Cause : "";
+        var sites = finding.HasCulprit || finding.Other.Length == 0 ? finding.Sites : finding.Sites.Add(finding.Other);
+        var causes = await Task.WhenAll(sites.Select(site => _calls.CauseAsync(site, key)));
+        var isKept = known.Length > 0 && Array.Exists(causes, static cause => cause is not "");
+        return finding with { Cause = isKept ? known : Array.Find(causes, static cause => cause is { Length: > 0 }) ?? "" };
     }
 
     // A finding that stands only because its other site is executing an operation is judged again soon, and not by the next sweep.
@@ -288,11 +301,12 @@ internal sealed class ReplicaJudge
                 || Array.Exists(looks, look => look.Site == site && look.State == LookState.Unreadable))
             || (judgement.Compared.Length > 1 && own.State == LookState.Present && !_looks.IsTrusted(own)));
 
-    private ReplicaNote Renewed(Look own, Verdict? verdict)
+    private ReplicaNote Renewed(Look own, Verdict? verdict, long lastWrite)
     {
         var note = own.Note.Without(NoteMarks.Unsure | NoteMarks.Leads | NoteMarks.Touched | ReplicaNote.Doubts) with
         {
             Suspected = "",
+            CleanAfter = lastWrite,
         };
         if (own.State == LookState.Gone) return note.With(NoteMarks.Ended);
         if (own.Fields is { } fields)

@@ -34,13 +34,15 @@ internal sealed record Look(LookState State, ReplicantRecord Record, ReplicaNote
 /// <summary>Reads this site's replicas as the agent, and holds them against their baselines. It changes no replica.</summary>
 internal sealed class ReplicaLooks(
     ReplicationContext context, GroupRegistry groups, ResourceIndex index, ReplicaViewer viewer, ReplicaActivity activity,
-    ReplicaProbe probe)
+    ReplicaProbe probe, BroadWrites writes)
 {
     private readonly string _site = context.Site;
 
     public ReplicaViewer Viewer => viewer;
 
     public ReplicaActivity Activity => activity;
+
+    public BroadWrites Writes => writes;
 
     /// <summary>Looks at a replica; null when this site has no such replicant with other sites.</summary>
     /// <param name="key">The replicant.</param>
@@ -60,7 +62,7 @@ internal sealed class ReplicaLooks(
         if (record.IsUnconfirmedAt(_site) || record.IsProvisionalAt(_site)) return look with { State = LookState.Unreadable };
 
         using var documents = context.Documents.OpenUnlessWithin();
-        var (own, reader) = (index.Differences.Find(record), viewer.AsOperator(record));
+        var (own, reader, lastWrite) = (index.Differences.Find(record), viewer.AsOperator(record), writes.LastIn(key.Service));
         var sight = await viewer.ReadAsync(record, reader, look.Note.Has(NoteMarks.Bulky), context.Closing);
         if (isForVerdict && sight.Fields is { } first && viewer.BaselineOf(key, look.Note) is var baseline
             && (!baseline.IsComplete || baseline.MovedIn(first).Count > 0))
@@ -70,7 +72,7 @@ internal sealed class ReplicaLooks(
         }
 
         var isCrossed = visit.IsCrossed || !IsAtRest(group, record) || index.Differences.Find(record) != own;
-        return isCrossed ? look : Ending(Judge(look, reader, sight));
+        return isCrossed ? look : NoteIfClean(Ending(Judge(look, reader, sight)), lastWrite);
     }
 
     /// <summary>Whether a fleet's resource may differ from its edition. No other site has a say in that.</summary>
@@ -79,16 +81,22 @@ internal sealed class ReplicaLooks(
         using var documents = context.Documents.OpenUnlessWithin();
         var note = index.Notes.Of(record);
         var sight = await viewer.ReadAsync(record, viewer.AsOperator(record), note.Has(NoteMarks.Bulky), context.Closing);
+
+        // An edition may have fields that the baseline lacks, so only a comparison with the edition ends a broad write.
         return sight.State is not (LookState.Busy or LookState.Unknown)
-            && (sight.Fields is not { } fields || !note.HasBaseline || viewer.BaselineOf(record.Key, note).MovedIn(fields).Count > 0);
+            && (sight.Fields is not { } fields || !note.HasBaseline || viewer.BaselineOf(record.Key, note).MovedIn(fields).Count > 0
+                || writes.LastIn(record.Key.Service) > note.CleanAfter);
     }
 
     /// <summary>This site's part of a verdict.</summary>
     public SiteLook Describe(Look look, ReadOnlySpan<byte> verdictKey)
     {
         var (record, note) = (look.Record, look.Note);
+
+        // After a broad write the site stays the culprit, so that a person can have it repaired. The finding names that write.
+        var isTouched = note.IsOfClient && writes.CauseOf(record.Key).Length == 0;
         var marks = (IsTrusted(look) ? LookMarks.Trusted : 0) | (IsIncomplete(record) ? LookMarks.Incomplete : 0)
-            | (note.Has(NoteMarks.Leads) ? LookMarks.Leads : 0) | (note.IsOfClient ? LookMarks.Touched : 0)
+            | (note.Has(NoteMarks.Leads) ? LookMarks.Leads : 0) | (isTouched ? LookMarks.Touched : 0)
             | (note.Has(NoteMarks.Written) ? LookMarks.Written : 0) | (note.Finding is null ? 0 : LookMarks.HasFinding)
             | (look.IsAnonymous ? LookMarks.Anonymous : 0);
         var described = new SiteLook(_site, look.State) { Marks = marks };
@@ -116,6 +124,13 @@ internal sealed class ReplicaLooks(
         group.IsReady && group.BacklogOf(record.Key) is { MovingTo.IsEmpty: true } backlog && backlog.OpenAt(_site) == 0
         && index.Handovers.Find(record.Key) is null && index.Unverified.Find(record.Key) is null
         && index.Differences.Find(record) is null or { Before: "", IsOverwritten: false };
+
+    private Look NoteIfClean(Look look, long lastWrite)
+    {
+        if (look is { State: LookState.Present, Moved.Count: 0, Note.HasBaseline: true } && !look.Note.Has(NoteMarks.Unsure))
+            writes.NoteClean(look.Record.Key, lastWrite);
+        return look;
+    }
 
     // A resource that expires, such as a job, ends at each site in its own time.
     private Look Ending(Look look) =>

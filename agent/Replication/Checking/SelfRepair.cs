@@ -8,7 +8,7 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Checking;
 
 /// <summary>Has this site's replicas mended where it is known to be the wrong site, for services with <c>CHEOPS_DRIFT=repair</c>.</summary>
-/// <remarks>A finding without a culprit is left alone: it may be a client's deletion.</remarks>
+/// <remarks>A finding without a culprit is left alone: it may be a client's deletion. So is one after a broad write.</remarks>
 internal sealed class SelfRepair
 {
     /// <summary>How long a replica is wrong before it is mended, and the pause between two attempts.</summary>
@@ -24,6 +24,7 @@ internal sealed class SelfRepair
 
     private readonly ReplicationContext _context;
     private readonly ReplicaNotes _notes;
+    private readonly BroadWrites _writes;
     private readonly MendCalls _calls;
     private readonly Func<string, DriftMode> _modeOf;
     private readonly WorkQueue<string> _queue;
@@ -31,9 +32,9 @@ internal sealed class SelfRepair
 
     private sealed record Attempts(int Repairs, long LastAt, int PauseMs, string Told);
 
-    public SelfRepair(ReplicationContext context, ReplicaNotes notes, MendCalls calls, Func<string, DriftMode> modeOf)
+    public SelfRepair(ReplicationContext context, ReplicaNotes notes, BroadWrites writes, MendCalls calls, Func<string, DriftMode> modeOf)
     {
-        (_context, _notes, _calls, _modeOf) = (context, notes, calls, modeOf);
+        (_context, _notes, _writes, _calls, _modeOf) = (context, notes, writes, calls, modeOf);
         _attempts = new(CountedMax, TimeSpan.FromDays(1), context.Time);
         _queue = context.NewQueue<string>(_ => RunAsync());
     }
@@ -67,6 +68,8 @@ internal sealed class SelfRepair
         await Scheduling.Yield();
         foreach (var (_, key, finding) in Due())
         {
+            using var repair = _writes.BeginRepair(key);
+            if (repair.Cause.Length > 0 || _notes.Of(key).IsOfClient) continue;
             var result = await _calls.MendAsync(finding.Other, key, _context.Site, MendMode.Automatic, _context.Closing);
             var last = _attempts.Find(key) ?? new(0, 0, 0, "");
             var isMended = result.State is MendState.Mended or MendState.Incomplete;

@@ -23,7 +23,8 @@ internal sealed class SiteChecking
 
     public SiteChecking(
         ReplicationContext context, GroupRegistry groups, ResourceIndex index, LocalInstance instance, ReplicaLooks looks,
-        ReplicaChecks checks, RecentChanges recent, RepairOutcomes outcomes, RunningCreates creates, Func<string, DriftMode> modeOf)
+        ReplicaChecks checks, RecentChanges recent, RepairOutcomes outcomes, RunningCreates creates, WriteReach reach,
+        Func<string, DriftMode> modeOf)
     {
         (_context, _notes) = (context, index.Notes);
         Looks = new(context, groups, index, looks);
@@ -35,8 +36,8 @@ internal sealed class SiteChecking
         Reports = new(context, groups, index.Notes, LeftOut);
         Mender = new(context, groups, index, Judge, outcomes, checks);
         Mends = new(context, groups, index, Mender);
-        SelfRepair = new(context, index.Notes, Mends, modeOf);
-        Passing = new(context, index, instance, looks, _suspicions, creates);
+        SelfRepair = new(context, index.Notes, looks.Writes, Mends, modeOf);
+        Passing = new(context, index, instance, looks, _suspicions, creates, reach);
 
         // Whoever compares all fields may see a difference first, or its end.
         checks.Checked = (key, found) =>

@@ -105,6 +105,6 @@ internal sealed class Suspicions
             (_loggedAt, _unlogged) = (_context.Time.GetTimestamp(), 0);
         }
 
-        _context.Events.Publish(new DriftDetected(key, finding.Describe(), finding.HasCulprit ? finding.CommandsFor(key)[0] : "", more));
+        _context.Events.Publish(new DriftDetected(key, finding.Describe(), finding.IsDrift ? finding.CommandsFor(key)[0] : "", more));
     }
 }

@@ -25,7 +25,7 @@ namespace Cheops.Agent.Replication.Fleets;
 /// </remarks>
 internal sealed class FleetResources(
     ReplicationContext context, LocalInstance instance, OperationExecutor executor, ReplicaRepairer repairer, DirectSender sender,
-    FleetRecords records, AuthorWrites writes, Adoption adoption) : IFleetResources
+    FleetRecords records, AuthorWrites writes, Adoption adoption, BroadWrites broad) : IFleetResources
 {
     private const ReadOptions Reading = ReadOptions.WithFallback | ReadOptions.ForAgent;
 
@@ -78,7 +78,10 @@ internal sealed class FleetResources(
     });
 
     /// <inheritdoc/>
-    public Task<StepResult> ChangeAsync(Head head, Holding held, ReadOnlyMemory<byte> content) => WithAsync(head, content, async copy =>
+    public Task<StepResult> ChangeAsync(Head head, Holding held, ReadOnlyMemory<byte> content) =>
+        CheckAsync(head, held, content, copy => ChangeAsync(head, held, copy));
+
+    private async Task<StepResult> ChangeAsync(Head head, Holding held, FleetContent copy)
     {
         var (replica, repair) = (HeldReplica.Of(held) with { Actor = copy.Actor }, RepairOf(copy));
 
@@ -101,11 +104,19 @@ internal sealed class FleetResources(
         }
 
         return await CompleteAsync(head, copy, repair, replica.Record) with { Local = replica.Encode() };
-    });
+    }
 
     /// <inheritdoc/>
     public Task<StepResult> CompareAsync(Head head, Holding held, ReadOnlyMemory<byte> content) =>
-        WithAsync(head, content, copy => CompareAsync(head, held, copy, RepairOf(copy)), unfit: StepState.Waiting);
+        CheckAsync(head, held, content, copy => CompareAsync(head, held, copy, RepairOf(copy)), unfit: StepState.Waiting);
+
+    /// <inheritdoc/>
+    public IDisposable BeginRepair(Holding held, out string cause)
+    {
+        var repair = broad.BeginRepair(HeldReplica.Of(held).Record.Key);
+        cause = repair.Cause;
+        return repair;
+    }
 
     /// <inheritdoc/>
     public Task<StepResult> CompareWholeAsync(Head head, Holding held, ReadOnlyMemory<byte> content) =>
@@ -200,6 +211,17 @@ internal sealed class FleetResources(
             var result = await step(copy!);
             var isNamed = AdoptedRecord.IsNamedByClients(context.ResourceOf(copy!.Create), copy.Create.Replicant.MetaId);
             return result with { MayClash = result.State == StepState.Failed && !isNamed };
+        });
+
+    // A step that is done has read the resource as its content has it.
+    private Task<StepResult> CheckAsync(
+        Head head, Holding held, ReadOnlyMemory<byte> content, Func<FleetContent, Task<StepResult>> step,
+        StepState unfit = StepState.Failed) => WithAsync(head, content, unfit: unfit, step: async copy =>
+        {
+            var lastWrite = broad.LastIn(head.Service);
+            var result = await step(copy);
+            if (result.State == StepState.Done) broad.NoteClean(HeldReplica.Of(held).Record.Key, lastWrite);
+            return result;
         });
 
     private async Task<StepResult> CompareAsync(Head head, Holding held, FleetContent copy, DecodedOperation repair)

@@ -3,6 +3,7 @@ using Cheops.Agent.Calls.Agents;
 using Cheops.Agent.Fleets;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Execution.Senders;
+using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Watching;
 using Cheops.Agent.Replication.Writes.Context;
@@ -20,7 +21,7 @@ internal sealed class SiteFleets
 
     public SiteFleets(
         ProtocolParts shared, FleetSurroundings around, ReplicaRepairer repairer, DirectSender sender, ReplicaViewer viewer,
-        Func<string, DriftMode> driftOf, Action<string> warn)
+        BroadWrites broad, Func<string, DriftMode> driftOf, Action<string> warn)
     {
         var (context, instance) = (shared.Context, shared.Instance);
         (_shared, _records) = (shared, new(context, shared.Index, shared.Journal));
@@ -31,7 +32,7 @@ internal sealed class SiteFleets
             Trust = around.Trust,
             Links = new MeshFleetLinks(context.Mesh, context.Deadlines, around.IsMetered),
             Resources = new FleetResources(
-                context, instance, shared.Executor, repairer, sender, _records, _writes, new(context, instance, warn)),
+                context, instance, shared.Executor, repairer, sender, _records, _writes, new(context, instance, warn), broad),
             Labels = around.Labels,
             Files = around.Files,
             Time = context.Time,

@@ -87,16 +87,6 @@ internal sealed class ReplicaNotes(string site, ReplicantStore store, StoredReco
         lock (store.Gate) stored.Await(key, note);
     }
 
-    /// <summary>Marks the note of a new replica, which may still wait for its record.</summary>
-    public void MarkNew(ReplicantKey key, NoteMarks marks)
-    {
-        lock (store.Gate)
-        {
-            if (stored.AwaitedNoteOf(key) is { } note) stored.Await(key, note.With(marks));
-            else Edit(key, known => known.With(marks));
-        }
-    }
-
     /// <summary>Keeps a replicant's stored finding as an example, if there is room.</summary>
     public void Recall(ReplicantRecord record)
     {

@@ -68,7 +68,8 @@ internal sealed class StoredRecords(string site, IReplicantTable table)
         var isWaiting = _waiting.TryGetValue(record.Key, out var made) && record.LocalIds.ContainsKey(site) && !record.IsTerminating;
         if (isWaiting) note = made! with { Finding = note.Finding };
         else if (record.IsTerminating) note = ReplicaNote.Empty;
-        else if (!record.LocalIds.ContainsKey(site)) note = new() { Finding = note.Finding, Marks = note.Marks & NoteMarks.Ended };
+        else if (!record.LocalIds.ContainsKey(site))
+            note = new() { Finding = note.Finding, Marks = note.Marks & NoteMarks.Ended, CleanAfter = note.CleanAfter };
         Write(recordKey, record, stored, note, mayWait && record.Moves == 0 && IsSmall(recordKey, record));
         if (isWaiting) _waiting.Remove(record.Key);
     }
@@ -108,8 +109,6 @@ internal sealed class StoredRecords(string site, IReplicantTable table)
     /// <inheritdoc cref="RecordCache.Age"/>
     public void Age() => _cache.Age();
 
-    public ReplicaNote? AwaitedNoteOf(ReplicantKey key) => _waiting.GetValueOrDefault(key);
-
     /// <summary>Keeps the note of a new replica until its record has that replica.</summary>
     public void Await(ReplicantKey key, ReplicaNote note)
     {
@@ -130,7 +129,8 @@ internal sealed class StoredRecords(string site, IReplicantTable table)
     private static (ReadOnlyMemory<byte> Value, ReplicaNote Note) Encode(ReplicantRecord record, ReplicaNote note)
     {
         var value = record.Encode();
-        if (note is { Marks: NoteMarks.None, Finding: null, Fields.IsEmpty: true, ChangedUnixMs: 0 }) return (value, ReplicaNote.Empty);
+        if (note is { Marks: NoteMarks.None, Finding: null, Fields.IsEmpty: true, ChangedUnixMs: 0, CleanAfter: 0 })
+            return (value, ReplicaNote.Empty);
         var noted = new EntryWriter(value.Length + 128).Byte(Noted).Bytes(value.Span).Append(note.Encode().Span).Written;
         return noted.Length <= Bounds.TableValueSizeMax ? (noted, note) : (value, ReplicaNote.Empty);
     }

@@ -43,6 +43,7 @@ internal static class OperationHeaders
     private const string Scope = "Cheops-Scope";
     private const string Effect = "Cheops-Effect";
     private const string Fields = "Cheops-Fields";
+    private const string Automatic = "Cheops-Automatic";
     private const string Revision = "Cheops-Revision";
 
     /// <summary>The status of an operation that was not executed, since a site has objected. Its origin tries once more.</summary>
@@ -178,6 +179,11 @@ internal static class OperationHeaders
 
     public static bool RepairsAt(this Operation repair, string site) =>
         repair.Header(Repairs) is var sites && (sites.Length == 0 || sites.Split(',').Contains(site));
+
+    /// <summary>Marks a repair that no person has asked for. A site refuses it where it might undo a client's write.</summary>
+    public static T AsAutomatic<T>(this T repair) where T : Operation => repair.WithHeader(Automatic, "1");
+
+    public static bool IsAutomatic(this Operation repair) => repair.Header(Automatic).Length > 0;
 
     /// <summary>A repair of some fields only, by the names that baselines give them. An agent of 0.2.0 repairs all.</summary>
     public static T Repairing<T>(this T repair, IEnumerable<uint> names) where T : Operation =>

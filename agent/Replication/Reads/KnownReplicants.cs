@@ -52,7 +52,7 @@ internal sealed class KnownReplicants(
     public bool AreBeingCreated => creates.MayBeUnindexed;
 
     /// <inheritdoc/>
-    public Task AwaitCreatedAsync(string service, byte[] path) => creates.AwaitIndexedAsync(service, path);
+    public Task AwaitCreatedAsync(string service, byte[] path, bool byName) => creates.AwaitIndexedAsync(service, path, byName);
 
     /// <inheritdoc/>
     public async ValueTask RecoveredAsync()

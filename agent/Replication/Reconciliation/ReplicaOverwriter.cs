@@ -78,6 +78,7 @@ internal sealed class ReplicaOverwriter(ReplicationContext context, BlobStore bl
         using var lease = new BlobLease(blobs);
         var repair = (await instance.Copier.RepairOfAsync(original, 0, lease, cancellation)).At(sites.Select(site => site.Site));
         if (facts.Request.Fields is { } fields) repair = repair.Repairing(fields);
+        if (facts.Request.Trigger is RepairTrigger.Drift or RepairTrigger.RefusedChange) repair = repair.AsAutomatic();
         if (recreates) repair = repair.With(NameConflictPolicy.Replace);
         if (sites.Any(site => site.IsOfOldAgent) && instance.Copier.CreateOf(original) is var create && create.ExceededLimit() is null)
         {

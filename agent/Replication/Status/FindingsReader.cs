@@ -48,7 +48,7 @@ internal sealed class FindingsReader(ReplicationContext context, GroupRegistry g
     private FindingVitals Describe(NamedFinding named, string site)
     {
         var (key, finding) = (named.Key, named.Finding.HasCulprit ? named.Finding.Among(one => one == site)! : named.Finding);
-        return new(site, key.Service, key.DisplayPath(), finding.Missing.Contains(site) ? "" : finding.Fields, finding.HasCulprit)
+        return new(site, key.Service, key.DisplayPath(), finding.Missing.Contains(site) ? "" : finding.Fields, finding.IsDrift)
         {
             Text = finding.Describe(),
             Commands = finding.CommandsFor(key),

@@ -34,7 +34,7 @@ internal static class ReplicantInfos
     public static FindingInfo? Of(Finding? finding) => finding is null ? null : new()
     {
         Summary = finding.Describe(),
-        Wrong = finding.HasCulprit ? [.. finding.Sites] : [],
+        Wrong = finding.IsDrift ? [.. finding.Sites] : [],
         Fields = Omitted.IfEmpty(finding.Fields),
         ChangedAt = Omitted.IfEmpty(finding.ChangedAt),
         Since = DateTimeOffset.FromUnixTimeMilliseconds(finding.SinceUnixMs),

@@ -24,7 +24,7 @@ namespace Cheops.Agent.Replication.Watching;
 /// </remarks>
 internal sealed class EffectCheck(
     ReplicationContext context, GroupRegistry groups, ReplicaNotes notes, LocalInstance instance, RequestBuilder requests,
-    ReplicaViewer viewer, ReplicaActivity activity, RunningCreates creates) : IEffectCheck
+    ReplicaViewer viewer, ReplicaActivity activity, RunningCreates creates, BroadWrites writes, WriteReach reach) : IEffectCheck
 {
     /// <summary>Most kinds of resources whose own values the log has told of.</summary>
     private const int ToldKindsMax = 256;
@@ -37,6 +37,7 @@ internal sealed class EffectCheck(
     private static readonly string[] UnshownHeaders = ["-tagging", "-acl"];
 
     private readonly string _site = context.Site;
+    private readonly ExecutedWrites _executed = new(context.Site, writes, reach);
     private readonly ResultReader _results = new(context, instance, viewer);
     private readonly DeletionCheck _deletions = new(context, instance, viewer);
     private readonly ExpiringMap<string, bool> _told = new(ToldKindsMax, TimeSpan.MaxValue, context.Time);
@@ -70,6 +71,9 @@ internal sealed class EffectCheck(
 
         public bool IsSuspect { get; set; }
 
+        /// <summary>The number of the last broad write before the operation.</summary>
+        public long LastWrite { get; init; }
+
         public bool HasOtherForm => Written.HasOtherForm || Operation.ResourceProfile!.IsReadOnlyForm;
 
         public void Take(OperationEffect effect) => Outcome = Outcome with { Result = Outcome.Result with { Effect = effect.Encode() } };
@@ -81,16 +85,21 @@ internal sealed class EffectCheck(
     public IDisposable Changing(ReplicantKey key) => activity.Change(key);
 
     /// <inheritdoc/>
-    public async Task<AttemptResult> RunAsync(Attempt attempt, Func<Attempt, Task<AttemptResult>> run)
+    public Task<AttemptResult> RunAsync(Attempt attempt, Func<Attempt, Task<AttemptResult>> run) =>
+        _executed.RunAsync(attempt, admitted => RunCheckedAsync(admitted, run));
+
+    private async Task<AttemptResult> RunCheckedAsync(Attempt attempt, Func<Attempt, Task<AttemptResult>> run)
     {
         var (job, operation) = (attempt.Job, attempt.Operation);
         var isAlone = job.View.Sites.Length < 2 && operation.Operator != Operation.OfFleet;
         if (operation.ResourceProfile is not { HasNoItems: false, Upload: null } || isAlone) return await run(attempt);
         using var change = activity.Change(job.View.Key);
         using var create = operation.Kind == OperationKind.Create ? creates.Begin(operation) : null;
+        var lastWrite = writes.LastIn(job.View.Key.Service);
         var before = await ReadBeforeAsync(attempt);
         var result = await run(
             ReferenceEquals(job.Before, before?.Read) ? attempt : attempt with { Job = job with { Before = before?.Read } });
+        create?.Note(result, attempt.Retry);
         if (result.Outcome is not { Kind: OutcomeKind.Done } done)
         {
             if (result.Outcome is { Kind: OutcomeKind.Absent, Result.Status: ServiceResult.NoReplica }) Suspect(job.View.Key);
@@ -106,9 +115,18 @@ internal sealed class EffectCheck(
             return await _deletions.CheckAsync(attempt, record, done);
         }
 
-        if (!operation.IsRepair()) return new(await CheckAsync(job, done, record, before));
+        if (!operation.IsRepair()) return new(await CheckAsync(job, done, record, before, lastWrite));
         await RenewRepairedAsync(job, record);
         return result;
+    }
+
+    /// <inheritdoc/>
+    public async Task<BroadWrites.Repair?> BeginRepairAsync(ReplicantRecord record, DecodedOperation reader)
+    {
+        var (repair, note) = (writes.BeginRepair(record.Key), notes.Of(record.Key));
+        if (repair.Cause.Length == 0 || !note.HasBaseline) return repair;
+        var sight = await _results.LookAsync(record, reader, note.Has(NoteMarks.Bulky), context.Closing);
+        return sight.Fields is { } now && viewer.BaselineOf(record.Key, note).MovedIn(now).Count == 0 ? null : repair;
     }
 
     /// <inheritdoc/>
@@ -186,10 +204,14 @@ internal sealed class EffectCheck(
             };
     }
 
-    private async Task<ExecutionOutcome> CheckAsync(ExecutionJob job, ExecutionOutcome done, ReplicantRecord record, Sight? before)
+    private async Task<ExecutionOutcome> CheckAsync(
+        ExecutionJob job, ExecutionOutcome done, ReplicantRecord record, Sight? before, long lastWrite)
     {
         var operation = job.Operation;
-        var result = new Result(job, done, record, operation.Kind == OperationKind.Create ? ReplicaNote.Empty : notes.Of(record.Key));
+        var result = new Result(job, done, record, operation.Kind == OperationKind.Create ? ReplicaNote.Empty : notes.Of(record.Key))
+        {
+            LastWrite = lastWrite,
+        };
         var (baseline, isBulky) = (viewer.BaselineOf(record.Key, result.Note), IsBulky(operation, result.Note));
         await ParseAsync(result);
         var effect = job.Decides ? null : OperationEffect.Decode(job.Effect);
@@ -210,6 +232,7 @@ internal sealed class EffectCheck(
         else if (effect is not null) await FollowAsync(result, baseline, effect);
         else Presume(result, baseline);
         DoubtIfOutdated(result);
+        NoteIfClean(result);
         Conclude(result);
         return result.Outcome with { After = result.After.Read };
     }
@@ -323,6 +346,15 @@ internal sealed class EffectCheck(
             result.Note = result.Note.With(NoteMarks.Unsure);
     }
 
+    // No earlier write can have changed a new replica.
+    private void NoteIfClean(Result result)
+    {
+        var note = result.Note;
+        var isClean = result.IsCreate || (result is { IsSuspect: false, After.Fields: { } now } && note.HasBaseline
+            && !note.Has(NoteMarks.Unsure) && viewer.BaselineOf(result.Record.Key, note).MovedIn(now).Count == 0);
+        if (isClean) result.Note = note with { CleanAfter = result.LastWrite };
+    }
+
     private void Conclude(Result result)
     {
         var (note, key, operation) = (result.Note, result.Record.Key, result.Operation);
@@ -426,6 +458,7 @@ internal sealed class EffectCheck(
         {
             Finding = stored.Finding,
             ChangedUnixMs = Math.Max(stored.ChangedUnixMs, atUnixMs),
+            CleanAfter = Math.Max(stored.CleanAfter, note.CleanAfter),
         };
     });
 

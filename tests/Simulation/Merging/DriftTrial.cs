@@ -1,4 +1,5 @@
 using Cheops.Proto;
+using Cheops.Proto.Operations;
 using Cheops.Tests.Simulation.Worlds;
 
 namespace Cheops.Tests.Simulation.Merging;
@@ -53,11 +54,25 @@ internal sealed class DriftTrial(World world, Stores stores, StoreOperator perso
             Flaw.SecondPath when stores.Plan.Dialect == Dialect.Cluster => Flaw.Loss,
             var drawn => drawn,
         };
+        AwaitCleanCheck(tried, site);
         world.Tell(site, tried.Name, $"the trial of {tried.Name}: {flaw}");
         if (flaw == Flaw.Wrapper) TryWrapper(tried with { Name = "secret" }, site, anySite, person.Look(tried)[0].Operator!);
         else if (flaw == Flaw.SecondPath) TrySecondPath(tried, site, anySite);
         else TryWrongSite(tried, site, anySite, flaw);
         return flaw;
+    }
+
+    // Until a clean check, a client's broad write may explain any difference.
+    private void AwaitCleanCheck(Item item, string site)
+    {
+        var replication = world.SiteNamed(site).Replication!;
+        var keys = new List<ReplicantKey>();
+        replication.Index.Visit(record =>
+        {
+            if (record.Key.DisplayPath() == person.Paths[item.Name]) keys.Add(record.Key);
+            return true;
+        });
+        for (var left = 3; left > 0 && keys.Exists(key => replication.BroadWrites.CauseOf(key).Length > 0); left--) pass(RoundMs);
     }
 
     private void TryWrongSite(Item item, string site, string repairedAt, Flaw flaw)

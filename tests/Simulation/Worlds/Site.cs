@@ -251,6 +251,7 @@ internal sealed partial class Site
                 Mesh = _mesh,
                 Table = _site._disk.Table,
                 Journal = log.Journal,
+                Files = _site._disk.Files,
                 MergeStorage = _site._disk.OpenMerges(),
                 Blobs = contents,
                 Service = new PooledReplicaService(name, services),

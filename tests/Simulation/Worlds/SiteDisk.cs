@@ -35,6 +35,8 @@ internal sealed class SiteDisk(World world, Random chance)
 
     public SiteKeys SiteVersions { get; } = SiteKeys.InMemory();
 
+    public Cheops.Store.SmallFiles Files { get; } = new(null);
+
     public MemoryContentStore Contents { get; private set; } = new(world.Clock);
 
     /// <summary>Opens the log as <see cref="Agent.Hosting.ReplicationStores"/> does, for as long as the agent lives.</summary>

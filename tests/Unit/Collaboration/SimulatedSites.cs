@@ -236,6 +236,8 @@ internal sealed class SimulatedSites : IAsyncDisposable
 
         public System.Collections.Concurrent.ConcurrentQueue<string> Warnings { get; } = new();
 
+        public Cheops.Store.SmallFiles Files { get; set; } = new(null);
+
         public MemoryReplicantTable Table { get; set; } = new();
 
         public MemoryOperationLog OperationLog { get; private set; } = new();
@@ -283,6 +285,7 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 Profiles = _parts.Profiles,
                 Mesh = this,
                 Table = Table,
+                Files = Files,
                 Journal = journal.Open(OperationLog, new LogRetention()),
                 MergeStorage = new(OpenMergeLog, Exists: MergeLog is not null) { Shelf = this.Shelf = new(), InMemorySizeMax = 0 },
                 Incidents = Incidents,

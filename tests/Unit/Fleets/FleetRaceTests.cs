@@ -76,6 +76,29 @@ public sealed class FleetRaceTests
         Assert.Equal(["/a is missing", "/b is missing"], _shop.Fleet!.Follower.Drift.Findings.Order());
     });
 
+    [Fact]
+    public void No_edition_undoes_a_broad_write_at_a_follower_and_a_repair_does() => _world.Simulator.Run(async () =>
+    {
+        await FoundAsync();
+        _office.Labels.Sign(new Dictionary<string, Labels> { [_shop.Name] = FleetWorld.Shops });
+        _shop.Start();
+        await _world.RunAsync(10);
+
+        (_shop.BroadWrite, _shop.Things["/a"]) = ("POST /reprice at shop", "own"u8.ToArray());
+        foreach (var address in (string[])["/b", "/a"])
+        {
+            await _office.Service.WriteAsync(address, "good 2"u8.ToArray());
+            await _world.RunAsync(30);
+            Assert.Equal("own"u8.ToArray(), _shop.Things["/a"]);
+            Assert.StartsWith(
+                "/a differs, possibly by POST /reprice at shop", _shop.Fleet!.Follower.Progress.Detail, StringComparison.Ordinal);
+        }
+
+        Assert.Equal("good 2"u8.ToArray(), _shop.Things["/b"]);
+        await _shop.Fleet!.Follower.RepairAsync();
+        Assert.Equal("good 2"u8.ToArray(), _shop.Things["/a"]);
+    });
+
     private async Task FoundAsync()
     {
         _office.Start();

@@ -51,6 +51,12 @@ internal sealed class WorldService(FleetWorld world, WorldSite site, Cancellatio
             : new(StepState.Failed, "differs");
     }
 
+    public IDisposable? BeginRepair(Holding held, out string cause)
+    {
+        cause = site.BroadWrite;
+        return null;
+    }
+
     public Task<StepResult> CompareWholeAsync(Head head, Holding held, ReadOnlyMemory<byte> content) =>
         CompareAsync(head, held, content);
 

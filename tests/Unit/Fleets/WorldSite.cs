@@ -44,6 +44,9 @@ internal sealed class WorldSite(FleetWorld world, string name, bool isAdmin, boo
     /// <summary>Whether a person's repair is under way, which may delete what no user has.</summary>
     public bool IsRepaired { get; set; }
 
+    /// <summary>A client's request that may have changed any of its resources; empty for none.</summary>
+    public string BroadWrite { get; set; } = "";
+
     public FleetCommands Commands => _agent!.Commands;
 
     public Fleet? Fleet => _agent?.Commands.Site.Find(FleetWorld.FleetName);

@@ -112,6 +112,35 @@ public sealed class RejoinedSiteTests
         Assert.Null((await shops.ChangeAsync("PATCH", Old, """{"n":1}""", at: "Site2")).Field("Warning"));
     }
 
+    [Theory]
+    [InlineData(200, "9")]
+    [InlineData(403, "0")]
+    public async Task A_merging_site_that_is_taken_back_keeps_what_a_broad_write_may_have_changed(int status, string kept)
+    {
+        await using var shops = await StartAsync();
+        await shops.ChangeAsync("POST", "/v1/names", """{"name":"old","n":0}""", "Site1 &~ Site2 &~ Site3");
+        await shops.ChangeAsync("POST", "/v1/names", """{"name":"other"}""", "Site1 &~ Site2 &~ Site3");
+        await shops.Sites.PassAsync(2_000);
+        var data = await shops.StopAsync("Site2");
+        await RemoveAsync(shops);
+        await shops.StartAsync("Site2", data);
+        await shops.Sites.PassAsync(10_000);
+
+        var (shop, services) = (shops["Site2"], shops.Sites["Site2"].Services);
+        foreach (var name in services.Keys.ToList())
+        {
+            services[name] = asked => asked.FirstLine.StartsWith("POST /v1/recount", StringComparison.Ordinal)
+                ? Task.FromResult<string?>(Collaboration.SimulatedSites.Answer(status, "{}"))
+                : shop.AnswerAsync(asked);
+        }
+
+        shop.Held = shop.Held.SetItem(Old, shop.Held[Old].Replace("\"n\":0", "\"n\":9", StringComparison.Ordinal));
+        await shops.AskAsync("Site2", "POST", "/v1/recount", "{}");
+        await shops.AddSiteAsync("Site1", "/v1/names/other", "Site2");
+        await shops.Sites.PassAsync(30_000);
+        Assert.Equal(kept, shop.ValueOf(Old, "n"));
+    }
+
     [Fact]
     public async Task Add_site_takes_the_site_back_and_a_restart_changes_nothing()
     {

@@ -1,3 +1,4 @@
+using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Documents;
 using Cheops.Proto.Operations;
@@ -12,6 +13,12 @@ internal interface IEffectCheck
 
     /// <summary>Says that a replica is being changed, until the result is disposed of. No look counts meanwhile.</summary>
     IDisposable Changing(ReplicantKey key);
+
+    /// <summary>Asks whether the agent may write a replica by itself.</summary>
+    /// <param name="record">The replicant.</param>
+    /// <param name="reader">Supplies the user.</param>
+    /// <returns>Null when the replica is as its baseline has it, although a broad write has passed.</returns>
+    Task<BroadWrites.Repair?> BeginRepairAsync(ReplicantRecord record, DecodedOperation reader);
 
     /// <summary>Renews a baseline after values were written by requests of the agent's own making.</summary>
     /// <param name="record">The replicant.</param>

@@ -66,8 +66,17 @@ internal sealed class ReplicaUpkeep(StepParts parts)
         var request = _store.Read(() => NewestIn(slot.Record)) ?? parts.Documents.AsOperator(replicant);
         var shape = parts.Documents.ShapeOf(slot.Key, request.Resource);
         await _store.SyncAsync();
-        var result = await new FittedWriter(parts, slot, replicant, null).WriteAsync(
-            request, replica => _store.Read(() => WritePlans.OfDocument(slot.Record, _site, shape, replica, keepsActions: true)));
+        using var repair = parts.Shared.Executor.Effects is { } effects
+            ? await effects.BeginRepairAsync(replicant, parts.Documents.Admit(request, slot.Key))
+            : null;
+        var isWithheld = false;
+        var result = await new FittedWriter(parts, slot, replicant, null).WriteAsync(request, replica =>
+        {
+            var write = _store.Read(() => WritePlans.OfDocument(slot.Record, _site, shape, replica, keepsActions: true));
+            isWithheld = repair is { Cause.Length: > 0 } && write.Values.Count > 0;
+            return isWithheld ? write with { Values = [] } : write;
+        });
+        if (isWithheld) result = null;
         var isGone = result is not { IsDone: true }
             && (await parts.Documents.ReadAsync(replicant, parts.Documents.Admit(request, slot.Key))).Final().IsGone;
 
@@ -76,7 +85,8 @@ internal sealed class ReplicaUpkeep(StepParts parts)
         _store.Edit(slot.Key, edit =>
         {
             edit.Unmark(Deviation.Stale);
-            var reason = $"the replica at {_site} lacks changes: run {slot.Key.Advice("repair")} at another site";
+            var reason = isWithheld ? repair!.Refusal
+                : $"the replica at {_site} lacks changes: run {slot.Key.Advice("repair")} at another site";
             if (isGone) edit.Replica = null;
             else if (result is not { IsDone: true } && !equal.Any(site => HasAll(edit.Record, site)) && edit.Record.Base is { } create)
                 edit.Pass(create, new(create.Dot, UnappliedState.Failed, new(409, "", reason)));
