@@ -177,8 +177,7 @@ internal sealed class AuthorWrites(
             if (outcome is null && write.Method == "POST") return StepResult.Done;
         }
 
-        var isMade = outcome is { Kind: OutcomeKind.Done }
-            && (outcome.Result.Status == 201 || write is { Method: "POST", Kind: OperationKind.Create });
+        var isMade = HasCreated(write, outcome);
         var record = own is null || isMade ? NewRecord(fleet, write, outcome, isMade) : own;
         if (!ReferenceEquals(record, own) && await WhyNotInDefaultTenantAsync(write, record) is { } elsewhere) return elsewhere;
         if (!records.Claim(record))
@@ -192,6 +191,9 @@ internal sealed class AuthorWrites(
         if (result.State != StepState.Done && own is null) records.Release(record);
         return result.State != StepState.Missing ? result : isKnown ? result with { State = StepState.Failed } : StepResult.Done;
     }
+
+    private static bool HasCreated(DecodedOperation write, ExecutionOutcome? outcome) => outcome is { Kind: OutcomeKind.Done }
+        && (outcome.Result.Status == 201 || write is { Method: "POST", Kind: OperationKind.Create });
 
     // The edition gets what a read without the write's marks shows, which may be another resource with the same id.
     private async Task<StepResult?> WhyNotInDefaultTenantAsync(DecodedOperation write, ReplicantRecord record) =>

@@ -68,7 +68,7 @@ internal sealed class ContentCapture(
         var expires = RequestMarks.AnyIn(kind, kind.ExpiresIf, body);
         author.Write(new(isMade ? DraftChangeKind.Create : DraftChangeKind.Update, entry) { Release = role.State },
             (replica with { Expires = expires }).Encode());
-        return StepResult.Done;
+        return known?.Content == hash ? Unchanged(write, kind) : StepResult.Done;
 
         long NameOf(Need need) => Entry.NameOf(records.AddressOf(need.Key));
     }
@@ -87,6 +87,12 @@ internal sealed class ContentCapture(
         var hash = Store(author, await ContentOfAsync(original, null, actor, null));
         if (!hash.IsNone) author.Write(new(DraftChangeKind.Update, new(address, hash, EntryMarks.Lasting | EntryMarks.Brought)), default);
     }
+
+    // A parameter that no profile names may have chosen another tenant. A service that records writers takes their names as parameters.
+    private static StepResult Unchanged(DecodedOperation write, ResourceProfile kind) =>
+        write.Query.Length <= 1 || kind.Traits.RecordsWriters ? StepResult.Done : new(
+            StepState.Done,
+            $"the other sites get no change: a read without this request's query shows {write.Replicant.DisplayPath()} as before");
 
     private static EntryMarks MarksOf(ResourceProfile kind, Original original, ReleaseRole role)
     {

@@ -12,7 +12,7 @@ internal sealed class FleetRouting(string site, FleetRecords records) : IWriteSt
 
     public ValueTask<WriteOutcome?> RunAsync(WriteContext write) => new(Route(write));
 
-    private WriteOutcome? Route(WriteContext write)
+    private WriteOutcome.Forward? Route(WriteContext write)
     {
         if (NamedBy(write) is not null) return null;
         var (request, record) = (write.Request, write.Replicant);

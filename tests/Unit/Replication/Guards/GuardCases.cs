@@ -57,6 +57,11 @@ internal static class GuardCases
             Header = "X-Shelf: test",
             Except = [(Column.Fleet, new(422, "still exists at Site1", $"Site1 -test{Tea}"))],
         },
+        ["change by an unknown parameter"] =
+            new($"PATCH {Tea}?shelf=test {Price}", new(200, "", $"Site1 ~test{Tea}, Site2 ~test{Tea}"))
+            {
+                Except = [(Column.Fleet, new(200, "the other sites get no change", $"Site1 ~test{Tea}"))],
+            },
         ["DELETE of one field"] = new($"DELETE {Tea}?field=price", TeaChanged)
         {
             Except = [(Column.Fleet, new(422, "still exists at Site1", $"Site1 ~{Tea}"))],
@@ -166,6 +171,16 @@ internal static class GuardCases
         },
         ["refused dry run"] = new($"POST /v1/items?lock&dryRun=All {Mate}", Locked) { Except = [(Column.Fleet, new(201))] },
         ["dry run"] = new($"PATCH {Tea}?dryRun=All {Price}", new(200)),
+        ["verbatim resource with a default scope"] = new("PUT /v1/files/a {}", new(200, "", "Site1 +/v1/files/a, Site2 +/v1/files/a"))
+        {
+            Scope = "",
+            HasDefaultScope = true,
+            Except =
+            [
+                (Column.Mergeable, new(422, "cannot be merged")), (Column.Divided, new(200, null, "Site1 +/v1/files/a")),
+                (Column.Fleet, new(200, null, "Site1 +/v1/files/a")),
+            ],
+        },
         ["open task"] = new($"PATCH /v1/jobs/one {Price}", new(202, "its task may still fail", "Site1 ~/v1/jobs/one, Site2 ~/v1/jobs/one"))
         {
             Given = """POST /v1/jobs {"name":"one","count":4}""",

@@ -26,7 +26,8 @@ internal sealed class TenantShop(string site)
               "keypads": { "collection": "/v1/keypads", "id": "name", "idChosenBy": "client", "divisible": "count", "belongsTo": "user" },
               "notes": { "collection": "/v1/items/{item}/notes", "id": "name", "idChosenBy": "client" },
               "rules": { "collection": "/v1/rules", "id": "name", "idChosenBy": "client", "divisible": "count", "createdBy": "PUT" },
-              "files": { "collection": "/v1/files", "idChosenBy": "client", "verbatim": "*/*" } } } } }
+              "files": { "collection": "/v1/files", "idChosenBy": "client", "verbatim": "*/*",
+                "operations": { "put": { "method": "PUT", "creates": true } } } } } } }
         """;
 
     private int _made;
