@@ -39,9 +39,6 @@ public enum Allowance
     /// <summary>A conflict has what a controller wrote between the two reads around an action.</summary>
     ConflictOfController,
 
-    /// <summary>A conflict has the result of an action without a response, which a controller's write made look executed.</summary>
-    ConflictOfPresumedAction,
-
     /// <summary>A conflict names an action that a site has refused while it caught up, without a value that was replaced since.</summary>
     ConflictOfReplacedValue,
 

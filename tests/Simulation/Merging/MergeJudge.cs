@@ -116,11 +116,9 @@ internal sealed class MergeJudge
     {
         var isOfStaleWrite = !_item.IsSequential && StaleWrites.Any(write => write.Changed.Any(conflict.IsOf));
         var isOfController = conflict.IsOf(Stores.Tuned) && _writes.Exists(write => write.Effect == Effect.Action);
-        var isOfPresumed = _writes.Exists(run => IsPresumed(run) && run.Changed.Any(conflict.IsOf));
         return Excuse(Allowance.ConflictOfDoubt, conflict.Id, IsDoubt(conflict))
             || Excuse(Allowance.ConflictOfStaleWrite, conflict.Id, isOfStaleWrite)
             || Excuse(Allowance.ConflictOfController, conflict.Id, isOfController)
-            || Excuse(Allowance.ConflictOfPresumedAction, conflict.Id, isOfPresumed)
             || Excuse(Allowance.ConflictOfReplacedValue, conflict.Id, _originals.Exists(write => MetOtherValue(write, conflict)))
             || IsOutOfTurn(conflict.Id);
     }
@@ -140,10 +138,6 @@ internal sealed class MergeJudge
 
         bool HasRun(ItemWrite original, string site) => _writes.Exists(write => write.Request == original.Request && write.Site == site);
     }
-
-    private bool IsPresumed(ItemWrite run) => run.Effect == Effect.Action && _requests[run.Request] is { IsAcknowledged: false } request
-        && !_writes.Exists(write => write.Request == request.Id && write.Site == request.Site)
-        && _writes.Exists(write => write.User == MergeHistory.Controller && write.Site == request.Site);
 
     private bool IsOutOfTurn(string request) =>
         Excuse(Allowance.ConflictAfterLoss, request, HasLostData) || Excuse(Allowance.ConflictWithContainer, request, WasContainerDeleted);

@@ -79,6 +79,13 @@ internal sealed class EffectRecorder(StepParts parts, Deletions deletions, Actio
             (seen ??= _store.Read(() => new MergedDocument(slot.Record, slot.Record.ProgressOf(_site).Holds))).At(path)?.Field;
     }
 
+    /// <inheritdoc cref="RequestTraces"/>
+    public RequestTraces TracesOf(RecordSlot slot, RequestForm form, Document before) => _store.Read(() =>
+    {
+        var seen = new MergedDocument(slot.Record, slot.Record.ProgressOf(_site).Holds);
+        return new RequestTraces(form, before, path => seen.At(path)?.Field, slot.Record.Touched);
+    });
+
     public ReplicantRecord ReplicantOf(Operation create, ReplicantKey key, string localId, string identity) =>
         AdoptedRecord.Of(create, _store.Id, null, _site, localId).WithReplicaOf(_site, localId, identity) with
         {

@@ -24,6 +24,9 @@ namespace Cheops.Agent.Replication.Merging.Steps;
 /// <param name="expectCreate">Holds up other clients' changes of a resource that a request is about to create.</param>
 internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder, Action<Operation> expectCreate)
 {
+    /// <summary>How long a changed field must hold still before it counts as the work of a request that does not name it.</summary>
+    private const int StillTimeMs = 1_500;
+
     private readonly RecordStore _store = parts.Store;
     private readonly string _site = parts.Site;
 
@@ -119,20 +122,22 @@ internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder, Act
             ? recorder.EffectOf(slot, form, before, read?.Document, intent.Status)
             : null;
         var done = new ExecutionOutcome(OutcomeKind.Done, new ServiceResult(200, "", ""));
+        var traces = intent.Status == 0 && effect is { IsVisible: true } ? await FindTracesAsync(slot, form, before!, read!, effect) : [];
         var outcome = intent.Status != 0 || request.IsDoneAt(_site) ? done
             : request.Kind == OperationKind.Delete && read is { IsGone: true } ? done
-            : effect is { IsVisible: true } && (!effect.IsAction || form.EditsItem) ? done
+            : traces.Count > 0 && (!effect!.IsAction || form.EditsItem) ? done
             : !IsVerifiedByRead(form, before) ? await parts.Shared.Executor.FindOutcomeAsync(
                 ExecutionOf(slot, request, mayBeExecuted: true))
             : read is { IsGone: true } || effect is { IsAction: true } or { Values.Count: > 0 } ? ExecutionOutcome.InDoubt("")
             : null;
 
-        // An action whose fields have changed is taken to have run. The sites compare in case a controller has changed them.
-        var isPresumed = outcome is { Kind: OutcomeKind.InDoubt } && effect is { IsVisible: true };
-        if (isPresumed || outcome is { Kind: OutcomeKind.Done })
+        // Only its traces show that an action has run. The sites compare those, in case somebody has changed them past the agent.
+        var isTraced = outcome is { Kind: OutcomeKind.InDoubt } && traces.Count > 0;
+        if (isTraced || outcome is { Kind: OutcomeKind.Done })
         {
-            if (isPresumed) _store.Edit(slot.Key, static edit => edit.Mark(Deviation.Reordered));
-            await recorder.RecordAsync(slot, request, form, isPresumed ? done : outcome!, effect);
+            if (isTraced) _store.Edit(slot.Key, static edit => edit.Mark(Deviation.Reordered));
+            if (intent.Status == 0 && effect is not null) effect = effect with { Touched = [.. effect.Touched.Intersect(traces)] };
+            await recorder.RecordAsync(slot, request, form, isTraced ? done : outcome!, effect);
         }
         else
         {
@@ -146,6 +151,21 @@ internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder, Act
         cause.Message,
         surelyNotCommitted: !isSent,
         cause);
+
+    // The paths of the fields that a request without a response has changed, and that have not changed by themselves.
+    private async Task<List<string>> FindTracesAsync(
+        RecordSlot slot, RequestForm form, Document before, ReplicaRead read, RequestEffect effect)
+    {
+        var (named, likely) = recorder.TracesOf(slot, form, before).In(read.Document!, effect);
+        if (named.Count == 0 && likely.Count > 0 && _store.ReplicantOf(slot) is { } replicant)
+        {
+            await Task.Delay(TimeSpan.FromMilliseconds(StillTimeMs), parts.Context.Time, parts.Context.Closing);
+            var later = (await parts.Documents.ReadAnyhowAsync(replicant, form.Request)).Final().Document;
+            likely.RemoveAll(field => later?.Fields.Shows(field) != true);
+        }
+
+        return [.. named.Union(likely).Select(static field => field.Path)];
+    }
 
     private static bool IsVerifiedByRead(RequestForm form, Document? before) => form.EditsItem && before is not null;
 
