@@ -36,6 +36,32 @@ internal sealed record OperationEffect(ImmutableArray<EffectField> Fields)
     /// <summary>For a deletion: whether the resource was gone afterwards.</summary>
     public bool IsGone { get; init; }
 
+    /// <summary>The fields that the request has given other values, or has removed.</summary>
+    public IEnumerable<EffectField> Changes => Fields.Where(static one => one.Before != one.After
+        && (one.Role == EffectRole.Named || (one.After == 0 && one.Role != EffectRole.Issued)));
+
+    /// <summary>Whether the request has only written the values that were there.</summary>
+    public bool RepeatsValues => Fields.Any(static one => one.Role == EffectRole.Named) && !Changes.Any();
+
+    /// <summary>For such a request, the number of the replica's revision before it; null when that is not known.</summary>
+    public uint? RevisionBefore => Fields.Where(static one => one is { Name: 0, Role: EffectRole.Issued, After: 0 })
+        .Select(static one => (uint?)one.Before).FirstOrDefault();
+
+    /// <summary>The effect with a <see cref="RevisionBefore"/>. Agents of 0.3.0 ignore an issued field of a change.</summary>
+    public OperationEffect AtRevision(uint number) => this with { Fields = Fields.Add(new(0, EffectRole.Issued, number, 0)) };
+
+    /// <summary>Whether another site's replica has the <see cref="Changes"/>; null when its fields do not tell.</summary>
+    /// <param name="now">The replica.</param>
+    /// <param name="operation">The effect's operation.</param>
+    /// <param name="showsRemovals">Whether a field that <paramref name="now"/> lacks is gone.</param>
+    public bool? IsShownIn(ReplicaFields now, OperationId operation, bool showsRemovals)
+    {
+        var changes = Changes.Where(one => !now.IsExempt(one.Name)).ToList();
+        var hashes = now.HashesOf(changes.Select(static one => one.Name), SaltOf(operation));
+        if (changes.Exists(one => hashes[one.Name] == one.Before && (one.Before != 0 || showsRemovals))) return false;
+        return changes.Exists(one => hashes[one.Name] == one.After && (one.After != 0 || showsRemovals)) ? true : null;
+    }
+
     public static byte[] SaltOf(OperationId operation)
     {
         var salt = new byte[OperationId.Size];

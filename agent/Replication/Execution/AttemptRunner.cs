@@ -21,7 +21,8 @@ namespace Cheops.Agent.Replication.Execution;
 /// <remarks>
 /// The two sets of rules look alike and differ where it matters. They stand in one file because the meaning of a response depends on
 /// everything that was sent before it: the rules by which no request is executed twice must be read together. A request that may have
-/// been executed is sent again only if it is idempotent, or if a read or the journal has shown that it was not executed.
+/// been executed is sent again only if it is idempotent, or if a read or the journal has shown that it was not executed. A PUT is
+/// not sent again if a read shows all that it wrote.
 /// </remarks>
 internal sealed class AttemptRunner(
     ReplicationContext context,
@@ -65,6 +66,7 @@ internal sealed class AttemptRunner(
                 Replicant = (isProvisional ? job.Replicant!.TiedAt(context.Site) : job.Replicant)?.WithoutAdoptionAt(context.Site),
                 Operation = job.Operation.WithFallback(new(job.MayUseSiteCredential, attempt.Context.ReadSuccessorsAsync)),
                 IsTagDemanded = attempt.Retry.IsTagDemanded,
+                Unchanged = attempt.Retry.Unchanged,
             },
         };
         try
@@ -130,7 +132,7 @@ internal sealed class AttemptRunner(
         var isRepetition = retry.MayBeExecuted && job.Operation.RetrySafety == RetrySafety.Idempotent;
         var arePredecessorsDone = execution.ArePredecessorsDone;
         var check = await identity.CheckAsync(attempt);
-        if (identity.OutcomeOf(job, check) is { } absent) return new(absent);
+        if (await WhyNotSentAsync(attempt, check) is { } unsent) return new(unsent);
 
         (job, var reply) = await SendAsync(attempt, check);
         var isDone = reply.Response is { } response && IsSuccess(response, job, isRepetition: retry.MayBeExecuted)
@@ -155,7 +157,7 @@ internal sealed class AttemptRunner(
                     ?? ExecutionOutcome.Refused(reply.Response));
         }
 
-        var outcome = await resolver.ResolveReplyAsync(job, reply, cancellation);
+        var outcome = await resolver.ResolveReplyAsync(job, reply, isRepetition, cancellation);
         if (outcome.Kind == OutcomeKind.Refused
             && await identity.ExplainRefusalAsync(job, reply.Response!, isFinal: true, cancellation) is { } gone)
         {
@@ -164,6 +166,7 @@ internal sealed class AttemptRunner(
 
         if (!ShouldDecideAgain(job, retry, reply, outcome.Kind)) return new(outcome);
         retry.MayBeExecuted = true;
+        retry.Unchanged ??= job.Before?.Reply.Response;
         return AttemptResult.RetryLater;
     }
 
@@ -204,7 +207,7 @@ internal sealed class AttemptRunner(
         var check = await identity.CheckAsync(attempt);
         if (check.Presence == ReplicaPresence.NameInUse && await conflicts.ResolveAsync(job, cancellation) is { } adopted)
             return new(adopted);
-        if (identity.OutcomeOf(job, check) is { } absent) return new(absent);
+        if (await WhyNotSentAsync(attempt, check) is { } unsent) return new(unsent);
 
         (job, var reply) = await SendAsync(attempt, check);
         if (await IsUndeletedAsync(job, reply, cancellation) is not { } isUndeleted) return AttemptResult.RetryLater;
@@ -232,7 +235,7 @@ internal sealed class AttemptRunner(
         // Some services fail on every repetition of a change that they have made.
         var isServerError = reply.Response is { } error && ServiceStatus.IsServerError(error.Status);
         if (retry.MayBeExecuted && job.Operation.RetrySafety == RetrySafety.Idempotent && isServerError
-            && await resolver.ObserveAsync(job, cancellation) is { Executed: true } evidence)
+            && await resolver.ObserveAsync(job, reply, cancellation) is { Executed: true } evidence)
         {
             return new(await outcomes.DoneAsync(job, evidence));
         }
@@ -317,7 +320,7 @@ internal sealed class AttemptRunner(
         if (refusal.Status == 409 && await conflicts.ResolveAsync(job, cancellation) is { } adopted) return adopted;
 
         var outcome = isRepetition
-            ? await resolver.ResolveReplyAsync(job, reply, cancellation)
+            ? await resolver.ResolveReplyAsync(job, reply, isRepetition, cancellation)
             : await resolver.ResolveConflictAsync(job, refusal, retry.MayBeExecuted, cancellation) ?? ExecutionOutcome.Refused(refusal);
         if (outcome.Kind == OutcomeKind.Done) return outcome;
         if (mayPass || (outcome.Kind == OutcomeKind.InDoubt && !isLasting)) return null;
@@ -325,6 +328,12 @@ internal sealed class AttemptRunner(
     }
 
     // ---- both ----
+
+    // Null when the request is to be sent. A store of versions would keep a repeated PUT as a further one.
+    private async ValueTask<ExecutionOutcome?> WhyNotSentAsync(Attempt attempt, IdentityCheckResult check) =>
+        check.Presence == ReplicaPresence.Here && attempt.Retry.MayBeExecuted
+            ? await resolver.FindWrittenAsync(attempt with { Job = attempt.Job with { Precondition = check.Precondition } })
+            : identity.OutcomeOf(attempt.Job, check);
 
     // Null when nothing speaks against the request. An earlier operation may be the one that makes what is missing.
     private async Task<AttemptResult?> CompareReferencesAsync(Attempt attempt)

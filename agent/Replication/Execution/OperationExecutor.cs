@@ -41,7 +41,8 @@ internal sealed class OperationExecutor
         var replicas = new JobReader(context, instance);
         var outcomes = new OutcomeBuilder(context, instance.Ids, replicas, journal);
         var creates = new CreateLookup(context, instance, requests, replicas, variants);
-        _resolver = new OutcomeResolver(context, instance.Ids, requests, replicas, creates, outcomes, journal);
+        var puts = new PutEvidence(context, instance.Ids, requests, replicas, effects);
+        _resolver = new OutcomeResolver(context, instance.Ids, requests, replicas, creates, puts, outcomes, journal);
         var sender = new OperationSender(instance, requests, replicas, journal);
         Attempts = new AttemptRunner(
             context,
@@ -55,7 +56,7 @@ internal sealed class OperationExecutor
             new NameConflictResolver(context, sender, requests, replicas, outcomes, instance.ChangeRight),
             new ReadinessWait(context, replicas, instance.Ids, journal),
             new ReplicaRepairer(context, instance, requests, variants),
-            new VerbatimRunner(context, instance.Reader, sender),
+            new VerbatimRunner(context, instance.Reader, sender, puts),
             replicas,
             variants,
             instance.References,

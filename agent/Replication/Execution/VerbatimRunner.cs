@@ -3,6 +3,7 @@ using System.Text;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Execution.Jobs;
+using Cheops.Agent.Replication.Execution.Outcomes;
 using Cheops.Agent.Replication.Execution.Senders;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance.Reading;
@@ -23,7 +24,7 @@ namespace Cheops.Agent.Replication.Execution;
 /// A site executes the verbatim operations of one parent in the group's order, because two names may mean one resource. Only uploads run
 /// concurrently.
 /// </remarks>
-internal sealed class VerbatimRunner(ReplicationContext context, ReplicaReader reader, OperationSender sender)
+internal sealed class VerbatimRunner(ReplicationContext context, ReplicaReader reader, OperationSender sender, PutEvidence puts)
 {
     // Stands for the refusal that a request would get which overtook an earlier one.
     private static readonly BufferedResponse Overtaking = new(409, default, default);
@@ -69,6 +70,8 @@ internal sealed class VerbatimRunner(ReplicationContext context, ReplicaReader r
         }
 
         if (isUpload && stored!.Exists && !job.Decides) return Done(job, null);
+        if (!isUpload && job.Replicant?.LocalIds.ContainsKey(context.Site) == true && await puts.FindWrittenAsync(attempt) is not null)
+            return Done(job, null);
         var reply = isUpload
             ? await UploadAsync(attempt, uploads!, isStored: stored!.Exists)
             : await sender.SendAsync(job, execution, cancellation);

@@ -5,6 +5,7 @@ using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Execution.Senders;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Revisions;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Documents;
@@ -130,6 +131,31 @@ internal sealed class EffectCheck(
     }
 
     /// <inheritdoc/>
+    public bool? ShowsChange(ExecutionJob job, BufferedResponse read)
+    {
+        if (job is not { Replicant: { } record, Operation.ResourceProfile: not null }) return null;
+        if (viewer.FieldsIn(record, job.Operation, read) is not { } now) return null;
+
+        // The fields of a part with a read of its own are absent from the item's read.
+        var showsRemovals = !DocumentShape.Of(job.Operation.ResourceProfile).NeedsOwnReads;
+        return !job.Decides && OperationEffect.Decode(job.Effect) is { } effect
+            ? effect.IsShownIn(now, job.Operation.Id, showsRemovals)
+            : HasLeftBaseline(job, now, showsRemovals) ? true : null;
+    }
+
+    // A baseline that a crash has set back would show an earlier change. A field that the request does not name may change by itself.
+    private bool HasLeftBaseline(ExecutionJob job, ReplicaFields now, bool showsRemovals)
+    {
+        var (key, change) = (job.View.Key, job.Operation);
+        var note = notes.Of(key);
+        if (note.Has(NoteMarks.Unsure) || note.LacksEffect || groups.Find(job.Group)?.LastAppliedUnixMs(key, _site) > note.ChangedUnixMs)
+            return false;
+        var written = new WrittenFields(FieldSelection.SentIn(change.ResourceProfile!, change, change.Body), default, now);
+        return instance.Contents.OwnFields?.HasAny(key) != true && viewer.BaselineOf(key, note).MovedIn(now)
+            .Any(name => now.PathOf(name) is { } path ? written.IsAsWritten(path) : showsRemovals);
+    }
+
+    /// <inheritdoc/>
     public async Task NoteWrittenAsync(ReplicantRecord record, DecodedOperation writer, IReadOnlyCollection<Field> values, long atUnixMs)
     {
         var note = notes.Of(record.Key);
@@ -228,7 +254,7 @@ internal sealed class EffectCheck(
         if (done.Result.Status == 202 || result.After is not { State: LookState.Present, Fields: not null }) Await(result, baseline);
         else if (result.After.IsBulky) await CheckDataAsync(result, baseline, effect);
         else if (job.Decides && (result.IsCreate || before?.Fields is not null))
-            Take(result, baseline, before?.Fields ?? ReplicaFields.None);
+            Take(result, baseline, before);
         else if (effect is not null) await FollowAsync(result, baseline, effect);
         else Presume(result, baseline);
         DoubtIfOutdated(result);
@@ -271,14 +297,19 @@ internal sealed class EffectCheck(
     private static bool IsComplete(ReplicaFields response, Baseline baseline) => response.AreAllUsers
         || (response.All.Count > 0 && baseline.Fields.All(field => field.Value == 0 || response.PathOf(field.Name) is not null));
 
-    private static void Take(Result result, Baseline baseline, ReplicaFields before)
+    private static void Take(Result result, Baseline baseline, Sight? earlier)
     {
-        var after = result.After.Fields!;
+        var (before, after) = (earlier?.Fields ?? ReplicaFields.None, result.After.Fields!);
         var drifted = result.IsCreate || result.Note.Has(NoteMarks.Unsure) ? [] : baseline.MovedIn(before);
         var (renewed, effect) = RulesFor(result, baseline).Take(before, drifted, IssuedIn(result));
         (result.Note, result.IsSuspect) = (result.Note with { Fields = renewed.Fields }, drifted.Count > 0);
         if (!result.IsSuspect && !result.IsCreate) result.IsSuspect = renewed.MovedIn(after).Count > 0;
-        result.Take(effect);
+
+        // Nothing else tells a following site whether it has executed such a PUT before a crash.
+        var revision = result.Operation.Method == "PUT" && effect.RepeatsValues && earlier?.Reply.Response is { } read
+            ? OwnRevision.NumberIn(result.Operation.ResourceProfile, read)
+            : null;
+        result.Take(revision is { } number ? effect.AtRevision(number) : effect);
     }
 
     private async Task FollowAsync(Result result, Baseline baseline, OperationEffect effect)

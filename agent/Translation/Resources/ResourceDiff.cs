@@ -39,7 +39,11 @@ public static class ResourceDiff
     /// <returns>As <see cref="Differences"/>.</returns>
     public static ImmutableArray<string>? ChangedByPut(
         ResourceProfile? resource, string id, ReadOnlyMemory<byte> existing, ReadOnlyMemory<byte> body) =>
-        Report(body, existing, (sent, shown) => DiffOf(resource).Between(sent, shown).Where(found => !OmitsId(found, id)));
+        Report(body, existing, (sent, shown) => BeyondPut(resource, id, shown, sent));
+
+    /// <summary>All differences that <see cref="ChangedByPut"/> reports the first of. Each has the resource's value as the later.</summary>
+    internal static IEnumerable<Difference> BeyondPut(ResourceProfile? resource, string id, JsonNode? existing, JsonNode? body) =>
+        DiffOf(resource).Between(body, existing).Where(found => !OmitsId(found, id));
 
     /// <summary>Whether two representations both have all of these fields, with equal values.</summary>
     public static bool AreEqual(ImmutableArray<FieldPath> fields, ReadOnlyMemory<byte> one, ReadOnlyMemory<byte> other)

@@ -71,13 +71,13 @@ public sealed class RetrySafetyTests : IDisposable
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    public async Task What_stands_there_as_it_was_sent_is_done_though_the_repetition_is_refused(bool decides)
+    public async Task What_stands_there_as_it_was_sent_is_done_without_a_repetition(bool decides)
     {
         var task = TaskOf(File, decides);
         var (verdict, after) = await FinishAsync(task, await SendFirstAsync(task));
         Assert.Equal((OutcomeKind.Done, 1), (verdict.Kind, _shop.Executed));
         Assert.InRange(after.TotalMilliseconds, 0, RequestsInFlight.AbandonedTimeMaxMs);
-        Assert.Equal(2, _shop.Puts);
+        Assert.Equal(1, _shop.Puts);
         Assert.DoesNotContain(_bench.Warnings, told => told.Contains("in doubt", StringComparison.Ordinal) || told.Contains("has failed", StringComparison.Ordinal));
     }
 

@@ -1,3 +1,4 @@
+using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance.Copies;
 using Cheops.Agent.Replication.Instance.Revisions;
@@ -67,6 +68,9 @@ internal sealed record ExecutionJob(
 
     /// <summary>The replica as it was read for this attempt, before any request; null when it was not.</summary>
     public ContentRead? Before { get; init; }
+
+    /// <inheritdoc cref="RetryState.Unchanged"/>
+    public BufferedResponse? Unchanged { get; init; }
 
     /// <summary>The path of the replica at a site, or of whatever has the replicant's name there.</summary>
     public string ItemPathAt(string site) => View.Key.ItemPath(Replicant?.LocalIds.GetValueOrDefault(site) ?? View.Key.MetaId);

@@ -1,3 +1,4 @@
+using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Documents;
@@ -10,6 +11,9 @@ internal interface IEffectCheck
 {
     /// <summary>Runs an attempt, and reads the replica before and after it as far as that is needed.</summary>
     Task<AttemptResult> RunAsync(Attempt attempt, Func<Attempt, Task<AttemptResult>> run);
+
+    /// <summary>Whether a read of a job's replica has what its change alters; null when nothing tells. It asks no service.</summary>
+    bool? ShowsChange(ExecutionJob job, BufferedResponse read);
 
     /// <summary>Says that a replica is being changed, until the result is disposed of. No look counts meanwhile.</summary>
     IDisposable Changing(ReplicantKey key);

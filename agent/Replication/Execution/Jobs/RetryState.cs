@@ -1,3 +1,4 @@
+using Cheops.Agent.Interception;
 using Cheops.Agent.Support;
 using Cheops.Proto;
 
@@ -25,6 +26,9 @@ internal sealed class RetryState(long startedAt, bool mayBeExecuted)
 
     /// <summary>The resources that had a create's natural key before it was first sent; null when that is not known.</summary>
     public IReadOnlyCollection<string>? Namesakes { get; set; }
+
+    /// <summary>The replica as the deciding site has read it before a first request that may have been executed; else null.</summary>
+    public BufferedResponse? Unchanged { get; set; }
 
     /// <summary>Whether preferred values are left out, since the service has refused them.</summary>
     public bool DropsPreferences { get; set; }

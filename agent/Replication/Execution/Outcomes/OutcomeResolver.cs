@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Execution.Senders;
@@ -17,6 +16,7 @@ internal sealed class OutcomeResolver(
     RequestBuilder requests,
     JobReader replicas,
     CreateLookup creates,
+    PutEvidence puts,
     OutcomeBuilder outcomes,
     Journal journal)
 {
@@ -47,10 +47,15 @@ internal sealed class OutcomeResolver(
         }
     }
 
-    /// <summary>The same for an operation that is not sent again, even if it is idempotent.</summary>
+    /// <summary>The outcome of a PUT that may have been executed, if a read shows all that it wrote; else null.</summary>
+    public async Task<ExecutionOutcome?> FindWrittenAsync(Attempt attempt) =>
+        await puts.FindWrittenAsync(attempt) is { } evidence ? await outcomes.DoneAsync(attempt.Job, evidence) : null;
+
+    /// <summary>Resolves an operation that may have been executed and is not sent again, even if it is idempotent.</summary>
     public async Task<ExecutionOutcome?> FindAsync(ExecutionJob job, CancellationToken cancellation) =>
         job.Operation.RetrySafety != RetrySafety.Idempotent ? await ResolveAsync(job, cancellation)
-        : await ObserveAsync(job, cancellation) is var evidence && evidence.Executed == true ? await outcomes.DoneAsync(job, evidence)
+        : await ObserveAsync(job, null, cancellation) is var evidence && evidence.Executed == true
+            ? await outcomes.DoneAsync(job, evidence)
         : evidence.Executed is null ? ExecutionOutcome.InDoubt("no read shows whether the operation was executed")
         : null;
 
@@ -75,13 +80,14 @@ internal sealed class OutcomeResolver(
 
         // A deletion that found nothing at the deciding site leaves both sites equal, whatever it did here.
         var wasGone = job.Operation.Kind == OperationKind.Delete && job.View.ResultAt(job.View.Decider) is { Status: 404 or 410 };
-        return wasGone || (await ObserveAsync(job, cancellation)).Executed == false ? null : ExecutionOutcome.InDoubt("");
+        return wasGone || (await ObserveAsync(job, null, cancellation)).Executed == false ? null : ExecutionOutcome.InDoubt("");
     }
 
     /// <summary>The outcome of a request whose reply is neither a success nor a trustworthy refusal.</summary>
-    public async Task<ExecutionOutcome> ResolveReplyAsync(ExecutionJob job, ServiceReply reply, CancellationToken cancellation)
+    public async Task<ExecutionOutcome> ResolveReplyAsync(
+        ExecutionJob job, ServiceReply reply, bool isRepetition, CancellationToken cancellation)
     {
-        var (evidence, response) = (await ObserveAsync(job, cancellation), reply.Response);
+        var (evidence, response) = (await ObserveAsync(job, isRepetition ? reply : null, cancellation), reply.Response);
         return evidence.Executed switch
         {
             true => await outcomes.DoneAsync(job, evidence),
@@ -100,7 +106,10 @@ internal sealed class OutcomeResolver(
             : null;
 
     /// <summary>Reads whether the effect of an operation is there.</summary>
-    public async Task<OutcomeEvidence> ObserveAsync(ExecutionJob job, CancellationToken cancellation)
+    /// <param name="job">The job.</param>
+    /// <param name="repeated">The reply to a repetition; null for none. A service may refuse just what it has executed before.</param>
+    /// <param name="cancellation">Aborts the reads.</param>
+    public async Task<OutcomeEvidence> ObserveAsync(ExecutionJob job, ServiceReply? repeated, CancellationToken cancellation)
     {
         var operation = job.Operation;
         if (operation.RetrySafety == RetrySafety.VerifyByLookup) return await creates.FindAsync(job, cancellation);
@@ -108,8 +117,16 @@ internal sealed class OutcomeResolver(
         // No read looks like an instruction.
         if (operation is not { RetrySafety: RetrySafety.Idempotent, Instruction: null }) return default;
 
-        var path = ids.LocalPath(operation);
-        if (operation is { Method: "PUT", BodySize: > 0 } && !operation.IsJson()) return await CompareBytesAsync(job, path, cancellation);
+        if (!PutEvidence.Handles(operation)) return await ObserveOtherAsync(job, cancellation);
+        var (read, evidence) = await puts.ReadAsync(job, cancellation);
+        if (read is { Status: not 200 }) return await UnreadableAsync(job, ids.LocalPath(operation), read, cancellation);
+        return !evidence.IsPartial || (repeated is { Response: not null } reply && !reply.IsAbandoned()) ? evidence : default;
+    }
+
+    // A deletion, or a change that the profile marks as idempotent.
+    private async Task<OutcomeEvidence> ObserveOtherAsync(ExecutionJob job, CancellationToken cancellation)
+    {
+        var (operation, path) = (job.Operation, ids.LocalPath(job.Operation));
         if ((await replicas.ReadAsync(operation, path, cancellation)).Response is not { } read) return default;
         if (operation.Method == "DELETE")
             return new(read.Status switch { 404 or 410 => true, < 400 => context.IsTerminating(operation, read), _ => null });
@@ -121,22 +138,6 @@ internal sealed class OutcomeResolver(
         if (desired.IsEmpty) return default;
         if (read.IsOutline) return default;
         return operation.IsCoveredBy(read.Body, desired) is { } covers ? new(covers, covers ? read : null) : default;
-    }
-
-    // Data such as an image's prove the request only byte for byte. Other bytes prove nothing: an upload may be half done.
-    private async Task<OutcomeEvidence> CompareBytesAsync(ExecutionJob job, string path, CancellationToken cancellation)
-    {
-        var operation = job.Operation;
-        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        var reply = await replicas.ReadAsync(operation, path, cancellation, piece =>
-        {
-            hash.AppendData(piece.Span);
-            return default;
-        });
-        if (reply.Response is not { } response) return default;
-        if (response.Status != 200) return await UnreadableAsync(job, path, response, cancellation);
-        var sent = operation.BodyHash.IsEmpty ? SHA256.HashData(operation.Body.Span) : operation.BodyHash.Span;
-        return sent.SequenceEqual(hash.GetHashAndReset()) ? new(true) : default;
     }
 
     // Not every path that can be written can be read. Only the absence of the item itself is evidence.

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Collections.Immutable;
+using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Interception;
@@ -17,6 +18,9 @@ namespace Cheops.Agent.Replication.Instance.Revisions;
 internal sealed class OwnRevision
 {
     public const string IfMatch = "If-Match";
+
+    /// <summary>Most objects above a revision's number that no profile names.</summary>
+    private const int WrappersMax = 2;
 
     private readonly RevisionProfile _profile;
 
@@ -59,6 +63,21 @@ internal sealed class OwnRevision
         JsonText.Write(Encoding.UTF8.GetBytes(text), json);
         return new(profile, text, json.WrittenSpan.ToArray(), tag);
     }
+
+    /// <summary>The number by which a service counts a resource's writes: the profile's revision, or a field that is named so.</summary>
+    /// <returns>Null when the response to a read shows none.</returns>
+    public static uint? NumberIn(ResourceProfile? kind, BufferedResponse replica)
+    {
+        var text = kind?.Revision is { } profile ? Of(profile, replica)?.Text
+            : kind is { Traits.NamesAllSiteFields: true } ? null
+            : NamedNumberIn(ResourceView.DocumentIn((replica.AsSent ?? replica).Body.Span), WrappersMax);
+        return uint.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
+    }
+
+    private static string? NamedNumberIn(JsonNode? node, int depth) => node is not JsonObject members || depth < 0 ? null
+        : members.Where(static member => FieldOwnership.Of(member.Key, FieldContent.Of(member.Value)).IsAny(FieldOwner.RevisionNumber))
+            .Select(static member => JsonTree.TextOf(member.Value))
+            .Concat(members.Select(member => NamedNumberIn(member.Value, depth - 1))).FirstOrDefault(static text => text is not null);
 
     /// <summary>Whether a request names a revision where a profile says. A large body is taken to name one.</summary>
     public static bool IsIn(RevisionProfile profile, DecodedOperation operation, bool hasFields) =>

@@ -1,15 +1,16 @@
+using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Execution.Senders;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Instance.Reading;
+using Cheops.Agent.Replication.Instance.Revisions;
 using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Translation.Resources;
-using Cheops.Proto;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Writes.Admit;
@@ -38,7 +39,7 @@ internal sealed class NoOpWriteFilter(
         if (!record.LocalIds.TryGetValue(site, out var localId) || FindRepetition(write) is not { } repetition) return null;
 
         var (path, resource) = (key.ItemPath(localId), context.ResourceOf(operation));
-        if (await ReadAsync(operation, path) is not { } before) return null;
+        if (await ReadAsync(operation, path) is not { Body: var before } read || MayAddRevision(operation, read)) return null;
         var (own, shown) = (instance.Contents.OwnFields, instance.Ids.ToMeta(key, path, before));
         if ((own is null ? operation : own.FitUnchanging(operation, record, shown)) is not { } fitted) return null;
         operation = fitted;
@@ -54,7 +55,7 @@ internal sealed class NoOpWriteFilter(
         var reply = await sender.ChangeReplicaAsync(operation, record, write.Spools);
         if (reply.MayBeExecuted()) write.NoteMayBeExecuted();
         if (reply.Response is not { Status: < 300 } response || IsOvertaken(write, repetition)) return null;
-        if (!HasDryRuns(key) && (await ReadAsync(operation, path) is not { } after || !AreEqual(resource, before, after))) return null;
+        if (!HasDryRuns(key) && (await ReadAsync(operation, path) is not { } after || !AreEqual(resource, before, after.Body))) return null;
         return new WriteOutcome.Unchanged(response, repetition.Pending);
     }
 
@@ -80,10 +81,14 @@ internal sealed class NoOpWriteFilter(
 
     private bool HasDryRuns(ReplicantKey key) => context.ProfileOf(key).Trial is not null;
 
-    private async Task<ReadOnlyMemory<byte>?> ReadAsync(DecodedOperation operation, string path) =>
+    // A store of versions keeps an equal value as a further version, which every site must get once.
+    private bool MayAddRevision(DecodedOperation operation, BufferedResponse replica) => operation.Method == "PUT"
+        && !HasDryRuns(operation.Replicant) && OwnRevision.NumberIn(operation.ResourceProfile, replica) is not null;
+
+    private async Task<BufferedResponse?> ReadAsync(DecodedOperation operation, string path) =>
         (await instance.Reader.GetAsync(operation, path, ReadOptions.None, context.Closing)).Response is { Status: 200 } item
-            ? item.Body
-            : Absent.Bytes;
+            ? item
+            : null;
 
     // Without a dry run, the replica must have everything that the write says. A PUT may also remove what later changes have added.
     private async Task<bool> ChangesNothingHereAsync(DecodedOperation operation, ReadOnlyMemory<byte> replica, bool isLastChange) =>
