@@ -25,6 +25,12 @@ public interface IBodyFormat
     /// <summary>Reads the head of a body, or of its beginning; null when it is not one resource in this format.</summary>
     BodyHead? ReadHead(ReadOnlySpan<byte> body);
 
+    /// <summary>The creation time that a resource states; null for none.</summary>
+    DateTimeOffset? CreatedAt(ReadOnlySpan<byte> body);
+
+    /// <summary>Whether a resource has the values that a request has sent. A value that the service fills in is no contradiction.</summary>
+    bool Agrees(ReadOnlySpan<byte> resource, ReadOnlySpan<byte> sent);
+
     /// <summary>Starts the search of one streamed body for fields with these values.</summary>
     IValueSearch Search(ImmutableArray<FieldValue> values);
 

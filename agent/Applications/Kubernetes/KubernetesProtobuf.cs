@@ -26,6 +26,12 @@ internal sealed class KubernetesProtobuf : IBodyFormat
         KubernetesObject.Read(body) is { } read ? new BodyHead(read.Name, read.GenerateName, read.Uid) : null;
 
     /// <inheritdoc/>
+    public DateTimeOffset? CreatedAt(ReadOnlySpan<byte> body) => ProtobufComparison.CreatedAt(body);
+
+    /// <inheritdoc/>
+    public bool Agrees(ReadOnlySpan<byte> resource, ReadOnlySpan<byte> sent) => ProtobufComparison.Agrees(resource, sent);
+
+    /// <inheritdoc/>
     public IValueSearch Search(ImmutableArray<FieldValue> values) => new ProtobufSearch(WantedValues.TreeOf(values));
 
     /// <inheritdoc/>

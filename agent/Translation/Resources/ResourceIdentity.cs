@@ -46,6 +46,7 @@ public static class ResourceIdentity
     public static DateTimeOffset? CreatedAt(ResourceProfile? resource, ReadOnlySpan<byte> body)
     {
         if (resource is null || body.IsEmpty) return null;
+        if (resource.Rules.BinaryFormatOf(body) is { } format) return format.CreatedAt(body);
         var slots = SlotsOf(resource);
         return Read(slots, body) is { } values
             ? values[slots.Times..].Select(TimeOf).FirstOrDefault(time => time is not null)

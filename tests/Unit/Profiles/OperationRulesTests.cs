@@ -19,6 +19,7 @@ public sealed class OperationRulesTests
     [InlineData("kube", "PUT", "/api/v1/namespaces/a/pods/p/status", "", null, false)]
     [InlineData("kube", "POST", "/api/v1/namespaces/a/pods/p/exec", "", null, false)]
     [InlineData("kube", "PUT", "/apis/apps/v1/namespaces/a/deployments/d/scale", "", "update", true)]
+    [InlineData("kube", "PATCH", "/apis/apps/v1/namespaces/a/deployments/d/scale", "application/merge-patch+json", "scale", true)]
     [InlineData("kube", "GET", "/apis/apps/v1/namespaces/a/deployments/d/scale", "", null, false)]
     [InlineData("glance", "PUT", "/v2/images/i/file", "application/octet-stream", "upload", true)]
     [InlineData("glance", "HEAD", "/v2/images/i/file", "", null, false)]

@@ -308,6 +308,26 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
         }
     }
 
+    [Theory]
+    [InlineData("Site1")]
+    [InlineData("Site2")]
+    public async Task A_scale_behind_a_gateway_time_out_is_not_left_in_doubt(string site)
+    {
+        await AskAsync("Site1", "POST", Deployments, Json + Both, """{"metadata":{"name":"web"},"spec":{"replicas":6}}""");
+        await HaveAsync("3 3 -");
+        var (execute, hasTimedOut) = (_sites[site].Services["kube"], false);
+        _sites[site].Services["kube"] = asked =>
+        {
+            if (hasTimedOut || !asked.FirstLine.StartsWith($"PATCH {Web}/scale ", StringComparison.Ordinal)) return execute(asked);
+            hasTimedOut = true;
+            return Task.FromResult<string?>(SimulatedSites.Answer(504, "{}", Json));
+        };
+
+        Assert.Equal(10, Replicas(await AskAsync("Site1", "PATCH", Web + "/scale", Patch, """{"spec":{"replicas":10}}""")));
+        await HaveAsync("5 5 -");
+        Assert.True(hasTimedOut);
+    }
+
     [Fact]
     public async Task An_autoscaler_changes_its_sites_share_alone()
     {

@@ -77,6 +77,29 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
 
     private static string Status(Asked answer) => answer.FirstLine.Split(' ')[1];
 
+    [Theory]
+    [InlineData("Site1")]
+    [InlineData("Site2")]
+    public async Task A_create_in_protobuf_is_found_after_a_gateway_time_out(string site)
+    {
+        var (execute, stored) = (_sites[site].Services["kube"], (string?)null);
+        _sites[site].Services["kube"] = async asked =>
+        {
+            if (stored is not null && asked.Field("Accept")?.Contains("protobuf", StringComparison.Ordinal) == true)
+                return SimulatedSites.Answer(200, stored, Protobuf);
+            var response = await execute(asked);
+            if (!asked.FirstLine.StartsWith($"POST {Pods} ", StringComparison.Ordinal)) return response;
+            stored = asked.Content;
+            return SimulatedSites.Answer(504, "{}", Json);
+        };
+
+        var body = Encoding.Latin1.GetString(KubernetesBodies.Of("Pod", "web-1", "", "a"));
+        Assert.StartsWith("20", Status(await AskAsync("Site1", "POST", Pods, Both + Protobuf, body)), StringComparison.Ordinal);
+        await QuietAsync();
+        Assert.NotNull(stored);
+        Assert.Equal([$"{Pods}/web-1"], PodsAt("Site2"));
+    }
+
     [Fact]
     public async Task An_object_in_protobuf_is_known_by_its_name()
     {

@@ -73,6 +73,8 @@ internal sealed class CreateLookup(
         if (createdAt + slack < begunAt) return context.Time.GetUtcNow() + slack < begunAt ? null : false;
 
         var desired = variants.Align(operation, requests.Desired(operation), item.Body);
+        if (operation.BinaryFormat is { } format && format.Recognizes(item.Body.Span))
+            return format.Agrees(item.Body.Span, desired.Span) ? true : null;
         return Representation.Agrees(operation.Rules.Fields, item.Body, desired) switch
         {
             true => true,
