@@ -39,6 +39,10 @@ internal sealed class Follower
     public void Start()
     {
         if (_fleet.HoldsPaths) Claim(areStale: false);
+
+        // A holding is marked as stale before its change is sent. Only the progress tells of a deletion.
+        foreach (var held in _fleet.Holdings.All.Where(one => one.Exists && (one.IsStale || Progress.State == FollowState.Working)))
+            _parts.Resources.NoteInterrupted(held);
     }
 
     /// <summary>A person's repair: it writes every resource, takes over those in its way, and deletes what the edition lacks.</summary>

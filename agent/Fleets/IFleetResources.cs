@@ -76,6 +76,9 @@ internal interface IFleetResources
     /// <summary>Makes a resource's path the fleet's, so that no other request changes it. False when something else has the path.</summary>
     bool Claim(Head head, Holding held);
 
+    /// <summary>Says at a start that the service may still execute a change of a resource from the agent's earlier run.</summary>
+    void NoteInterrupted(Holding held);
+
     /// <summary>Makes the path the site's own again.</summary>
     void Release(Head head, Holding held);
 }

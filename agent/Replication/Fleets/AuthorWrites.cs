@@ -108,6 +108,7 @@ internal sealed class AuthorWrites(
         var (write, outcome) = _unsettled.GetValueOrDefault(author.Head.Name) is { } live && live.Write.Id == stored.Id
             ? live
             : new(stored, null);
+        if (ReferenceEquals(write, stored)) await instance.Client.InFlight.EarlierRunOverAsync();
         var lacksCredential = ReferenceEquals(write, stored) && IsNamed(actor) && !HasSiteCredential(stored)
             && instance.StandIns.For(stored) is not { Withheld: null };
         var result = lacksCredential

@@ -56,6 +56,7 @@ internal sealed class FleetResources(
     /// <inheritdoc/>
     public Task<StepResult> FindAsync(Head head, Holding begun, ReadOnlyMemory<byte> content) => WithAsync(head, content, async copy =>
     {
+        await instance.Client.InFlight.EarlierRunOverAsync();
         var create = CreateOf(copy, begun);
         if (AdoptedRecord.IsNamedByClients(create.ResourceProfile, create.Replicant.MetaId))
             return records.At(create.Replicant) is null
@@ -184,6 +185,9 @@ internal sealed class FleetResources(
         records.Forget(record.CreatedBy);
         return records.Claim(record);
     }
+
+    /// <inheritdoc/>
+    public void NoteInterrupted(Holding held) => instance.Client.InFlight.NoteEarlierRun(HeldReplica.Of(held).Record.Key);
 
     /// <inheritdoc/>
     public void Release(Head head, Holding held) => records.Release(HeldReplica.Of(held).Record);

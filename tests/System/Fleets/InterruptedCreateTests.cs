@@ -82,6 +82,36 @@ public sealed class InterruptedCreateTests : Chain
         await UntilAsync("the shop gets it", () => At(shop)["/v1/orders/101", "count"] == "1");
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task AChangeThatTheServiceFinishesAfterARestartIsExecutedOnceAtEachSite(bool isAtAuthor)
+    {
+        var shop = await JoinAsync("shop-1", await InviteShopsAsync());
+        await ExpectAsync(201, Office, "POST", "/v1/items", Till, """{"name":"tea","price":1}""");
+        await UntilAsync("the shop has the item", () => At(shop)["/v1/items/tea", "price"] == "1");
+        var site = isAtAuthor ? Office : shop;
+        var killed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        At(site).BeforeEffect = async request =>
+        {
+            if (request.StartsWith("GET", StringComparison.Ordinal)) return;
+            At(site).BeforeEffect = null;
+            await site.KillAsync();
+            killed.SetResult();
+
+            // The service's own slowness, within the time that an agent allows it.
+            await Task.Delay(TimeSpan.FromSeconds(4));
+        };
+
+        await Record.ExceptionAsync(() => SendAsync(Office, "PATCH", "/v1/items/tea", Till, """{"price":2}"""));
+        await UntilAsync("the agent is off", () => killed.Task.IsCompleted);
+        await site.StartAsync();
+        await UntilFleetAsync(
+            shop, "the shop has the change", fleet => fleet["here"] is { } here && $"{here["state"]} {here["edition"]}" == "ready 2");
+        Assert.Equal("2", At(shop)["/v1/items/tea", "price"]);
+        Assert.Equal(2, At(site).Writes.Count);
+    }
+
     // Returns a shop whose agent was killed between the effect of a request for a new order and its response.
     private async Task<Site> KilledAtAsync(string lastRequest)
     {

@@ -39,6 +39,9 @@ internal sealed class Shelf : IAsyncDisposable
     /// <summary>Whether a resource says when it was created, which tells it from a later one with its id.</summary>
     public bool HasTimes { get; set; } = true;
 
+    /// <summary>Runs before the effect of a request, given as <c>METHOD PATH</c>.</summary>
+    public Func<string, Task>? BeforeEffect { get; set; }
+
     /// <summary>Runs between the effect of a request, given as <c>METHOD PATH</c>, and its response.</summary>
     public Func<string, Task>? BeforeResponse { get; set; }
 
@@ -54,6 +57,7 @@ internal sealed class Shelf : IAsyncDisposable
             : Tokens.GetValueOrDefault(call.Head["Authorization"]?.Replace("Bearer ", "", StringComparison.Ordinal) ?? "");
         var body = text.Length > 0 ? JsonNode.Parse(text) as JsonObject : null;
         if (user is not null && call.Method is not ("GET" or "HEAD")) Writes.Enqueue($"{call.Method} {path} {user}".Trim());
+        if (BeforeEffect is { } first) await first($"{call.Method} {path}");
         var (status, answer) = IsBusy || BusyFor == $"{call.Method} {path}" ? (503, null)
             : user is null ? (401, null)
             : path == "/whoami" ? (200, new JsonObject { ["name"] = user })

@@ -81,6 +81,10 @@ internal sealed class WorldService(FleetWorld world, WorldSite site, Cancellatio
 
     bool IFleetResources.Claim(Head head, Holding held) => true;
 
+    public void NoteInterrupted(Holding held)
+    {
+    }
+
     public void Release(Head head, Holding held)
     {
     }
