@@ -43,6 +43,7 @@ internal sealed class ReplicaSweep
     private readonly RecentChanges _recent;
     private readonly Func<string, DriftMode> _modeOf;
     private readonly WorkQueue<string> _queue;
+    private readonly WorkQueue<ReplicantKey> _overdue;
     private readonly ConcurrentDictionary<string, Service> _services = new(StringComparer.Ordinal);
 
     // The sites that were removed from a group, and are up.
@@ -77,6 +78,8 @@ internal sealed class ReplicaSweep
     {
         (_context, _groups, _index, _looks, _suspicions, _recent, _modeOf) = (context, groups, index, looks, suspicions, recent, modeOf);
         _queue = context.NewQueue<string>(RunAsync, Backoff.Constant(Bounds.SamplePauseMs), isConcurrent: true);
+        _overdue = context.NewQueue<ReplicantKey>(LookOutOfTurnAsync, Backoff.Constant(Bounds.SamplePauseMs));
+        context.Events.Subscribe<RequestOverdue>(overdue => _overdue.Add(overdue.Key));
         judge.Found += (key, finding) =>
         {
             if (!_services.TryGetValue(key.Service, out var service) || service.IsFast) return;
@@ -114,6 +117,7 @@ internal sealed class ReplicaSweep
         }
 
         _queue.Tick();
+        _overdue.Tick();
     }
 
     /// <summary>Whether the agent has started with replicants. Those that it has got since were looked at by their operations.</summary>
@@ -165,6 +169,13 @@ internal sealed class ReplicaSweep
         }
 
         return service.IsFast ? WorkResult.Poll : WorkResult.Retry;
+    }
+
+    private async Task<WorkResult> LookOutOfTurnAsync(ReplicantKey key)
+    {
+        await Scheduling.Yield();
+        if (_services.GetValueOrDefault(key.Service) is { IsDown: false }) await LookAtAsync(key, isSample: false, isHourly: false);
+        return WorkResult.Done;
     }
 
     private async Task<HashSet<ReplicantKey>> LookAtFirstAsync(string name, Service service, bool isHourly)

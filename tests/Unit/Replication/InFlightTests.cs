@@ -15,6 +15,7 @@ public sealed class InFlightTests : MergingSites
     private const int NoResponse = 0;
     private const int Hangs = -1;
 
+    private int _lateMs = LateMs;
     private bool _isAbandoned;
     private bool _isExecuted;
 
@@ -155,6 +156,42 @@ public sealed class InFlightTests : MergingSites
         Assert.All(shops.Values, shop => Assert.Single(shop.Ids("items")));
     }
 
+    [Theory]
+    [InlineData("Site1", 8_000, true)]
+    [InlineData("Site2", 8_000, true)]
+    [InlineData("Site1", int.MaxValue, false)]
+    [InlineData("Site2", int.MaxValue, false)]
+    public async Task A_create_that_is_executed_after_it_was_ruled_out_raises_an_incident(string site, int lateMs, bool isTold)
+    {
+        await using var pair = await PairOfSites.StartAsync(Items, static _ => null, static _ => null);
+        pair.Sites["Site1"].Services["app"] = new NumberedShop(100).AnswerAsync;
+        pair.Sites["Site2"].Services["app"] = new NumberedShop(200).AnswerAsync;
+        _lateMs = lateMs;
+        Abandon(pair.Sites, site, "app", "POST", 504);
+
+        var response = await pair.AskAsync("POST", "/v1/items", Json + Both, """{"name":"tea"}""");
+        if (PairOfSites.StatusOf(response) >= 500) await pair.AskAsync("POST", "/v1/items", Json + Both, """{"name":"tea"}""");
+        await pair.Sites.PassAsync(6 * RequestsInFlight.AbandonedTimeMaxMs);
+        var incidents = pair.Sites[site].Incidents.All;
+        Assert.Equal(isTold, incidents.Any(static one => one.Summary.Contains("/v1/items/", StringComparison.Ordinal)));
+    }
+
+    [Theory]
+    [InlineData("&")]
+    [InlineData("&&")]
+    [InlineData("&~")]
+    public async Task A_change_that_undoes_a_later_one_after_its_time_is_a_finding(string symbol)
+    {
+        await CreateAsync(symbol);
+        _lateMs = 8_000;
+        Abandon("Site3", "PUT", 504);
+        await PutAsync("Site1", 2);
+        await PutAsync("Site1", 3);
+        await Sites.PassAsync(5 * RequestsInFlight.AbandonedTimeMaxMs);
+        Assert.Equal(2, (int)Stores["Site3"].Documents[Item]["price"]!);
+        Assert.Contains(Sites["Site3"].Warnings, static line => line.Contains("price", StringComparison.Ordinal));
+    }
+
     [Fact]
     public async Task An_abandoned_create_that_the_service_has_normalized_is_in_doubt()
     {
@@ -229,7 +266,7 @@ public sealed class InFlightTests : MergingSites
 
         async Task ExecuteLateAsync(Asked asked)
         {
-            await Task.Delay(TimeSpan.FromMilliseconds(LateMs), sites.Time);
+            await Task.Delay(TimeSpan.FromMilliseconds(_lateMs), sites.Time);
             await execute(asked);
             _isExecuted = true;
         }

@@ -26,6 +26,40 @@ internal sealed class CreateLookup(
     /// <exception cref="IOException">The service cannot be asked now.</exception>
     public async Task<OutcomeEvidence> FindAsync(ExecutionJob job, CancellationToken cancellation)
     {
+        var evidence = await SearchAsync(job, cancellation);
+        if (evidence.Executed != false) return evidence;
+
+        HashSet<string> known = [.. job.Namesakes ?? []];
+        instance.Client.InFlight.Overdue.NoteRuledOut(job.Operation.Id, () => FindStrayAsync(job, known));
+        return evidence;
+    }
+
+    // The path of a resource that a create may have made after it was ruled out. A replica stays known when its replicant ends.
+    private async Task<string?> FindStrayAsync(ExecutionJob job, HashSet<string> known)
+    {
+        var (create, key) = (job.Operation, job.View.Key);
+        using var documents = context.Documents.Open();
+        try
+        {
+            var isNamed = key.MetaId.Length > 0 && create.ResourceProfile?.IdChosenBy == IdChooser.Client;
+            var ids = isNamed ? [key.MetaId] : await ListAsync(job, context.Closing) ?? [];
+            known.UnionWith(ids.Where(id => instance.Ids.IsReplica(key, create.Resource, id)));
+            foreach (var path in ids.Except(known).Select(id => key.ItemPath(id)))
+            {
+                var read = (await replicas.ReadAsync(create, path, context.Closing)).Response;
+                if (read is { Status: 200 } && MayHaveMade(job, read) == true) return path;
+            }
+        }
+        catch (IOException)
+        {
+            // The next search may get a response.
+        }
+
+        return null;
+    }
+
+    private async Task<OutcomeEvidence> SearchAsync(ExecutionJob job, CancellationToken cancellation)
+    {
         // The replica here is that of an earlier create: a later one is not executed before this one is done.
         if (job.Replicant is { } known && known.CreatedBy != job.View.Makes && known.LocalIds.ContainsKey(context.Site)) return new(false);
         if (job.View.Key.MetaId.Length > 0)

@@ -2,6 +2,7 @@ using System.Text;
 using Cheops.Agent.Calls.Rewrites;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Ids;
@@ -72,6 +73,11 @@ internal sealed class ReplicaIds(ReplicationContext context, IdTranslation trans
     /// <summary>Whether an id here belongs to the replica of another replicant than <paramref name="key"/>.</summary>
     public bool IsOfOtherReplicant(ReplicantKey key, string resource, string localId) =>
         translation.MetaIdOf(key, resource, localId) is { } metaId && metaId != key.MetaId;
+
+    /// <summary>Whether a resource in a key's collection is the replica of any replicant.</summary>
+    public bool IsReplica(ReplicantKey beside, string resource, string localId) =>
+        translation.MetaIdOf(beside, resource, localId) is not null
+        || translation.IsReplicaAt(beside.Service, LocalPathOf(beside, beside.ItemPath(localId)));
 
     /// <summary>The natural key of what a create makes, and the target that lists its candidates here; null when there is no key.</summary>
     public (NaturalKey Key, string Target)? NaturalKeyOf(DecodedOperation create)

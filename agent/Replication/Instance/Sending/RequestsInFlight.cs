@@ -31,6 +31,9 @@ internal sealed class RequestsInFlight(ReplicationContext context)
     private readonly long _startedAt = context.Time.GetTimestamp();
     private volatile bool _isEarlierRunUnknown;
 
+    /// <summary>The requests that a service may execute even later.</summary>
+    public OverdueRequests Overdue { get; } = new(context);
+
     /// <summary>Notes how a request has ended. One that never reached the service is not in flight.</summary>
     public void Note(Operation operation, InstanceRequest request, ServiceReply reply)
     {
@@ -39,6 +42,7 @@ internal sealed class RequestsInFlight(ReplicationContext context)
         var now = context.Time.GetTimestamp();
         _operations.Set(operation.Id, now);
         if (operation.Replicant.MetaId.Length > 0) _replicants.Set(operation.Replicant, now);
+        Overdue.Watch(operation);
     }
 
     /// <summary>Notes that the agent's earlier run may have sent a change of a replicant.</summary>
