@@ -4,6 +4,7 @@ using Cheops.Agent.Cli;
 using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Hosting.Systemd;
+using Cheops.Agent.Support;
 
 // Strict UTF-8 without a byte order mark, written as lines come.
 var context = new CliContext
@@ -22,6 +23,7 @@ context = context with
 {
     OutTerminal = Terminal.Of(1, context.Out, context.Environment),
     ErrorTerminal = Terminal.Of(2, context.Error, context.Environment),
+    IsInTerminal = Posix.IsTerminal(0) == 1,
 };
 
 // At the first output, .NET switches a terminal of a known type to its keypad mode, and never back. The context has kept the type.

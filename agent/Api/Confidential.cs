@@ -48,6 +48,9 @@ internal static class Confidential
             case ConflictInfo conflict:
                 Redacted(conflict);
                 break;
+            case RestorePreviewResponse preview:
+                foreach (var one in preview.Conflicts) (one.Removes, one.Sets, one.Note) = ([], [], Hidden);
+                break;
             case FleetsResponse list:
                 Array.ForEach(list.Fleets, Redact);
                 break;

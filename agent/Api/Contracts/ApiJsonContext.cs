@@ -19,6 +19,7 @@ namespace Cheops.Agent.Api.Contracts;
 [JsonSerializable(typeof(ConflictInfo))]
 [JsonSerializable(typeof(ConflictsEndedResponse))]
 [JsonSerializable(typeof(ConflictsResponse))]
+[JsonSerializable(typeof(RestorePreviewResponse))]
 [JsonSerializable(typeof(DivideResponse))]
 [JsonSerializable(typeof(ErrorResponse))]
 [JsonSerializable(typeof(ExplainResponse))]

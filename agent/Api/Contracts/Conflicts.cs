@@ -51,6 +51,36 @@ internal sealed class ConflictSideInfo
     public DateTimeOffset At { get; set; }
 }
 
+/// <summary>What a restore would do now. Nothing is changed.</summary>
+internal sealed class RestorePreviewResponse : ApiBody
+{
+    public string Site { get; set; } = "";
+
+    [JsonRequired]
+    public RestorePreviewInfo[] Conflicts { get; set; } = [];
+}
+
+/// <summary>What the restore of one conflict would do at all sites.</summary>
+internal sealed class RestorePreviewInfo
+{
+    public string Id { get; set; } = "";
+
+    public string Service { get; set; } = "";
+
+    public string Path { get; set; } = "";
+
+    /// <summary>The fields and elements that would be removed, each with its present value. Only administrators get them.</summary>
+    [JsonRequired]
+    public string[] Removes { get; set; } = [];
+
+    /// <summary>The fields that would be set, each with its present and its new value. Only administrators get them.</summary>
+    [JsonRequired]
+    public string[] Sets { get; set; } = [];
+
+    /// <summary>What else would happen, or why that is not known. Only administrators get it.</summary>
+    public string? Note { get; set; }
+}
+
 /// <summary>The ids of the conflicts that have ended, and the conflicts that could not be ended.</summary>
 internal sealed class ConflictsEndedResponse : ApiBody
 {

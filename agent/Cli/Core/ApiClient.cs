@@ -54,7 +54,7 @@ internal sealed class ApiClient(HostPort address, TimeProvider time)
 
     /// <summary>Asks.</summary>
     /// <exception cref="ApiUnreachableException">There was no answer within <see cref="Bounds.ApiTimeMaxMs"/>, or none in HTTP.</exception>
-    public Task<ApiReply> GetAsync(string target) => SendAsync("GET", target, Timeouts.ApiMs);
+    public Task<ApiReply> GetAsync(string target, int? timeMaxMs = null) => SendAsync("GET", target, timeMaxMs ?? Timeouts.ApiMs);
 
     /// <summary>Has something changed.</summary>
     /// <param name="target">What, and how.</param>

@@ -126,6 +126,9 @@ internal sealed record CliContext
     /// <summary>Standard input, opened when it is asked for.</summary>
     public Func<TextReader> In { get; init; } = static () => Console.In;
 
+    /// <summary>Whether <see cref="In"/> is a terminal.</summary>
+    public bool IsInTerminal { get; init; }
+
     public required TimeProvider Time { get; init; }
 
     /// <summary>Makes the agent of <c>cheops agent</c>; null in a process that only has the other commands.</summary>

@@ -17,6 +17,8 @@ internal static class ConflictCommands
 
     private static readonly Option All = new("--all", "", "every conflict that this site knows");
 
+    private static readonly Option Yes = new("--yes", "", "restore without the question at a terminal") { Short = "-y" };
+
     private static readonly Positional Id =
         new("ID", "the conflict's id, as 'cheops conflicts' lists it; may be abbreviated") { IsOptional = true };
 
@@ -60,12 +62,15 @@ internal static class ConflictCommands
           (action)    The request is sent again, at all sites. It is usually better to fix the state
                       yourself, and dismiss the conflict.
 
+        At a terminal, the command first shows what it will remove and set, and asks.
+
         Do not restore the Secret of a Helm release. Run 'helm rollback' or an upgrade with the release's
         scope, and then dismiss the conflict.
 
         --all leaves a field that has two losing values. The exit code is 1 if a conflict could not be
-        restored.
-        """);
+        restored, or the answer is no.
+        """,
+        Yes);
 
     /// <summary><c>cheops conflicts dismiss</c>.</summary>
     public static readonly Command Dismiss = Ending(
@@ -74,13 +79,13 @@ internal static class ConflictCommands
         "discard the change that has lost in a conflict, at all sites",
         "The resource stays as it is. The lost value cannot be restored afterwards.");
 
-    private static Command Ending(string verb, string done, string summary, string details) => new()
+    private static Command Ending(string verb, string done, string summary, string details, params Option[] more) => new()
     {
         Name = $"conflicts {verb}",
         Summary = summary,
         Details = details,
         Positionals = [Id],
-        Options = [All, CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
+        Options = [All, .. more, CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
         Examples = [$"cheops conflicts {verb} 5c1e0a7b93d2", $"cheops conflicts {verb} --all"],
         Run = invocation => EndAsync(invocation, verb, done),
     };
@@ -88,15 +93,21 @@ internal static class ConflictCommands
     private static async Task<int> EndAsync(Invocation invocation, string verb, string done)
     {
         // An empty id, as from an unset variable, would give the path that means all.
-        var target = (invocation.Positionals, invocation.Has(All)) switch
+        var chosen = (invocation.Positionals, invocation.Has(All)) switch
         {
-            ([{ Length: > 0 } id], false) => $"{Conflicts}/{Uri.EscapeDataString(id)}/{verb}",
-            ([], true) => $"{Conflicts}/{verb}",
+            ([{ Length: > 0 } id], false) => $"{Conflicts}/{Uri.EscapeDataString(id)}",
+            ([], true) => Conflicts,
             _ => null,
         };
-        if (target is null) return invocation.Fail(ExitCode.Mistake, "give either a conflict's ID or --all");
+        if (chosen is null) return invocation.Fail(ExitCode.Mistake, "give either a conflict's ID or --all");
         if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
-        var reply = await client.PostAsync(target, Bounds.OperationWaitMaxMs + Bounds.ApiTimeMaxMs);
+        if (invocation.Command.Options.Contains(Yes) && !invocation.Has(Yes) && Question.At(invocation.Context) is { } question
+            && await ConfirmAsync(invocation, question, client, chosen) is not ExitCode.Ok and var refusal)
+        {
+            return refusal;
+        }
+
+        var reply = await client.PostAsync($"{chosen}/{verb}", Bounds.OperationWaitMaxMs + Bounds.ApiTimeMaxMs);
         if (reply.Status != 200) return Fail(invocation, reply);
 
         var (result, exitCode) = (reply.Read<ConflictsEndedResponse>(), ExitCode.Ok);
@@ -108,6 +119,27 @@ internal static class ConflictCommands
         await invocation.Out.WriteAsync(invocation.WantsJson ? reply.Body : text);
         return exitCode;
     }
+
+    private static async Task<int> ConfirmAsync(Invocation invocation, Question question, ApiClient client, string chosen)
+    {
+        var reply = await client.GetAsync($"{chosen}/preview", Bounds.OperationWaitMaxMs + Bounds.ApiTimeMaxMs);
+        var previews = reply.Status == 200 ? reply.Read<RestorePreviewResponse>().Conflicts : null;
+        if (previews is []) return ExitCode.Ok;
+
+        // An agent of an earlier release has no preview. The conflict itself tells that from a wrong id.
+        if (previews is null && await client.GetAsync(chosen) is { Status: not 200 } unknown) return Fail(invocation, unknown);
+
+        var text = previews is null ? "The agent does not say what the restore will remove.\n" : string.Concat(previews.Select(Describe));
+        return await question.AskAsync($"{text}Restore at all sites?")
+            ? ExitCode.Ok
+            : invocation.Fail(ExitCode.Failed, "nothing is restored");
+    }
+
+    private static string Describe(RestorePreviewInfo preview) =>
+        $"{Text(preview.Id)}  {Text(preview.Service)}  {Text(preview.Path)}\n"
+        + string.Concat(preview.Removes.Select(static one => $"  removes {Text(one)}\n"))
+        + string.Concat(preview.Sets.Select(static one => $"  sets {Text(one)}\n"))
+        + (preview.Note is { } note ? $"  {Text(note)}\n" : preview.Removes is [] ? "  removes nothing\n" : "");
 
     private static string DescribeAll(ConflictsResponse list) =>
         (list.Conflicts.Any() ? string.Join('\n', list.Conflicts.Select(static one => Describe(one, ValueLengthMax))) : "no conflicts\n")

@@ -37,6 +37,25 @@ internal sealed class ConflictCommands(
             ?? ApiAnswer.Json(200, found.Count > 0 ? ConflictInfos.Of(found[0].Conflict) : fleets.Find(id)[0].Describe(), request);
     }
 
+    /// <summary>Says what the restore of one conflict, or with null of all, would do.</summary>
+    public async Task<ApiAnswer> PreviewAsync(string? id, ApiRequest request)
+    {
+        var chosen = All().FindAll(one => id is null || IdAbbreviation.Matches(id, one.Conflict.Id));
+        if (id is not null && WhyNotOne(id, chosen) is { } error) return error;
+
+        // Anybody may ask, and must not make the agent read its service for what it hides from them.
+        var previews = new List<RestorePreviewInfo>();
+        foreach (var conflict in chosen.Select(static one => one.Conflict).DistinctBy(static one => one.Id))
+        {
+            var preview = request.MayChange ? await merging.Restorer.PreviewAsync(conflict) : new();
+            previews.Add(RestorePreviews.Of(conflict.Id, conflict.Key.Service, conflict.Key.DisplayPath(), preview));
+        }
+
+        foreach (var one in fleets.Find(id))
+            previews.Add(RestorePreviews.Of(one.Id, one.Fleet.Head.Service, one.Lost.Entry.Address, one.Preview(context)));
+        return ApiAnswer.Json(200, new RestorePreviewResponse { Site = _site, Conflicts = [.. previews] }, request);
+    }
+
     /// <summary>Ends one conflict, or with null all.</summary>
     public async Task<ApiAnswer> EndAsync(string? id, bool restores)
     {

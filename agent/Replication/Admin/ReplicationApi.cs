@@ -59,6 +59,8 @@ internal sealed class ReplicationApi(
             return (path, request.Method is HttpMethod.Get or HttpMethod.Head) switch
             {
                 (["conflicts"], true) => conflicts.List(request),
+                (["conflicts", "preview"], true) => await conflicts.PreviewAsync(null, request),
+                (["conflicts", var id, "preview"], true) => await conflicts.PreviewAsync(id, request),
                 (["conflicts", var id], true) => conflicts.Show(id, request),
                 (["groups"], true) => groups.List(),
 

@@ -1,7 +1,12 @@
 using System.Text;
 using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Fleets;
+using Cheops.Agent.Fleets.State;
+using Cheops.Agent.Replication.Documents;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Text;
+using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Fleets;
 
@@ -28,6 +33,26 @@ internal sealed record FleetConflict(Fleet Fleet, LostWrite Lost)
                 At = DateTimeOffset.FromUnixTimeMilliseconds(Lost.FoundUnixMs),
             },
         };
+    }
+
+    /// <summary>What a restore would do to the resource of the newest edition.</summary>
+    public RestorePreview Preview(ReplicationContext context)
+    {
+        if (Lost.IsDeletion) return new() { Note = "removes the whole resource" };
+        if (Fleet.Editions.Outline(Fleet.Head.Newest.Root) is not { } newest) return RestorePreview.Unknown("this site lacks the edition");
+        if (newest.Entries.LastOrDefault(entry => entry.Address == Lost.Entry.Address) is not { } present)
+            return new() { Note = "creates the resource again" };
+
+        var (now, lost) = (CreateIn(present), CreateIn(Lost.Entry));
+        if (now is not null && lost is not null && context.ResourceOf(lost) is { } kind && DocumentShape.Of(kind) is var shape
+            && shape.Read(JsonTree.TryParse(now.Body.Span)) is { } before && shape.Read(JsonTree.TryParse(lost.Body.Span)) is { } after)
+        {
+            return new(before, after.Fields.Since(before.Fields));
+        }
+
+        return new() { Note = "replaces the whole resource, with all later changes" };
+
+        Operation? CreateIn(Entry entry) => FleetContent.Decode(Fleet.Editions.Read(entry.Content))?.Create;
     }
 
     /// <returns>Why it is not ended; null when it is.</returns>

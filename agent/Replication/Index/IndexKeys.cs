@@ -30,6 +30,7 @@ namespace Cheops.Agent.Replication.Index;
 /// <item><term>w</term><description>A flag: some container has been unconfirmed.</description></item>
 /// <item><term>K</term><description><see cref="KeptReplicas"/>.</description></item>
 /// <item><term>G</term><description><see cref="SkippedChanges"/>.</description></item>
+/// <item><term>v</term><description>The former values of a mergeable replicant.</description></item>
 /// <item><term>O</term><description><see cref="DifferenceTable"/>.</description></item>
 /// <item><term>N, n</term><description><see cref="Reliances"/>.</description></item>
 /// <item><term>H</term><description>The open handovers (<see cref="HandoverGate"/>).</description></item>

@@ -66,9 +66,8 @@ internal sealed class ConflictRestorer(ProtocolParts parts, ReplicaDocuments doc
         if (read.Document is not { } replica || note.Lost.IsOpaque)
             throw new CommandException(409, $"{key} cannot be read as a document ({read.Reply.Describe()}): use its own client");
 
-        var values = form.Shape.Read(document)?.Fields.Since(replica.Fields) ?? conflicts.ConvertAll(static one => one.Note.Lost);
+        var values = ValuesOf(conflicts, document, form.Shape, replica);
         if (isNew) values.RemoveAll(static value => !FieldPointer.IsPart(value.Path));
-        else if (document is not null) values.RemoveAll(value => form.Shape.LooksSiteOwn(replica.Fields[value.Path] ?? value));
 
         // No request would be sent, and the other sites would stay without it.
         if (!isNew && JsonNode.DeepEquals(DocumentEditor.With(replica.Json, values), replica.Json))
@@ -96,6 +95,35 @@ internal sealed class ConflictRestorer(ProtocolParts parts, ReplicaDocuments doc
             return made with { Body = default, BodyHash = (await lease.StoreAsync(large, cancellation)).Hash };
         }
     }
+
+    /// <summary>What <see cref="RestoreAsync"/> would do now.</summary>
+    public async Task<RestorePreview> PreviewAsync(Conflict conflict)
+    {
+        var note = conflict.Note;
+        if (note.Request is { } request) return new() { Note = $"sends {request.Method} {request.Target} again, with unknown effect" };
+
+        var document = note.Kind == ConflictKind.Document ? Field.Parse(note.Lost.Content!) : null;
+        if (parts.Index.Find(conflict.Key) is not { } replicant)
+            return new() { Note = document is null ? "needs the deleted resource first" : "creates the resource again" };
+        if (!replicant.LocalIds.ContainsKey(_site)) return RestorePreview.Unknown($"{_site} has no replica");
+
+        try
+        {
+            using var share = parts.Context.Documents.Open();
+            var read = await documents.ReadAsync(replicant, documents.AsOperator(replicant));
+            return read.Document is { } replica
+                ? new(replica, ValuesOf([conflict], document, documents.ShapeOf(conflict.Key, replicant.Resource), replica))
+                : RestorePreview.Unknown($"the replica cannot be read ({read.Reply.Describe()})");
+        }
+        catch (IOException e)
+        {
+            return RestorePreview.Unknown(e.Message);
+        }
+    }
+
+    private static List<Field> ValuesOf(List<Conflict> conflicts, JsonNode? document, DocumentShape shape, Document replica) =>
+        shape.Read(document)?.Fields.Since(replica.Fields).FindAll(value => !shape.LooksSiteOwn(replica.Fields[value.Path] ?? value))
+        ?? conflicts.ConvertAll(static one => one.Note.Lost);
 
     // A service may clear what a request leaves out. Only a merging group knows which values users have written.
     private static List<Field> HeldIn(ISiteGroup group, ReplicantKey key, RequestForm form, Document replica) => group is MergeGroup merging

@@ -106,8 +106,10 @@ internal sealed class MergeGroup : ISiteGroup
     {
         Store.SeenAtStart = Store.Seen;
         Store.FactChanged += Announce;
+        Store.FactChanged += _parts.Former.Note;
         Store.SlotChanged += slot =>
         {
+            _parts.Former.Save(slot);
             _mirror.Update(slot.Key);
             _runner.Wake(slot);
         };
@@ -277,6 +279,10 @@ internal sealed class MergeGroup : ISiteGroup
                 .Where(static field => field is { IsDerived: false, IsWriteOnly: false }).ToList()
             : [];
     });
+
+    /// <summary>Which values of a replicant this site knows; null when it has no such record, or tells that site nothing.</summary>
+    public async Task<Predicate<long>?> KnownValuesAsync(string site, ReplicantKey key) =>
+        Partners.WhyApart(site) is null ? await _upkeep.KnownValuesAsync(key) : null;
 
     public Task BarrierAsync(CancellationToken cancellation) => Task.CompletedTask;
 

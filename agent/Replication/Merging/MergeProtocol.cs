@@ -29,6 +29,7 @@ internal sealed class MergeProtocol : IReplicationProtocol
     private readonly LogCompactor _compactor;
     private readonly TransferService _transfers;
     private readonly RosterCalls _rosters;
+    private readonly ValueCalls _values;
     private readonly ReplicaDocuments _documents;
     private readonly ValueWriter _writer;
     private readonly Lock _gate = new();
@@ -48,6 +49,7 @@ internal sealed class MergeProtocol : IReplicationProtocol
         _documents = new(parts.Context, parts.Instance, requests);
         _writer = new(parts.Instance, _documents, sender);
         _transfers = new(parts.Context, ReceiveAsync);
+        _values = new(parts.Context, async (site, id, key) => FindGroup(id) is { } group ? await group.KnownValuesAsync(site, key) : null);
         Restorer = new(parts, _documents, _writer);
         _rosters = new(parts.Context, () => All.Select(static group => group.Roster), sites => Open(sites).Roster);
         Administration = new MergeAdministration(parts.Context.Site, this, _rosters);
@@ -66,7 +68,7 @@ internal sealed class MergeProtocol : IReplicationProtocol
 
     public IEnumerable<ISiteGroup> Groups => All;
 
-    public IEnumerable<IAgentService> Services => [_transfers, _rosters];
+    public IEnumerable<IAgentService> Services => [_transfers, _rosters, _values];
 
     public IGroupAdministration Administration { get; }
 
@@ -171,6 +173,7 @@ internal sealed class MergeProtocol : IReplicationProtocol
             {
                 EqualSitesAsync = EqualSitesAsync,
                 Deleted = Deleted,
+                Former = new(store, _parts.Table, _log.DeriveKey("former values")),
             };
             var group = new MergeGroup(steps, TransferService.ClientOf(_parts.Context));
             if (_isStarted)

@@ -168,3 +168,6 @@ internal sealed record MergeWaiting(ReplicantKey Key, string Reason) : Notice;
 
 /// <summary>Another site has sent changes of this site which its data do not know.</summary>
 internal sealed record RecordsAreLost(ImmutableArray<string> Sites) : Notice;
+
+/// <summary>After a loss of data, some fields of a replica have values that later changes have replaced.</summary>
+internal sealed record ReplicaIsOutdated(ReplicantKey Key, int FieldCount, string FirstField) : Notice;

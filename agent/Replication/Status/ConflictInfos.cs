@@ -43,7 +43,7 @@ internal static class ConflictInfos
         At = DateTimeOffset.FromUnixTimeMilliseconds(author.AtUnixMs),
     };
 
-    private static string ForPeople(string content, bool isPart)
+    public static string ForPeople(string content, bool isPart)
     {
         if (Field.Parse(content) is not { } value) return content;
 

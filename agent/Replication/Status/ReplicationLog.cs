@@ -37,6 +37,9 @@ internal static class ReplicationLog
         MergeWaiting e => $"the merge of {e.Key} is not finished at {site}: {e.Reason}. {Retried}",
         RecordsAreLost e =>
             $"the data of {site} are new or from a backup, so its replicas of {string.Join(" &~ ", e.Sites)} are compared with the others",
+        ReplicaIsOutdated e =>
+            $"the replica of {e.Key} at {site} has earlier values in {Plural.Of(e.FieldCount, "field")}, such as {e.FirstField}, "
+            + "and gets the current ones. If a user has set an earlier value again there, repeat that change",
         BodyLost e => $"{Name(e.Operation)} cannot be executed at {site}: {e.Reason}. {See(e.Operation)}",
         PreferenceDropped e => $"{Name(e.Operation)}: {site} cannot assign a requested value, such as an address, and chooses its own",
         DeciderReplaced e => $"{e.Silent} is down or does not respond, so {e.Decider} decides operation {e.Operation}",

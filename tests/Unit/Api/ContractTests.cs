@@ -123,6 +123,7 @@ public sealed class ContractTests
             Operation(),
             new ConflictsResponse { Conflicts = [Conflict()] },
             Conflict(),
+            new RestorePreviewResponse { Conflicts = [new() { Removes = [Secret], Sets = [Secret], Note = Secret }] },
             new CommandsResponse { Commands = [Progress()] },
             Progress(),
         ];

@@ -113,7 +113,26 @@ public sealed class ConflictCommandsTests
         Assert.Equal("", (await RunAsync("incidents dismiss", "")).Request);
     }
 
-    private static async Task<Ran> RunAsync(string line, string body, int status = 200)
+    [Theory]
+    [InlineData("conflicts restore a1", "y\n", 0, "GET a1/preview, POST a1/restore")]
+    [InlineData("conflicts restore --all", " Yes\n", 0, "GET preview, POST restore")]
+    [InlineData("conflicts restore a1", "\n", 1, "GET a1/preview")]
+    [InlineData("conflicts restore --all", "", 1, "GET preview")]
+    [InlineData("conflicts restore a1 --yes", "", 0, "POST a1/restore")]
+    [InlineData("conflicts dismiss a1", "", 0, "POST a1/dismiss")]
+    public async Task At_a_terminal_a_restore_shows_what_it_removes_and_asks(string line, string typed, int exitCode, string requests)
+    {
+        const string Body = """
+            {"conflicts":[{"id":"a1","service":"dns","path":"/zones/z","removes":["records[name=www]: 1"],"sets":["ttl from 2 to 1"]}],
+             "ended":["a1"],"failed":[]}
+            """;
+        var ran = await RunAsync(line, Body, typed: typed);
+        Assert.Equal((exitCode, requests), (ran.ExitCode, ran.Request.Replace("/_cheops/v1/conflicts/", "", StringComparison.Ordinal)));
+        const string Asked = "a1  dns  /zones/z\n  removes records[name=www]: 1\n  sets ttl from 2 to 1\nRestore at all sites? [y/N] ";
+        Assert.Equal(requests.StartsWith("GET", StringComparison.Ordinal), ran.Error.StartsWith(Asked, StringComparison.Ordinal));
+    }
+
+    private static async Task<Ran> RunAsync(string line, string body, int status = 200, string? typed = null)
     {
         using var agent = new TcpListener(IPAddress.Loopback, 0);
         using StringWriter output = new(), error = new();
@@ -124,18 +143,21 @@ public sealed class ConflictCommandsTests
             Error = error,
             Environment = new Dictionary<string, string>(),
             Time = TimeProvider.System,
+            In = () => new StringReader(typed!),
+            IsInTerminal = typed is not null,
+            ErrorTerminal = typed is null ? null : new(error, new Dictionary<string, string>(), static () => 80),
         };
         var running = CommandLine.RunAsync([.. line.Split(' '), "--api", $"{agent.LocalEndpoint}"], context);
-        var request = "";
-        if (!running.IsCompleted)
+        var requests = new List<string>();
+        while (agent.AcceptTcpClientAsync() is var accepted && await Task.WhenAny(running, accepted) == accepted)
         {
-            using var client = await agent.AcceptTcpClientAsync();
+            using var client = await accepted;
             using var reader = new StreamReader(client.GetStream());
-            request = (await reader.ReadLineAsync())![..^" HTTP/1.1".Length];
+            requests.Add((await reader.ReadLineAsync())![..^" HTTP/1.1".Length]);
             await client.GetStream().WriteAsync(Encoding.UTF8.GetBytes($"HTTP/1.1 {status} X\r\n\r\n{body}"));
         }
 
-        return new(await running, request, output.ToString(), error.ToString());
+        return new(await running, string.Join(", ", requests), output.ToString(), error.ToString());
     }
 
     private sealed record Ran(int ExitCode, string Request, string Output, string Error);

@@ -123,6 +123,8 @@ internal static class ApiRoutes
         new("POST", V1 + "groups/{id}/lead/{site}", "Make a site the leader (cheops replicants lead)", Ok<LeadResponse>()),
         new("GET", V1 + "conflicts", "List conflicts (cheops conflicts)", Ok<ConflictsResponse>(), Limit, Look),
         new("GET", V1 + "conflicts/{id}", "One conflict (cheops conflicts ID)", Ok<ConflictInfo>()),
+        new("GET", V1 + "conflicts/preview", "What a restore of all conflicts would remove and set", Ok<RestorePreviewResponse>()),
+        new("GET", V1 + "conflicts/{id}/preview", "What a restore would remove and set", Ok<RestorePreviewResponse>()),
         new("POST", V1 + "conflicts/restore", "Restore all lost changes (cheops conflicts restore --all)", Ok<ConflictsEndedResponse>()),
         new("POST", V1 + "conflicts/dismiss", "Dismiss all conflicts (cheops conflicts dismiss --all)", Ok<ConflictsEndedResponse>()),
         new("POST", V1 + "conflicts/{id}/restore", "Restore a lost change (cheops conflicts restore)", Ok<ConflictsEndedResponse>()),

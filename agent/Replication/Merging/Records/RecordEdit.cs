@@ -72,6 +72,7 @@ internal sealed class RecordEdit(MergeRecord record, string site, Dot last)
 
         if (change.Kind == ChangeKind.Deletion) _removed.AddRange(change.Creates.Select(static create => new Removal(create)));
         if (change.Kind == ChangeKind.Values) TrimReplaced();
+        if (change.Kind == ChangeKind.Values) TakeOutNotesOf(change.Values);
 
         var lastStep = Progress.LastStep;
         Pass(change);
@@ -191,6 +192,15 @@ internal sealed class RecordEdit(MergeRecord record, string site, Dot last)
 
         bool IsOverridden(string path) => FieldPointer.Parent(path) is { Length: > 0 } parent
             && (written.GetValueOrDefault(parent) is { Overrides: true } || IsOverridden(parent));
+    }
+
+    // A user who sets a lost value again ends its conflict.
+    private void TakeOutNotesOf(ImmutableArray<Field> values)
+    {
+        foreach (var note in record.Remarks.OfType<ConflictNote>().Where(static one => one is { Kind: ConflictKind.Field, Request: null }))
+        {
+            if (values.Any(value => value.Path == note.Lost.Path && Field.AreSame(value.Content, note.Lost.Content))) Remove(new(note.Dot));
+        }
     }
 
     // Other sites cannot tell a removal that had lost from one that this site has pruned, and drop both (RecordPruning).

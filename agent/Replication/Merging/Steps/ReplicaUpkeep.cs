@@ -14,8 +14,9 @@ internal sealed class ReplicaUpkeep(StepParts parts)
 {
     private readonly RecordStore _store = parts.Store;
     private readonly string _site = parts.Site;
+    private readonly UnrecordedWrites _unrecorded = new(parts);
 
-    /// <summary>After a loss of data, keeps a replica that differs as a conflict: it may have changes that no other site has got.</summary>
+    /// <summary>After a loss of data, keeps the replica's values that no other site has got as conflicts.</summary>
     public async Task VerifyAsync(RecordSlot slot, Change? next)
     {
         var replicant = _store.ReplicantOf(slot);
@@ -29,11 +30,15 @@ internal sealed class ReplicaUpkeep(StepParts parts)
         if (document is not null && _store.Read(Differing).Count > 0 && await parts.EqualSitesAsync(replicant!, false) is [_, ..])
             document = null;
 
+        var differences = document is null ? [] : _store.Read(() => _unrecorded.Differences(slot, replicant!.Resource, document));
+        var written = await _unrecorded.AmongAsync(slot, differences);
         _store.Edit(slot.Key, edit =>
         {
+            parts.Former.NoteVerified(slot.Key);
             edit.Unmark(Deviation.Unverified);
             edit.Mark(Deviation.Partial | Deviation.Reordered | Deviation.Yields);
             if (read is { IsGone: true }) edit.Replica = null;
+            DismissRecorded(edit);
             if (document is null || edit.Record.LiveReplicaOf(_site) is null) return;
 
             var differing = Differing();
@@ -50,13 +55,60 @@ internal sealed class ReplicaUpkeep(StepParts parts)
                 return;
             }
 
-            var author = new Author("", _site, parts.Instance.Operations.NowUnixMs);
-            edit.Add(parts.DocumentNote(edit, document, author, $"{_site} has lost data, and its replica differed"));
+            KeepAsConflicts(edit, written);
             edit.Mark(Deviation.Stale);
+            if (differences.Except(written).ToList() is [_, ..] outdated)
+                parts.Context.Events.Publish(new ReplicaIsOutdated(slot.Key, outdated.Count, FieldPointer.Display(outdated[0].Path)));
         });
 
         List<Field> Differing() => WritePlans.OfDocument(
             slot.Record, _site, parts.Documents.ShapeOf(slot.Key, replicant!.Resource), document!, keepsActions: true).Values;
+    }
+
+    /// <inheritdoc cref="UnrecordedWrites.Known"/>
+    public async Task<Predicate<long>?> KnownValuesAsync(ReplicantKey key)
+    {
+        if (_store.Read(() => _store.Find(key)) is not { } slot || _store.ReplicantOf(slot) is not { } replicant) return null;
+
+        using var documents = parts.Context.Documents.Open();
+        try
+        {
+            var read = replicant.LocalIds.ContainsKey(_site) ? await parts.Documents.ReadAnyhowAsync(replicant, UserOf(slot)) : null;
+            return _unrecorded.Known(slot, replicant.Resource, read?.Document);
+        }
+        catch (IOException)
+        {
+            return _unrecorded.Known(slot, replicant.Resource, null);
+        }
+    }
+
+    private string LossReason =>
+        $"{_site} has lost data, and its replica differed. The value is a lost write, or older than the sites remember";
+
+    private IEnumerable<ConflictNote> LossesIn(MergeRecord record) =>
+        record.Remarks.OfType<ConflictNote>().Where(note => note.Kind == ConflictKind.Field && note.Reason == LossReason);
+
+    private void KeepAsConflicts(RecordEdit edit, List<Field> written)
+    {
+        var (merged, author) = (new MergedDocument(edit.Record), new Author("", _site, parts.Instance.Operations.NowUnixMs));
+        foreach (var value in written.Except(LossesIn(edit.Record).Select(static note => note.Lost)))
+        {
+            var kept = merged.At(value.Path);
+            edit.Add(new ConflictNote(ConflictKind.Field, value, author, LossReason)
+            {
+                Kept = kept?.Field.Content,
+                KeptBy = kept?.Change.Author,
+            });
+        }
+    }
+
+    // A site that was heard later has had the write.
+    private void DismissRecorded(RecordEdit edit)
+    {
+        if (LossesIn(edit.Record).ToList() is not [_, ..] losses) return;
+
+        var recorded = ValueDigests.In(edit.Record);
+        foreach (var note in losses.Where(note => recorded.Contains(ValueDigests.Of(note.Lost)))) edit.Remove(new(note.Dot));
     }
 
     /// <summary>Brings the replica to the merged document.</summary>

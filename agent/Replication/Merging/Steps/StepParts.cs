@@ -24,6 +24,8 @@ internal sealed record StepParts(ProtocolParts Shared, RecordStore Store, Replic
 
     public required PendingDeletions Deleted { get; init; }
 
+    public required FormerValues Former { get; init; }
+
     public LocalInstance Instance => Shared.Instance;
 
     public string Site => Store.Site;

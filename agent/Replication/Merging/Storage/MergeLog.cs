@@ -45,6 +45,9 @@ internal sealed class MergeLog(MergeStorage storage, CredentialSeal seal, Random
 
     private AesGcm Cipher => _cipher ??= new AesGcm(seal.DeriveKey("cheops merge log 1"), TagSize);
 
+    /// <inheritdoc cref="CredentialSeal.DeriveKey"/>
+    public byte[] DeriveKey(string purpose) => seal.DeriveKey(purpose);
+
     /// <summary>Shows each stored frame, oldest first.</summary>
     /// <param name="visit">Sees a frame, which is valid during the call.</param>
     /// <param name="damaged">Told of damage before the log is cut there, with the frames of the whole batches behind it.</param>

@@ -221,7 +221,7 @@ public sealed class MergeRuleTests : MergingSites
         if (isRepaired) Stores["Site2"].Documents[Item]["b"] = 1;
 
         DataLoss.Note(Sites["Site2"].Replication!.Merging.All[0].Store, null);
-        await ExpectAsync("{'a':2}", isRepaired ? ["={'a':2,'b':1}"] : []);
+        await ExpectAsync("{'a':2}", isRepaired ? ["b=1"] : []);
     }
 
     [Fact]
