@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Cheops.Agent.Applications;
 using Cheops.Agent.Fleets.State;
 using Cheops.Agent.Support;
@@ -14,7 +15,7 @@ internal sealed class Author
     public const string FileName = "author";
 
     /// <summary>An edition is signed after so long without a write.</summary>
-    private const int QuietMs = 2_000;
+    public const int QuietMs = 2_000;
 
     /// <summary>And at the latest so long after its first write.</summary>
     private const int GatherMaxMs = 30_000;
@@ -23,6 +24,7 @@ internal sealed class Author
     private const int StuckMs = 600_000;
 
     private const string IntentFile = "intent";
+    private const string NotesFile = "deletions";
 
     private readonly FleetParts _parts;
     private readonly Fleet _fleet;
@@ -86,6 +88,7 @@ internal sealed class Author
     {
         files.Remove(FileName);
         files.Remove(IntentFile);
+        files.Remove(NotesFile);
         files.Remove(WaveKeeper.FileName);
         DraftLog.Clear(files);
     }
@@ -116,6 +119,10 @@ internal sealed class Author
         IsUnsettled = true;
         Chore.Request();
     }
+
+    /// <summary>Stores what the intended deletion comes after outside the fleet. The next head tells the followers.</summary>
+    public void NoteDeletion(long atUnixMs, string marks) => _files.Write(
+        NotesFile, DeletionNote.WriteAll(new(), new DeletionNote(Draft.Place + 1, atUnixMs, marks).After(DeletionNotes())).Written.Span);
 
     /// <summary>Says that the draft has the result of the intended write.</summary>
     public void NoteSettled()
@@ -156,6 +163,9 @@ internal sealed class Author
         (_state, _asksAgain) = (state, false);
         _fleet.Offer(state.Head, _parts.Site);
     }
+
+    private ImmutableArray<DeletionNote> DeletionNotes() =>
+        DeletionNote.ReadAll(new(_files.Read(NotesFile))) is { IsEmpty: false } stored ? stored : Head.DeletionNotes;
 
     private void Record(DraftChange change)
     {
@@ -213,7 +223,7 @@ internal sealed class Author
         var stamp = Math.Max(Head.Newest.Epoch == Head.Epoch ? Head.Newest.Stamp + 1 : 0, _parts.NowUnixMs / 1000);
         var name = new EditionName(_fleet.Editions.Put(edition), Head.Epoch, stamp, Head.Newest.Number + 1);
         var deletesMost = edition.DeletesMostOf(_fleet.Editions.Outline(Head.Stable.Root) ?? Edition.Empty);
-        Publish(Rollout.Begin(Head, name, deletesMost, Waves.Sites(Head), _parts.NowUnixMs));
+        Publish(Rollout.Begin(Head with { DeletionNotes = DeletionNotes() }, name, deletesMost, Waves.Sites(Head), _parts.NowUnixMs));
         _log.Fold();
         _fleet.Follower.NoteAuthored(name);
         _parts.Tell($"edition {name.Number} of the fleet {_fleet.Name} is signed, with {Plural.Of(edition.Entries.Length, "resource")}");

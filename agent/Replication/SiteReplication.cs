@@ -8,6 +8,7 @@ using Cheops.Agent.Replication.Checking;
 using Cheops.Agent.Replication.Differences;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Execution.Jobs;
+using Cheops.Agent.Replication.Execution.Ordering;
 using Cheops.Agent.Replication.Execution.Senders;
 using Cheops.Agent.Replication.Fleets;
 using Cheops.Agent.Replication.Handovers;
@@ -48,6 +49,7 @@ internal sealed class SiteReplication : IAsyncDisposable
     private readonly ReplicationContext _context;
     private readonly RemoteReplicantLocator _locator;
     private readonly CurrentReplicas _current;
+    private readonly ChangeLogs _logs;
     private readonly WriteParts _writes;
     private readonly LoanBook _lent;
     private readonly Housekeeping _housekeeping;
@@ -97,7 +99,13 @@ internal sealed class SiteReplication : IAsyncDisposable
 
         // Ordering.
         var (silent, versions) = (new SilentSites(parts.Mesh, parts.Time), new PeerVersions(parts.Mesh, parts.SiteVersions));
-        var waits = new RunWaits(context, groups, Index, new RunWatch(context, groups, Index.Store.Runs, instance));
+        _logs = new ChangeLogs(context, groups);
+        var failedMoves = new FailedMoves(context, groups, Index);
+        var otherGroups = new CrossGroupWaits(context, _logs, failedMoves);
+        var waits = new RunWaits(context, groups, Index, new RunWatch(context, groups, Index.Store.Runs, instance))
+        {
+            GiveUpOrder = otherGroups.GiveUp,
+        };
         var containers = new UnconfirmedContainer(context, Index, groups);
         var (viewer, activity) = (new ReplicaViewer(context, instance, variants, parts.Seal), new ReplicaActivity());
         var creates = new RunningCreates(context, Index);
@@ -112,7 +120,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             Keyring = parts.Keyring,
             Instance = instance,
             Executor = new(context, instance, requests, parts.Journal, variants, probe.IsNoStrangerAsync, containers, effects),
-            Runs = new(waits, context.Time),
+            Runs = new(context, groups, waits, otherGroups),
             Journal = parts.Journal,
             FindObjection = (operation, sites) => preflight.FindObjectionAsync(context.Decode(operation), sites),
             Silent = silent,
@@ -226,6 +234,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             Retrier = retrier,
             Passing = Checking.Passing,
             Runs = waits.Watch,
+            OtherGroups = new(context.Site, new(context, _logs, failedMoves), otherGroups),
             Changes = changes,
             Conflicts = conflicts,
             SiteBound = new SiteBoundValues(context),
@@ -253,6 +262,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             retrier.Tick,
             new NeedArrivals(context, groups, Index, changes, needs, instance.Origins).Tick,
             waits.Watch.Tick,
+            otherGroups.Tick,
             loans.Tick,
             AtRisk.Tick,
             driver.Tick,
@@ -321,6 +331,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         await replication.Merging.StartAsync();
         await replication.Protocol.StartAsync();
         replication.Fleets.Site.Start();
+        replication._logs.Open(replication.Fleets.Logs, replication._writes.Groups.All.Any() || replication.Fleets.Site.Any);
         if (replication.Index.Differences.DescribeLost() is { } lost) replication._context.Events.Publish(new DataDamaged(lost));
         if (isImported)
         {

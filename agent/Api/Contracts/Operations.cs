@@ -56,7 +56,7 @@ internal sealed class OperationInfo : ApiBody
     [JsonRequired]
     public Dictionary<string, StepInfo> Sites { get; set; } = [];
 
-    /// <summary>The job that a site waits for no longer, in the response to a skip.</summary>
+    /// <summary>The job or the earlier change that a site waits for no longer, in the response to a skip.</summary>
     public string? GaveUp { get; set; }
 
     /// <summary>Whether the agent has worded the request, which then has no query. It is no member of the JSON.</summary>

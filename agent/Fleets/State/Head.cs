@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Proto.Scopes;
@@ -83,6 +84,9 @@ internal sealed record Head
 
     public Halt Halt { get; init; }
 
+    /// <summary>The notes of the newest deletions, oldest first. They stand here since an edition can take no further members.</summary>
+    public ImmutableArray<DeletionNote> DeletionNotes { get; init; } = [];
+
     /// <summary>Null until it is signed.</summary>
     public Statement? Statement { get; private init; }
 
@@ -101,6 +105,7 @@ internal sealed record Head
     {
         var body = Epoch.Write(new EntryWriter().Text(Name).Text(Service).Text(Labels.ToString()).Text(Author));
         Stable.Write(Newest.Write(body.Number(Number).Number(Start).Number(Round))).Byte((byte)Wave).Number(OpenedUnixMs).Byte((byte)Halt);
+        if (!DeletionNotes.IsEmpty) DeletionNote.WriteAll(body, DeletionNotes);
         return this with { Statement = Statement.Make(StatementKind.Head, body, key, sign) };
     }
 
@@ -124,6 +129,7 @@ internal sealed record Head
             Wave = reader.Byte(),
             OpenedUnixMs = reader.Number(),
             Halt = (Halt)reader.Byte(),
+            DeletionNotes = DeletionNote.ReadAll(reader),
             Statement = statement,
         };
 

@@ -31,6 +31,9 @@ internal sealed class RaftGroup(
     public bool IsReady => runner.Group is not null;
 
     /// <inheritdoc/>
+    public IChangeLog Log => field ??= new RaftChangeLog(self, this, runner);
+
+    /// <inheritdoc/>
     public bool HasHistory => runner.Position > 0;
 
     /// <inheritdoc/>

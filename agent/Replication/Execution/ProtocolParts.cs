@@ -28,7 +28,7 @@ internal sealed record ProtocolParts
 
     public required OperationExecutor Executor { get; init; }
 
-    /// <summary>Says which runs a following site waits for.</summary>
+    /// <summary>Says which runs, and which changes of other groups, a following site waits for.</summary>
     public required RunGate Runs { get; init; }
 
     /// <summary>The sites that were removed from the mesh for good, and whose names no other site has.</summary>

@@ -46,6 +46,7 @@ internal sealed class AuthorWrites(
         var evidence = write.Kind == OperationKind.Delete ? await ReadBeforeAsync(fleet, write) : null;
         await author.IntendAsync(IntentOf(write), mayAdd: isNew);
         _unsettled[fleet] = new(write, null);
+        if (write.Kind == OperationKind.Delete) author.NoteDeletion(write.AtUnixMs, string.Join(' ', write.Marks()));
         var outcome = await SendAsync(fleet, write);
         if (evidence is null || await WhyKeptAsync(author, evidence, outcome) is not { } reason)
             return await RecordAsync(author, write, outcome);

@@ -25,7 +25,7 @@ namespace Cheops.Agent.Replication.Fleets;
 /// </remarks>
 internal sealed class FleetResources(
     ReplicationContext context, LocalInstance instance, OperationExecutor executor, ReplicaRepairer repairer, DirectSender sender,
-    FleetRecords records, AuthorWrites writes, Adoption adoption, BroadWrites broad) : IFleetResources
+    FleetRecords records, AuthorWrites writes, Adoption adoption, BroadWrites broad, FollowerDeletions order) : IFleetResources
 {
     private const ReadOptions Reading = ReadOptions.WithFallback | ReadOptions.ForAgent;
 
@@ -162,6 +162,7 @@ internal sealed class FleetResources(
         var read = await ReadAsync(deletion, replica.Record);
         if (WhyUnread(deletion, replica.Record, read) is { } unread) return unread.State == StepState.Missing ? StepResult.Done : unread;
         if (IsAnother(head, held, read, null)) return LeaveToSite(head, held, StepState.Done);
+        if (await order.WhyWaitingAsync(head, held, deletion) is { } wait) return new(StepState.Waiting, wait);
         if (deletion.ResourceProfile!.Owners is not null && deletion.Rules.Writes.DeletionWithDependents() is { } options)
             deletion = deletion.WithHeader("Content-Type", "application/json").WithBody(options) with { HasBody = true };
 

@@ -17,10 +17,14 @@ internal sealed record HeldReplica(ReplicantRecord Record, Actor Actor, bool Exp
         Actor.Write(new EntryWriter().Bytes(Record.Encode().Span)).Byte(Expires ? (byte)1 : (byte)0).Written;
 
     /// <exception cref="IOException">It is malformed.</exception>
-    public static HeldReplica Of(Holding held)
+    public static HeldReplica Of(Holding held) =>
+        TryRead(held) ?? throw new IOException($"the record of {held.Entry.Address} cannot be read");
+
+    /// <summary>Null when it is malformed.</summary>
+    public static HeldReplica? TryRead(Holding held)
     {
         var reader = new EntryReader(held.Local);
         var (record, actor) = (ReplicantRecord.Decode(reader.Bytes(Bounds.GroupEntrySizeMax)), Actor.Read(ref reader));
-        return new(record ?? throw new IOException($"the record of {held.Entry.Address} cannot be read"), actor, reader.Byte() != 0);
+        return record is null ? null : new(record, actor, reader.Byte() != 0);
     }
 }

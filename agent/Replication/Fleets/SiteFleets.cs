@@ -32,7 +32,8 @@ internal sealed class SiteFleets
             Trust = around.Trust,
             Links = new MeshFleetLinks(context.Mesh, context.Deadlines, around.IsMetered),
             Resources = new FleetResources(
-                context, instance, shared.Executor, repairer, sender, _records, _writes, new(context, instance, warn), broad),
+                context, instance, shared.Executor, repairer, sender, _records, _writes, new(context, instance, warn), broad,
+                new(context.Site, _records, shared.Runs.OtherGroups)),
             Labels = around.Labels,
             Files = around.Files,
             Time = context.Time,
@@ -52,6 +53,9 @@ internal sealed class SiteFleets
     public FleetCommands Commands { get; }
 
     public IAgentService Service { get; }
+
+    /// <summary>The fleets' changes, for the deletions of groups and other fleets.</summary>
+    public IEnumerable<IChangeLog> Logs() => Site.All.Select(fleet => new FleetChangeLog(_shared.Context.Site, fleet, Site.Parts));
 
     public OperatorPolicy PolicyBeside(IReplicationProtocol protocol) =>
         new FleetPolicy(_shared.Context.Site, protocol, _records, new(_shared.Instance.Naming), new(_shared.Context, _records, _writes));

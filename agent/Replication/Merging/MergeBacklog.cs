@@ -43,6 +43,9 @@ internal sealed class MergeBacklog
     /// <summary>The slots with a change that some site may have left. The caller holds the group's lock.</summary>
     public IEnumerable<RecordSlot> OpenSlots() => _open.Values.Select(static open => open.Slot).Distinct();
 
+    /// <summary>The changes that some site may have left. The caller holds the group's lock.</summary>
+    public IEnumerable<Dot> OpenDots() => _open.Values.Select(static open => open.Dot);
+
     public Place? Locate(OperationId id)
     {
         lock (_store.Gate) return _open.GetValueOrDefault(id)?.Place ?? UnappliedOf(id);

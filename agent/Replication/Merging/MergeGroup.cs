@@ -45,6 +45,7 @@ internal sealed class MergeGroup : ISiteGroup
         _local = new(parts, _recorder, _mirror.ExpectCreate);
         Salvaged = new(parts, _recorder);
         _runner = new(parts, _local, new RemoteChanges(parts, new RemoteValues(parts), Deletions), _upkeep);
+        Log = new MergeChangeLog(this, _backlog, _runner);
         Partners = new(parts.Context.Mesh, Store);
         Routes = new(parts.Context, Store, site => PeerOf(site)?.Problem.Length > 0 || Partners.WhyApart(site) is not null);
         Peers = [.. Sites.Remove(parts.Site).Select(site =>
@@ -62,6 +63,8 @@ internal sealed class MergeGroup : ISiteGroup
     };
 
     public RecordStore Store => _parts.Store;
+
+    public IChangeLog Log { get; }
 
     public ConflictBook Conflicts { get; }
 

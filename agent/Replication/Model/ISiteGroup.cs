@@ -72,6 +72,9 @@ internal interface ISiteGroup : IOperationBacklog
     /// <summary>How long a deletion outside the group waits for this site to execute the group's earlier changes.</summary>
     int DeletionWaitMs => Bounds.DeletionWaitMaxMs;
 
+    /// <summary>Its changes, for the deletions of other groups; null if those need not wait for them.</summary>
+    IChangeLog? Log => null;
+
     /// <summary>What each response about a replicant is to warn of.</summary>
     IEnumerable<string> WarningsOf(ReplicantKey key) => [];
 

@@ -40,6 +40,7 @@ internal static class OperationHeaders
     private const string Positions = "Cheops-Positions";
     private const string Elements = "Cheops-Elements";
     private const string Awaits = "Cheops-After";
+    private const string Follows = "Cheops-Follows";
     private const string Scope = "Cheops-Scope";
     private const string Effect = "Cheops-Effect";
     private const string Fields = "Cheops-Fields";
@@ -125,6 +126,12 @@ internal static class OperationHeaders
         operation.WithHeader(Awaits, string.Join(' ', runs));
 
     public static string AwaitedBy(Operation operation) => operation.Header(Awaits);
+
+    /// <summary>Records the logs of other groups and fleets whose changes come before a deletion.</summary>
+    public static T Following<T>(this T deletion, IEnumerable<LogMark> marks) where T : Operation =>
+        deletion.WithHeader(Follows, string.Join(' ', marks));
+
+    public static List<LogMark> Marks(this Operation deletion) => LogMark.ParseAll(deletion.Header(Follows));
 
     /// <summary>Records the scope in which each site's service is to call other services.</summary>
     public static T Within<T>(this T operation, string scope) where T : Operation =>

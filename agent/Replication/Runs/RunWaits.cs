@@ -31,6 +31,9 @@ internal sealed class RunWaits(ReplicationContext context, GroupRegistry groups,
 
     public RunWatch Watch => watch;
 
+    /// <summary>Ends a deletion's wait for other groups, and names what it has waited for; null when it does not wait.</summary>
+    public Func<GroupId, OperationView, string?> GiveUpOrder { get; init; } = static (_, _) => null;
+
     /// <summary>What a person can do about an operation that waits for a run at a site.</summary>
     public static string Advice(OperationId operation, string site) =>
         $"run 'cheops operations skip {operation} --site {site}' to stop waiting and keep the change";
@@ -45,17 +48,20 @@ internal sealed class RunWaits(ReplicationContext context, GroupRegistry groups,
         return null;
     }
 
-    /// <summary>Ends a site's wait for the run that holds up an operation there, for all operations.</summary>
-    /// <returns>The run's name; null when the operation waits for none.</returns>
+    /// <summary>Ends a site's wait for the run that holds up an operation, for all operations; or else a deletion's wait there.</summary>
+    /// <returns>What it has waited for; null for nothing.</returns>
     /// <exception cref="CommandException">The site cannot be asked.</exception>
     public async Task<string?> GiveUpAsync(GroupId group, OperationView operation, string site)
     {
-        if (operation.Decision != Decision.Accepted || AwaitedRun.Of(operation, site).Count == 0) return null;
+        // A deletion can be skipped for a site that is down.
+        var hasRuns = AwaitedRun.Of(operation, site).Count > 0;
+        var mayWait = operation.Kind == OperationKind.Delete && (site == _site || context.Mesh.Sites.Named(site)?.State == SiteState.Up);
+        if (operation.Decision != Decision.Accepted || !(hasRuns || mayWait)) return null;
         try
         {
             if (site == _site)
             {
-                if (await FindAsync(group, operation) is not { Run: var awaited }) return null;
+                if (await FindAsync(group, operation) is not { Run: var awaited }) return GiveUpOrder(group, operation);
                 _runs.GiveUp(awaited.Key, awaited.Id);
                 await groups.CheckpointAsync();
                 return awaited.Name;
@@ -65,6 +71,7 @@ internal sealed class RunWaits(ReplicationContext context, GroupRegistry groups,
             var client = context.ClientOf(LinkService, new(Bounds.TargetSizeMax, Timeouts.ApiMs / 2));
             var id = Encoding.ASCII.GetBytes(operation.Id.ToString());
             var response = await client.PostInTimeAsync(site, "/", id, context.Time, context.Closing);
+            if (!hasRuns && response.Status is 403 or 404) return null;
             if (response.Status != 200) throw new IOException($"its agent responds {response.Status}");
             return response.Body.IsEmpty ? null : Encoding.UTF8.GetString(response.Body.Span);
         }

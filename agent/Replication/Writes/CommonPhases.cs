@@ -118,6 +118,7 @@ internal static class CommonPhases
         // Has the group decide the operation.
         .With(
             Phase.Commit,
+            steps.OrderWithOtherGroups,
             steps.RecordRuns,
             steps.Submit,
             steps.StopIfObjected)

@@ -12,6 +12,7 @@ using Cheops.Agent.Replication.Needs;
 using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Agent.Replication.Runs;
+using Cheops.Agent.Replication.Writes.Commit;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Replication.Writes.Place;
 using Cheops.Agent.Replication.Writes.Verbatim;
@@ -50,6 +51,8 @@ internal sealed record WriteParts
     public required IPassingRequests Passing { get; init; }
 
     public required RunWatch Runs { get; init; }
+
+    public required OrderWithOtherGroups OtherGroups { get; init; }
 
     public required RecentChanges Changes { get; init; }
 

@@ -75,7 +75,7 @@ internal sealed class WriteSteps(WriteParts parts, VerbatimParts verbatim, Func<
 
     public RequireUserName RequireUserName => new(Instance.Naming, Instance.NamingSites);
 
-    public VerbatimWrites VerbatimWrites => new(verbatim, OpenGroup, ApplyOperatorRules, Submit);
+    public VerbatimWrites VerbatimWrites => new(verbatim, OpenGroup, ApplyOperatorRules, OrderWithOtherGroups, Submit);
 
     public RefuseProbedContent RefuseProbedContent => new(parts.SiteBound, verbatim);
 
@@ -88,7 +88,8 @@ internal sealed class WriteSteps(WriteParts parts, VerbatimParts verbatim, Func<
     public RefuseByProfile RefuseByProfile { get; } = new();
 
     public DeleteCollection DeleteCollection =>
-        new(Context, Groups, Instance, parts.Sender, parts.DryRuns, parts.Policies, OperationCapture, AwaitReplicas, decide);
+        new(Context, Groups, Instance, parts.Sender, parts.DryRuns, parts.Policies, OperationCapture, AwaitReplicas,
+            OrderWithOtherGroups.AwaitAsync, decide);
 
     public KeepResource KeepResource => new(parts.NeedCarrier);
 
@@ -137,6 +138,8 @@ internal sealed class WriteSteps(WriteParts parts, VerbatimParts verbatim, Func<
 
     public RecordRuns RecordRuns => new(Context, Groups, Index.Store.Runs, parts.Runs);
 
+    public OrderWithOtherGroups OrderWithOtherGroups => parts.OtherGroups;
+
     public Submit Submit => new(OperationCapture);
 
     public StopIfObjected StopIfObjected { get; } = new();
@@ -151,7 +154,7 @@ internal sealed class WriteSteps(WriteParts parts, VerbatimParts verbatim, Func<
 
     public AwaitReplicas AwaitReplicas => new(Context);
 
-    public WarnOfEarlierChanges WarnOfEarlierChanges => new(Context, Index, Instance.Reader);
+    public WarnOfEarlierChanges WarnOfEarlierChanges => new(Context, Groups, Index, Instance.Reader);
 
     public NoteRuns NoteRuns => new(Index.Store.Runs, parts.Runs);
 

@@ -53,7 +53,8 @@ internal sealed class Pantries(World world)
     public IEnumerable<Violation> Judge() =>
         from use in world.Scenario.Steps.OfType<UseJar>()
         where !Reported.Contains(use.Jar)
-        let seen = world.Scenario.Pantry!.Sites.Select(site => _all.GetValueOrDefault((site, $"{Jars}/{use.Jar}"))?.ToJsonString())
+        let seen = (use.Scope ?? world.Scenario.Pantry!).Sites
+            .Select(site => _all.GetValueOrDefault((site, $"{Jars}/{use.Jar}"))?.ToJsonString())
         where seen.Distinct().Count() > 1
         select new Violation("a request keeps its place", $"{use.Jar} is {string.Join(" and ", seen.Select(one => one ?? "missing"))}");
 

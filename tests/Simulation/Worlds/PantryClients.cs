@@ -51,12 +51,13 @@ internal sealed class PantryClients(World world, PantryScope scope)
         if (!world.SiteNamed(site).IsUp) return false;
         var (deed, line) = ($"y{++_asked}", $"{(body is null ? "DELETE" : "PUT")} {path}");
         world.Tell(site, use.Jar, $"a client asks {deed}: {line} {body?.ToJsonString()}");
+        var (sites, symbol) = path.StartsWith(Pantries.Jars, StringComparison.Ordinal) ? use.Scope ?? scope : scope;
         var response = await Exchanges.AskAsync(world, site, Pantries.Service, deed, Message.Encode(
             $"{line} HTTP/1.1",
             body?.ToJsonString() ?? "",
             [
                 ("Host", Pantries.Service), ("Connection", "close"), ("Content-Type", "application/json"), ("X-Operation", deed),
-                ("X-Thing", use.Jar), ("Scope", string.Join($" {scope.Operator} ", scope.Sites)),
+                ("X-Thing", use.Jar), ("Scope", string.Join($" {symbol} ", sites)),
             ]));
         world.Tell(site, use.Jar, $"the client of {deed} hears {response?.Status} {response?.Body}");
         if (response is not { Status: < 300 }) return false;

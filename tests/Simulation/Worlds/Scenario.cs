@@ -261,6 +261,7 @@ internal sealed record Scenario
         if (wishes.Offers ?? (wishes.HasExtras && Trading.AreDrawn(scenario.Seed))) scenario = Trading.Add(scenario, length);
         if (wishes.Strong ?? (wishes.HasExtras && Tallying.AreDrawn(scenario.Seed))) scenario = Tallying.Add(scenario, length);
         if (wishes.Cascades ?? (wishes.HasExtras && Stocking.AreDrawn(scenario.Seed))) scenario = Stocking.Add(scenario, length);
+        if (wishes.Cascades == true) scenario = Stocking.AddOtherGroups(scenario, length);
         if (wishes.Rights ?? (wishes.HasExtras && Guarding.AreDrawn(scenario.Seed))) scenario = Guarding.Add(scenario, length);
         return wishes.Neighbours ?? (wishes.HasExtras && Neighbours.AreDrawn(scenario.Seed)) ? Neighbours.Add(scenario, length) : scenario;
     }

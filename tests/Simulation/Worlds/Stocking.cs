@@ -12,7 +12,11 @@ internal sealed record PantryScope(ImmutableArray<string> Sites, string Operator
 /// <param name="DeleteAt">Where the deletions enter.</param>
 /// <param name="PutAt">Where it is replaced.</param>
 /// <param name="PutAfterMs">How long after its deletion has begun; negative if it is neither deleted nor replaced.</param>
-internal sealed record UseJar(int AtMs, string Jar, string MoveAt, string DeleteAt, string PutAt, int PutAfterMs) : Step(AtMs);
+internal sealed record UseJar(int AtMs, string Jar, string MoveAt, string DeleteAt, string PutAt, int PutAfterMs) : Step(AtMs)
+{
+    /// <summary>The jar's scope; null for that of its shelf.</summary>
+    public PantryScope? Scope { get; init; }
+}
 
 /// <summary>What is drawn for worlds with <see cref="Pantries"/>. It has chance of its own, so that others stay what they were.</summary>
 /// <remarks>
@@ -36,5 +40,20 @@ internal static class Stocking
         return scenario with { Pantry = scope, Steps = [.. scenario.Steps.Concat(steps).OrderBy(step => step.AtMs)] };
 
         string AnySite() => scope.Sites[chance.Next(scope.Sites.Length)];
+    }
+
+    /// <summary>Adds jars that have other sites or another operator than their shelves.</summary>
+    /// <remarks>A shelf is deleted where its jar was moved, since another site may not have heard of the move.</remarks>
+    public static Scenario AddOtherGroups(Scenario scenario, int lengthMs)
+    {
+        var (chance, shelves) = (new Random(unchecked((scenario.Seed * 40_692) - Salt)), scenario.Pantry!.Sites);
+        var steps = Enumerable.Range(9, 8).Select(number =>
+        {
+            var (site, symbol) = (shelves[chance.Next(shelves.Length)], ((string[])["&", "&&", "&~"])[chance.Next(3)]);
+            var sites = shelves.Length == 2 ? shelves.AddRange(scenario.Sites.Except(shelves).Take(1))
+                : [site, shelves.Remove(site)[chance.Next(shelves.Length - 1)]];
+            return new UseJar(chance.Next(lengthMs), $"jar{number}", site, site, site, -1) { Scope = new(sites, symbol) };
+        });
+        return scenario with { Steps = [.. scenario.Steps.Concat(steps).OrderBy(step => step.AtMs)] };
     }
 }

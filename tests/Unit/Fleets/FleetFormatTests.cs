@@ -58,6 +58,17 @@ public sealed class FleetFormatTests
     }
 
     [Fact]
+    public void A_head_carries_the_newest_notes_of_deletions_and_the_oldest_stands_for_earlier_ones()
+    {
+        var head = Head;
+        foreach (var place in (int[])[1, 3, 5, 7, 9, 9])
+            head = head with { DeletionNotes = new DeletionNote(place, 100 * place, $"m{place}").After(head.DeletionNotes) };
+        var read = Head.Read(head.Signed(Key, _ => new byte[64]).Statement)!.DeletionNotes;
+
+        Assert.Equal("m3 m3 m5 m9", string.Join(' ', ((int[])[1, 4, 5, 10]).Select(place => DeletionNote.Of(read, place)!.Marks)));
+    }
+
+    [Fact]
     public void What_is_written_is_read_and_what_is_cut_off_is_not()
     {
         var written = Head.Statement!.Written.ToArray();

@@ -11,6 +11,7 @@ using Cheops.Agent.Replication.Consensus;
 using Cheops.Agent.Replication.Consensus.Groups;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Execution.Jobs;
+using Cheops.Agent.Replication.Execution.Ordering;
 using Cheops.Agent.Replication.Execution.Senders;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
@@ -250,6 +251,9 @@ internal sealed class SimulatedReplicas : IDisposable
             var instance = new LocalInstance(
                 context, services, new IdTranslation(Index.Store), all._seal, NoServiceCredentials.Instance, all._chance.NextBytes);
             var requests = new RequestBuilder(context, contents, instance.Ids, new OwnerTranslator(name, Index));
+            var registry = new GroupRegistry(context);
+            var logs = new ChangeLogs(context, registry);
+            logs.Open(static () => [], hasData: false);
             var shared = new ProtocolParts
             {
                 Context = context,
@@ -260,7 +264,7 @@ internal sealed class SimulatedReplicas : IDisposable
                 Instance = instance,
                 Executor = new OperationExecutor(context, instance, requests, journal, new ReplicaVariants()),
                 Journal = journal,
-                Runs = new(waits: null, context.Time),
+                Runs = new(context, registry, waits: null, new(context, logs, new(context, registry, Index))),
                 Silent = new SilentSites(mesh, all._time),
             };
             return new GroupRunnerParts(shared, _groups);

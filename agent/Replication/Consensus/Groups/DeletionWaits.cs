@@ -10,18 +10,20 @@ namespace Cheops.Agent.Replication.Consensus.Groups;
 
 /// <summary>Keeps an operation waiting until this site has finished the earlier ones that <see cref="DeletionOrder"/> names.</summary>
 /// <remarks>
-/// An earlier operation counts while it is undecided, pending or in doubt here. One that has failed here does not: it is reported, and
-/// later operations pass it.
+/// An earlier operation counts while it is undecided, pending or in doubt here. One that has failed here is reported, and
+/// later operations pass it, but for <see cref="FailedMoves"/>.
 /// A create does not wait for a parent that was made anew after it. A deciding site does not refuse an operation that may have been
 /// executed somewhere.
-/// An earlier change that can succeed only after the deletion blocks both, until an administrator skips that change. If the earlier
-/// change has failed here, only a repair restores what the deletion takes along.
+/// An earlier change that can succeed only after the deletion blocks both, until an administrator skips that change.
 /// </remarks>
 internal sealed class DeletionWaits(GroupRunnerParts parts, GuardedState group, OperationPayloadCache payloads)
 {
+    /// <param name="state">The operation.</param>
+    /// <param name="run">Its execution.</param>
+    /// <param name="passGate">Passes <see cref="RunGate"/> again, after an earlier change has failed during the wait.</param>
     /// <returns>Null when the operation may be executed. A deciding site's client does not wait for long, and gets a refusal.</returns>
     /// <exception cref="OperationCanceledException">The operation is not due any more.</exception>
-    public async Task<ExecutionOutcome?> PassAsync(OperationState state, IExecutionContext run)
+    public async Task<ExecutionOutcome?> PassAsync(OperationState state, IExecutionContext run, Func<Task> passGate)
     {
         if (!group.Read(now => Candidates(now, state).Any())) return null;
 
@@ -43,10 +45,18 @@ internal sealed class DeletionWaits(GroupRunnerParts parts, GuardedState group, 
             parts.Closing.ThrowIfCancellationRequested();
             if (!run.IsDue) throw new OperationCanceledException();
             if (pause.Token.IsCancellationRequested) run.ReportWaiting(DeletionOrder.Describe(earlier));
+            if (state.Kind != OperationKind.Delete || !HasFailed(earlier.Id)) continue;
+
+            if (!mayRefuse) await passGate();
+            else if (await parts.Shared.Runs.OtherGroups.Failed.FindAsync(context.Decode(operation)) is { } move)
+                return DeletionOrder.Refusal(move, parts.Site);
         }
 
         return null;
     }
+
+    private bool HasFailed(OperationId id) =>
+        group.Read(now => now.TryFind(id, out var found) && found.StepAt(parts.Site) == SiteStep.Failed);
 
     private OperationView? Find(GroupState now, OperationState state, DeletionOrder order) =>
         order.PredecessorsAmong(Candidates(now, state), earlier => (earlier.View, payloads.Find(earlier.Id)))

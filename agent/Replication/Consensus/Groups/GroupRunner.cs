@@ -1,4 +1,5 @@
 using Cheops.Agent.Replication.Consensus.State;
+using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
@@ -111,6 +112,12 @@ internal sealed class GroupRunner : IGroupMachine
         _dispatcher.WhyWaiting(operation.Id)
         ?? WhyHeld(Read(state => state.WaitsFor(operation)))
         ?? _parts.Limiters.Of(operation.Key.Service).WhyUnreachable;
+
+    /// <summary>Whether this site's service has executed an operation, although the log may lack the report.</summary>
+    public bool HasExecuted(OperationId id) => _dispatcher.OutcomeOf(id) is { Kind: OutcomeKind.Done };
+
+    /// <summary>Whether a person has retried an operation here. The caller holds the group's lock.</summary>
+    public bool IsRetried(OperationId id) => _dispatcher.IsRetried(id);
 
     /// <inheritdoc cref="IOrderedGroup.HoldAsync"/>
     public Task<ReplicaHold> HoldAsync(ReplicantKey key, CancellationToken cancellation) =>

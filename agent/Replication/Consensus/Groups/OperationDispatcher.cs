@@ -3,7 +3,6 @@ using System.Text;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Consensus.State;
 using Cheops.Agent.Replication.Execution.Jobs;
-using Cheops.Agent.Replication.Execution.Ordering;
 using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
@@ -296,7 +295,7 @@ internal sealed class OperationDispatcher
         if (run.WhyNotAllowed is { } reason) return Refuse(run, reason, 403);
         if (await WhyUnreadableAsync(run) is { } lost) return Refuse(run, lost, 0);
         if (await (run.Decides ? PrepareToDecideAsync(run) : PrepareToFollowAsync(run)) is { } unsent) return unsent;
-        if (await _deletions.PassAsync(run.State, run) is { } outOfOrder) return outOfOrder;
+        if (await _deletions.PassAsync(run.State, run, run.PassGateAsync) is { } outOfOrder) return outOfOrder;
         _waits.TryRemove(id, out _);
         await Reads.PassAsync(run.State);
         var outcome = await _parts.Shared.Executor.RunAsync(run);
@@ -315,6 +314,9 @@ internal sealed class OperationDispatcher
         var mayDecline = run.State.View is { Operator: Operation.Strong, IsRepair: false };
         if (mayDecline && await DeclineAsync(run) is { } declined) return declined;
 
+        // Only the origin has waited for other groups before the proposal.
+        if (run.State.Kind == OperationKind.Delete && run.Operation.Origin != _parts.Site) await PassGateAsync(run);
+
         var operation = await _payloads.ReadAsync(run.State);
         return operation.IsOptimistic()
             ? await Objections.FindAsync(run, operation, _replicas.Of(run.State), Clients.Of(operation.Id)?.Objection)
@@ -326,7 +328,7 @@ internal sealed class OperationDispatcher
     {
         var view = run.Operation;
         if (!IsRetried(view.Id) && _replicas.WhyInConflict(view) is { } conflict) return Refuse(run, conflict, 0);
-        if (RunGate.Concerns(view.Kind, view.After)) await AwaitRunsAsync(run);
+        if (_parts.Shared.Runs.Concerns(_groupId, view.Key, view.Kind, view.After)) await PassGateAsync(run);
 
         // A site that was cut off gets a run's create before the deletion that may call it off.
         var context = _parts.Shared.Context;
@@ -339,12 +341,15 @@ internal sealed class OperationDispatcher
         return null;
     }
 
-    private async Task AwaitRunsAsync(Run run)
+    private async Task PassGateAsync(Run run)
     {
         var retry = new RetryState(_parts.Time.GetTimestamp(), run.MayBeExecuted);
-        while (await _parts.Shared.Runs.WhyWaitingAsync(_groupId, run.Operation, retry) is { } reason)
+        var (request, begunAt) = (await _payloads.ReadAsync(run.State), retry.StartedAt);
+        while (await _parts.Shared.Runs.WhyWaitingAsync(_groupId, run.Operation, request, retry) is { } reason)
         {
-            run.ReportWaiting(reason);
+            // The usual wait for another group is short, and no trouble: reads and other clients are not to be turned away for it.
+            if (run.Operation.After.Length > 0 || _parts.Time.GetElapsedTime(begunAt).TotalMilliseconds >= Bounds.ReplicaWaitMaxMs)
+                run.ReportWaiting(reason);
             await Task.Delay(TimeSpan.FromMilliseconds(retry.NextPauseMs()), _parts.Time, _parts.Closing);
             if (!run.IsDue) throw new OperationCanceledException();
         }
@@ -478,6 +483,8 @@ internal sealed class OperationDispatcher
             return operations;
         }
 
+        public Task PassGateAsync() => dispatcher.PassGateAsync(this);
+
         /// <summary>The last attempt's outcome is recorded, or it has none.</summary>
         public void EndAttempt()
         {
@@ -502,6 +509,8 @@ internal sealed class OperationDispatcher
         {
             var (index, path) = (dispatcher._parts.Index, Encoding.ASCII.GetBytes(create.Path));
             if (index.FindLackingAbove(create.Replicant.Service, path) is not { } parent) return default;
+            if (dispatcher._parts.Shared.Runs.IsMadeAnew(parent, dispatcher._groupId, Operation))
+                return parent.Earlier is null ? (parent.Key, false) : default;
 
             // The record may be of a parent that was made anew after this create. That waits for the deletion, and the deletion for this.
             var open = Group.Read(now => now.QueueOf(parent.Key).Where(one => one.IsOpenAt(dispatcher._parts.Site)).ToList());

@@ -16,7 +16,7 @@ namespace Cheops.Agent.Replication.Execution.Ordering;
 /// A deletion follows the earlier changes that it may concern, and a change follows the earlier deletions of what it names. A protocol asks
 /// only about changes that come first in its own order, so no two wait for each other.
 /// A create follows the earlier creates of its collection, if the profile says that their order matters. For one thread.
-/// The order holds only among changes with the same service and sites, and not between <c>&amp;~</c> and other operators.
+/// <see cref="OriginOrder"/> and <see cref="CrossGroupWaits"/> ask about the changes of other groups and fleets.
 /// </remarks>
 internal sealed class DeletionOrder(DecodedOperation operation)
 {
@@ -26,16 +26,31 @@ internal sealed class DeletionOrder(DecodedOperation operation)
     private OperationDependencies Dependencies => field ??= new(operation);
 
     /// <summary>Why an operation waits, for an operator.</summary>
-    public static string Describe(OperationView earlier) =>
-        $"operation {earlier.Id} ({earlier.Method} {earlier.Target.Split('?')[0]}) comes first";
+    public static string Describe(OperationView earlier) => $"{NameOf(earlier)} comes first";
+
+    /// <summary>An operation, for an operator.</summary>
+    public static string NameOf(OperationView earlier) => $"operation {earlier.Id} ({earlier.Method} {earlier.Target.Split('?')[0]})";
+
+    /// <summary>A change of another group or of a fleet, for an operator.</summary>
+    public static string NameOf(LeftChange earlier) =>
+        earlier.Fleet is { } fleet ? $"the change of {earlier.View.Key.DisplayPath()} in the fleet {fleet}" : NameOf(earlier.View);
 
     /// <summary>The outcome for a client that has waited in vain. It names no resource, since no service has let the user in.</summary>
-    public static ExecutionOutcome Refusal(OperationView earlier, string site, bool isCreate = false) => ExecutionOutcome.Without(
-        OutcomeKind.NotExecuted,
-        503,
-        $"{site} has not finished the earlier operation {earlier.Id}, and "
-        + $"{(earlier.Kind == OperationKind.Create && isCreate ? "this create" : "a deletion")} must come after it. "
-        + $"Retry later or at another site. 'cheops operations' at {site} shows the cause");
+    public static ExecutionOutcome Refusal(OperationView earlier, string site, bool isCreate = false) => Refusal(
+        site,
+        $"the earlier operation {earlier.Id}",
+        earlier.Kind == OperationKind.Create && isCreate ? "this create" : "a deletion",
+        "operations");
+
+    /// <summary>The same for a change of another group or of a fleet.</summary>
+    public static ExecutionOutcome Refusal(LeftChange earlier, string site, bool isDeletion) => earlier.Fleet is { } fleet
+        ? Refusal(site, $"an earlier change of the fleet {fleet}", "a deletion", $"fleets {fleet}")
+        : Refusal(site, $"the earlier operation {earlier.View.Id}", isDeletion ? "a deletion" : "this change", "operations");
+
+    /// <summary>One of another log's earlier changes that comes first; null for none. Of creates, only a log keeps the order.</summary>
+    public LeftChange? FirstAmong(IEnumerable<LeftChange> earlier) => PredecessorsAmong(
+        earlier.Where(one => one.View.Key != _key && (operation.Kind == OperationKind.Delete || one.View.Kind == OperationKind.Delete)),
+        static one => (one.View, one.Request)).FirstOrDefault();
 
     /// <summary>Those of a protocol's unfinished earlier operations that come first, in their order.</summary>
     /// <remarks>Only so many are looked at. In a long backlog, any of the others may be one that comes first.</remarks>
@@ -62,6 +77,18 @@ internal sealed class DeletionOrder(DecodedOperation operation)
 
         return Dependencies.Holds(earlier.Key) || (earlier.Kind != OperationKind.Delete && MayChangeReference(earlier, request));
     }
+
+    /// <summary>Whether a change writes a field by which the service may delete its resource with the operation's.</summary>
+    /// <remarks>A service that records owners deletes only what is owned.</remarks>
+    public bool IsReferenceWrittenBy(DecodedOperation change) => KindOf(change.Replicant) is { } kind && (kind.Owners is { } owners
+        ? change.References.Mentions(owners.Segments[^1]) && !change.References.Mentions(_key.MetaId) && change.Method == "PATCH"
+        : kind.References.Any(reference => MayNameDeleted(reference) && change.References.Mentions(reference.Field.Segments[^1])));
+
+    private static ExecutionOutcome Refusal(string site, string earlier, string later, string command) => ExecutionOutcome.Without(
+        OutcomeKind.NotExecuted,
+        503,
+        $"{site} has not finished {earlier}, and {later} must come after it. "
+        + $"Retry later or at another site. 'cheops {command}' at {site} shows the cause");
 
     private bool IsCreateInOrder(OperationView earlier) => operation is { Kind: OperationKind.Create, ResourceProfile.KeepsOrder: true }
         && earlier.Kind == OperationKind.Create && earlier.Key.Collection == _key.Collection;

@@ -104,6 +104,21 @@ internal sealed class Prerequisites(StepParts parts)
         return first.Slot is null ? null : (first.Slot, first.View);
     }
 
+    /// <summary>The changes of a service that this site has yet to carry out. The caller holds the group's lock.</summary>
+    public IEnumerable<LeftChange> Left(string service)
+    {
+        foreach (var slot in _unfinished.Where(slot => slot.Key.Service == service))
+        {
+            var behind = 0L;
+            foreach (var change in LeftIn(slot, Bounds.EarlierReadMax))
+            {
+                behind = Math.Max(behind, change.Dot.Number);
+                if (change.Request is not null)
+                    yield return new(parts.Store.ViewOf(slot, change), change.Request, new(change.Dot.Writer, change.Dot.Number), behind);
+            }
+        }
+    }
+
     /// <summary>The earlier changes that other replicants are to carry out next. One of them may be the cause of a refusal.</summary>
     public List<Predecessor> PredecessorsOf(RecordSlot slot, Change change) =>
     [

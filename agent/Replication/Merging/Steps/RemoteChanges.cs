@@ -1,7 +1,6 @@
 using System.Text;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Execution.Jobs;
-using Cheops.Agent.Replication.Execution.Ordering;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Storage;
@@ -33,9 +32,7 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
             throw new IOException(reason);
         }
 
-        if (change is { Request: { } request, Kind: not ChangeKind.Reassertion }
-            && RunGate.Concerns(request.Kind, OperationHeaders.AwaitedBy(request))
-            && await parts.Shared.Runs.WhyWaitingAsync(_store.Id, _store.ViewOf(attempt.Slot, change), attempt.Retry) is { } wait)
+        if (await WhyWaitingAsync(attempt) is { } wait)
         {
             attempt.Slot.Waiting = wait;
             return false;
@@ -99,6 +96,16 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
             Tie(edit, change, ruling.LocalId, ServiceResult.Given);
     });
 
+    private async ValueTask<string?> WhyWaitingAsync(ChangeAttempt attempt)
+    {
+        var (change, gate) = (attempt.Change, parts.Shared.Runs);
+        if (change is not { Request: { } request, Kind: not ChangeKind.Reassertion }) return null;
+        if (!gate.Concerns(_store.Id, attempt.Slot.Key, request.Kind, OperationHeaders.AwaitedBy(request))) return null;
+
+        var isSent = change.Kind != ChangeKind.Deletion || attempt.IsOfReplica;
+        return await gate.WhyWaitingAsync(_store.Id, _store.ViewOf(attempt.Slot, change), isSent ? request : null, attempt.Retry);
+    }
+
     private async Task<bool> CreateAsync(ChangeAttempt attempt)
     {
         var (slot, change, made) = (attempt.Slot, attempt.Change, attempt.Change.Replicant!);
@@ -138,11 +145,8 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
         if (slot.Begun?.Dot != change.Dot) _store.SaveUnderWay(slot, slot.Intent, change with { Author = author });
         await _store.SyncAsync();
         var parent = parts.Shared.Index.FindLackingAbove(slot.Key.Service, Encoding.ASCII.GetBytes(slot.Key.ItemPath()));
-        var outcome = await attempt.SendAsync(request, job => job with
-        {
-            LackingParent = parent?.Key,
-            IsParentAwaited = parent is not null && parts.Shared.Index.IsAwaitedHere(parent),
-        });
+        var (lacking, isAwaited) = Judge(parent, attempt);
+        var outcome = await attempt.SendAsync(request, job => job with { LackingParent = lacking, IsParentAwaited = isAwaited });
         return attempt.End(outcome, edit =>
         {
             Tie(edit, change, outcome!.Result.LocalId, outcome.Result.Identity);
@@ -151,6 +155,11 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
             if (attempt.IsForgotten && outcome.Result.Status != 201) edit.Mark(Deviation.Unverified);
         });
     }
+
+    private (ReplicantKey? Lacking, bool IsAwaited) Judge(ReplicantRecord? parent, ChangeAttempt create) => parent is null ? default
+        : parts.Shared.Runs.IsMadeAnew(parent, _store.Id, _store.ViewOf(create.Slot, create.Change))
+            ? (parent.Earlier is null ? parent.Key : null, false)
+        : (parent.Key, parts.Shared.Index.IsAwaitedHere(parent));
 
     private bool IsLatest(ChangeAttempt attempt) => _store.Read(() => attempt.Slot.Record.Base?.Dot) == attempt.Change.Dot;
 

@@ -62,6 +62,9 @@ internal sealed class StepRunner(StepParts parts, LocalChanges local, RemoteChan
         }
     }
 
+    /// <inheritdoc cref="Prerequisites.Left"/>
+    public IEnumerable<LeftChange> Left(string service) => _prerequisites.Left(service);
+
     // An intent is its client's own work as long as anybody has the turn.
     private bool HasWork(RecordSlot slot) => (slot.Intent is not null && !_store.Turns.IsTaken(slot.Key)) || NextOf(slot) is not null;
 

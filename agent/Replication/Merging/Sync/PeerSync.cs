@@ -55,6 +55,17 @@ internal sealed class PeerSync(
     /// <summary>Why the last transfer has failed; empty when it has not.</summary>
     public string Problem { get; private set; } = "";
 
+    public bool IsReachable => store.Read(StatusIfReachable) is not null;
+
+    /// <summary>Asks the site what it has seen, apart from the transfers.</summary>
+    /// <exception cref="IOException">It does not respond.</exception>
+    public async Task<VersionVector> AskAsync()
+    {
+        var question = store.Read(() => Transfer.Encode(store, store.Seen, null, out _));
+        await store.SyncAsync();
+        return await TransferService.SendAsync(client, site, store.Sites, question, false);
+    }
+
     /// <summary>Takes the site's word for what it has seen. That may be less than before.</summary>
     public void Heard(VersionVector seen)
     {

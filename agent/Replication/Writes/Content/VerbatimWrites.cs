@@ -16,7 +16,8 @@ namespace Cheops.Agent.Replication.Writes.Content;
 /// Commits a PUT or a DELETE of a verbatim resource. A PUT replaces all of it, so nothing is adopted or repaired first: each site gets
 /// what the body refers to, and then the body.
 /// </summary>
-internal sealed class VerbatimWrites(VerbatimParts parts, IWriteStep openGroup, IWriteStep rules, IWriteStep submit) : IWriteStep
+internal sealed class VerbatimWrites(VerbatimParts parts, IWriteStep openGroup, IWriteStep rules, IWriteStep order, IWriteStep submit)
+    : IWriteStep
 {
     private readonly ReplicationContext _context = parts.Context;
 
@@ -48,7 +49,7 @@ internal sealed class VerbatimWrites(VerbatimParts parts, IWriteStep openGroup, 
             write.StartDeadline(_context.GroupDeadlineIn(Bounds.OperationWaitMaxMs), write.WaitMs);
         }
 
-        await submit.RunAsync(write);
+        if (await SubmitAsync(write) is { } outOfOrder) return outOfOrder;
         if (!write.IsAccepted) return write.Result;
         write.Progress = await delivery.AwaitAsync(write.Progress);
         if (VerbatimProblems.NotEverywhere(write.Progress) is { } problem) return problem;
@@ -65,6 +66,9 @@ internal sealed class VerbatimWrites(VerbatimParts parts, IWriteStep openGroup, 
 
         return write.Result;
     }
+
+    private async ValueTask<WriteOutcome?> SubmitAsync(WriteContext write) =>
+        (order.AppliesTo(write) ? await order.RunAsync(write) : null) ?? await submit.RunAsync(write);
 
     // A site without a replica may have the name for something of its own. It is the same resource if it has the bytes that this site has,
     // or those that are put. The operation carries the hash, so that a site which is away judges in the same way.

@@ -167,6 +167,9 @@ internal sealed class WriteContext(
     /// <summary>Whether a service may have executed the request, or a part of it, apart from its operation.</summary>
     public bool MayBeExecuted { get; private set; }
 
+    /// <summary>The operations of other groups that come before a deletion, and that some of its other sites have left.</summary>
+    public IReadOnlyList<(GroupId Group, OperationId Id)> EarlierElsewhere { get; set; } = [];
+
     // ---- the decision ----
 
     public bool IsDecided => _result is not null;

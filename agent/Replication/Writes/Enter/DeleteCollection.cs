@@ -15,7 +15,6 @@ using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Ids;
 using Cheops.Proto.Operations;
-using Cheops.Proto.Problems;
 using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Replication.Writes.Enter;
@@ -38,6 +37,7 @@ internal sealed class DeleteCollection(
     OperatorPolicies policies,
     OperationCapture capture,
     IWriteStep replicas,
+    Func<WriteContext, ISiteGroup?, IReadOnlyList<DecodedOperation>, Task<WriteOutcome?>> awaitOtherGroups,
     Func<WriteContext, Task<WriteOutcome>> submit) : IWriteStep
 {
     public bool AppliesTo(WriteContext write) => write.Source == SiteSource.Collection;
@@ -128,13 +128,17 @@ internal sealed class DeleteCollection(
             : write.Operation.Query;
 
     // Nothing is deleted here while the other sites could not follow.
-    private async Task<Problem?> WhyNotNowAsync(WriteContext write)
+    private async Task<WriteOutcome?> WhyNotNowAsync(WriteContext write)
     {
         foreach (var group in write.Members.Select(member => groups.Find(member.Record!.Group)).OfType<ISiteGroup>().Distinct())
         {
             await group.RequireWritableAsync(context.Closing);
             if (await FindOvertakenAsync(write, group) is { } earlier)
                 return ReplicationProblems.NotExecuted(write.Operation.Id, DeletionOrder.Refusal(earlier, context.Site).Result);
+
+            var deletions = write.Members.Where(member => member.Record!.Group == group.Id)
+                .Select(member => write.Operation with { Replicant = member.Record!.Key, Resource = member.Record.Resource });
+            if (await awaitOtherGroups(write, group, [.. deletions]) is { } refusal) return refusal;
         }
 
         return null;

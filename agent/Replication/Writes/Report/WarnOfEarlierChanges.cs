@@ -11,7 +11,8 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Writes.Report;
 
 /// <summary>Tells the client of an accepted deletion for which earlier changes it waits at other sites.</summary>
-internal sealed class WarnOfEarlierChanges(ReplicationContext context, ResourceIndex index, ReplicaReader reader) : IWriteStep
+internal sealed class WarnOfEarlierChanges(ReplicationContext context, GroupRegistry groups, ResourceIndex index, ReplicaReader reader)
+    : IWriteStep
 {
     /// <summary>Most earlier changes that the warning of a deletion names.</summary>
     private const int DeletionNamesMax = 3;
@@ -29,6 +30,11 @@ internal sealed class WarnOfEarlierChanges(ReplicationContext context, ResourceI
         foreach (var earlier in write.Group.Open(open => open.Position < deletion.Position && sites.Any(site => HoldsUp(open, site))))
         {
             if (order.Follows(earlier, await ReadAsync(write.Group, earlier))) awaited.Add(earlier);
+        }
+
+        foreach (var (group, earlier) in write.EarlierElsewhere)
+        {
+            if (groups.Find(group)?.Find(earlier) is { } now && sites.Any(site => HoldsUp(now, site))) awaited.Add(now);
         }
 
         if (awaited.Count == 0) return null;
