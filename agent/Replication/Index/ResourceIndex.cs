@@ -208,14 +208,19 @@ internal sealed class ResourceIndex : IReplicantIndex
         Encoding.UTF8.GetBytes(ResourcePaths.CollectionOf(_profiles.For(key.Service).Paths, key.Collection) ?? key.Collection));
 
     /// <summary>The replicants in a request's collection, ordered by meta-id. It scans the whole table, so it is for rare use.</summary>
-    public ImmutableArray<Replicant> ListCollection(string service, ReadOnlySpan<byte> path)
+    /// <param name="service">The service.</param>
+    /// <param name="path">The collection's path.</param>
+    /// <param name="withNested">Whether those of the collections below that path count too.</param>
+    public ImmutableArray<Replicant> ListCollection(string service, ReadOnlySpan<byte> path, bool withNested = false)
     {
         var collection = AddressOf(service, path);
+        var below = collection + "/";
         var found = new List<ReplicantRecord>();
         Visit(record =>
         {
             var key = record.Key;
-            var isInCollection = key.Service == service && CollectionAddressOf(key) == collection;
+            var isInCollection = key.Service == service && CollectionAddressOf(key) is var address
+                && (address == collection || (withNested && address.StartsWith(below, StringComparison.Ordinal)));
             if (isInCollection && IsNamedHere(ref record)) found.Add(record);
             return true;
         });

@@ -88,7 +88,7 @@ internal sealed class CollectionRequests(
     // A deletion at an item's path that stands for the collection means only the ids that begin so.
     private ImmutableArray<Replicant> MembersOf(in PlannedRequest request)
     {
-        var all = parts.Index.ListCollection(request.Service, request.Exchange.ResourcePath);
+        var all = parts.Index.ListCollection(request.Service, request.Exchange.ResourcePath, withNested: true);
         if (request.Exchange.StandsFor is null || request.Match.Kind != PathKind.Item) return all;
         var start = Uri.UnescapeDataString(Encoding.ASCII.GetString(request.Exchange.Path));
         return all.RemoveAll(member => !Uri.UnescapeDataString(member.Record!.Key.ItemPath()).StartsWith(start, StringComparison.Ordinal));

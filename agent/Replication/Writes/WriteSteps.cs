@@ -88,7 +88,7 @@ internal sealed class WriteSteps(WriteParts parts, VerbatimParts verbatim, Func<
     public RefuseByProfile RefuseByProfile { get; } = new();
 
     public DeleteCollection DeleteCollection =>
-        new(Context, Groups, Instance, parts.Sender, parts.DryRuns, parts.Policies, OperationCapture, AwaitReplicas,
+        new(Context, Groups, Index, Instance, parts.Sender, parts.DryRuns, parts.Policies, OperationCapture, AwaitReplicas,
             OrderWithOtherGroups.AwaitAsync, decide);
 
     public KeepResource KeepResource => new(parts.NeedCarrier);

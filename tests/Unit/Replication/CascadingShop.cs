@@ -14,6 +14,9 @@ internal sealed class CascadingShop
     /// <summary>Changes wait for it.</summary>
     public TaskCompletionSource? Pause { get; set; }
 
+    /// <summary>Whether a DELETE of a collection deletes all that is below its path.</summary>
+    public bool DeletesCollections { get; set; }
+
     public bool IsPaused { get; private set; }
 
     /// <summary>Whether what is deleted stays until <see cref="Remove"/>.</summary>
@@ -55,6 +58,10 @@ internal sealed class CascadingShop
                 sent["id"] = id;
                 if (known?["status"] is { } status) sent["status"] = status.DeepClone();
                 return (known is null ? 201 : 200, _things[path] = sent);
+            case "DELETE" when DeletesCollections && path.Count('/') == 2:
+                foreach (var below in _things.Keys.Where(one => one.StartsWith(path + "/", StringComparison.Ordinal)).ToList())
+                    Remove(below);
+                return (204, null);
             case var _ when known is null:
                 return (404, []);
             case "DELETE" when Lingers:

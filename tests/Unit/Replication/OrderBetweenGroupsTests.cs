@@ -327,6 +327,34 @@ public sealed class OrderBetweenGroupsTests : CommandedSites
         Assert.Equal("3", Second[Old]?["height"]?.ToString());
     }
 
+    [Theory]
+    [InlineData("Site1 & Site2")]
+    [InlineData("Site1 && Site2")]
+    [InlineData("Site1 &~ Site2")]
+    public async Task The_deletion_of_a_collection_reaches_the_replicants_of_collections_below_it(string scope)
+    {
+        const string Label = "/v1/shelves/own/labels/a";
+        _shops["Site1"].DeletesCollections = true;
+        await AskAsync(201, "Site1", "PUT", Label, "{'text':'a'}", scope);
+        await Sites.PassAsync(2000);
+        Assert.NotNull(Second[Label]);
+
+        await AskAsync(204, "Site1", "DELETE", "/v1/shelves");
+        await Sites.PassAsync(2000);
+        Assert.Null(Second[Label]);
+    }
+
+    [Theory]
+    [InlineData("Site1", "Site2")]
+    [InlineData("Site2", "here")]
+    public async Task The_deletion_of_a_collection_at_one_site_warns_of_the_other_replicas(string site, string scope)
+    {
+        Second.DeletesCollections = true;
+        await StockAsync("Site1 & Site2", "Site1 & Site2");
+        var deleted = await AskAsync(204, site, "DELETE", "/v1/shelves", scope: scope);
+        Assert.Contains("also at Site1, but this request deletes only at Site2", deleted.Head, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void A_wait_by_clocks_gives_way_to_one_by_a_mark()
     {

@@ -22,7 +22,8 @@ namespace Cheops.Agent.Replication.Writes.Enter;
 /// <summary>
 /// Deletes a collection, or the part of it that a selector chooses. Each replicant is deleted by a write of its own. Where a dry run
 /// shows that the service takes the request, the listed replicants go first, and the request then deletes the rest at this site. Most
-/// services refuse such a request, so any other gets it first, and the other sites delete what it has deleted.
+/// services refuse such a request, so any other gets it first, and the other sites delete what it has deleted. No list shows the
+/// replicants of the collections below, so those always take the second way.
 /// </summary>
 /// <remarks>
 /// <c>submit</c> runs the phases from <see cref="Phase.Enter"/> on for one replicant. If the agent stops after the service's deletion and
@@ -31,6 +32,7 @@ namespace Cheops.Agent.Replication.Writes.Enter;
 internal sealed class DeleteCollection(
     ReplicationContext context,
     GroupRegistry groups,
+    ResourceIndex index,
     LocalInstance instance,
     DirectSender sender,
     DryRuns dryRuns,
@@ -54,11 +56,13 @@ internal sealed class DeleteCollection(
             return default;
         });
 
-        if (await FindMeantAsync(write, listed) is not { } meant)
+        var nested = NestedIn(write);
+        if (await FindMeantAsync(write, write.Members.RemoveRange(nested), listed) is not { } meant)
             return CallProblems.NotConnected(site, write.Request.Service, new IOException("no read shows which tenant the request means"));
         WriteOutcome result = new WriteOutcome.RunLocally();
         var candidates = meant;
-        if (!listed.IsWhole || list.Response?.Status != 200 || await dryRuns.RunAsync(operation, asSent: true) is not { Status: 200 })
+        if (!listed.IsWhole || !nested.IsEmpty || list.Response?.Status != 200
+            || await dryRuns.RunAsync(operation, asSent: true) is not { Status: 200 })
         {
             // A list may have further pages, or be none. A 404 afterwards proves a deletion only of what the user saw before.
             foreach (var unlisted in write.Members.RemoveRange(meant))
@@ -76,10 +80,10 @@ internal sealed class DeleteCollection(
         // With the query that makes a list of it, an item's path would name other sites' own resources too.
         var query = QueryOfMembers(write);
         var accepted = new List<WriteContext>();
-        foreach (var replicant in candidates)
+        foreach (var replicant in nested.Intersect(candidates).Concat(candidates.Except(nested)))
         {
             var record = replicant.Record!;
-            var deletion = operation with { Replicant = record.Key, Target = record.Key.ItemPath() + query };
+            var deletion = About(operation, record) with { Target = record.Key.ItemPath() + query };
             var isGone = result is WriteOutcome.RunLocally ? false : await IsGoneAsync(operation, record);
             var isDue = result is WriteOutcome.RunLocally or WriteOutcome.Relay { Response.Status: 202 } && meant.Contains(replicant);
             if (isGone == true)
@@ -88,11 +92,13 @@ internal sealed class DeleteCollection(
             }
             else if (!isDue)
             {
-                if (isGone is null) write.Warn($"{record.Key.DisplayPath()} may be deleted at {site}, and stays at its other sites");
+                if (isGone is null || (result is WriteOutcome.Relay { Response.Status: 202 } && nested.Contains(replicant)))
+                    write.Warn($"{record.Key.DisplayPath()} may be deleted at {site}, and stays at its other sites");
                 continue;
             }
 
             using var member = write.ForMember(replicant, policies.Of((ReplicationOperator)record.Operator), deletion);
+            member.Shape = write.Shape with { Resource = deletion.ResourceProfile ?? write.Shape.Resource };
             await capture.ReissueAsync(member, member.Sites);
             if (await submit(member) is var outcome && !IsSettled(member, outcome)) return outcome;
             if (!member.IsAccepted) continue;
@@ -104,11 +110,22 @@ internal sealed class DeleteCollection(
         return result;
     }
 
+    // The deepest come first, since a service may refuse to delete what is below a deleted resource.
+    private ImmutableArray<Replicant> NestedIn(WriteContext write)
+    {
+        var collection = index.AddressOf(write.Request.Service, write.Request.Exchange.ResourcePath);
+        var nested = write.Members.Where(member => index.CollectionAddressOf(member.Record!.Key) != collection);
+        return [.. nested.OrderByDescending(static member => member.Record!.Key.Collection.Length)];
+    }
+
+    private static DecodedOperation About(DecodedOperation deletion, ReplicantRecord member) =>
+        deletion with { Replicant = member.Key, Resource = member.Resource };
+
     // The listed replicants. Another tenant's list may have their names too. Null when the service cannot be asked now.
-    private async Task<ImmutableArray<Replicant>?> FindMeantAsync(WriteContext write, ListedIds ids)
+    private async Task<ImmutableArray<Replicant>?> FindMeantAsync(WriteContext write, ImmutableArray<Replicant> members, ListedIds ids)
     {
         var operation = write.Operation;
-        var listed = write.Members.RemoveAll(member => member.Record!.AddressAt(context.Site) is not { } address || !ids.Has(address.Id));
+        var listed = members.RemoveAll(member => member.Record!.AddressAt(context.Site) is not { } address || !ids.Has(address.Id));
         if (TenantMarks.Of(operation) is null) return listed;
         var ofDefault = ImmutableArray.CreateBuilder<Replicant>();
         foreach (var member in listed)
@@ -137,7 +154,7 @@ internal sealed class DeleteCollection(
                 return ReplicationProblems.NotExecuted(write.Operation.Id, DeletionOrder.Refusal(earlier, context.Site).Result);
 
             var deletions = write.Members.Where(member => member.Record!.Group == group.Id)
-                .Select(member => write.Operation with { Replicant = member.Record!.Key, Resource = member.Record.Resource });
+                .Select(member => About(write.Operation, member.Record!));
             if (await awaitOtherGroups(write, group, [.. deletions]) is { } refusal) return refusal;
         }
 
@@ -188,7 +205,7 @@ internal sealed class DeleteCollection(
     private async Task<bool?> IsGoneAsync(DecodedOperation operation, ReplicantRecord record)
     {
         if (!record.LocalIds.TryGetValue(context.Site, out var localId)) return true;
-        var query = new ContentQuery(operation with { Replicant = record.Key }, localId, ReadOptions.ForAgent);
+        var query = new ContentQuery(About(operation, record), localId, ReadOptions.ForAgent);
         var read = await instance.Contents.ReadAsync(query, context.Closing);
         if (read.Content is null) return read.IsGone ? true : null;
         return read.IsOtherThan(record, context.Site) || context.IsTerminating(operation, read.Reply.Response!);

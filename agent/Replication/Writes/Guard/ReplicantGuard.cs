@@ -42,7 +42,7 @@ internal sealed class ReplicantGuard(WriteParts parts) : IWriteGuard
         if (!parts.Index.Any || plan is SitePlan { IsLocal: false } || RequestPlanner.IsRead(request.Exchange.Request)) return false;
         return _unknown.MayApply(request) || parts.Index.MayBeNested(request.Service, request.Exchange.Path)
             || MovesAndLocks.HasDestination(request.Exchange.Request) || (plan is not AllPlan && !CollectionOfBatch(request).IsEmpty)
-            || MayBeOtherPath(request, plan);
+            || MayBeOtherPath(request, plan) || DeletesCollectionHereAlone(request, plan);
     }
 
     /// <inheritdoc/>
@@ -54,6 +54,7 @@ internal sealed class ReplicantGuard(WriteParts parts) : IWriteGuard
         if (refusal is null && plan is not AllPlan)
             refusal = new MovesAndLocks(parts.Index).WhyNotHereAlone(request) ?? await CheckBatchAsync(request);
         if (refusal is not null) return (plan, refusal);
+        WarnOfCollectionDeletion(request, plan);
 
         var named = (plan as AllPlan)?.Replicant;
         if (RequestShape.Of(request, named).Shape is not { Kind: not null } shape) return (plan, null);
@@ -104,6 +105,24 @@ internal sealed class ReplicantGuard(WriteParts parts) : IWriteGuard
             exchange.NoteClientGone();
             return CallProblems.Lost();
         }
+    }
+
+    // Without a scope, CollectionRequests deletes the replicants at all their sites.
+    private static bool DeletesCollectionHereAlone(in PlannedRequest request, Plan plan) =>
+        request.Exchange.Request.Method == HttpMethod.Delete && plan is SitePlan && !request.MayBeElsewhere
+        && request.Match.Kind == PathKind.Collection && !request.Profile.IsOfSite(request.User?.Name)
+        && !RequestShape.IsDryRun(request, request.Match);
+
+    private void WarnOfCollectionDeletion(in PlannedRequest request, Plan plan)
+    {
+        if (!DeletesCollectionHereAlone(request, plan)) return;
+        var others = parts.Index.ListCollection(request.Service, request.Exchange.ResourcePath, withNested: true)
+            .SelectMany(static member => member.Sites).Where(site => site != _site).Distinct().Order(StringComparer.Ordinal).ToList();
+        if (others.Count == 0) return;
+
+        var text = $"the collection has replicants that are also at {string.Join(", ", others)}, but this request deletes only at {_site}. "
+            + "Run 'cheops replicants check' to see the replicas that differ now";
+        request.Exchange.ForAdmitted.Add("Warning"u8, WarningHeader.Of(_site, text));
     }
 
     private bool MayBeOtherPath(in PlannedRequest request, Plan plan) =>
