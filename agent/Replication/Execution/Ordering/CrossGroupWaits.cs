@@ -19,6 +19,9 @@ internal sealed class CrossGroupWaits(ReplicationContext context, ChangeLogs log
     /// <summary>After so long without a question, an operation has ended in another way than by passing.</summary>
     private const int ForgottenAfterMs = 4 * Bounds.FollowPauseMaxMs;
 
+    /// <summary>How long a deletion waits for a marked group that this site has not heard of.</summary>
+    private const int UnknownGroupWaitMs = 60_000;
+
     private readonly Lock _gate = new();
 
     // Only the first operation of a replicant asks.
@@ -135,15 +138,17 @@ internal sealed class CrossGroupWaits(ReplicationContext context, ChangeLogs log
 
     private Wait? FindUnreceived(List<LogMark> marks, string origin, long since)
     {
+        var waitedMs = context.Time.GetElapsedTime(since).TotalMilliseconds;
         foreach (var mark in marks)
         {
-            if (logs.Find(mark.Log) is not { } marked)
+            // A site has no replica in a group that it does not know, and a group whose data are lost never arrives.
+            var marked = logs.Find(mark.Log);
+            if (marked is null && waitedMs < UnknownGroupWaitMs)
                 return new($"an earlier change of a group that {context.Site} has not heard of yet");
-            if (!marked.Reaches(context.Site) || marked.HasReceived(mark.Places)) continue;
+            if (marked is null || !marked.Reaches(context.Site) || marked.HasReceived(mark.Places)) continue;
 
             // The changes are usually on their way. But their only copy may be lost, and the log then ends before the mark.
-            var isLate = context.Time.GetElapsedTime(since).TotalMilliseconds >= Bounds.RunPauseMaxMs;
-            if (!isLate || logs.EndAt(marked, origin, since) is not { } end || !marked.HasReceived(end))
+            if (waitedMs < Bounds.RunPauseMaxMs || logs.EndAt(marked, origin, since) is not { } end || !marked.HasReceived(end))
                 return new($"an earlier change of {marked.Name}, which has not reached {context.Site} yet,");
         }
 
