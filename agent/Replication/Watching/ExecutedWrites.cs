@@ -37,14 +37,19 @@ internal sealed class ExecutedWrites(string site, BroadWrites writes, WriteReach
         return result;
     }
 
+    private static bool IsDescribed(DecodedOperation operation) => operation.ResourceProfile is { Collection.IsConvention: false };
+
+    // The convention says no more of a path than no match does, so its path is not matched.
+    private static PathMatch MatchOf(DecodedOperation operation) => IsDescribed(operation) ? operation.Match : default;
+
     private string? NameIfBroad(ExecutionJob job)
     {
         var (operation, view) = (job.Operation, job.View);
         var (method, path) = (Encoding.ASCII.GetBytes(operation.Method), Encoding.UTF8.GetBytes(operation.Path));
         var isPlaced = operation.Kind == OperationKind.Create
             ? view.Makes != view.Id || (operation.Method == "POST" && !job.Decides && !view.MayBeAction)
-            : operation.IsRepair() || (job.Replicant is not null && operation.Match.Kind != PathKind.Convention);
-        return !isPlaced && reach.MayBeBroad(operation.Replicant.Service, operation.Match, method, path, operation.Query.Length > 0)
+            : operation.IsRepair() || (job.Replicant is not null && IsDescribed(operation));
+        return !isPlaced && reach.MayBeBroad(operation.Replicant.Service, MatchOf(operation), method, path, operation.Query.Length > 0)
             ? WriteReach.NameOf(operation.Profile, method, path)
             : null;
     }
@@ -57,7 +62,7 @@ internal sealed class ExecutedWrites(string site, BroadWrites writes, WriteReach
         var view = done.MetaId.Length > 0 ? job.View with { Key = job.View.Key with { MetaId = done.MetaId } } : job.View;
         var isMade = done.Result.LocalId.Length > 0 && !view.MayBeAction && (operation.Method == "POST" || done.After?.Content is not null);
         return reach.IsCreate(
-            operation.Replicant.Service, operation.Match, Encoding.ASCII.GetBytes(operation.Method), Encoding.UTF8.GetBytes(operation.Path),
-            isMade ? 201 : done.Result.Status, isLocated: isMade);
+            operation.Replicant.Service, MatchOf(operation), Encoding.ASCII.GetBytes(operation.Method),
+            Encoding.UTF8.GetBytes(operation.Path), isMade ? 201 : done.Result.Status, isLocated: isMade);
     }
 }
