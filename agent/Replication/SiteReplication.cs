@@ -109,6 +109,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         var containers = new UnconfirmedContainer(context, Index, groups);
         var (viewer, activity) = (new ReplicaViewer(context, instance, variants, parts.Seal), new ReplicaActivity());
         var creates = new RunningCreates(context, Index);
+        var others = new OtherReplicants(context, groups, Index);
         (BroadWrites, var reach) = (new(context, Index.Notes, parts.Files), new WriteReach(Index, parts.Time));
         var effects = new EffectCheck(context, groups, Index.Notes, instance, requests, viewer, activity, creates, BroadWrites, reach);
         var shared = new ProtocolParts
@@ -119,7 +120,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             Blobs = parts.Blobs,
             Keyring = parts.Keyring,
             Instance = instance,
-            Executor = new(context, instance, requests, parts.Journal, variants, probe.IsNoStrangerAsync, containers, effects),
+            Executor = new(context, instance, requests, parts.Journal, variants, probe.IsNoStrangerAsync, containers, effects, others),
             Runs = new(context, groups, waits, otherGroups),
             Journal = parts.Journal,
             FindObjection = (operation, sites) => preflight.FindObjectionAsync(context.Decode(operation), sites),

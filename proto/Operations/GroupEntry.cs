@@ -155,6 +155,9 @@ public sealed record ServiceResult(int Status, string LocalId, string Excerpt)
     /// <summary>As <see cref="Identity"/>: a person has said what the replica is. What tells it from others is read when it is looked at first.</summary>
     public const string Given = "?";
 
+    /// <summary>As <see cref="Identity"/>: a create has made its resource outside the default tenant, so that is no replica.</summary>
+    public const string OfOtherTenant = "!tenant";
+
     /// <summary>What tells the replica that a create has made from another thing of its name; empty when nothing was told.</summary>
     public string Identity { get; init; } = "";
 

@@ -16,7 +16,7 @@ public sealed record ReplicantRecord
     /// <summary>The newest version.</summary>
     public const byte Newest = 6;
 
-    private const byte WithoutShares = 3, WithShares = 4, WideUsers = 5, Ending = 1, Before = 2;
+    private const byte WithoutShares = 3, WithShares = 4, WideUsers = 5, Ending = 1, Before = 2, BeforeEnding = 4;
 
     /// <summary>Its name.</summary>
     public required ReplicantKey Key { get; init; }
@@ -103,7 +103,8 @@ public sealed record ReplicantRecord
     {
         writer.Small(Identities.Count);
         foreach (var (site, sameness) in Identities) writer.Text(site).Text(sameness);
-        writer.Byte((byte)((IsTerminating ? Ending : 0) | (Earlier is null ? 0 : Before)));
+        writer.Byte((byte)((IsTerminating ? Ending : 0) | (Earlier is null ? 0 : Before)
+            | (Earlier is { IsTerminating: true } ? BeforeEnding : 0)));
         if (Earlier is { } earlier) writer.Id(earlier.CreatedBy).Text(earlier.LocalId).Text(earlier.Identity);
     }
 
@@ -131,6 +132,7 @@ public sealed record ReplicantRecord
             sameness[reader.Text(Bounds.SiteNameLengthMax)] = reader.Text(Bounds.IdentitySizeMax);
         var flags = version == First ? (byte)0 : reader.Byte();
         var earlier = (flags & Before) == 0 ? null : new EarlierReplica(reader.Id(), reader.Text(Bounds.LocalIdSizeMax), reader.Text(Bounds.IdentitySizeMax));
+        if (earlier is not null && (flags & BeforeEnding) != 0) earlier = earlier with { IsTerminating = true };
         var shares = version >= WithShares ? reader.Text(Bounds.SharesSizeMax) : "";
         var changed = version > WideUsers ? reader.Number() : 0;
         if (!reader.IsWhole || group.Length != GroupId.Size) return null;
@@ -173,4 +175,8 @@ public sealed record ReplicantRecord
 /// <param name="CreatedBy">The operation that made it.</param>
 /// <param name="LocalId">Its id at the site.</param>
 /// <param name="Identity">What tells it from another thing of its name; empty when that is not known.</param>
-public sealed record EarlierReplica(OperationId CreatedBy, string LocalId, string Identity);
+public sealed record EarlierReplica(OperationId CreatedBy, string LocalId, string Identity)
+{
+    /// <summary>Whether it was deleted, and may still exist.</summary>
+    public bool IsTerminating { get; init; }
+}

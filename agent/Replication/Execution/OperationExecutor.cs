@@ -25,6 +25,7 @@ internal sealed class OperationExecutor
     private readonly OperationOrigins _origins;
     private readonly OutcomeResolver _resolver;
     private readonly LocalInstance _instance;
+    private readonly CreatedIdentity _created;
 
     public OperationExecutor(
         ReplicationContext context,
@@ -34,15 +35,17 @@ internal sealed class OperationExecutor
         IReplicaVariant variants,
         Func<DecodedOperation, ReplicantRecord, Task<bool>>? isNoStranger = null,
         UnconfirmedContainer? containers = null,
-        IEffectCheck? effects = null)
+        IEffectCheck? effects = null,
+        OtherReplicants? others = null)
     {
         (_context, _limiters, _variants, _origins) = (context, instance.Limiters, variants, instance.Origins);
-        (_instance, Effects) = (instance, effects);
+        (_instance, Effects, Others) = (instance, effects, others);
         var replicas = new JobReader(context, instance);
         var outcomes = new OutcomeBuilder(context, instance.Ids, replicas, journal);
-        var creates = new CreateLookup(context, instance, requests, replicas, variants);
+        var creates = new CreateLookup(context, instance, requests, replicas, variants, journal);
         var puts = new PutEvidence(context, instance.Ids, requests, replicas, effects);
         _resolver = new OutcomeResolver(context, instance.Ids, requests, replicas, creates, puts, outcomes, journal);
+        _created = new CreatedIdentity(context, instance.Tenants, replicas);
         var sender = new OperationSender(instance, requests, replicas, journal);
         Attempts = new AttemptRunner(
             context,
@@ -52,7 +55,7 @@ internal sealed class OperationExecutor
             _resolver,
             creates,
             outcomes,
-            new ReplicaIdentityCheck(context, requests, replicas, creates, journal, isNoStranger),
+            new ReplicaIdentityCheck(context, requests, replicas, creates, journal, instance.Tenants, others, isNoStranger),
             new NameConflictResolver(context, sender, requests, replicas, outcomes, instance.ChangeRight),
             new ReadinessWait(context, replicas, instance.Ids, journal),
             new ReplicaRepairer(context, instance, requests, variants),
@@ -69,6 +72,9 @@ internal sealed class OperationExecutor
 
     /// <summary>Null where no baselines are kept.</summary>
     public IEffectCheck? Effects { get; }
+
+    /// <summary>Null where a site has only one group.</summary>
+    public OtherReplicants? Others { get; }
 
     /// <summary>Runs an operation to its outcome.</summary>
     /// <exception cref="IOException">The body or the service cannot be had now. The protocol calls again later.</exception>
@@ -122,8 +128,11 @@ internal sealed class OperationExecutor
     /// <summary>Finds out what has become of an operation that may have been sent, and sends nothing.</summary>
     /// <returns>Null when it was not executed.</returns>
     /// <exception cref="IOException">The service cannot be asked now.</exception>
-    public async Task<ExecutionOutcome?> FindOutcomeAsync(IExecutionContext execution) =>
-        await _resolver.FindAsync(await NextJobAsync(execution), _context.Closing);
+    public async Task<ExecutionOutcome?> FindOutcomeAsync(IExecutionContext execution)
+    {
+        var job = await NextJobAsync(execution);
+        return await _created.CompleteAsync(job, await _resolver.FindAsync(job, _context.Closing));
+    }
 
     /// <inheritdoc cref="FindExecutedAsync(IExecutionContext, ExecutionOutcome?)"/>
     internal async Task<ServiceResult?> FindExecutedAsync(ExecutionJob job, ExecutionOutcome? known)
@@ -171,10 +180,16 @@ internal sealed class OperationExecutor
     {
         if (!attempt.Job.Decides || attempt.Job.MayUseSiteCredential
             || _instance.StandIns.For(attempt.Operation)?.Withheld is not { } reason)
-            return Effects?.RunAsync(attempt, Attempts.RunAsync) ?? Attempts.RunAsync(attempt);
+            return Effects?.RunAsync(attempt, IdentifyAsync) ?? IdentifyAsync(attempt);
         return Task.FromResult(new AttemptResult(attempt.Retry.MayBeExecuted && !attempt.Job.View.IsTakenOver
             ? ExecutionOutcome.InDoubt($"the operation may have been executed, so it is not retried: {reason}")
             : ExecutionOutcome.Without(OutcomeKind.NotExecuted, 403, reason)));
+    }
+
+    private async Task<AttemptResult> IdentifyAsync(Attempt attempt)
+    {
+        var result = await Attempts.RunAsync(attempt);
+        return result with { Outcome = await _created.CompleteAsync(attempt.Job, result.Outcome) };
     }
 
     // Where another site has decided, the origin's service judges the request as a following site. It may hide a resource by a 404.

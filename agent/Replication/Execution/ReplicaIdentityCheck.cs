@@ -1,3 +1,4 @@
+using System.Text;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Execution.Jobs;
@@ -33,6 +34,9 @@ internal enum ReplicaPresence
     /// <summary>The create would overwrite a resource of the site's own.</summary>
     NameInUse,
 
+    /// <summary>Another tenant's resource or another replicant has the create's name, and cannot be adopted.</summary>
+    NameOfOther,
+
     /// <summary>The replica's path is not known.</summary>
     NoPath,
 
@@ -62,6 +66,8 @@ internal sealed class ReplicaIdentityCheck(
     JobReader replicas,
     CreateLookup creates,
     Journal journal,
+    TenantLook tenants,
+    OtherReplicants? others,
     Func<DecodedOperation, ReplicantRecord, Task<bool>>? isNoStranger)
 {
     private static readonly TimeSpan ClockSlack = TimeSpan.FromMilliseconds(Bounds.CreationSlackMs);
@@ -78,14 +84,7 @@ internal sealed class ReplicaIdentityCheck(
     {
         var (job, operation) = (attempt.Job, attempt.Operation);
         var hasReplica = job.Replicant?.LocalIds.ContainsKey(_site) == true;
-        if (operation.Kind == OperationKind.Create)
-        {
-            // No preflight may have reached a site that decides in the origin's place.
-            var isOthers = !job.Decides || job.View.IsTakenOver;
-            var mayOverwrite = operation.Method != "POST" && (hasReplica ? job.Replicant!.IsTerminating : isOthers);
-            return mayOverwrite ? new(CheckNameIsFreeAsync(attempt)) : new(IdentityCheckResult.Here);
-        }
-
+        if (operation.Kind == OperationKind.Create) return CheckCreateAsync(attempt, hasReplica);
         if (operation.ResourceProfile is { HasNoItems: true }) return new(IdentityCheckResult.Here);
 
         // The client itself may have named a resource that no group knows. At its own site, that is an ordinary request.
@@ -99,6 +98,75 @@ internal sealed class ReplicaIdentityCheck(
             ? new(CheckGuessAsync(attempt, address))
             : CheckIdentityAsync(attempt);
     }
+
+    private async ValueTask<IdentityCheckResult> CheckCreateAsync(Attempt attempt, bool hasReplica)
+    {
+        // No preflight may have reached a site that decides in the origin's place.
+        var (job, operation) = (attempt.Job, attempt.Operation);
+        var isOthers = !job.Decides || job.View.IsTakenOver;
+        if (isOthers && job.View.Makes == job.View.Id && IsNamedByRequest(job)
+            && (await CheckTenantAsync(attempt) ?? (hasReplica ? null : await CheckOtherReplicantsAsync(attempt))) is { } result)
+        {
+            return result;
+        }
+
+        var mayOverwrite = operation.Method != "POST" && (hasReplica ? job.Replicant!.IsTerminating : isOthers);
+        return mayOverwrite ? await CheckNameIsFreeAsync(attempt) : IdentityCheckResult.Here;
+    }
+
+    // Without a profile, a POST may have its name in any field. An id that the service chooses is in no other resource's way.
+    private static bool IsNamedByRequest(ExecutionJob job) => job.View.Key.MetaId is { Length: > 0 } id
+        && !ReplicaIds.IsUnique(job.Operation.ResourceProfile, id)
+        && (job.Operation.Replicant.MetaId.Length > 0 || (job.Operation.ResourceProfile is { Collection.IsConvention: true }
+            && job.Operation.Body.Span.IndexOf(Encoding.UTF8.GetBytes($"\"{id}\"")) >= 0));
+
+    // Null when the request means the default tenant, or its name is free in both. Some services overwrite by a POST too.
+    private async Task<IdentityCheckResult?> CheckTenantAsync(Attempt attempt)
+    {
+        var (job, operation) = (attempt.Job, attempt.Operation);
+        if (TenantMarks.Of(operation) is not { } marks) return null;
+        var path = job.ItemPathAt(_site);
+        var reply = await tenants.ReadAsync(operation, marks, path, attempt.Cancellation, ReadOptions.WithFallback);
+        if (reply.Response is not { } item || ServiceStatus.IsTransient(item.Status))
+            return marks.AreGuessed && !job.View.IsInOtherTenant && reply.Response is not null ? null : Unchecked(reply.Describe());
+        if (item.Status != 200)
+        {
+            await journal.NoteSendingAsync(job.Group, job.View.Position, operation.Id);
+            return job.View.IsInOtherTenant ? IdentityCheckResult.Here : null;
+        }
+
+        // A deciding site may not have told the tenant: its agent is older, or its read has failed.
+        var found = job.View.IsInOtherTenant
+            ? new(Tenant.Other, marks)
+            : await tenants.FindAsync(operation, path, ReadOptions.WithFallback);
+        if (found.Tenant == Tenant.Default) return null;
+        if (found.Tenant == Tenant.Unavailable) return Unchecked(found.Failure);
+        return attempt.Retry.MayBeExecuted && journal.Find(operation.Id) is not null && creates.MayHaveMade(job, item) == true
+            ? IdentityCheckResult.Here
+            : new(ReplicaPresence.NameOfOther, $"{_site} keeps its own resource of that name, in the tenant that {marks} chooses");
+    }
+
+    // Null when no other replicant is in the way. Several replicants may share a container, since none of them deletes what it has adopted.
+    private async Task<IdentityCheckResult?> CheckOtherReplicantsAsync(Attempt attempt)
+    {
+        var job = attempt.Job;
+        if (others is null) return null;
+        if (!others.TryBegin(job.Group, job.View.Key)) return new(ReplicaPresence.Unknown, "another create of that name comes first");
+        if (others.HolderOf(job.Group, job.View) is not { } holder) return null;
+
+        var reply = await replicas.ReadItemAsync(job, attempt.Cancellation);
+        if (reply.Response is not { } item || ServiceStatus.IsTransient(item.Status)) return Unchecked(reply.Describe());
+        if (item.Status != 200 || holder.IsOtherAt(_site, IdentityOf(job, item))) return null;
+        if (attempt.Context.IsSupersededByDeletion)
+            return new(ReplicaPresence.Absent, "the resource was deleted before this site created it, and another replicant has its name");
+        var isShared = job.Operation.ResourceProfile.IsContainer();
+        if (others.Awaits(holder, attempt.Retry) && (!isShared || context.IsOfBacklog(job.View)))
+            return new(ReplicaPresence.Unknown, others.Reason);
+        return isShared || holder.IsTerminating ? null : new(ReplicaPresence.NameOfOther, others.Reason);
+    }
+
+    private static IdentityCheckResult Unchecked(string failure) =>
+        new(ReplicaPresence.Unknown, $"the agent cannot check whether the name is in use: {failure}");
 
     // A PUT or PATCH of the item itself is recorded as a change only if its replicant existed. A service may take it for a create.
     private static bool MayRevive(DecodedOperation operation) => operation is { Kind: OperationKind.Update, Method: "PUT" or "PATCH" }
@@ -132,11 +200,14 @@ internal sealed class ReplicaIdentityCheck(
         var (job, resource) = (attempt.Job, attempt.Operation.ResourceProfile);
         if (job is not { Operation.Kind: OperationKind.Update, Replicant: { } record } || resource?.Sameness.IsEmpty != true) return;
         var known = record.Identities.GetValueOrDefault(_site, "");
-        if (known is "" or ResourceIdentity.ByName or ServiceResult.Given || Containers.IsMarked(known)) return;
+        if (known is ResourceIdentity.ByName or ServiceResult.Given || Containers.IsMarked(known)) return;
 
         // A large body is not looked at.
         var sent = ResourceIdentity.Of(resource, job.Operation.Body.Span);
-        if (job.Operation.BodyHash.IsEmpty && ResourceIdentity.AreSame(known, sent) != false) return;
+        var isSet = known.Length == 0
+            ? sent is not ("" or ResourceIdentity.ByName)
+            : !job.Operation.BodyHash.IsEmpty || ResourceIdentity.AreSame(known, sent) == false;
+        if (!isSet) return;
         if ((await replicas.ReadItemAsync(job, context.Closing)).Response is { Status: 200 } item
             && IdentityOf(job, item) is { Length: > 0 } identity && identity != known)
         {
@@ -155,7 +226,7 @@ internal sealed class ReplicaIdentityCheck(
                 return ExecutionOutcome.Without(OutcomeKind.NotExecuted, 503, check.Reason);
             case ReplicaPresence.Deleted:
                 return ExecutionOutcome.NoReplica($"the replica at {_site} is missing");
-            case ReplicaPresence.NameInUse or ReplicaPresence.NoPath:
+            case ReplicaPresence.NameInUse or ReplicaPresence.NameOfOther or ReplicaPresence.NoPath:
                 context.Events.Publish(new OperationFailed(job.View, check.Reason));
                 return ExecutionOutcome.Without(OutcomeKind.Refused, 409, check.Reason);
             case ReplicaPresence.Unconfirmed when job.Decides && !job.View.IsTakenOver:
@@ -266,8 +337,7 @@ internal sealed class ReplicaIdentityCheck(
     private async Task<IdentityCheckResult> CheckNameIsFreeAsync(Attempt attempt)
     {
         var reply = await replicas.ReadItemAsync(attempt.Job, attempt.Cancellation);
-        if (reply.Response is not { } item || ServiceStatus.IsTransient(item.Status))
-            return new(ReplicaPresence.Unknown, $"the agent cannot check whether the name is in use: {reply.Describe()}");
+        if (reply.Response is not { } item || ServiceStatus.IsTransient(item.Status)) return Unchecked(reply.Describe());
 
         var (job, operation, resource) = (attempt.Job, attempt.Operation, attempt.Operation.ResourceProfile);
         if (item.Status != 200)

@@ -22,15 +22,17 @@ internal sealed class RecordUpdater(string site, ReplicantStore store, GroupNote
     // ---- creation ----
 
     /// <summary>Records a new replicant with the replica of its deciding site.</summary>
-    public void Create(GroupId group, OperationView create, string atSite, string localId, string identity)
+    /// <remarks><paramref name="followsDeletion"/> says that this site has yet to delete the replica of an earlier replicant.</remarks>
+    public void Create(GroupId group, OperationView create, string atSite, string localId, string identity, bool followsDeletion)
     {
+        if (identity == ServiceResult.OfOtherTenant) return;
         lock (store.Gate)
         {
             var existing = store.Find(group, create.Key);
             if (Newest(group, create.Key) is { Moves: > 0 } moved && moved.CreatedBy == create.Id) return;
 
             // A PUT that entered where the replicant was not known yet has created nothing, so the replicas keep their ids.
-            if (existing is { IsTerminating: false } && create.Method != "POST")
+            if (existing is { IsTerminating: false } && create.Method != "POST" && !followsDeletion)
             {
                 var changed = existing with { Shares = Division.Changed(existing.Shares, create.Shares) };
 
@@ -42,7 +44,8 @@ internal sealed class RecordUpdater(string site, ReplicantStore store, GroupNote
                 return;
             }
 
-            var isReplay = existing is not null && existing.CreatedBy == create.Id;
+            // At this place in the log the site's replica is the earlier one, even if a table that is ahead has it under this create.
+            var isReplay = existing is not null && existing.CreatedBy == create.Id && !followsDeletion;
             var created = new ReplicantRecord
             {
                 Key = create.Key,
@@ -68,9 +71,13 @@ internal sealed class RecordUpdater(string site, ReplicantStore store, GroupNote
     /// <remarks>
     /// A site reads the logs of its groups in any order, so a report can be outdated. <paramref name="reportedAt"/> is the index of the
     /// report's entry. It is null for a replica that this site has just created, whose id the site needs for the operations that follow.
+    /// <paramref name="isEarlier"/> is as for <see cref="DropReplica"/>.
     /// </remarks>
-    public void AddReplica(GroupId group, OperationView create, string atSite, string localId, string identity, long? reportedAt)
+    public void AddReplica(
+        GroupId group, OperationView create, string atSite, string localId, string identity, long? reportedAt,
+        Func<ReplicantRecord, bool> isEarlier)
     {
+        if (identity == ServiceResult.OfOtherTenant || create.IsInOtherTenant) return;
         lock (store.Gate)
         {
             if (Newest(group, create.Key) is not { } record) return;
@@ -78,8 +85,11 @@ internal sealed class RecordUpdater(string site, ReplicantStore store, GroupNote
             var replaces = record.LocalIds.TryGetValue(atSite, out var known) && known != localId;
             if (replaces && reportedAt is { } index && !notes.CanBeNewer(group, index, atSite, record)) return;
 
+            // A PUT may have found the replicant there, and has then made a replica of that.
+            var isOfRecord = record.CreatedBy == create.Makes
+                || (create.Method != "POST" && (record.Group == group || record.Moves > 0) && !isEarlier(record));
+
             // A replica that was created late belongs to the group that the replicant has moved to, if its site is a member.
-            var isOfRecord = record.CreatedBy == create.Makes || create.Method != "POST";
             var isOpen = record.Group == group && !create.IsFinished;
             if (isOfRecord && (record.Group == group || MayBeMember(record.Group, atSite, group, create.Key)))
                 store.Write(WithReplica(record, atSite, localId, identity), updatesAliases: atSite == site, mayWait: isOpen);
@@ -187,15 +197,19 @@ internal sealed class RecordUpdater(string site, ReplicantStore store, GroupNote
     // ---- deletion ----
 
     /// <summary>Records that a site has no replica, or none any more.</summary>
-    /// <remarks><paramref name="isEarlier"/> says whether the report is about an earlier replicant of the name than the record's.</remarks>
-    public void DropReplica(GroupId group, ReplicantKey key, string atSite, Func<ReplicantRecord, bool> isEarlier)
+    /// <remarks>
+    /// <paramref name="isEarlier"/> says whether the report is about an earlier replicant of the name than the record's. Such a replica
+    /// stays on record if it <paramref name="isTerminating"/>, since a later change may be the one that lets its deletion end.
+    /// </remarks>
+    public void DropReplica(GroupId group, ReplicantKey key, string atSite, Func<ReplicantRecord, bool> isEarlier, bool isTerminating)
     {
         lock (store.Gate)
         {
             if (store.Find(group, key) is not { } record) return;
             if (isEarlier(record))
             {
-                if (atSite == site) store.Update(record with { Earlier = null });
+                var left = isTerminating && record.Earlier is { } earlier ? earlier with { IsTerminating = true } : null;
+                if (atSite == site) store.Update(record with { Earlier = left });
             }
             else if (record.LocalIds.ContainsKey(atSite))
             {
@@ -370,5 +384,8 @@ internal sealed class RecordUpdater(string site, ReplicantStore store, GroupNote
     private EarlierReplica? EarlierOf(ReplicantRecord? previous) =>
         previous is not null && previous.LocalIds.TryGetValue(site, out var localId)
             ? new EarlierReplica(previous.CreatedBy, localId, previous.Identities.GetValueOrDefault(site, ""))
+            {
+                IsTerminating = previous.IsTerminating,
+            }
             : previous?.Earlier;
 }

@@ -291,6 +291,7 @@ internal sealed class ResourceIndex : IReplicantIndex
         CreatedBy = earlier.CreatedBy,
         LocalIds = record.LocalIds.Clear().Add(site, earlier.LocalId),
         Identities = record.Identities.Clear().Add(site, earlier.Identity),
+        IsTerminating = earlier.IsTerminating,
         Earlier = null,
     };
 
@@ -309,13 +310,15 @@ internal sealed class ResourceIndex : IReplicantIndex
     // ---- changes ----
 
     /// <inheritdoc cref="RecordUpdater.Create"/>
-    public void Create(GroupId group, OperationView create, string atSite, string localId, string identity = "") =>
-        _updater.Create(group, create, atSite, localId, identity);
+    public void Create(
+        GroupId group, OperationView create, string atSite, string localId, string identity = "", bool followsDeletion = false) =>
+        _updater.Create(group, create, atSite, localId, identity, followsDeletion);
 
     /// <inheritdoc cref="RecordUpdater.AddReplica"/>
     public void AddReplica(
-        GroupId group, OperationView create, string atSite, string localId, string identity = "", long? reportedAt = null) =>
-        _updater.AddReplica(group, create, atSite, localId, identity, reportedAt);
+        GroupId group, OperationView create, string atSite, string localId, string identity = "", long? reportedAt = null,
+        Func<ReplicantRecord, bool>? isEarlier = null) =>
+        _updater.AddReplica(group, create, atSite, localId, identity, reportedAt, isEarlier ?? (static _ => false));
 
     /// <inheritdoc cref="RecordUpdater.ReplaceReplica"/>
     public void ReplaceReplica(GroupId group, OperationView change, string atSite, string localId, long? reportedAt)
@@ -372,8 +375,9 @@ internal sealed class ResourceIndex : IReplicantIndex
     public void Divide(GroupId group, OperationView change) => _updater.Divide(group, change);
 
     /// <inheritdoc cref="RecordUpdater.DropReplica"/>
-    public void DropReplica(GroupId group, ReplicantKey key, string atSite, Func<ReplicantRecord, bool> isEarlier) =>
-        _updater.DropReplica(group, key, atSite, isEarlier);
+    public void DropReplica(
+        GroupId group, ReplicantKey key, string atSite, Func<ReplicantRecord, bool> isEarlier, bool isTerminating = false) =>
+        _updater.DropReplica(group, key, atSite, isEarlier, isTerminating);
 
     /// <inheritdoc cref="RecordUpdater.MarkTerminating"/>
     public void MarkTerminating(GroupId group, ReplicantKey key, OperationId createdBy) => _updater.MarkTerminating(group, key, createdBy);

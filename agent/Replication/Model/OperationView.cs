@@ -97,6 +97,9 @@ public sealed record OperationView
     public bool MayBeAction =>
         Kind == OperationKind.Create && (Key.MetaId.Length == 0 || (OperationId.TryParse(Key.MetaId, out var id) && id == Id));
 
+    /// <summary>Whether it is a create that has made its resource outside the default tenant. Its path names another resource.</summary>
+    public bool IsInOtherTenant => Kind == OperationKind.Create && ResultAt(Decider)?.Identity == ServiceResult.OfOtherTenant;
+
     /// <summary>Whether it brings replicas to one site's content (<see cref="OperationHeaders.IsRepair"/>).</summary>
     public bool IsRepair => this is { Kind: OperationKind.Update, Method: "GET", RetrySafety: RetrySafety.JournalFirst };
 

@@ -1,7 +1,7 @@
+using System.Collections.Immutable;
+using System.Text;
 using Cheops.Agent.Interception;
-using Cheops.Agent.Profiles;
 using Cheops.Agent.Translation.Json;
-using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Model;
 
@@ -47,23 +47,24 @@ internal sealed record TenantMarks(List<string> Parameters, List<string> Headers
         ? $"the body's {Parameters[0]}"
         : string.Join(", ", Parameters.Select(static sent => $"?{sent.Split('=')[0]}").Concat(Headers));
 
-    // A create that takes its name from its body may take its tenant from the field beside it, unless its path has the tenant.
+    // A write may take its tenant from a field beside its name, or at the top of its body, unless its path has the tenant.
     private static TenantMarks? InBody(DecodedOperation operation)
     {
-        if (operation is not { Kind: OperationKind.Create, Match: { Kind: PathKind.Collection, Resource: { } kind } }
-            || kind is not { IdChosenBy: IdChooser.Client, Id: { } id } || !operation.IsJson())
+        if (operation is not { Body.IsEmpty: false, Match.Resource: { } kind } || !operation.IsJson()) return null;
+        var beside = kind.Id is { Segments: [_, _, ..] segments } ? segments[..^1] : [];
+        var listed = operation.Profile.Tenants.Where(static name => name.StartsWith('?')).Select(static name => name[1..]);
+        foreach (var name in OfFields.Concat(listed))
         {
-            return null;
-        }
-
-        foreach (var name in OfFields)
-        {
-            var field = new FieldPath(name, [.. id.Segments[..^1], name]);
-            if (JsonFields.Read(field, operation.Body.Span) is not { Length: > 0 } value || value == "null") continue;
-            var sent = Uri.EscapeDataString(value);
-            return operation.Path.Split('/').Contains(sent) ? null : new([$"{name.ToLowerInvariant()}={sent}"], []) { AreGuessed = true };
+            // Most bodies lack the word, and are not parsed.
+            if (operation.Body.Span.IndexOf(Encoding.UTF8.GetBytes($"\"{name}\"")) < 0) continue;
+            if ((ValueAt([.. beside, name]) ?? (beside.IsEmpty ? null : ValueAt([name]))) is not { } value) continue;
+            var (parameter, sent) = (OfFields.Contains(name) ? name.ToLowerInvariant() : name, Uri.EscapeDataString(value));
+            return operation.Path.Split('/').Contains(sent) ? null : new([$"{parameter}={sent}"], []) { AreGuessed = true };
         }
 
         return null;
+
+        string? ValueAt(ImmutableArray<string> path) =>
+            JsonFields.Read(new FieldPath(path[^1], path), operation.Body.Span) is { Length: > 0 } value and not "null" ? value : null;
     }
 }

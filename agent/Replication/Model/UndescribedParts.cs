@@ -31,18 +31,22 @@ internal static class UndescribedParts
     }
 
     /// <summary>The id by which a PUT or a PATCH below an item has changed such a resource; null for any other request.</summary>
-    public static string? ChangedIdOf(DecodedOperation operation, BufferedResponse? response)
-    {
-        if (operation is not { Method: "PUT" or "PATCH", Match: { Kind: PathKind.Action, Resource: { } kind } }
-            || response is not { Status: 200 })
-        {
-            return null;
-        }
+    public static string? ChangedIdOf(DecodedOperation operation, BufferedResponse? response) =>
+        operation.Method is "PUT" or "PATCH" && response is { Status: 200 } && NumberIn(operation) is { } id
+        && id == JsonFields.Read(Id, response.Body.Span)
+            ? id
+            : null;
 
+    /// <summary>The number by which a DELETE below an item names such a resource; null for any other request.</summary>
+    public static string? DeletedIdOf(DecodedOperation operation) => operation.Method == "DELETE" ? NumberIn(operation) : null;
+
+    private static string? NumberIn(DecodedOperation operation)
+    {
+        if (operation.Match is not { Kind: PathKind.Action, Resource: { } kind }) return null;
         var action = Encoding.UTF8.GetString(operation.Match.Action).TrimEnd('/');
         var last = action.LastIndexOf('/');
         if (last <= 0 || kind.IdsBelow.Any(below => below.Path == action[..last])) return null;
         var id = action[(last + 1)..];
-        return IdShape.IsCounted(id) && id == JsonFields.Read(Id, response.Body.Span) ? id : null;
+        return IdShape.IsCounted(id) ? id : null;
     }
 }

@@ -222,6 +222,7 @@ internal sealed class EffectCheck(
 
         var view = done.MetaId.Length > 0 ? job.View with { Key = job.View.Key with { MetaId = done.MetaId } } : job.View;
         return localId.Length == 0 || view.MayBeAction || Containers.IsMarked(done.Result.Identity)
+            || done.Result.Identity == ServiceResult.OfOtherTenant
             ? null
             : AdoptedRecord.Of(operation, job.Group, null, _site, localId) with
             {

@@ -142,15 +142,26 @@ public class JobServiceTests
     }
 
     [Theory]
-    [InlineData("tea", 200)]
-    [InlineData("coffee", 409)]
-    public async Task A_deletion_by_a_number_below_the_item_reaches_no_other_resource(string atSecond, int status)
+    [InlineData("notes", "tea", 200)]
+    [InlineData("notes", "coffee", 409)]
+    [InlineData("listed", "tea", 200)]
+    [InlineData("listed", "coffee", 409)]
+    [InlineData("bare", "coffee", 409)]
+    public async Task A_deletion_by_a_number_below_the_item_reaches_no_other_resource(string part, string atSecond, int status)
     {
         await using var pair = await StartWithJobAsync();
         (_first.Note, _second.Note) = ("tea", atSecond);
-        Assert.Equal(status, StatusOf(await pair.AskAsync("DELETE", "/job/web/notes/7")));
+        var response = await pair.AskAsync("DELETE", $"/job/web/{part}/7");
+        Assert.Equal((status, null), (StatusOf(response), response.Field("Warning")));
         await pair.Sites.PassAsync(2_000);
         Assert.Equal(status == 200 ? (null, null) : ("tea", atSecond), (_first.Note, _second.Note));
+    }
+
+    [Fact]
+    public async Task A_deletion_by_a_number_that_no_read_shows_gets_a_warning()
+    {
+        await using var pair = await StartWithJobAsync();
+        Assert.Contains("is not translated", (await pair.AskAsync("DELETE", "/job/web/hidden/7")).Head, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -240,8 +251,9 @@ public class JobServiceTests
                 ("PUT", ["", "job", _, "plan"]) => Answer(200, "{}"),
                 ("POST", ["", "job", _, "notes"]) => Answer(201, """{"id":7}"""),
                 ("GET", ["", "job", _, "notes", "7"]) => Answer(Note is null ? 404 : 200, $$"""{"id":7,"text":"{{Note}}"}"""),
-                ("GET", ["", "job", _, "notes"]) => Answer(200, $$"""[{"id":7,"text":"{{Note}}"}]"""),
-                ("DELETE", ["", "job", _, "notes", "7"]) => DeleteNote(),
+                ("GET", ["", "job", _, "bare", "7"]) => Answer(200, $$"""{"text":"{{Note}}"}"""),
+                ("GET", ["", "job", _, "notes" or "listed"]) => Answer(200, $$"""[{"id":7,"text":"{{Note}}"}]"""),
+                ("DELETE", ["", "job", _, _, "7"]) => DeleteNote(),
                 (_, ["", "job", var name]) when !Counts.ContainsKey($"{tenant}/{name}") => Answer(404, "{}"),
                 ("GET", ["", "job", var name]) => Answer(200, Shown($"{tenant}/{name}")),
                 ("DELETE", ["", "job", var name]) when Counts.Remove($"{tenant}/{name}") => Answer(200, "{}"),

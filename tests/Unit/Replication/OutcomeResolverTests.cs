@@ -46,9 +46,27 @@ public sealed class OutcomeResolverTests : IDisposable
     [InlineData(false)]
     public async Task What_stands_there_with_its_key_is_its_own(bool decides)
     {
+        await _bench.Journal.NoteSendingAsync(default, 1, Create(decides).Operation.Id);
         _shop.Ids.Add("5");
         var verdict = await _bench.CarryOutAsync(Create(decides));
         Assert.Equal((OutcomeKind.Done, "5", 0), (verdict.Kind, verdict.Result.LocalId, _shop.Creates));
+    }
+
+    [Theory]
+    [InlineData(null)]
+    [InlineData(503)]
+    [InlineData(409)]
+    public async Task A_create_that_no_service_has_executed_adopts_nothing_by_its_key(int? status)
+    {
+        var create = Create(decides: false);
+        if (status is not null)
+        {
+            await _bench.Journal.NoteSendingAsync(default, 1, create.Operation.Id);
+            await _bench.Journal.NoteResponseAsync(create.Operation.Id, status.Value, "");
+        }
+
+        _shop.Ids.Add("5");
+        Assert.Equal((OutcomeKind.InDoubt, 0), ((await _bench.CarryOutAsync(create)).Kind, _shop.Creates));
     }
 
     // Two things may well have one name: the other is a replicant of its own, known here under another meta-id.

@@ -116,14 +116,15 @@ internal sealed class EffectHandler(
         {
             case ReplicantCreated created when !group.Now.LeavesAfter(created.Operation.Key, index):
                 var identity = dispatcher.IdentityOf(created.Operation.Id, created.Site, created.Identity);
-                parts.Index.Create(founding.Id, created.Operation.View, created.Site, created.LocalId, identity);
+                parts.Index.Create(founding.Id, created.Operation.View, created.Site, created.LocalId, identity, created.FollowsDeletion);
                 break;
             case ReplicaCreated created:
                 var isOwnResult = created.Site == parts.Site && dispatcher.HasExecuted(created.Operation.Id);
                 if (isOwnResult && dispatcher.IsRetried(created.Operation.Id)) RecordIfNotTaken(created.Operation, index);
                 identity = dispatcher.IdentityOf(created.Operation.Id, created.Site, created.Identity);
                 long? reportedAt = isOwnResult ? null : index;
-                parts.Index.AddReplica(founding.Id, created.Operation.View, created.Site, created.LocalId, identity, reportedAt);
+                parts.Index.AddReplica(
+                    founding.Id, created.Operation.View, created.Site, created.LocalId, identity, reportedAt, IsEarlier(created.Operation));
                 break;
             case ReplicaReplaced { Operation: var change, Site: var atSite, LocalId: var localId }:
                 var isFirstHand = atSite == parts.Site && dispatcher.HasExecuted(change.Id);
@@ -137,7 +138,7 @@ internal sealed class EffectHandler(
                 parts.Index.Confirm(founding.Id, confirmed);
                 break;
             case ReplicaLost { Operation: var operation, Site: var site }:
-                parts.Index.DropReplica(founding.Id, operation.Key, site, record => group.Now.ConcernsEarlier(operation, record.CreatedBy));
+                parts.Index.DropReplica(founding.Id, operation.Key, site, IsEarlier(operation), LeavesTerminating(operation));
                 break;
             case ReplicantDeleted { Operation: var deletion }:
                 replicas.DropDeleted(deletion, dispatcher.IsTerminating(deletion.Id), payloads.Find(deletion.Id));
@@ -154,6 +155,13 @@ internal sealed class EffectHandler(
                 break;
         }
     }
+
+    private Func<ReplicantRecord, bool> IsEarlier(OperationState operation) =>
+        record => group.Now.ConcernsEarlier(operation, record.CreatedBy);
+
+    private bool LeavesTerminating(OperationState operation) =>
+        operation.Kind == OperationKind.Delete && operation.StepAt(parts.Site) == SiteStep.Applied
+        && (dispatcher.IsTerminating(operation.Id) ?? parts.Index.EndsLater(operation.Key, operation.View.Resource));
 
     // A create that was not allowed here has left no record, and its retry needs one.
     private void RecordIfNotTaken(OperationState create, long index)

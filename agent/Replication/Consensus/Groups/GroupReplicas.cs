@@ -125,8 +125,12 @@ internal sealed class GroupReplicas(GroupFounding founding, GroupRunnerParts par
     {
         if (operation.Key.MetaId.Length == 0) return null;
         var record = parts.Index.Find(founding.Id, operation.Key) ?? parts.Index.Find(operation.Key);
-        if (record is null || operation.Kind == OperationKind.Create) return record;
-        var concernsEarlier = group.Read(state => state.ConcernsEarlier(operation, record.CreatedBy));
+        if (record is null || operation.View.IsInOtherTenant) return null;
+
+        // A create by PUT takes the place of a replica that the service has refused to delete.
+        var concernsEarlier = operation.Kind == OperationKind.Create
+            ? operation.View.Method != "POST" && record.Earlier is not null && group.Read(state => state.FollowsFailedDeletion(operation))
+            : group.Read(state => state.ConcernsEarlier(operation, record.CreatedBy));
         return concernsEarlier ? ResourceIndex.EarlierIn(record, parts.Site) : record;
     }
 

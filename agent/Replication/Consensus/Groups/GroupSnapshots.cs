@@ -109,8 +109,21 @@ internal sealed class GroupSnapshots(
 
         // With an old witness a snapshot has no versions. A new one makes tags fail, and none pass that is outdated.
         foreach (var record in snapshot.Records) parts.Index.Import(record.Version > 0 ? record : record.BroughtAt(snapshot.Index));
+        foreach (var operation in snapshot.State.Open.Where(operation => !keys.Contains(operation.Key)))
+            RecordIfDue(operation, snapshot.State);
         parts.Notes.SaveRemoved(founding.Id, snapshot.State.Removed, snapshot.State.Absences);
         parts.Notes.SaveRestored(founding.Id, snapshot.Index, snapshot.StoredPieces);
+    }
+
+    // The sender has deleted the replicant. Without a record this site would create its replica, and then skip the deletion.
+    private void RecordIfDue(OperationState create, GroupState state)
+    {
+        if (create.IsAcceptedCreate && create.Makes == create.Id && create.IsOpenAt(parts.Site) && state.DeletionAfter(create) is not null
+            && create.Decider != parts.Site && create.ResultAt(create.Decider) is { } made)
+        {
+            var localId = made.LocalId.Length > 0 ? made.LocalId : create.Key.MetaId;
+            parts.Index.Create(founding.Id, create.View, create.Decider, localId, made.Identity, followsDeletion: true);
+        }
     }
 
     /// <summary>After a start, loads the operations and moves of a snapshot that an earlier run has restored.</summary>

@@ -1,3 +1,4 @@
+using Cheops.Agent.Replication.Consensus.State;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
@@ -44,8 +45,7 @@ internal sealed class SuccessReporter
                 if (_group.IsAheadOfTable) return false;
                 foreach (var (id, result) in entry.Applied)
                 {
-                    if (PendingHere(id) is { Kind: OperationKind.Create } create && result.LocalId.Length > 0)
-                        _parts.Index.AddReplica(_founding.Id, create, _parts.Site, result.LocalId, result.Identity);
+                    if (PendingHere(id) is { Kind: OperationKind.Create } create && result.LocalId.Length > 0) AddReplica(create, result);
                     _group.NoteReported(id, _parts.Site);
                 }
             }
@@ -58,6 +58,10 @@ internal sealed class SuccessReporter
         }
     }
 
-    private OperationView? PendingHere(OperationId id) =>
-        _group.Now.TryFind(id, out var found) && found.StepAt(_parts.Site) == SiteStep.Pending ? found.View : null;
+    private void AddReplica(OperationState create, ServiceResult result) => _parts.Index.AddReplica(
+        _founding.Id, create.View, _parts.Site, result.LocalId, result.Identity,
+        isEarlier: record => _group.Now.ConcernsEarlier(create, record.CreatedBy));
+
+    private OperationState? PendingHere(OperationId id) =>
+        _group.Now.TryFind(id, out var found) && found.StepAt(_parts.Site) == SiteStep.Pending ? found : null;
 }

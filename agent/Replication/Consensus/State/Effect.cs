@@ -35,7 +35,11 @@ public sealed record Finished(OperationState Operation) : Effect;
 /// <param name="Site">The deciding site.</param>
 /// <param name="LocalId">The replica's id at that site.</param>
 /// <param name="Identity">What distinguishes the replica from another resource of its name; empty when that is not known.</param>
-public sealed record ReplicantCreated(OperationState Operation, string Site, string LocalId, string Identity) : Effect;
+public sealed record ReplicantCreated(OperationState Operation, string Site, string LocalId, string Identity) : Effect
+{
+    /// <summary>Whether it follows a deletion that this site has not executed. The site's record is then an earlier replicant's.</summary>
+    public bool FollowsDeletion { get; init; }
+}
 
 /// <summary>A following site has created its replica.</summary>
 /// <param name="Operation">The create.</param>

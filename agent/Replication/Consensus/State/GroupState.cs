@@ -224,9 +224,11 @@ public sealed class GroupState
     /// <param name="operation">The operation.</param>
     /// <param name="createdBy">The create of the replicant that has the name now.</param>
     public bool ConcernsEarlier(OperationState operation, OperationId createdBy) =>
-        operation.Key.MetaId.Length > 0 && QueueOf(operation.Key).Any(later =>
-            later.Index > operation.Index && later.Makes == createdBy
-            && later is { Kind: OperationKind.Create, Decision: Decision.Accepted });
+        operation.Key.MetaId.Length > 0 && operation.Makes != createdBy && _queues.MadeAfter(operation).Contains(createdBy);
+
+    /// <summary>Whether this site's service has refused a deletion of the same name that precedes an operation.</summary>
+    public bool FollowsFailedDeletion(OperationState operation) =>
+        _queues.Before(operation).Any(earlier => earlier.Kind == OperationKind.Delete && earlier.StepAt(_self) == SiteStep.Failed);
 
     /// <summary>Whether an accepted deletion follows an operation, with no accepted create of the same name between them.</summary>
     /// <remarks>A deletion that waits for a run does not count: the resource is that run, or the run may need it.</remarks>

@@ -83,6 +83,15 @@ internal sealed class OperationQueues
     public OperationState[] DivergedBefore(ReplicantKey key, long index) =>
         _diverged.TryGetValue(key, out var diverged) ? [.. diverged.Where(operation => operation.Index < index)] : [];
 
+    /// <summary>The operations of the same name that precede one, and are queued or have diverged.</summary>
+    public IEnumerable<OperationState> Before(OperationState operation) =>
+        Of(operation.Key).Where(earlier => earlier.Index < operation.Index).Union(DivergedBefore(operation.Key, operation.Index));
+
+    /// <summary>The replicants that accepted creates of the same name make after an operation.</summary>
+    public IEnumerable<OperationId> MadeAfter(OperationState operation) => Of(operation.Key)
+        .Where(later => later.Index > operation.Index && later.IsAcceptedCreate).Select(static later => later.Makes)
+        .Concat(operation.OutlivedBy);
+
     public void RemoveDiverged(ReplicantKey key, OperationState operation)
     {
         var diverged = _diverged[key];

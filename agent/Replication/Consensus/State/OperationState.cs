@@ -81,6 +81,13 @@ public sealed class OperationState
         }
     }
 
+    /// <summary>Whether it is an accepted create of the replicant at its path, or of a replica of that.</summary>
+    internal bool IsAcceptedCreate =>
+        View is { Kind: OperationKind.Create, Decision: Proto.Operations.Decision.Accepted, IsInOtherTenant: false };
+
+    /// <summary>What later creates of its name have made that have finished while it stayed open, since it had failed at a site.</summary>
+    internal ImmutableArray<OperationId> OutlivedBy { get; set; } = [];
+
     /// <summary>The operation's number among those that one entry brings; 0 for the first.</summary>
     internal int Part { get; set; }
 

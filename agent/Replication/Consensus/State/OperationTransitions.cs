@@ -118,11 +118,20 @@ internal sealed class OperationTransitions(
         operation.SetAccepted();
         operation.Set(site, SiteStep.Applied, result);
         if (operation.Kind == OperationKind.Create)
-            effects.Add(new ReplicantCreated(operation, site, LocalIdOf(operation, result), result.Identity));
+        {
+            var created = new ReplicantCreated(operation, site, LocalIdOf(operation, result), result.Identity);
+            effects.Add(created with { FollowsDeletion = FollowsDeletion(operation) });
+        }
+
         NoteNewId(operation, site, result, effects);
         effects.Add(new Decided(operation));
         AfterStep(operation, site, effects);
     }
+
+    private bool FollowsDeletion(OperationState create) => queues.Before(create)
+        .Where(static earlier => earlier.IsAcceptedCreate || earlier is { Kind: OperationKind.Delete, Decision: Decision.Accepted })
+        .MaxBy(static earlier => earlier.Place) is { Kind: OperationKind.Delete, OutlivedBy.IsEmpty: true } deletion
+        && (deletion.IsOpenAt(self) || deletion.StepAt(self) == SiteStep.Failed);
 
     private void Refuse(OperationState operation, ServiceResult result, List<Effect> effects)
     {
@@ -298,6 +307,9 @@ internal sealed class OperationTransitions(
     /// <summary>Takes an operation that is finished at all sites out of its queue, and lets the next one go on.</summary>
     public void Finish(OperationState operation, List<Effect> effects)
     {
+        // A retry of what has failed must not reach the replica of this create.
+        foreach (var earlier in operation.IsAcceptedCreate ? queues.Before(operation) : [])
+            earlier.OutlivedBy = earlier.OutlivedBy.Add(operation.Makes);
         var next = queues.Dequeue(operation);
         if (operation.IsDiverged) queues.AddDiverged(operation);
         else Close(operation);
@@ -317,7 +329,7 @@ internal sealed class OperationTransitions(
             ? site == self || site == operation.Decider
             : site == self && operation.StepAt(self) is SiteStep.Applied or SiteStep.Skipped;
         if (isDoneHere && operation is { Kind: OperationKind.Delete, Decision: Decision.Accepted })
-            effects.Add(IsRecreatedAfter(operation) ? new ReplicaLost(operation, self) : new ReplicantDeleted(operation));
+            effects.Add(queues.MadeAfter(operation).Any() ? new ReplicaLost(operation, self) : new ReplicantDeleted(operation));
 
         if (operation.IsFinished)
         {
@@ -328,9 +340,6 @@ internal sealed class OperationTransitions(
         holds.LeaveIfDone(operation.Key, effects);
         ExecuteNext(operation, effects);
     }
-
-    private bool IsRecreatedAfter(OperationState deletion) => queues.Of(deletion).Any(later =>
-        later.Index > deletion.Index && later is { Kind: OperationKind.Create, Decision: Decision.Accepted });
 
     private void Close(OperationState operation)
     {

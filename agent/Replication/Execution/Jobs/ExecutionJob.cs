@@ -1,4 +1,5 @@
 using Cheops.Agent.Interception;
+using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance.Copies;
 using Cheops.Agent.Replication.Instance.Revisions;
@@ -71,6 +72,10 @@ internal sealed record ExecutionJob(
 
     /// <inheritdoc cref="RetryState.Unchanged"/>
     public BufferedResponse? Unchanged { get; init; }
+
+    /// <summary>Whether it is a create whose resource is found by a natural key, which the site's own resource may have too.</summary>
+    public bool IsFoundByKey => Operation is { Kind: OperationKind.Create, RetrySafety: RetrySafety.VerifyByLookup }
+        && Operation.ResourceProfile is { IdChosenBy: IdChooser.Service, SharesNames: false };
 
     /// <summary>The path of the replica at a site, or of whatever has the replicant's name there.</summary>
     public string ItemPathAt(string site) => View.Key.ItemPath(Replicant?.LocalIds.GetValueOrDefault(site) ?? View.Key.MetaId);

@@ -27,7 +27,9 @@ internal sealed class JobReader(ReplicationContext context, LocalInstance instan
 
     /// <summary>Reads the job's replica, or whatever has its name.</summary>
     public Task<ServiceReply> ReadItemAsync(ExecutionJob job, CancellationToken cancellation) =>
-        ReadAsync(job.Operation, job.ItemPathAt(context.Site), cancellation);
+        job.View.IsInOtherTenant && TenantMarks.Of(job.Operation) is { } marks
+            ? instance.Tenants.ReadAsync(job.Operation, marks, job.ItemPathAt(context.Site), cancellation, ReadOptions.WithFallback)
+            : ReadAsync(job.Operation, job.ItemPathAt(context.Site), cancellation);
 
     /// <summary>Whether a signed-in user gets a 404 for a replica that exists. Only the site's own credential can show that.</summary>
     /// <returns>Null when it cannot be told.</returns>

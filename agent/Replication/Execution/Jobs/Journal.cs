@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Store.Log;
@@ -77,6 +78,10 @@ internal sealed class Journal
     /// <summary>An operation's note; null for none.</summary>
     public Note? Find(OperationId id) => _notes.GetValueOrDefault(id);
 
+    /// <summary>Whether an operation was sent, and no response has shown that the service left it unexecuted.</summary>
+    public bool MayBeExecuted(OperationId id) =>
+        Find(id)?.Status is { } status && (status == 0 || ServiceStatus.IsSuccess(status) || ServiceStatus.IsServerError(status));
+
     /// <summary>Notes, durably, that an operation is about to be sent.</summary>
     /// <exception cref="OperationLogException">The note is not stored, so the operation must not be sent.</exception>
     public async ValueTask NoteSendingAsync(GroupId group, long index, OperationId id)
@@ -107,7 +112,7 @@ internal sealed class Journal
     /// </summary>
     public async Task NoteAcceptedAsync(GroupId group, long index, OperationId id, int status, string localId)
     {
-        if (_notes.ContainsKey(id)) return;
+        if (Find(id) is { } known && (known.LocalId.Length > 0 || localId.Length == 0)) return;
         try
         {
             await _log.WaitDurableAsync(await AppendAsync(ResponseKind, id, new Note(group, index, 0, status, localId)));

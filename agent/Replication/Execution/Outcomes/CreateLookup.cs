@@ -20,7 +20,8 @@ namespace Cheops.Agent.Replication.Execution.Outcomes;
 /// </summary>
 /// <remarks>While a create is in doubt, nothing tells it from another create with the same natural key.</remarks>
 internal sealed class CreateLookup(
-    ReplicationContext context, LocalInstance instance, RequestBuilder requests, JobReader replicas, IReplicaVariant variants)
+    ReplicationContext context, LocalInstance instance, RequestBuilder requests, JobReader replicas, IReplicaVariant variants,
+    Journal journal)
 {
     /// <summary>Whether a create has made its resource here.</summary>
     /// <exception cref="IOException">The service cannot be asked now.</exception>
@@ -99,7 +100,7 @@ internal sealed class CreateLookup(
     {
         var (operation, resource) = (job.Operation, job.Operation.ResourceProfile);
         if (ReplicaIds.IsUnique(resource, job.View.Key.MetaId)) return true;
-        var createdAt = ResourceIdentity.CreatedAt(resource, item.Body.Span);
+        var createdAt = AgeShownBy(job, item);
         var begunAt = DateTimeOffset.FromUnixTimeMilliseconds(job.BegunAtUnixMs ?? operation.AtUnixMs);
         var slack = TimeSpan.FromMilliseconds(Bounds.CreationSlackMs);
 
@@ -120,7 +121,14 @@ internal sealed class CreateLookup(
     // A service may store other values than it was sent, so only its age rules a resource out. Other content suffices at a following site
     // with unique names: its service would refuse the repeated create, which is then shown as failed.
     private static bool IsRuledOut(ExecutionJob job, BufferedResponse other) => (!job.Decides && !SharesNames(job.Operation))
-        || ResourceIdentity.CreatedAt(job.Operation.ResourceProfile, other.Body.Span) is not null;
+        || AgeShownBy(job, other) is not null;
+
+    // A time that the create itself states is the user's, and says nothing of the resource's age.
+    private static DateTimeOffset? AgeShownBy(ExecutionJob job, BufferedResponse item) =>
+        ResourceIdentity.CreatedAt(job.Operation.ResourceProfile, item.Body.Span) is var shown
+        && shown != ResourceIdentity.CreatedAt(job.Operation.ResourceProfile, job.Operation.Body.Span)
+            ? shown
+            : null;
 
     private async Task<OutcomeEvidence> FindByKeyAsync(ExecutionJob job, CancellationToken cancellation)
     {
@@ -136,10 +144,12 @@ internal sealed class CreateLookup(
             else areOthersRuledOut &= IsRuledOut(job, item);
         }
 
+        // What a create that was never sent finds is the site's own, however alike it is.
+        var isKeyProof = !SharesNames(operation) && (!job.IsFoundByKey || job.IsForgotten || journal.MayBeExecuted(operation.Id));
         return candidates switch
         {
             [] when areOthersRuledOut => new(false),
-            [var (id, item, isMade)] when job.Namesakes is not null || (isMade == true && !SharesNames(operation)) => new(true, item, id),
+            [var (id, item, isMade)] when job.Namesakes is not null || (isMade == true && isKeyProof) => new(true, item, id),
             _ => default,
         };
     }

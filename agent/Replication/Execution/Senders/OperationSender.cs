@@ -11,7 +11,7 @@ using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Execution.Senders;
 
-/// <summary>Sends a job's request once. A request that no read can verify is journalled first, and its response after.</summary>
+/// <summary>Sends a job's request once. A request that no read alone can verify is journalled first, and its response after.</summary>
 internal sealed class OperationSender(LocalInstance instance, RequestBuilder requests, JobReader replicas, Journal journal)
 {
     /// <exception cref="IOException">The journal cannot be written, or the body cannot be had now. Nothing was sent.</exception>
@@ -66,18 +66,17 @@ internal sealed class OperationSender(LocalInstance instance, RequestBuilder req
             job = WithRevisions(job, read.Response);
         }
 
-        var isJournalled = operation.RetrySafety == RetrySafety.JournalFirst && !job.IsVerifiedByRead;
+        var isJournalled = IsJournalled(job);
+        var isRepetition = job.IsFoundByKey && journal.MayBeExecuted(operation.Id);
         if (isJournalled) await journal.NoteSendingAsync(job.Group, job.View.Position, operation.Id);
 
         // A client that waits gets its own 401. Only work that goes on without the client may fall back to another credential.
         var mayFallBack = !job.Decides || job.View.IsTakenOver || job.MayUseSiteCredential || operation.IsSiteOperation;
         var reply = await instance.Client.SendAsync(operation, mayFallBack, BuildAsync, cancellation);
         reply = ReportedFailures.Judge(job, reply);
-        if (!isJournalled) return reply;
-        if (reply.Kind == ReplyKind.Unreachable)
-            journal.Forget(operation.Id);
-        else if (reply.Response is { } response)
-            await journal.NoteResponseAsync(operation.Id, response.Status, instance.Ids.LocalIdIn(operation, response));
+
+        // The refusal of a repetition says nothing of the first request.
+        if (isJournalled && (!isRepetition || reply.Response is { Status: < 300 })) await NoteReplyAsync(job, reply);
         return reply;
 
         async Task<(InstanceRequest, IAsyncDisposable?)> BuildAsync(Caller caller)
@@ -97,6 +96,26 @@ internal sealed class OperationSender(LocalInstance instance, RequestBuilder req
                 journal.Forget(operation.Id);
                 throw;
             }
+        }
+    }
+
+    private static bool IsJournalled(ExecutionJob job) =>
+        (job.Operation.RetrySafety == RetrySafety.JournalFirst && !job.IsVerifiedByRead) || job.IsFoundByKey;
+
+    // The note of the request is in the log, so the next start must find there too that the request has reached no service.
+    private async Task NoteReplyAsync(ExecutionJob job, ServiceReply reply)
+    {
+        var operation = job.Operation;
+        if (reply.Kind == ReplyKind.Unreachable)
+        {
+            await journal.NoteResponseAsync(operation.Id, 503, "");
+            journal.Forget(operation.Id);
+        }
+        else if (reply.Response is { } response)
+        {
+            // The id in a response may be a guess, and a search by the key finds the right one.
+            var localId = job.IsFoundByKey ? "" : instance.Ids.LocalIdIn(operation, response);
+            await journal.NoteResponseAsync(operation.Id, response.Status, localId);
         }
     }
 

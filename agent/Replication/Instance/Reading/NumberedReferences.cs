@@ -51,6 +51,10 @@ internal sealed class NumberedReferences(ReplicationContext context, ReplicaRead
     /// <summary>Whether an operation has numbers that other sites must compare.</summary>
     public static bool AreRecorded(DecodedOperation operation) => operation.Header(Header).Length > 0;
 
+    /// <summary>Whether an operation has recorded what a number names.</summary>
+    public static bool IsRecorded(DecodedOperation operation, string number) =>
+        operation.Header(Header).Split(' ').Chunk(Words).Any(words => words is [_, _, _, var recorded, ..] && recorded == number);
+
     /// <summary>The operation with what its numbers name at this site; the same operation when it has none.</summary>
     /// <param name="operation">A create or an update, with meta-ids.</param>
     /// <param name="lease">Holds its body, if that is large.</param>
@@ -89,7 +93,7 @@ internal sealed class NumberedReferences(ReplicationContext context, ReplicaRead
             if (reply.Response is not { } response || (ServiceStatus.IsBusy(response.Status) && !isNoItem))
                 throw new IOException($"{key.DisplayPath()} cannot be read: {reply.Describe()}");
             if (LikenessOf(referent, response) is not { } likeness) continue;
-            if (referent.Resource == None && !Likeness.Shows(response.Body, key.MetaId)) continue;
+            if (referent.Resource == None && !IsDeleted(operation, referent) && !Likeness.Shows(response.Body, key.MetaId)) continue;
 
             // A number that a client chose is a name, unless a key tells more.
             if (!likeness.IsByKey && context.ResourceOf(key, referent.Resource) is { IdChosenBy: IdChooser.Client }) continue;
@@ -119,7 +123,7 @@ internal sealed class NumberedReferences(ReplicationContext context, ReplicaRead
             if (!IsServedHere(operation, service)) continue;
 
             var reply = await ReadAsync(operation, referent, cancellation, options);
-            if (reply.Response is not { } response || ServiceStatus.IsBusy(response.Status))
+            if (reply.Response is not { } response || (ServiceStatus.IsBusy(response.Status) && response.Status != 501))
                 throw new IOException($"{key.DisplayPath()} cannot be read: {reply.Describe()}");
             var theirs = new Likeness(main, numbers);
             if (IdShape.IsCounted(number) && LikenessOf(referent, response)?.DiffersFrom(theirs, isQuiet) == true)
@@ -214,14 +218,22 @@ internal sealed class NumberedReferences(ReplicationContext context, ReplicaRead
         service == operation.Replicant.Service || context.Mesh.Sites.Any(site => site.IsSelf && site.Services.ContainsKey(service));
 
     // An operator's copy has no user's credential.
-    private Task<ServiceReply> ReadAsync(
+    private async Task<ServiceReply> ReadAsync(
         DecodedOperation operation, Referent referent, CancellationToken cancellation, ReadOptions options = ReadOptions.None)
     {
         var (key, path) = (referent.Key, referent.Key.ItemPath());
         if (!IdShape.IsCounted(key.MetaId)) path = translation.Translate(path, context.ProfileOf(key), key.Service, Direction.ToLocal);
         if (operation.IsSiteOperation) options = ReadOptions.WithFallback;
-        return reader.GetAsync(operation with { Replicant = key }, path, options, cancellation);
+        var user = operation with { Replicant = key };
+        var reply = await reader.GetAsync(user, path, options, cancellation);
+        return reply.Response is { Status: 404 or 405 or 501 } && IsDeleted(operation, referent)
+            ? await ListedParts.FindAsync(reader, user, options, cancellation) ?? reply
+            : reply;
     }
+
+    // Whether the operation deletes the resource, which is below an item and of no kind in the profile.
+    private static bool IsDeleted(DecodedOperation operation, Referent referent) =>
+        operation.Method == "DELETE" && referent.Resource == None && referent.Key.ItemPath() == operation.Path.TrimEnd('/');
 
     private Likeness? LikenessOf(Referent referent, BufferedResponse response)
     {

@@ -38,25 +38,26 @@ internal sealed class TenantLook(ReplicationContext context, ReplicaReader reade
     /// <summary>Reads a write's item with and without its marks. A write without marks costs no request.</summary>
     /// <param name="write">The write, whose user reads.</param>
     /// <param name="path">The item's path at this site.</param>
-    public async ValueTask<TenantFinding> FindAsync(DecodedOperation write, string path)
+    /// <param name="options">Whether another credential may stand in.</param>
+    public async ValueTask<TenantFinding> FindAsync(DecodedOperation write, string path, ReadOptions options = ReadOptions.None)
     {
         if (TenantMarks.Of(write) is not { } marks) return default;
         var unmarked = write with { Headers = HeaderLines.Where(write.Headers.Span, name => !marks.Headers.Contains(name)) };
         var target = TargetOf(write, path);
-        var meant = await ReadAsync(write, marks, path, context.Closing);
+        var meant = await ReadAsync(write, marks, path, context.Closing, options);
 
         // The parameter for a field of the body may be unknown to the service.
         if (marks.AreGuessed && meant.Response is not { Status: 200 or 404 }) return default;
 
         // The service refuses the write itself, in its own words.
         if (meant.Response is { Status: 401 }) return default;
-        var plain = await ReadAsync(unmarked, target, context.Closing);
+        var plain = await ReadAsync(unmarked, target, options, context.Closing);
         if (WhyUnclear(plain, meant) is { } unclear) return unclear with { Marks = marks };
         var (first, marked) = (plain.Response!, meant.Response!);
         if (first.Status == marked.Status && (first.Status == 404 || first.Body.Span.SequenceEqual(marked.Body.Span))) return default;
 
         // What differs between two equal requests proves nothing: the resource may be changing just now.
-        var reread = await ReadAsync(unmarked, target, context.Closing);
+        var reread = await ReadAsync(unmarked, target, options, context.Closing);
         if (reread.Response is not { } again || again.Status != first.Status)
             return new(Tenant.Unavailable, marks, "the resource has changed between two reads");
         var isOther = first.Status != marked.Status || Differences(first, marked).Except(Differences(first, again)).Any();
@@ -64,8 +65,9 @@ internal sealed class TenantLook(ReplicationContext context, ReplicaReader reade
     }
 
     /// <summary>Reads an item in the tenant that a write's marks choose.</summary>
-    public Task<ServiceReply> ReadAsync(DecodedOperation write, TenantMarks marks, string path, CancellationToken cancellation) =>
-        ReadAsync(write, TargetOf(write, path) + string.Join('&', marks.Parameters), cancellation);
+    public Task<ServiceReply> ReadAsync(
+        DecodedOperation write, TenantMarks marks, string path, CancellationToken cancellation, ReadOptions options = ReadOptions.None) =>
+        ReadAsync(write, TargetOf(write, path) + string.Join('&', marks.Parameters), options, cancellation);
 
     // The reader unwraps only what it reads without a query, so all of these reads have one.
     private static string TargetOf(DecodedOperation write, string path) =>
@@ -91,6 +93,6 @@ internal sealed class TenantLook(ReplicationContext context, ReplicaReader reade
             ? Leaves.Differing(first, [second]).Select(Leaves.TextOf)
             : one.Body.Span.SequenceEqual(other.Body.Span) ? [] : [""];
 
-    private Task<ServiceReply> ReadAsync(DecodedOperation user, string target, CancellationToken cancellation) =>
-        reader.GetAsync(user, target, ReadOptions.WithHeaders | ReadOptions.Outline, cancellation);
+    private Task<ServiceReply> ReadAsync(DecodedOperation user, string target, ReadOptions options, CancellationToken cancellation) =>
+        reader.GetAsync(user, target, options | ReadOptions.WithHeaders | ReadOptions.Outline, cancellation);
 }

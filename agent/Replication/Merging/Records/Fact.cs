@@ -74,6 +74,10 @@ internal sealed record Change : Fact
     /// <summary>Of a create, a copy and the actions that complete one: the replicant, with the replicas that exist already.</summary>
     public ReplicantRecord? Replicant { get; init; }
 
+    /// <summary>Whether it is a create outside the default tenant. Its record is named by its id, and gets no replicas.</summary>
+    public bool IsInOtherTenant =>
+        Replicant is { } made && made.Identities.GetValueOrDefault(Site) == ServiceResult.OfOtherTenant && made.LocalIds.ContainsKey(Site);
+
     public bool IsAfter(Change other) => Stamp > other.Stamp || (Stamp == other.Stamp && other.Dot.IsBefore(Dot));
 }
 

@@ -84,5 +84,6 @@ internal sealed record NextStep(StepKind Kind, Change? Change = null, Ruling? Ru
 
     private static bool IsNowhere(MergeRecord record, ImmutableArray<string> sites) => record.Base is not null && sites.All(site =>
         record.ReplicaOf(site) is null && record.ProgressOf(site) is var progress && record.Ahead(progress.Passed, 1).Count == 0
-        && progress.Unapplied.All(static unapplied => unapplied.Kind is UnappliedState.Failed or UnappliedState.Skipped));
+        && progress.Unapplied.All(unapplied =>
+            unapplied.Kind == UnappliedState.Skipped || (unapplied.Kind == UnappliedState.Failed && !record.Base.IsInOtherTenant)));
 }

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Text;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Merging.Records;
@@ -11,6 +12,7 @@ internal static class RecordViews
     /// <summary>What a site's index is to have; null for nothing.</summary>
     public static ReplicantRecord? ReplicantAt(MergeRecord record, string site, GroupId group, ImmutableArray<string> sites)
     {
+        if (record.Base is { IsInOtherTenant: true }) return null;
         if ((record.ReplicaOf(site)?.Replicant ?? record.Base?.Replicant) is not { } replicant) return null;
 
         replicant = replicant.WithReplicaOf(site, null, "") with { Group = group, Operator = Operation.Mergeable };
@@ -48,7 +50,9 @@ internal static class RecordViews
     {
         var view = new OperationView(ShownRequest(record.Key, change), change.Dot.Number, change.Site, sites)
         {
-            Key = record.Key,
+            Key = change.IsInOtherTenant
+                ? record.Key with { MetaId = ReplicaAddress.Parse(change.Replicant!.LocalIds[change.Site]).Id }
+                : record.Key,
             Decision = Decision.Accepted,
             Makes = change.Replicant?.CreatedBy ?? change.Id,
         };

@@ -184,6 +184,12 @@ internal sealed class EffectRecorder(StepParts parts, Deletions deletions, Actio
         var key = outcome.MetaId.Length > 0 ? request.Replicant with { MetaId = outcome.MetaId } : request.Replicant;
         var replicant =
             ReplicantOf(request, key, outcome.Result.LocalId.Length > 0 ? outcome.Result.LocalId : key.MetaId, outcome.Result.Identity);
+        if (outcome.Result.Identity == ServiceResult.OfOtherTenant)
+        {
+            RecordInOtherTenant(slot, request, replicant);
+            return;
+        }
+
         var form = await parts.Documents.FormOfAsync(request, _store.Remaining);
         var created = parts.Documents.DocumentIn(outcome.Response, form, null);
         if (created is null && outcome.Result.LocalId.Length > 0 && (form.Sent is not null || request.BodyHash.IsEmpty))
@@ -204,4 +210,12 @@ internal sealed class EffectRecorder(StepParts parts, Deletions deletions, Actio
             End(slot, isInDoubt: false);
         });
     }
+
+    // The record of its path is the default tenant's. It gets one of its own, without replicas, which ends when all sites have passed it.
+    private void RecordInOtherTenant(RecordSlot slot, DecodedOperation request, ReplicantRecord made) => _store.Transact(() =>
+    {
+        var key = made.Key with { MetaId = request.Id.ToString() };
+        _store.Edit(key, edit => edit.Make(parts.ChangeOf(ChangeKind.Create, request) with { Replicant = made with { Key = key } }));
+        End(slot, isInDoubt: false);
+    });
 }

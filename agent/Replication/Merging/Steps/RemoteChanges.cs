@@ -128,12 +128,12 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
 
         if (attempt.Replica is not null)
             return change.Kind == ChangeKind.Copy ? attempt.Pass() : await values.RebaseAsync(attempt, isNeeded: IsLatest(attempt));
-        if (parts.Shared.Index.Find(slot.Key) is { } other && other.Group != _store.Id && other.LocalIds.ContainsKey(_site)
-            && other.CreatedBy != made.CreatedBy && !other.IsTerminating && parts.Shared.Index.Handovers.Find(slot.Key) is null)
+
+        // A tie sends no request, and two records of one container would not merge.
+        if (!change.IsInOtherTenant && parts.Shared.Executor.Others is { } others
+            && others.HolderOf(_store.Id, _store.ViewOf(slot, change)) is { IsTerminating: false } holder)
         {
-            return attempt.Age.TotalMilliseconds < Bounds.FollowFreshMs
-                ? false
-                : attempt.Fail(409, $"the resource of that name at {_site} is replicated with other sites, or with another operator");
+            return !others.Awaits(holder, attempt.Retry) && attempt.Fail(409, others.Reason);
         }
 
         if (tied is not null) return attempt.Pass(edit => Tie(edit, change, tied, made.Identities.GetValueOrDefault(_site, "")));
@@ -166,6 +166,8 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
     // A replica that comes late has what its create knew, and is then brought to what was left out meanwhile.
     private void Tie(RecordEdit edit, Change create, string localId, string identity)
     {
+        if (create.IsInOtherTenant || identity == ServiceResult.OfOtherTenant) return;
+
         var replicant = create.Replicant!.WithReplicaOf(_site, localId.Length > 0 ? localId : edit.Record.Key.MetaId, identity);
         edit.Replica = new(replicant, create.Kind == ChangeKind.Create ? create.Creates.Add(create.Dot) : create.Creates);
         var missed = edit.Progress.Unapplied.RemoveAll(unapplied => unapplied.Kind != UnappliedState.Skipped);

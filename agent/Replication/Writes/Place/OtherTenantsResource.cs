@@ -10,10 +10,7 @@ namespace Cheops.Agent.Replication.Writes.Place;
 /// Keeps a write from other sites when a parameter or a header makes its path that of another tenant's resource. Those sites may have their
 /// own resource of that name in that tenant.
 /// </summary>
-/// <remarks>
-/// A create with <c>&amp;~</c> asks no other site first, so it may overwrite such a resource. Only a create may name its tenant in its
-/// body.
-/// </remarks>
+/// <remarks>No read shows the tenant of what does not exist yet. So each site checks a create itself, before it sends it.</remarks>
 internal sealed class OtherTenantsResource(string site, TenantLook tenants) : IWriteStep
 {
     public bool AppliesTo(WriteContext write) =>

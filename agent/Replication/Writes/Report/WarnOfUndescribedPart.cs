@@ -1,4 +1,5 @@
 using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance.Reading;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
 
@@ -11,7 +12,7 @@ internal sealed class WarnOfUndescribedPart(string site) : IWriteStep
 
     public ValueTask<WriteOutcome?> RunAsync(WriteContext write)
     {
-        if (UndescribedParts.ChangedIdOf(write.Operation, write.Response) is { } id)
+        if ((UndescribedParts.ChangedIdOf(write.Operation, write.Response) ?? UncomparedIdOf(write)) is { } id)
         {
             write.Warn($"{ReplicaWarnings.NameOf(write.Progress.Key)}: the id {id} below it is not translated, so this may have changed "
                 + "another resource at other sites. The profile needs a kind with this path as its 'item'");
@@ -24,4 +25,8 @@ internal sealed class WarnOfUndescribedPart(string site) : IWriteStep
             + "id may reach another resource at other sites. The profile needs a kind with this path as its 'collection'");
         return default;
     }
+
+    // No read has shown what the number names here, so the other sites have nothing to compare. A write at one site is not repeated.
+    private static string? UncomparedIdOf(WriteContext write) => write.Sites.Length > 1
+        && UndescribedParts.DeletedIdOf(write.Operation) is { } id && !NumberedReferences.IsRecorded(write.Operation, id) ? id : null;
 }

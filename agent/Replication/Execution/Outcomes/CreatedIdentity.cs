@@ -1,0 +1,39 @@
+using Cheops.Agent.Replication.Execution.Jobs;
+using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance.Reading;
+using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Resources;
+using Cheops.Proto;
+using Cheops.Proto.Operations;
+
+namespace Cheops.Agent.Replication.Execution.Outcomes;
+
+/// <summary>Reads the identity of what a create has made, where its response does not tell it. Most creates need no read.</summary>
+internal sealed class CreatedIdentity(ReplicationContext context, TenantLook tenants, JobReader replicas)
+{
+    /// <summary>The outcome of an operation, with that identity if it is an executed create.</summary>
+    public async ValueTask<ExecutionOutcome?> CompleteAsync(ExecutionJob job, ExecutionOutcome? outcome)
+    {
+        var operation = job.Operation;
+        if (operation.Kind != OperationKind.Create || outcome is not { Kind: OutcomeKind.Done, Result.LocalId.Length: > 0 }) return outcome;
+
+        // Before the resource exists, no read shows whether a parameter names the default tenant.
+        var path = job.View.Key.ItemPath(outcome.Result.LocalId);
+        if (job.View.IsInOtherTenant || (await tenants.FindAsync(operation, path, ReadOptions.WithFallback)).Tenant == Tenant.Other)
+            return With(ServiceResult.OfOtherTenant);
+
+        return outcome.Result.Identity.Length == 0 && MayStateOwnAge(operation)
+            && (await replicas.ReadAsync(operation, path, context.Closing)).Response is { Status: 200 } item
+                ? With(ResourceIdentity.Of(operation.ResourceProfile, item.Body.Span))
+                : outcome;
+
+        ExecutionOutcome With(string identity) => outcome with { Result = outcome.Result with { Identity = identity } };
+    }
+
+    // Otherwise the first change would judge the replica by its age, and a user's file may state any time as that of its creation.
+    private static bool MayStateOwnAge(DecodedOperation create) =>
+        create.ResourceProfile is { Sameness.IsEmpty: true, IsVerbatim: false } kind
+        && (create.BodyHash.IsEmpty
+            ? ResourceIdentity.Of(kind, create.Body.Span) is not ("" or ResourceIdentity.ByName)
+            : create.IsJson() || (kind.HasSlashes && create.BodySize <= Bounds.OperationResponseSizeMax));
+}

@@ -1,0 +1,259 @@
+using Cheops.Agent.Api;
+using Cheops.Agent.Replication.Model;
+using Cheops.Tests.Twins;
+using Cheops.Tests.Unit.Collaboration;
+using Cheops.Tests.Unit.Profiles;
+using Cheops.Tests.Unit.Replication.Copies;
+
+namespace Cheops.Tests.Unit.Replication;
+
+/// <summary>A replica is a tenant, a path and the create that made it.</summary>
+public sealed class ReplicaIdentityTests : CommandedSites
+{
+    private const string Profile = """
+        { "profile": "p", "services": {
+          "plain": { "resources": { "resources": { "collection": "/{path+}", "item": "/{path+}/{id}" } } },
+          "shop": { "resources": {
+            "items": { "collection": "/v1/items", "id": "name", "idChosenBy": "client", "divisible": ["stock"] } } } } }
+        """;
+
+    private const string Tea = "/v1/items/tea";
+
+    private readonly Dictionary<string, TenantShop> _shops = [];
+    private string _service = "shop";
+    private int _price;
+
+    public ReplicaIdentityTests()
+        : base(new SimulatedSites(ProfileReaderTests.Read(Profile), new MemoryBodyStore(), Names))
+    {
+        foreach (var name in Names)
+        {
+            Sites[name].Services["shop"] = Sites[name].Services["plain"] = (_shops[name] = new()).AnswerAsync;
+            Sites[name].RecoversJournal = true;
+        }
+    }
+
+    public static TheoryData<string, string> Histories
+    {
+        get
+        {
+            string[] histories =
+            [
+                "off PUT DELETE POST", "off PUT DELETE PUT", "off POST DELETE PUT PATCH", "off PUT PATCH DELETE POST DELETE",
+                "PUT off DELETE PUT DELETE POST DELETE PUT", "POST off DELETE POST DELETE PUT DELETE",
+            ];
+
+            // With '+' a PUT is sent to the site that has the resource, so only a POST creates while a site is down.
+            var data = new TheoryData<string, string> { { "+", "off POST DELETE POST" }, { "+", "POST off DELETE POST DELETE POST" } };
+            foreach (var history in histories)
+            {
+                foreach (var by in (string[])["&", "&&", "&~"]) data.Add(by, history);
+            }
+
+            return data;
+        }
+    }
+
+    private TenantShop Third => _shops["Site3"];
+
+    [Theory]
+    [MemberData(nameof(Histories))]
+    public async Task A_site_that_was_off_executes_every_create_and_deletion_in_order(string by, string history)
+    {
+        await PlayAsync(history, by);
+        await StartAsync("Site3");
+        await AllAgreeAsync();
+
+        // With '&~' a create that was deleted meanwhile is left out.
+        if (by != "&~") Assert.Equal(_shops["Site1"].Executed, Third.Executed);
+    }
+
+    [Theory]
+    [InlineData("PUT off DELETE PUT DELETE PUT", "DELETE")]
+    [InlineData("PUT off DELETE PUT DELETE PUT", "PUT")]
+    [InlineData("off PUT DELETE POST DELETE PUT", "DELETE")]
+    [InlineData("off PUT DELETE POST DELETE PUT", "POST")]
+    public async Task A_restart_while_a_site_catches_up_loses_no_deletion(string history, string stuck)
+    {
+        // An operation that stays open makes each start apply all later entries again.
+        Third.Refuses = static method => method == "POST" ? 400 : 0;
+        await SendAsync("POST", "/v1/items", All("&"), """{"name":"mate"}""");
+        await Sites.PassAsync(1_000);
+        Third.Refuses = static _ => 0;
+        await PlayAsync(history, "&");
+        Third.Refuses = method => method == stuck ? 503 : 0;
+        await StartAsync("Site3");
+        await Sites.PassAsync(8_000);
+        await Sites.WithTimeAsync(CheckpointAsync());
+        await CrashAsync("Site3");
+        Third.Refuses = static _ => 0;
+        await StartAsync("Site3");
+        await Sites.PassAsync(20_000);
+        Assert.Equal(_shops["Site1"].Executed.Skip(1), Third.Executed);
+        Assert.Equal($"default/tea={_price}", Third.State);
+
+        async Task<bool> CheckpointAsync()
+        {
+            await Sites["Site3"].Replication!.Protocol.CheckpointAsync();
+            return true;
+        }
+    }
+
+    [Theory]
+    [InlineData("&", "&~", "PUT off DELETE")]
+    [InlineData("&~", "&", "PUT off DELETE")]
+    [InlineData("&", "&~", "off PUT DELETE")]
+    public async Task A_create_with_another_operator_follows_the_deletion(string first, string second, string history)
+    {
+        await PlayAsync(history, first);
+        await Sites.PassAsync(1_000);
+        await PlayAsync("PUT", second);
+        Third.Refuses = static method => method == "DELETE" ? 503 : 0;
+        await StartAsync("Site3");
+        await Sites.PassAsync(12_000);
+        Third.Refuses = static _ => 0;
+        await AllAgreeAsync();
+    }
+
+    [Fact]
+    public async Task A_site_that_catches_up_gets_the_change_that_lets_a_deletion_end()
+    {
+        await SendAsync("PUT", Tea, All("&"), """{"name":"tea","price":0,"held":true}""");
+        await PlayAsync("off DELETE", "&");
+        await SendAsync("PATCH", Tea, "", """{"held":null}""");
+        await Sites.PassAsync(3_000);
+        await PlayAsync("PUT", "&");
+        await StartAsync("Site3");
+        await AllAgreeAsync();
+        Assert.Equal(_shops["Site1"].Executed, Third.Executed);
+    }
+
+    [Theory]
+    [InlineData("PUT")]
+    [InlineData("POST")]
+    public async Task The_retry_of_a_failed_deletion_deletes_only_what_it_meant(string create)
+    {
+        await PlayAsync("PUT", "&");
+        Third.Refuses = static method => method == "DELETE" ? 400 : 0;
+        await PlayAsync($"DELETE {create}", "&");
+        await Sites.PassAsync(2_000);
+        Third.Refuses = static _ => 0;
+        foreach (var failed in FailedAt("Site1").OrderBy(static operation => operation.Position))
+        {
+            await Sites.SayAsync("Site3", $"{ReplicationPaths.Operations}/{failed.Id}/retry");
+            await Sites.PassAsync(2_000);
+        }
+
+        await AllAgreeAsync();
+    }
+
+    [Theory]
+    [InlineData("&~", "shop", "PUT", "/v1/items/tea?namespace=prod", "", "")]
+    [InlineData("&~", "plain", "PUT", Tea, "X-Shop-Namespace: prod\r\n", "")]
+    [InlineData("&~", "plain", "PUT", Tea, "", ""","namespace":"prod" """)]
+    [InlineData("&~", "shop", "POST", "/v1/items", "X-Shop-Namespace: prod\r\n", "")]
+    [InlineData("&~", "plain", "POST", "/v1/items?namespace=prod", "", "")]
+    [InlineData("&", "shop", "PUT", "/v1/items/tea?namespace=prod", "", "")]
+    [InlineData("&&", "shop", "POST", "/v1/items?namespace=prod", "", "")]
+    [InlineData("+", "shop", "POST", "/v1/items", "X-Shop-Namespace: prod\r\n", "")]
+    public async Task A_create_in_another_tenant_fails_at_a_site_that_has_its_name(
+        string by, string service, string method, string target, string header, string field)
+    {
+        (_service, Third.Upserts, Third.Items["prod/tea"]) = (service, true, Parse("{'name':'tea','price':8,'own':1}"));
+        await PlayAsync("off", by);
+        await SendAsync(method, target, All(by) + header, $$"""{"name":"tea","price":1,"stock":6{{field}}}""");
+        await StartAsync("Site3");
+        await Sites.PassAsync(20_000);
+        Assert.Equal(("prod/tea=1", "prod/tea=8"), (_shops["Site2"].State, Third.State));
+        Assert.Contains("keeps its own resource", FailedAt("Site1").Single().ResultAt("Site3")!.Excerpt, StringComparison.Ordinal);
+
+        Third.Items.Clear();
+        await Sites.SayAsync("Site3", $"{ReplicationPaths.Operations}/{FailedAt("Site3").Single().Id}/retry");
+        await AllAgreeAsync();
+    }
+
+    [Theory]
+    [InlineData("&")]
+    [InlineData("&&")]
+    [InlineData("&~")]
+    public async Task A_create_in_another_tenant_leaves_the_default_tenants_path_to_each_site(string by)
+    {
+        await SendAsync("PUT", $"{Tea}?namespace=prod", All(by), """{"name":"tea","price":1}""");
+        await AllAgreeAsync();
+        Assert.Equal(0, await ReplicantsAtAsync("Site1"));
+        Third.Items["default/tea"] = Parse("{'name':'tea','price':8}");
+        await SendAsync("PUT", Tea, "", """{"name":"tea","price":2}""");
+        await SendAsync("DELETE", Tea, "");
+        await Sites.PassAsync(5_000);
+        Assert.Equal("default/tea=8 prod/tea=1", Third.State);
+    }
+
+    [Theory]
+    [InlineData("&", "PUT")]
+    [InlineData("&&", "PATCH")]
+    [InlineData("&~", "PUT")]
+    public async Task A_tenant_in_the_body_of_an_update_keeps_it_at_its_site(string by, string method)
+    {
+        await PlayAsync("PUT", by);
+        await Sites.PassAsync(1_000);
+        (_shops["Site1"].Items["prod/tea"], Third.Items["prod/tea"]) = (Parse("{'price':7}"), Parse("{'price':8}"));
+        var response = await SendAsync(method, Tea, "", """{"namespace":"prod","price":2}""");
+        await Sites.PassAsync(5_000);
+        Assert.Equal("default/tea=1 prod/tea=8", Third.State);
+        Assert.Contains("executed at Site1 alone", response.Head, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("&")]
+    [InlineData("&~")]
+    public async Task A_file_may_state_an_old_time_of_creation(string by)
+    {
+        _service = "plain";
+        await SendAsync("PUT", Tea, All(by), """{"price":1,"created_at":"1999-01-01T00:00:00Z"}""");
+        await SendAsync("PUT", Tea, "", """{"price":2,"created_at":"1998-01-01T00:00:00Z"}""");
+        await SendAsync("PATCH", Tea, "", """{"price":3}""");
+        await AllAgreeAsync();
+        Assert.Equal("default/tea=3", Third.State);
+    }
+
+    private static string All(string by) => $"Scope: {string.Join($" {by} ", Names)}\r\n";
+
+    private List<OperationView> FailedAt(string site) =>
+    [
+        .. Sites[site].Replication!.Protocol.Groups.SelectMany(static group => group.Diverged()),
+        .. Sites[site].Replication!.Merging.Groups.SelectMany(static group => group.Open(static one => one.IsDiverged)),
+    ];
+
+    private async Task PlayAsync(string history, string by)
+    {
+        foreach (var step in history.Split(' '))
+        {
+            if (step == "off")
+            {
+                await SendAsync("PUT", "/v1/items/first", All(by), """{"name":"first","stock":3}""");
+                await SendAsync("DELETE", "/v1/items/first", "");
+                await Sites.PassAsync(2_000);
+                await CrashAsync("Site3");
+                await Sites.PassAsync(5_000);
+                continue;
+            }
+
+            var body = step == "DELETE" ? "" : $$"""{"name":"tea","price":{{++_price}},"stock":6}""";
+            await SendAsync(step, step == "POST" ? "/v1/items" : Tea, All(by), body);
+        }
+    }
+
+    private async Task<Asked> SendAsync(string method, string target, string headers, string body = "")
+    {
+        var response = await Sites.WithTimeAsync(Sites["Site1"].AskAsync(_service, method, target, Json + headers, body));
+        Assert.True(response.FirstLine[9] == '2', $"{method} {target}: {response.FirstLine} {response.Body}");
+        return response;
+    }
+
+    private async Task AllAgreeAsync()
+    {
+        await Sites.PassAsync(20_000);
+        Assert.All(Names, site => Assert.Equal(_shops["Site1"].State, _shops[site].State));
+        Assert.All(Names, site => Assert.Empty(FailedAt(site).Select(static one => one.ResultAt("Site3")?.Excerpt)));
+    }
+}
