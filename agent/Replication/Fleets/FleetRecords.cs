@@ -69,7 +69,14 @@ internal sealed class FleetRecords(ReplicationContext context, ResourceIndex ind
         return true;
     }
 
-    public void Release(ReplicantRecord record) => index.Mirror(record.Group, record.Key, null);
+    /// <summary>Whether the service has given a replica's id to a resource that a later create has made.</summary>
+    public bool IsReused(ReplicantRecord record) => index.Unverified.Find(record.Key)?.Group == record.Group;
+
+    public void Release(ReplicantRecord record)
+    {
+        if (index.Unverified.Find(record.Key) is { } reused && reused.Group == record.Group) index.Unverified.Remove(reused);
+        index.Mirror(record.Group, record.Key, null);
+    }
 
     /// <summary>Lets the journal forget a create, whose result is stored or is nothing.</summary>
     public void Forget(OperationId create) => journal.Forget(create);

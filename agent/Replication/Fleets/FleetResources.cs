@@ -272,7 +272,8 @@ internal sealed class FleetResources(
         instance.Contents.ReadAsync(new(reader, record.LocalIds[context.Site], Reading), context.Closing);
 
     private StepResult? WhyUnread(DecodedOperation reader, ReplicantRecord record, ContentRead read) =>
-        read.IsGone || (read.Content is not null && read.IsOtherThan(record, context.Site)) ? new(StepState.Missing)
+        read.IsGone || (read.Content is not null && (read.IsOtherThan(record, context.Site) || records.IsReused(record)))
+            ? new(StepState.Missing)
         : read.Content is null ? FollowerRequests.ResultOf(read.Reply)
         : context.IsTerminating(reader, read.Reply.Response!) ? new(StepState.Waiting, "the resource is being deleted")
         : null;

@@ -95,6 +95,21 @@ public sealed class FleetTests : Chain
     }
 
     [Fact]
+    public async Task AnIdThatAShopsServiceGivesAgainIsNotTheFleets()
+    {
+        var shop = await JoinAsync("shop-1", await InviteShopsAsync());
+        At(Office).HasTimes = At(shop).HasTimes = false;
+        await ExpectAsync(201, Office, "POST", "/v1/orders", Founding, """{"key":"a","count":1}""");
+        await RunAsync(Office, "fleets", "till", "--wait");
+        At(shop).Restore(lastNumber: 100);
+        await ExpectAsync(201, shop, "POST", "/v1/orders", null, """{"key":"own","count":1}""");
+
+        await ExpectAsync(200, Office, "PATCH", "/v1/orders/1", Till, """{"count":2}""");
+        await RunAsync(Office, "fleets", "till", "--wait");
+        Assert.Equal(["a 2", "own 1"], At(shop).Things.Values.Select(thing => $"{thing["key"]} {thing["count"]}").Order());
+    }
+
+    [Fact]
     public async Task ANameThatTheAuthorHasFreedIsFreedAtAShopThatHasSlept()
     {
         var shop = await JoinAsync("shop-1", await InviteShopsAsync());

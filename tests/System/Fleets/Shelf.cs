@@ -47,6 +47,13 @@ internal sealed class Shelf : IAsyncDisposable
 
     public string? this[string path, string field] => Things.GetValueOrDefault(path)?[field]?.ToString();
 
+    /// <summary>Loses its things, and counts ids on from a number, as a service does that is put back to a backup.</summary>
+    public void Restore(int lastNumber)
+    {
+        Things.Clear();
+        _number = lastNumber;
+    }
+
     public ValueTask DisposeAsync() => _service.DisposeAsync();
 
     private async Task AnswerAsync(RestCall call)
