@@ -73,8 +73,19 @@ internal static class Joining
     public static string Unlisted(string site) =>
         $"CHEOPS_ADMIT here does not list {site}. Add it (listed:{site},...) and reload the agent";
 
-    /// <summary>Whether a site came by a line.</summary>
-    public static bool HasEntered(MemberState? state, JoinLine line) => line.All.Any(one => state?.EnteredBy == one.Id);
+    /// <summary>Whether a site came by a line, and has got its own welcome.</summary>
+    public static bool HasEntered(MemberState? state, JoinLine line) =>
+        line.All.Any(one => state?.EnteredBy == one.Id && !LacksCertificates(state, one.InviterKey));
+
+    /// <summary>Whether a site has taken another's welcome. Its own would have had certificates of the inviting site.</summary>
+    public static bool LacksCertificates(MemberState state, string inviterKey) =>
+        state is { EnteredBy.Length: > 0, Certificates.IsEmpty: true } && state.Catalog.Of(inviterKey) is not null;
+
+    /// <summary>That this site cannot dial the one that has invited it, and what to do; null for any other case.</summary>
+    public static string? WhyNotDialed(MemberState state, SiteEntry other) =>
+        other.Site == state.Own.Facts.AdmittedBy && LacksCertificates(state, other.Key)
+            ? $"{state.Own.Site} has no certificate for its own key. Unless CHEOPS_JOIN has the invitation, run 'cheops join' with it again"
+            : null;
 
     /// <summary>Enters with a line. What it needs of this site was kept before: who asks again is known by its key.</summary>
     /// <param name="state">This site's membership.</param>
@@ -153,7 +164,7 @@ internal static class Joining
         var answer = SiteEntry.Read(greeting.Entry) is { } inviter && inviter.Key == line.InviterKey
             ? await call.AskAsync(JoinTalk.Exchange, JoinTalk.AskExchange(own, authority.IssueFor(inviter, time.GetUtcNow())), cancellation)
             : await call.AskAsync(JoinTalk.Enter, own.Written, cancellation);
-        var welcome = JoinTalk.ReadWelcome(answer, out refusal) ?? throw Refused(refusal, line);
+        var welcome = OwnWelcome(answer, own, line);
 
         // Who comes with the same line again is still a newcomer, and could not judge the members that have come since.
         return (now, policy) => (now.EnteredBy == line.Id ? now.WithOwn(own).Take(welcome) : now.WithOwn(own).Enter(welcome, policy)) with
@@ -169,8 +180,17 @@ internal static class Joining
     {
         using var certificate = Certificate(line);
         await using var call = await ConnectAsync(line, certificate, time, cancellation);
-        var answer = await call.AskAsync(JoinTalk.Enter, state.Own.Written, cancellation);
-        return JoinTalk.ReadWelcome(answer, out var refusal) ?? throw Refused(refusal, line);
+        return OwnWelcome(await call.AskAsync(JoinTalk.Enter, state.Own.Written, cancellation), state.Own, line);
+    }
+
+    /// <summary>The welcome in a response.</summary>
+    /// <exception cref="JoinException">It is a refusal, or the welcome of another key.</exception>
+    internal static Welcome OwnWelcome(ReadOnlyMemory<byte> response, SiteEntry own, JoinLine line)
+    {
+        var welcome = JoinTalk.ReadWelcome(response, out var refusal) ?? throw Refused(refusal, line);
+        return welcome.Certificates.All(given => given.AreFor(own))
+            ? welcome
+            : throw new JoinException($"the response of {line.Inviter} has the certificates of another site. Retry", isFinal: false);
     }
 
     private static JoinException Refused(string why, JoinLine line) => why.Length > 0

@@ -49,7 +49,7 @@ internal sealed class KeptMembership(MembersParts parts) : IDisposable
         var state = MemberState.Read(text) ?? throw new IOException(
             $"{path} is {(text.Length == 0 ? "empty, but should hold this site's keys" : "damaged, or from a newer version")}. Restore it "
             + $"from a backup. Or delete it, run 'cheops sites remove {site}' at another site, and invite this site again");
-        if (state.Own.Site == site) return state;
+        if (state.Own.Site == site) return state.WithOwnCertificates();
         throw new IOException(
             $"{path} belongs to {state.Own.Site}, but CHEOPS_SITE is {site}. "
             + $"Set CHEOPS_SITE={state.Own.Site}, or give {site} its own CHEOPS_DATA");

@@ -119,7 +119,7 @@ internal sealed class Members : IAsyncDisposable
             }
 
             if (!invited.TryGetValue(site.Name, out var other) || _parts.IsUnproven(site.Name)) return site with { IsProven = false };
-            var reason = BarOf(site.Name) ?? _kept.Clocks.Of(site.Name) ?? site.Reason;
+            var reason = BarOf(site.Name) ?? Joining.WhyNotDialed(state!, other) ?? _kept.Clocks.Of(site.Name) ?? site.Reason;
             if (Disagreements.OfRemoval(state!, other) is { } removal) reason = reason.Length > 0 ? $"{reason}; {removal}" : removal;
             return site with { IsProven = true, InvitedBy = InviterOf(other), Reason = reason, Dissents = doubting.Contains(site.Name) };
         }
@@ -193,8 +193,8 @@ internal sealed class Members : IAsyncDisposable
     public bool Withdraw(string name) => _inviter.Withdraw(name);
 
     /// <inheritdoc cref="Newcomers.HandleAsync"/>
-    public Task<ReadOnlyMemory<byte>> AnswerNewcomerAsync(string id, string what, ReadOnlyMemory<byte> request) =>
-        _newcomers.HandleAsync(id, what, request);
+    public Task<ReadOnlyMemory<byte>> AnswerNewcomerAsync(string id, string what, ReadOnlyMemory<byte> request, bool isShared = false) =>
+        _newcomers.HandleAsync(id, what, request, isShared);
 
     /// <inheritdoc cref="Departures.RemoveAsync"/>
     public Task<bool> RemoveAsync(string name, string key) => _departures.RemoveAsync(name, key);
@@ -253,7 +253,8 @@ internal sealed class Members : IAsyncDisposable
             Run();
 
             // Joining again takes the inviting site's members unjudged, which only a newcomer may do.
-            if (!state.Others.Any()) _watching = Task.WhenAll(_watching, _firstLink.WatchAsync(line));
+            if (!state.Others.Any() || Joining.LacksCertificates(state, line.InviterKey))
+                _watching = Task.WhenAll(_watching, _firstLink.WatchAsync(line));
         }
 
         return true;

@@ -6,8 +6,15 @@ namespace Cheops.Agent.Membership;
 /// <summary>Admits the sites that come with an invitation of this site.</summary>
 internal sealed class Newcomers(MembersParts parts, KeptMembership kept, MemberLinks links, MemberTalk talk)
 {
+    private readonly SharedReplies _shared = new(parts.Site, parts.Time);
+
     /// <summary>Responds to a newcomer, or a site that is refused. Which invitation or key it has, its connection has proven.</summary>
-    public async Task<ReadOnlyMemory<byte>> HandleAsync(string id, string what, ReadOnlyMemory<byte> request)
+    public Task<ReadOnlyMemory<byte>> HandleAsync(string id, string what, ReadOnlyMemory<byte> request, bool isShared) =>
+        isShared && kept.State?.Invitations.Any(one => one.Id == id && one.IsForMany) == true
+            ? _shared.HandleAsync(what, () => RespondAsync(id, what, request))
+            : RespondAsync(id, what, request);
+
+    private async Task<ReadOnlyMemory<byte>> RespondAsync(string id, string what, ReadOnlyMemory<byte> request)
     {
         if (what == JoinTalk.Sites && kept.State?.WhyRefused(id) is { } reason)
         {

@@ -12,6 +12,10 @@ namespace Cheops.Agent.Membership.State;
 /// <param name="Bulk">That of the bulk link.</param>
 internal sealed record GivenCertificates(string By, ReadOnlyMemory<byte> Control, ReadOnlyMemory<byte> Bulk)
 {
+    /// <summary>Whether they certify a site's link key. A certificate has that key in the same encoding as an entry.</summary>
+    public bool AreFor(SiteEntry site) =>
+        Control.Span.IndexOf(site.Facts.LinkKey.Span) >= 0 && Bulk.Span.IndexOf(site.Facts.LinkKey.Span) >= 0;
+
     /// <summary>Writes them.</summary>
     public EntryWriter Write(EntryWriter writer) => writer.Text(By).Bytes(Control.Span).Bytes(Bulk.Span);
 
@@ -168,6 +172,10 @@ internal sealed record MemberState
         var heard = Heard.Merge(welcome.Catalog).Merge(welcome.Declined);
         return Tidied(this with { Catalog = Catalog.Merge(welcome.Catalog), Heard = heard, Exempt = exempt });
     }
+
+    /// <summary>Without certificates for another key, which 0.3.0 may have stored. With one of them, nats-server does not start.</summary>
+    public MemberState WithOwnCertificates() =>
+        this with { Certificates = Certificates.RemoveRange(Certificates.Keys.Where(by => !Certificates[by].AreFor(Own))) };
 
     // What was given by keys that are removed is forgotten.
     private MemberState Tidied(MemberState judged)

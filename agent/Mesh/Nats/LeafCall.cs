@@ -52,7 +52,6 @@ internal sealed class LeafCall : IAsyncDisposable
     private byte[] _buffer = new byte[16 * 1024];
     private int _start;
     private int _end;
-    private int _questions;
     private TimeSpan _patience;
 
     private LeafCall(TcpClient socket, Stream stream, string address) => (_socket, _stream, _address) = (socket, stream, address);
@@ -127,7 +126,7 @@ internal sealed class LeafCall : IAsyncDisposable
         // An account takes a server of one name but once. TLS 1.3 tells that a certificate is refused only after the handshake.
         try
         {
-            await SendAsync($"CONNECT {{\"name\":\"cheops-asks-{Guid.NewGuid():N}\",\"headers\":true}}\r\nLS+ answer.*\r\nPING\r\n", default, cancellation);
+            await SendAsync($"CONNECT {{\"name\":\"cheops-asks-{Guid.NewGuid():N}\",\"headers\":true}}\r\nPING\r\n", default, cancellation);
             for (var isHeard = false; ;)
             {
                 var line = await ReadLineAsync(cancellation);
@@ -172,13 +171,17 @@ internal sealed class LeafCall : IAsyncDisposable
     /// <exception cref="LeafException">There was no answer.</exception>
     public async Task<ReadOnlyMemory<byte>> AskAsync(string what, ReadOnlyMemory<byte> question, CancellationToken cancellation)
     {
-        var answer = $"answer.{++_questions}";
+        // All holders of an invitation are in one account, so only a subject that no other one listens on keeps their responses apart.
+        var token = $"q{Guid.NewGuid():N}";
+        var answer = $"answer.{token}";
         using var silence = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         silence.CancelAfter(_patience);
         cancellation = silence.Token;
         try
         {
-            await SendAsync(string.Create(CultureInfo.InvariantCulture, $"LMSG ask.{what}.{_questions} {question.Length}\r\n"), question, cancellation);
+            await SendAsync($"LS+ {answer}\r\n", default, cancellation);
+            var head = string.Create(CultureInfo.InvariantCulture, $"LMSG ask.{what}.{token} {question.Length}\r\n");
+            await SendAsync(head, question, cancellation);
             while (true)
             {
                 var line = await ReadLineAsync(cancellation);

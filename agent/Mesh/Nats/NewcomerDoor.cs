@@ -7,9 +7,10 @@ namespace Cheops.Agent.Mesh.Nats;
 /// <param name="door">Where it came (<see cref="MeshDoor.Id"/>): the account that it is in proves it.</param>
 /// <param name="what">What it asks, a word.</param>
 /// <param name="question">What came with it.</param>
-internal delegate Task<ReadOnlyMemory<byte>> NewcomerHandler(string door, string what, ReadOnlyMemory<byte> question);
+/// <param name="isShared">Whether others at the door may take the response for theirs, as agents up to 0.3.0 do.</param>
+internal delegate Task<ReadOnlyMemory<byte>> NewcomerHandler(string door, string what, ReadOnlyMemory<byte> question, bool isShared);
 
-/// <summary>Where a newcomer asks (<see cref="LeafCall"/>): in an account of its own, so that newcomers do not read each other.</summary>
+/// <summary>Where a newcomer asks (<see cref="LeafCall"/>): in an account that only the holders of one invitation enter.</summary>
 internal sealed class NewcomerDoor : IAsyncDisposable
 {
     private readonly NatsConnection _connection;
@@ -55,13 +56,14 @@ internal sealed class NewcomerDoor : IAsyncDisposable
         }
     }
 
-    private async Task AnswerAsync(string what, string number, ReadOnlyMemory<byte> question)
+    private async Task AnswerAsync(string what, string token, ReadOnlyMemory<byte> question)
     {
         // Not on the thread that reads from the server.
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         try
         {
-            await _connection.PublishAsync($"answer.{number}", await _answer(_door, what, question), cancellationToken: _closing.Token);
+            var response = await _answer(_door, what, question, isShared: token.All(char.IsAsciiDigit));
+            await _connection.PublishAsync($"answer.{token}", response, cancellationToken: _closing.Token);
         }
         catch (Exception e) when (e is NatsException or OperationCanceledException or ObjectDisposedException or IOException)
         {

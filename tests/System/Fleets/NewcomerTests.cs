@@ -49,6 +49,33 @@ public sealed class NewcomerTests : Chain
         Assert.NotEmpty(members!.Other("shop-1")!.Facts.ForGroups.SealingKey);
     }
 
+    [Fact]
+    public async Task TwentySitesThatStartTogetherAllJoin()
+    {
+        var line = await InviteShopsAsync(count: 20);
+        var shops = Enumerable.Range(1, 20).Select(number => NewSite($"shop-{number}", line)).ToList();
+        await Task.WhenAll(shops.Select(shop => shop.StartAsync()));
+
+        foreach (var shop in shops) await Office.SeesAsync(shop.Name, "up");
+        foreach (var members in shops.Select(MembersOf))
+            Assert.All(members.Certificates.Values, one => Assert.True(one.AreFor(members.Own)));
+    }
+
+    [Fact]
+    public async Task ASiteThatHasStoredTheWelcomeOfAnotherJoinsAgain()
+    {
+        var line = await InviteShopsAsync();
+        var (first, second) = (await JoinAsync("shop-1", line), await JoinAsync("shop-2", line));
+        await second.EndAsync();
+        var mistaken = MembersOf(second) with { Certificates = MembersOf(first).Certificates };
+        await File.WriteAllTextAsync(Path.Combine(second.Directory, "data", "members"), mistaken.Write());
+
+        await JoinAsync(second);
+        await second.SeesAsync(first.Name, "up");
+    }
+
+    private static MemberState MembersOf(Site site) => MemberState.Read(File.ReadAllText(Path.Combine(site.Directory, "data", "members")))!;
+
     private static Site Open(Site site)
     {
         site.Settings.Remove("CHEOPS_ALLOW");
