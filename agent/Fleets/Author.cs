@@ -83,6 +83,8 @@ internal sealed class Author
         _ => _whyUnsettled.Length > 0 ? $"the result of a write at {_parts.Site} is not known yet: {_whyUnsettled}" : null,
     };
 
+    private string Full => $"the fleet {_fleet.Name} is full, with {Draft.Count} resources. Put new resources into another fleet";
+
     /// <summary>Removes the files of an author that has ended.</summary>
     public static void Clear(SmallFiles files)
     {
@@ -97,15 +99,17 @@ internal sealed class Author
 
     public Edition Snapshot() => Draft.ToEdition();
 
+    /// <summary>Why the draft cannot take some more entries; null when it can. No follower reads an edition with too many.</summary>
+    public string? WhyNoRoomFor(int entries) => entries > 0 && Draft.Count + entries > Edition.EntriesMax ? Full : null;
+
     /// <summary>Makes ready for a write, and stores what lets a start settle it.</summary>
     /// <exception cref="FleetException">The fleet is full, or an earlier write is not settled.</exception>
-    public async Task IntendAsync(ReadOnlyMemory<byte> intent, bool mayAdd)
+    public async Task IntendAsync(ReadOnlyMemory<byte> intent, int addedEntries)
     {
         if (!await SettleAsync()) throw new FleetException(503, $"{WhyHeld}. Retry when the service responds");
         if (_log.Count >= DraftLog.ChangesMax && Draft.Holds.Count == 0) Seal();
-        if (mayAdd && (Draft.Count >= Edition.EntriesMax - Entry.ContainersMax || _log.Count >= DraftLog.ChangesMax))
-            throw new FleetException(
-                422, $"the fleet {_fleet.Name} is full, with {Draft.Count} resources. Put new resources into another fleet");
+        if (WhyNoRoomFor(addedEntries) is not null || (addedEntries > 0 && _log.Count >= DraftLog.ChangesMax))
+            throw new FleetException(422, Full);
 
         // Followers wait for a run just where its user has.
         foreach (var run in Draft.Running.ToList())

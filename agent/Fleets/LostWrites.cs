@@ -97,6 +97,7 @@ internal sealed class LostWrites
 
         if (entry.Is(EntryMarks.Hook | EntryMarks.Record))
             return "the resource belongs to a revision of a release: upgrade the release again, then dismiss the conflict";
+        if (author.Draft.IsGrownBy(entry.Address, isCreate: false) && author.WhyNoRoomFor(1) is { } full) return full;
         var (result, local) = await PutAsync(head, entry = entry with { Content = _fleet.Editions.Put(content.Span) }, held, content);
         if (result.State is not (StepState.Done or StepState.Shared)) return result.Detail;
         if (result.State == StepState.Shared) (entry, local) = (entry with { Marks = entry.Marks | EntryMarks.Brought }, default);

@@ -25,7 +25,7 @@ internal sealed record Backup
     public const string SealingKey = SiteSecrets.KeyName;
 
     private const int Version = 1;
-    private const int TextSizeMax = 64 * 1024, CountMax = 1024 * 1024;
+    private const int TextSizeMax = 64 * 1024, CountMax = 1024 * 1024, FirstLineSizeMax = 64;
 
     public required string Site { get; init; }
 
@@ -69,6 +69,21 @@ internal sealed record Backup
         return [.. writer.Written.Span, .. SHA256.HashData(writer.Written.Span)];
     }
 
+    /// <summary>The bytes of a backup's file. A wrong or damaged file is refused before it is held, unless it comes from a pipe.</summary>
+    /// <inheritdoc cref="Read"/>
+    public static ReadOnlyMemory<byte> Load(string path)
+    {
+        using var file = new FileStream(path, new FileStreamOptions { BufferSize = 0 });
+        var start = WrittenFile.Read(file, FirstLineSizeMax);
+        _ = ContentStartOf(start.Span);
+        if (!file.CanSeek) return (byte[])[.. start.Span, .. WrittenFile.Read(file, SizeMax).Span];
+        if (file.Length is < SHA256.HashSizeInBytes or > SizeMax || !HasChecksum(file)) throw Damaged();
+        var whole = new byte[file.Length];
+        file.Position = 0;
+        file.ReadExactly(whole);
+        return whole;
+    }
+
     /// <exception cref="InvalidDataException">It is no whole backup of this version; the message follows the file's name.</exception>
     public static Backup Read(ReadOnlyMemory<byte> file)
     {
@@ -93,15 +108,37 @@ internal sealed record Backup
 
     private static ReadOnlyMemory<byte> ContentOf(ReadOnlyMemory<byte> file)
     {
-        if (!file.Span.StartsWith(Magic)) throw new InvalidDataException("is not a file of 'cheops backup'");
-        var (start, end) = (file.Span.IndexOf((byte)'\n') + 1, file.Length - SHA256.HashSizeInBytes);
-        var version = 0;
-        if (start > 0) _ = int.TryParse(file.Span[Magic.Length..(start - 1)], NumberStyles.None, CultureInfo.InvariantCulture, out version);
-        if (version > Version) throw new InvalidDataException($"is from a newer Cheops (format {version}). Install that version first");
-        if (version < 1 || end < start || !file.Span.EndsWith(SHA256.HashData(file.Span[..end])))
-            throw new InvalidDataException("is damaged or truncated: its checksum is wrong. Copy it again, or use another backup");
-        return file[start..end];
+        var (start, end) = (ContentStartOf(file.Span), file.Length - SHA256.HashSizeInBytes);
+        return end >= start && file.Span.EndsWith(SHA256.HashData(file.Span[..end])) ? file[start..end] : throw Damaged();
     }
+
+    private static int ContentStartOf(ReadOnlySpan<byte> file)
+    {
+        if (!file.StartsWith(Magic)) throw new InvalidDataException("is not a file of 'cheops backup'");
+        var (start, version) = (file.IndexOf((byte)'\n') + 1, 0);
+        if (start > 0) _ = int.TryParse(file[Magic.Length..(start - 1)], NumberStyles.None, CultureInfo.InvariantCulture, out version);
+        if (version > Version) throw new InvalidDataException($"is from a newer Cheops (format {version}). Install that version first");
+        return version < 1 ? throw Damaged() : start;
+    }
+
+    private static bool HasChecksum(FileStream file)
+    {
+        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
+        var buffer = new byte[64 * 1024];
+        file.Position = 0;
+        for (var left = file.Length - SHA256.HashSizeInBytes; left > 0; left -= buffer.Length)
+        {
+            var piece = buffer.AsSpan(0, (int)Math.Min(left, buffer.Length));
+            file.ReadExactly(piece);
+            hash.AppendData(piece);
+        }
+
+        file.ReadExactly(buffer, 0, SHA256.HashSizeInBytes);
+        return buffer.AsSpan().StartsWith(hash.GetHashAndReset());
+    }
+
+    private static InvalidDataException Damaged() =>
+        new("is damaged or truncated: its checksum is wrong. Copy it again, or use another backup");
 
     private static Dictionary<string, ReadOnlyMemory<byte>> ReadFiles(ref EntryReader reader)
     {

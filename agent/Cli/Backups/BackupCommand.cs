@@ -99,7 +99,7 @@ internal static class BackupCommand
     {
         try
         {
-            return File.Exists(path) && WrittenFile.Read(path, Backup.SizeMax) is var file ? (file, Backup.Read(file)) : null;
+            return File.Exists(path) && Backup.Load(path) is var file ? (file, Backup.Read(file)) : null;
         }
         catch (InvalidDataException)
         {

@@ -2,7 +2,6 @@ using Cheops.Agent.Cli.Core;
 using Cheops.Agent.Membership;
 using Cheops.Agent.Membership.State;
 using Cheops.Agent.Redirection;
-using Cheops.Agent.Settings;
 using Cheops.Agent.Support;
 using Cheops.Proto;
 
@@ -70,7 +69,7 @@ internal static class RestoreCommand
         };
         try
         {
-            var backup = Backup.Read(WrittenFile.Read(path, Backup.SizeMax));
+            var backup = Backup.Read(Backup.Load(path));
             var plan = new RestorePlan(backup, choices);
             new RestoreWriter(plan, backup.Site, choices.SettingsFile, OwnerOf(invocation, choices, plan)).Write();
             return Report(invocation, backup, plan);

@@ -210,7 +210,7 @@ internal static class ErrorTypes
                 "The change was executed only at this site. Adding the change to its fleet failed, or replicating the existing "u8
                 + "resource did."u8,
                 "Read the resource, then run `cheops replicants add-site`."u8),
-            new("fleet-refused", "403, 409, 422, 503", Safe,
+            new("fleet-refused", "403, 409, 413, 422, 503", Safe,
                 "The request does not fit a fleet, or the fleet's author is down."u8,
                 "Follow `detail`."u8),
             new("group-unavailable", "503, 413", Safe,

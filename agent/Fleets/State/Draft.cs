@@ -40,6 +40,9 @@ internal sealed class Draft
     /// <summary>The entry of the resource that exists at an address; null for none.</summary>
     public Entry? Find(string address) => _ids.TryGetValue(address, out var id) ? _entries[id] : null;
 
+    /// <summary>Whether a write at an address may add an entry. A hook that is created again can stay beside its successor.</summary>
+    public bool IsGrownBy(string address, bool isCreate) => Find(address) is not { } known || (isCreate && known.Is(EntryMarks.Hook));
+
     /// <summary>Whether it has a resource that exists at the author.</summary>
     public bool Has(long id) => _entries.GetValueOrDefault(id) is { Removed: 0 };
 

@@ -18,7 +18,10 @@ internal sealed record Edition(ImmutableArray<Entry> Entries, ImmutableArray<Del
     public const int DeletionsMax = 10_000;
     public const int AncestryMax = 4_096;
 
-    /// <summary>Bytes of one resource's content.</summary>
+    /// <summary>Bytes of a resource's document.</summary>
+    public const int DocumentSizeMax = 4 * 1024 * 1024;
+
+    /// <summary>Bytes of one resource's content, which has the document two or three times.</summary>
     public const int ContentSizeMax = 8 * 1024 * 1024;
 
     public static Edition Empty { get; } = new([], [], []);

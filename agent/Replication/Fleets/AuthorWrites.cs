@@ -38,13 +38,12 @@ internal sealed class AuthorWrites(
     /// <exception cref="IOException">The disk fails.</exception>
     public async Task<AuthorWrite> MakeAsync(Author author, DecodedOperation write)
     {
-        var (fleet, key) = (author.Head.Name, write.Replicant);
+        var fleet = author.Head.Name;
         RequireOwnPath(fleet, write);
         RequireOwner(author, write);
-        var isNew = write.Kind != OperationKind.Delete && (key.MetaId.Length == 0 || author.Draft.Find(records.AddressOf(key)) is null);
         if (write.Kind == OperationKind.Delete) await NoteMissingDependentsAsync(author, write);
         var evidence = write.Kind == OperationKind.Delete ? await ReadBeforeAsync(fleet, write) : null;
-        await author.IntendAsync(IntentOf(write), mayAdd: isNew);
+        await author.IntendAsync(IntentOf(write), capture.EntriesAddedBy(author, write));
         _unsettled[fleet] = new(write, null);
         if (write.Kind == OperationKind.Delete) author.NoteDeletion(write.AtUnixMs, string.Join(' ', write.Marks()));
         var outcome = await SendAsync(fleet, write);
@@ -96,7 +95,7 @@ internal sealed class AuthorWrites(
         }
 
         if (recorded.State != StepState.Waiting) End(author, write).NoteSettled();
-        else if (!author.IsUnsettled) await author.IntendAsync(IntentOf(write), mayAdd: false);
+        else if (!author.IsUnsettled) await author.IntendAsync(IntentOf(write), addedEntries: 0);
         return new(outcome, recorded);
     }
 
@@ -181,6 +180,7 @@ internal sealed class AuthorWrites(
 
         var isMade = HasCreated(write, outcome);
         var record = own is null || isMade ? NewRecord(fleet, write, outcome, isMade) : own;
+        if (record.Key.ExceededLimit() is { } limit) return new(StepState.Failed, $"the new resource cannot be a replicant: {limit}");
         if (!ReferenceEquals(record, own) && await WhyNotInDefaultTenantAsync(write, record) is { } elsewhere) return elsewhere;
         if (!records.Claim(record))
         {
@@ -189,7 +189,17 @@ internal sealed class AuthorWrites(
                 StepState.Shared, $"{record.Key.MetaId} belongs to another fleet, so the other sites keep their existing copy unchanged");
         }
 
-        var result = await capture.RecordAsync(author, write, new(record, actor), isMade);
+        StepResult result;
+        try
+        {
+            result = await capture.RecordAsync(author, write, new(record, actor), isMade);
+        }
+        catch (CommandException e) when (e.Status < 500)
+        {
+            // A limit of copies. Another attempt would meet it too, and no write is taken until this one is settled.
+            result = new(StepState.Failed, e.Message);
+        }
+
         if (result.State != StepState.Done && own is null) records.Release(record);
         return result.State != StepState.Missing ? result : isKnown ? result with { State = StepState.Failed } : StepResult.Done;
     }

@@ -46,7 +46,18 @@ internal sealed class CommitToFleet(ReplicationContext context, FleetRecords rec
                 outcome.Kind == OutcomeKind.Done ? $"there is no fleet {named.Name}, so only {context.Site} deletes the resource" : ""));
         }
 
-        var fleet = records.Site.Found(named.Name, operation.Replicant.Service, named.Labels);
+        Fleet fleet;
+        try
+        {
+            fleet = records.Site.Found(named.Name, operation.Replicant.Service, named.Labels);
+        }
+        catch (FleetException e)
+        {
+            // Another fleet has taken the last place meanwhile, and a refusal would say that nothing was executed.
+            records.Forget(operation.Id);
+            return new(outcome, new(StepState.Failed, e.Message));
+        }
+
         using var turn = await fleet.TakeTurnAsync();
         var unfit = FleetRequests.WhyUnfit(operation.Replicant.Service, named.Labels, fleet);
         return fleet.Author is { IsUnsettled: false } author && unfit is null

@@ -51,13 +51,14 @@ internal sealed class ContentCapture(
         var known = author.Draft.Find(address);
         var before = known is null ? null : FleetContent.Decode(author.Fleet.Editions.Read(known.Content));
         var content = await ContentOfAsync(original, write, replica.Actor, isMade ? null : before);
-        var needs = RequestReferences.Of(write.Profile, content.Create).Needs(context.Profiles)
-            .FindAll(need => need.Key.Service == record.Key.Service);
+        var needs = NeedsOf(write.Profile, content.Create);
         foreach (var container in needs.Where(static need => need.Reference is null))
             await BringAsync(author, write, replica.Actor, container.Key, container.Kind);
 
         var hash = before is not null && IsSame(kind, record, before, content) ? known!.Content : Store(author, content);
-        if (hash.IsNone) return new(StepState.Failed, $"{record.Key} has more than {Edition.ContentSizeMax / 2} bytes");
+        if (hash.IsNone)
+            return new(StepState.Failed, $"{record.Key} has more than {Edition.DocumentSizeMax} bytes. Make it smaller, or delete it");
+        if (author.Draft.IsGrownBy(address, isMade) && author.WhyNoRoomFor(1) is { } full) return new(StepState.Failed, full);
         var entry = new Entry(address, hash, MarksOf(kind, original, role))
         {
             Release = role.Release ?? "",
@@ -73,11 +74,20 @@ internal sealed class ContentCapture(
         long NameOf(Need need) => Entry.NameOf(records.AddressOf(need.Key));
     }
 
+    /// <summary>How many entries a write will add at most: a new resource, and the containers that it brings along.</summary>
+    public int EntriesAddedBy(Author author, DecodedOperation write)
+    {
+        if (write.Kind == OperationKind.Delete) return 0;
+        var key = write.Replicant;
+        var isNew = key.MetaId.Length == 0 || author.Draft.IsGrownBy(records.AddressOf(key), write.Kind == OperationKind.Create);
+        return isNew ? 1 + NeedsOf(write.Profile, write).Count(need => need.Reference is null && IsToBeBrought(author, need.Key)) : 0;
+    }
+
     /// <summary>Has the edition bring a container along, unless it has it. One that does not exist here is each site's own.</summary>
     public async Task BringAsync(Author author, DecodedOperation write, Actor actor, ReplicantKey key, ResourceProfile kind)
     {
         var address = records.AddressOf(key);
-        if (author.Draft.Find(address) is not null || _builtIn.Find(key)) return;
+        if (!IsToBeBrought(author, key) || author.WhyNoRoomFor(1) is not null) return;
         var record = records.NewRecord(
             author.Head.Name, write with { Replicant = key, Resource = kind.RecordedName }, key.MetaId, "", isMade: false);
         var original = await ReadAsync(write, record);
@@ -94,6 +104,11 @@ internal sealed class ContentCapture(
             StepState.Done,
             $"the other sites get no change: a read without this request's query shows {write.Replicant.DisplayPath()} as before");
 
+    private bool IsToBeBrought(Author author, ReplicantKey key) => author.Draft.Find(records.AddressOf(key)) is null && !_builtIn.Find(key);
+
+    private List<Need> NeedsOf(ServiceProfile profile, Operation create) =>
+        RequestReferences.Of(profile, create).Needs(context.Profiles).FindAll(need => need.Key.Service == create.Replicant.Service);
+
     private static EntryMarks MarksOf(ResourceProfile kind, Original original, ReleaseRole role)
     {
         var isRun = kind.Runs && (kind.RunsIf.IsEmpty || RequestMarks.AnyIn(kind, kind.RunsIf, original.Read!.Reply.Response!.Body));
@@ -108,7 +123,7 @@ internal sealed class ContentCapture(
     {
         var key = content.Create.Replicant;
         var bytes = content.Encode(isSecret: context.ProfileOf(key).MayHoldCredentials(Encoding.UTF8.GetBytes(key.ItemPath())));
-        return bytes.Length > Edition.ContentSizeMax ? default : author.Fleet.Editions.Put(bytes);
+        return bytes is null ? default : author.Fleet.Editions.Put(bytes);
     }
 
     private StepResult? WhyNotCopied(Original original, ResourceProfile kind)
@@ -178,11 +193,18 @@ internal sealed class ContentCapture(
             PinnedFields.AddUncompared(pins, earlier, JsonTree.TryParse(write.Body.Span) as JsonObject, views);
         }
 
-        return new(actor, Bare(create), Bare(repair), pins.Count == 0 ? default : JsonTree.BytesOf(pins));
+        // What is put again byte for byte stays as it is.
+        if (!create.Body.Span.SequenceEqual(original.Read!.Reply.Response!.Body.Span)) create = create.WithBody(Shortened(create.Body));
+        repair = repair.WithBody(Shortened(repair.Body));
+        return new(actor, Bare(create), Bare(repair), pins.Count == 0 ? default : Shortened(JsonTree.BytesOf(pins)));
 
         JsonObject Compared(ResourceContent content) =>
             ContentComparison.FieldsOf(kind, AdoptedRecord.IsNamedByClients(kind, original.Record.Key.MetaId), [], content);
     }
+
+    // A small document keeps the bytes that earlier agents gave it, so that writing it again begins no edition.
+    private static ReadOnlyMemory<byte> Shortened(ReadOnlyMemory<byte> json) =>
+        json.Length > Edition.DocumentSizeMax / 4 ? JsonEscapes.Shorten(json.Span) : json;
 
     // A baseline watches a field once a write has altered it. But a follower may have another value also where the author's has stayed.
     // A PUT does not count, since it returns what its client has read, with the service's own values.

@@ -1,6 +1,8 @@
+using Cheops.Agent.Fleets.State;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Instance;
 using Cheops.Agent.Replication.Instance.Copies;
+using Cheops.Agent.Replication.Writes.Capture;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Proto.Operations;
 
@@ -12,7 +14,10 @@ internal sealed class FleetAdmission(UserNaming naming) : IWriteStep
     public bool AppliesTo(WriteContext write) => FleetRouting.NamedBy(write) is not null;
 
     public async ValueTask<WriteOutcome?> RunAsync(WriteContext write) =>
-        WhyNotHeld(write) is { } reason ? FleetProblems.Refused(422, reason) : await naming.RequireNameAsync(write.Request);
+        WhyNotHeld(write) is { } reason ? FleetProblems.Refused(422, reason)
+        : RefuseDeclaredSize.IsLarge(write) && write.Request.Exchange.Request.ContentLength is > Edition.DocumentSizeMax and var size
+            ? FleetProblems.TooLarge($"the body has {size} bytes")
+        : await naming.RequireNameAsync(write.Request);
 
     private static string? WhyNotHeld(WriteContext write)
     {

@@ -13,12 +13,16 @@ namespace Cheops.Agent.Replication.Fleets;
 internal sealed record FleetContent(Actor Actor, Operation Create, Operation Repair, ReadOnlyMemory<byte> Pins)
 {
     private const byte Plain = 1, Packed = 2;
+    private const int UnpackedSizeMax = 2 * Edition.ContentSizeMax;
 
+    /// <summary>Null when no follower could read it. Compression lets a large document count once, however often it is there.</summary>
     /// <param name="isSecret">Whether it is compressed by itself, so that the size of a transfer says nothing of it.</param>
-    public byte[] Encode(bool isSecret)
+    public byte[]? Encode(bool isSecret)
     {
         var bytes = Write(Write(Actor.Write(new EntryWriter()), Create), Repair).Bytes(Pins.Span).Written.Span;
-        return isSecret ? [Packed, .. Packing.Pack(bytes)] : [Plain, .. bytes];
+        if (bytes.Length > UnpackedSizeMax || Pins.Length > Edition.ContentSizeMax) return null;
+        byte[] encoded = isSecret || bytes.Length >= Edition.ContentSizeMax ? [Packed, .. Packing.Pack(bytes)] : [Plain, .. bytes];
+        return encoded.Length <= Edition.ContentSizeMax ? encoded : null;
     }
 
     /// <summary>Null when it is malformed, or of a later version.</summary>
@@ -27,7 +31,7 @@ internal sealed record FleetContent(Actor Actor, Operation Create, Operation Rep
         var reader = new EntryReader(encoded.Span switch
         {
             [Plain, ..] => encoded[1..],
-            [Packed, .. var packed] => Packing.Unpack(packed, 2 * Edition.ContentSizeMax) ?? default,
+            [Packed, .. var packed] => Packing.Unpack(packed, UnpackedSizeMax) ?? default,
             _ => default,
         });
         var content = new FleetContent(Actor.Read(ref reader), Read(ref reader), Read(ref reader), reader.Bytes(Edition.ContentSizeMax));
@@ -52,7 +56,7 @@ internal sealed record FleetContent(Actor Actor, Operation Create, Operation Rep
             Method = reader.Text(32),
             Target = reader.Text(Bounds.TargetSizeMax),
             Headers = reader.Bytes(Bounds.HeadSizeMax),
-            Body = reader.Bytes(2 * Edition.ContentSizeMax),
+            Body = reader.Bytes(UnpackedSizeMax),
         };
         return request with { HasBody = !request.Body.IsEmpty, BodySize = request.Body.Length };
     }

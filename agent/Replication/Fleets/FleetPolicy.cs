@@ -15,7 +15,8 @@ namespace Cheops.Agent.Replication.Fleets;
 /// <summary>The policy of a fleet's resources: a write concerns the author's service alone, and no group orders it.</summary>
 /// <remarks>The pipeline asks the protocol only how busy this site is.</remarks>
 internal sealed class FleetPolicy(
-    string site, IReplicationProtocol protocol, FleetRecords records, FleetAdmission admission, CommitToFleet commit)
+    string site, IReplicationProtocol protocol, FleetRecords records, FleetAdmission admission, RefuseLargeDocument size,
+    CommitToFleet commit)
     : OperatorPolicy(ReplicationOperator.Fleet, protocol)
 {
     private const string AuthorAlone = "only the author takes a fleet's writes, so no other site can decide one";
@@ -43,6 +44,7 @@ internal sealed class FleetPolicy(
         .Without<RefuseSiteToken>("an edition holds no credential, and FleetAdmission requires the user's name instead")
         .Without<VerbatimWrites>("FleetAdmission refuses a resource that is stored byte for byte")
         .Without<RefuseProbedContent>(FollowersReport)
+        .With(Phase.Content, size)
 
         .Before<AwaitHandover>(new RequireFleetScope(records))
         .Without<AwaitHandover>("a fleet's resource is never handed over, and AuthorWrites refuses the path of another replicant")

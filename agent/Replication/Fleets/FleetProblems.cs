@@ -1,4 +1,5 @@
 using Cheops.Agent.Fleets;
+using Cheops.Agent.Fleets.State;
 using Cheops.Proto.Problems;
 
 namespace Cheops.Agent.Replication.Fleets;
@@ -15,6 +16,9 @@ internal static class FleetProblems
         Stage = Stage.Plan,
         RetrySafe = true,
     };
+
+    public static Problem TooLarge(string excess) =>
+        Refused(413, $"{excess}, and a fleet's resource has at most {Edition.DocumentSizeMax} bytes. Split the resource, or use '&'");
 
     public static Problem NotItsScope(string what, Fleet fleet) => Refused(
         409,

@@ -21,7 +21,7 @@ internal sealed class FollowerRequests(ReplicationContext context, LocalInstance
     /// <summary>The step's result for a reply that is no success.</summary>
     public static StepResult ResultOf(ServiceReply reply) => reply.Response is { Status: var status } && !ServiceStatus.IsBusy(status)
         ? new(StepState.Failed, reply.IsOfAgent ? reply.Detail : $"the resource cannot be read: {reply.Describe()}")
-        : new(StepState.Waiting, reply.Describe());
+        : new(reply.IsTooLarge ? StepState.Failed : StepState.Waiting, reply.Describe());
 
     /// <summary>Describes the reply to a write, with the service's own words if it refuses.</summary>
     public static string Describe(ServiceReply reply) => reply is { Response: { Status: >= 400 } refusal, IsOfAgent: false }

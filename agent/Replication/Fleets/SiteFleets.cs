@@ -58,7 +58,9 @@ internal sealed class SiteFleets
     public IEnumerable<IChangeLog> Logs() => Site.All.Select(fleet => new FleetChangeLog(_shared.Context.Site, fleet, Site.Parts));
 
     public OperatorPolicy PolicyBeside(IReplicationProtocol protocol) =>
-        new FleetPolicy(_shared.Context.Site, protocol, _records, new(_shared.Instance.Naming), new(_shared.Context, _records, _writes));
+        new FleetPolicy(
+            _shared.Context.Site, protocol, _records, new(_shared.Instance.Naming), new(_shared.Context, _records),
+            new(_shared.Context, _records, _writes));
 
     /// <summary>Takes the sweep's look at a fleet's resource.</summary>
     public void Notice(ReplicantRecord record, bool isSuspect)

@@ -30,6 +30,9 @@ internal sealed class Shelf : IAsyncDisposable
     /// <summary>The price of a resource that is created without one; null for none.</summary>
     public int? DefaultPrice { get; set; }
 
+    /// <summary>Characters of a member that the service adds to each new resource.</summary>
+    public int Padding { get; set; }
+
     /// <summary>Whether every request gets 503.</summary>
     public bool IsBusy { get; set; }
 
@@ -87,6 +90,7 @@ internal sealed class Shelf : IAsyncDisposable
         {
             body!["id"] = body["name"]?.DeepClone() ?? Interlocked.Increment(ref _number);
             body["created_at"] = HasTimes ? DateTimeOffset.UtcNow.ToString("O") : null;
+            if (Padding > 0) body["padding"] = new string('x', Padding);
             if (DefaultPrice is { } price) body["price"] ??= price;
             return Things.TryAdd($"{path}/{body["id"]}", body) ? (201, body) : (409, null);
         }

@@ -49,6 +49,19 @@ public sealed class BackupFileTests : IDisposable
         await ExpectAsync(1, "is not empty (proven,", "restore");
     }
 
+    [Theory]
+    [InlineData("a disk image", "is not a file of")]
+    [InlineData("cheops backup 1\n", "damaged or truncated")]
+    public void A_large_wrong_file_is_refused_with_little_memory(string start, string refusal)
+    {
+        Put("backup", start);
+        using (var file = File.OpenWrite(At("backup"))) file.SetLength(64 << 20);
+
+        var before = GC.GetAllocatedBytesForCurrentThread();
+        Assert.Contains(refusal, Assert.Throws<InvalidDataException>(() => Backup.Load(At("backup"))).Message, StringComparison.Ordinal);
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 1 << 20);
+    }
+
     [Fact]
     public async Task An_earlier_backup_outlives_one_that_lacks_its_identity_or_all_its_own_fields()
     {

@@ -21,7 +21,7 @@ internal sealed class WorldService(FleetWorld world, WorldSite site, Cancellatio
         var fleet = site.Fleet!;
         using var turn = await fleet.TakeTurnAsync();
         if (fleet.Author is not { } author) return;
-        await author.IntendAsync(Encoding.UTF8.GetBytes(address), mayAdd: true);
+        await author.IntendAsync(Encoding.UTF8.GetBytes(address), addedEntries: 1);
         await PassAsync();
         if (content is null) site.Things.Remove(address);
         else site.Things[address] = content;

@@ -236,7 +236,8 @@ internal sealed class ReplicaContents(ReplicationContext context, ReplicaReader 
             return default;
         });
         if (size <= Bounds.ComparedSizeMax) await DocumentShare.CoverAsync(body.WrittenMemory);
-        return size > Bounds.ComparedSizeMax ? new(ReplyKind.Lost, null, $"{target} has more than {Bounds.ComparedSizeMax} bytes")
+        return size > Bounds.ComparedSizeMax
+            ? new(ReplyKind.Lost, null, $"{target} has more than {Bounds.ComparedSizeMax} bytes") { IsTooLarge = true }
             : reply.Response is { Status: 200 } whole ? reply with { Response = whole with { Body = body.WrittenMemory } }
             : reply;
     }

@@ -93,6 +93,7 @@ internal sealed class ReplicaCopier(
             WithData = withData,
         };
         var read = await contents.ReadAsync(query, cancellation);
+        if (read.Reply.IsTooLarge) return new(template, record, read, $"{key} cannot be copied: {read.Reply.Detail}");
         var status = FinalResponse(read.Reply, key).Status;
         if (read.Content is null)
         {
