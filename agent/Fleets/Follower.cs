@@ -18,6 +18,7 @@ internal sealed class Follower
     private readonly SmallFiles _files;
     private readonly FollowSteps _steps;
     private long? _settlingSince;
+    private WritePlace? _followed;
     private bool _isNewEdition;
     private volatile bool _isRepairing;
 
@@ -113,6 +114,8 @@ internal sealed class Follower
         if (Progress.State == FollowState.NotHeard) Claim(areStale: true);
         if (Progress.State == FollowState.NotHeard || target != Progress.Edition)
         {
+            if (Progress.State is FollowState.Ready or FollowState.Differs)
+                _followed = _fleet.Editions.Outline(Progress.Edition.Root)?.Ancestry.LastOrDefault();
             (_settlingSince, _isNewEdition) = (null, true);
             Set(new(target, FollowState.Working, ""));
         }
@@ -145,7 +148,7 @@ internal sealed class Follower
         await Drift.LookAsync(_isNewEdition && _fleet.Author is null);
         _isNewEdition = false;
 
-        var plan = new FollowPlan(edition, _steps.Settled, isAuthor: _fleet.Author is not null);
+        var plan = new FollowPlan(edition, _steps.Settled, isAuthor: _fleet.Author is not null, _followed);
         if (_isRepairing) plan.Steps.AddRange(plan.Beyond.Select(FollowPlan.EndOf));
         if (await RunAllAsync(plan.Steps, plan) is { State: not StepState.Done } stopped) return stopped;
         if (_fleet.Author is null && await ObserveAsync(edition, EntryMarks.RollsOut | EntryMarks.Run) is { State: not StepState.Done } lag)
@@ -189,10 +192,10 @@ internal sealed class Follower
             var isSibling = step.Entry.Collection == collection;
             if (step.Kind == FollowStepKind.Delete)
             {
-                if (plan.EndangeredBy(step.Entry, _fleet.Holdings.All) is { } kept)
+                hasMoved |= await WriteEarlierAsync(step.Entry, refused, plan);
+                if (WhyNotDeletedEarly(step.Entry, plan) is { } reason)
                 {
-                    if (isSibling)
-                        advice = $". {kept.Address} still depends on a deleted resource. Use another name until this site is ready";
+                    if (isSibling) advice = $". {reason}. Use another name until this site is ready";
                     continue;
                 }
 
@@ -209,6 +212,29 @@ internal sealed class Follower
 
         return hasMoved ? refusal with { State = StepState.Waiting } : refusal with { Detail = refusal.Detail + advice };
     }
+
+    // No write passes a run that it waits for, or goes before a resource that it refers to.
+    private async Task<bool> WriteEarlierAsync(Entry deleted, FollowStep refused, FollowPlan plan)
+    {
+        var earlier = plan.OvertakenBy(deleted, _fleet.Holdings.All).Select(static entry => entry.Id).ToHashSet();
+        var writes = plan.Steps.SkipWhile(one => one != refused).Skip(1).TakeWhile(static one => one.Kind != FollowStepKind.AwaitRun)
+            .Where(static one => one.Kind == FollowStepKind.Write);
+        var (lacking, hasMoved) = (new HashSet<long>(), false);
+        foreach (var write in writes.Prepend(refused))
+        {
+            if (_fleet.Holdings.Find(write.Entry.Id) is null) lacking.Add(Entry.NameOf(write.Entry.Address));
+            else if (write != refused && earlier.Contains(write.Entry.Id) && !write.Entry.Needs.Any(lacking.Contains))
+                hasMoved |= (await _steps.RunAsync(write)).State != StepState.Failed;
+        }
+
+        return hasMoved;
+    }
+
+    private string? WhyNotDeletedEarly(Entry deleted, FollowPlan plan) =>
+        plan.EndangeredBy(deleted, _fleet.Holdings.All) is { } dependent ? $"{dependent.Address} still depends on a deleted resource"
+        : plan.OvertakenBy(deleted, _fleet.Holdings.All).FirstOrDefault() is { } changed
+            ? $"{changed.Address} may lack a change that preceded the deletion of {deleted.Address}"
+        : null;
 
     private async Task<string?> WhyNotStartedAsync(Entry run)
     {

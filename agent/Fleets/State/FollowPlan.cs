@@ -28,8 +28,8 @@ internal sealed record FollowStep(FollowStepKind Kind, Entry Entry, Holding? For
 /// <summary>The steps that bring a site from its holdings to an edition, and what the site has beyond it.</summary>
 /// <remarks>
 /// A follower waits for a Job only where the author has seen it finished before a later write. A hook's Job waits up to 2 minutes for
-/// earlier resources to roll out. A deletion goes before its turn only to free a name, and only if no resource that stays depends on it. An
-/// edition has no earlier states, so the site cannot repeat the changes by which the author had moved those dependents away.
+/// earlier resources to roll out. A deletion goes before its turn only to free a name, and only if no resource that stays depends on it or
+/// lacks an earlier change. No profile need name every reference, and an edition has no earlier states that the site could repeat.
 /// A resource that was deleted and created again is updated instead, if its deletion might cascade to a resource that stays.
 /// </remarks>
 internal sealed class FollowPlan
@@ -37,13 +37,16 @@ internal sealed class FollowPlan
     private readonly Dictionary<long, Holding> _held;
     private readonly HashSet<long> _deleted;
     private readonly List<Holding> _others;
+    private readonly EarlierChanges _earlier;
     private readonly Dictionary<long, Entry> _missing = [];
 
     /// <param name="edition">The edition.</param>
     /// <param name="holdings">What the site has. None of them is only begun.</param>
     /// <param name="isAuthor">Whether the site is the author, which runs no hooks and waits for nothing.</param>
-    public FollowPlan(Edition edition, IEnumerable<Holding> holdings, bool isAuthor)
+    /// <param name="followed">The last write of the edition that the site has last applied as a whole; null where that is unknown.</param>
+    public FollowPlan(Edition edition, IEnumerable<Holding> holdings, bool isAuthor, WritePlace? followed = null)
     {
+        _earlier = new(edition, followed);
         _held = holdings.ToDictionary(static holding => holding.Id);
         _deleted = [.. edition.Deletions.Select(static deletion => deletion.Id)];
         var ids = edition.Entries.Select(static entry => entry.Id).ToHashSet();
@@ -95,6 +98,10 @@ internal sealed class FollowPlan
         return null;
     }
 
+    /// <inheritdoc cref="EarlierChanges.Before"/>
+    public IEnumerable<Entry> OvertakenBy(Entry deleted, IEnumerable<Holding> holdings) =>
+        _earlier.Before(deleted, holdings.Where(static held => held.Exists).Select(static held => held.Entry));
+
     private static bool IsPassing(Entry entry) => entry.Removed != 0 || (entry.Is(EntryMarks.Hook) && entry.Is(EntryMarks.Run));
 
     private IEnumerable<Placed> StepsOf(Entry entry, bool isAuthor)
@@ -139,8 +146,17 @@ internal sealed class FollowPlan
         if (_others.Find(other => other.Exists && other.Entry.Address == entry.Address) is not { } former) return;
         _others.Remove(former);
         var isReplaced = _deleted.Contains(former.Id) && !former.Entry.Is(EntryMarks.Lasting)
-            && EndangeredBy(former.Entry, _held.Values) is null;
+            && EndangeredBy(former.Entry, _held.Values) is null && !IsOutOfTurn(former.Entry, entry);
         Steps.Add(isReplaced ? EndOf(former) : new(FollowStepKind.Inherit, entry, former));
+    }
+
+    // A new resource is created in its last state, which may already refer to the successor by the name that both have.
+    private bool IsOutOfTurn(Entry deleted, Entry successor)
+    {
+        if (!deleted.Is(EntryMarks.Cascades)) return false;
+        var written = Steps.Where(static step => step.Kind == FollowStepKind.Write).Select(static step => step.Entry).ToList();
+        return written.Exists(one => one.Changed > successor.Created)
+            || OvertakenBy(deleted, _held.Values).ExceptBy(written.Select(static one => one.Id), static one => one.Id).Any();
     }
 
     private sealed record Placed(long Place, FollowStep Step);

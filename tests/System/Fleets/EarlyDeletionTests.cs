@@ -45,18 +45,34 @@ public sealed class EarlyDeletionTests : Chain
         Assert.Single(At(shop).Writes, "POST /v1/notes");
     }
 
+    [Fact]
+    public async Task AnEarlierChangeGoesBeforeADeletionThatFreesANameThoughTheProfileHasNoReference()
+    {
+        var shop = await SleeperAsync("/v1/orders", """{"code":"a"}""", """{"name":"n","order":101}""", hasReferences: false);
+        await ExpectAsync(201, Office, "POST", "/v1/orders", Till, """{"code":"b"}""");
+        await ExpectAsync(200, Office, "PATCH", Note, Till, """{"order":0}""");
+        await ExpectAsync(200, Office, "DELETE", "/v1/orders/1", Till);
+        await ExpectAsync(200, Office, "PATCH", "/v1/orders/2", Till, """{"code":"a"}""");
+        await WakeAsync(shop, "ready");
+
+        Assert.Equal("0", At(shop)[Note, "order"]);
+        Assert.Single(At(shop).Writes, "POST /v1/notes");
+    }
+
     private static string IdIn(string response) => $"{JsonNode.Parse(response.Split('\n')[0])!["id"]}";
 
-    private async Task<Site> SleeperAsync(string parents, string parent, string child)
+    private async Task<Site> SleeperAsync(string parents, string parent, string child, bool hasReferences = true)
     {
         var profile = Path.Combine(Office.Directory, "notes.json");
+        var references = """
+            "order":{"resource":"orders","dependency":"reliance"},"item":{"resource":"items","dependency":"reliance"}
+            """;
         await File.WriteAllTextAsync(profile, """
             {"profile":"shop","services":{"shop":{"resources":{
               "orders":{"collection":"/v1/orders"},
               "items":{"collection":"/v1/items","id":"name","idChosenBy":"client"},
-              "notes":{"collection":"/v1/notes","id":"name","idChosenBy":"client","references":{
-                "order":{"resource":"orders","dependency":"reliance"},"item":{"resource":"items","dependency":"reliance"}}}}}}}
-            """);
+              "notes":{"collection":"/v1/notes","id":"name","idChosenBy":"client","references":{REFERENCES}}}}}}
+            """.Replace("REFERENCES", hasReferences ? references : "", StringComparison.Ordinal));
         var shop = NewSite("shop-1", await InviteShopsAsync());
         Office.Settings["CHEOPS_PROFILES"] = shop.Settings["CHEOPS_PROFILES"] = profile;
         await Office.EndAsync();

@@ -55,6 +55,26 @@ public sealed class DraftTests
         Assert.Equal(["Delete web", "Write web", "Inherit claim", "Write claim", "Delete old"], StepsFrom(held));
     }
 
+    // A word is a write of that resource, and a word with a minus its deletion. No reference is known.
+    [Theory]
+    [InlineData("note -tea tea", "Write note,Delete tea,Write tea")]
+    [InlineData("-tea tea note", "Delete tea,Write tea,Write note")]
+    [InlineData("note -tea tea note", "Inherit tea,Write tea,Write note")]
+    [InlineData("new -tea tea new", "Write new,Inherit tea,Write tea")]
+    public void A_deletion_that_may_cascade_overtakes_no_earlier_change(string writes, string steps)
+    {
+        foreach (var address in (string[])["note", "tea", "tea"]) Write(address, $"{_draft.Place}", EntryMarks.Cascades);
+        var (held, followed) = (Held(), _draft.ToEdition().Ancestry[^1]);
+        foreach (var word in writes.Split(' '))
+        {
+            if (word is ['-', .. var deleted]) Apply(DraftChange.Of(DraftChangeKind.Delete, deleted));
+            else Write(word, $"{_draft.Place}", EntryMarks.Cascades);
+        }
+
+        var plan = new FollowPlan(_draft.ToEdition(), held, isAuthor: false, followed);
+        Assert.Equal(steps.Split(','), plan.Steps.Select(step => $"{step.Kind} {step.Entry.Address}"));
+    }
+
     [Fact]
     public void What_an_edition_merely_lacks_is_not_deleted()
     {
