@@ -11,23 +11,15 @@ using Cheops.Agent.Translation.Resources;
 namespace Cheops.Agent.Replication.Fleets;
 
 /// <summary>Finds the site's own resource that a create would make a second time. A service that chooses ids may allow that.</summary>
-internal sealed class Adoption(ReplicationContext context, LocalInstance instance, Action<string> warn)
+internal sealed class Adoption(ReplicationContext context, LocalInstance instance)
 {
     private const ReadOptions Reading = ReadOptions.WithFallback | ReadOptions.ForAgent;
 
-    // What has lately happened in each collection that has no natural key.
-    private readonly ExpiringMap<string, Signs> _signs = new(1_024, TimeSpan.FromMinutes(10), context.Time);
+    // The collections without a natural key for which an incident was lately raised.
+    private readonly ExpiringMap<string, bool> _doubted = new(1_024, TimeSpan.FromMinutes(10), context.Time);
 
     /// <summary>Adopts the resource with a local id. Null when there is none; a failure when it differs and is not overwritten.</summary>
     public delegate Task<StepResult?> Adopt(string localId, bool overwrites);
-
-    [Flags]
-    private enum Signs
-    {
-        None = 0,
-        AdoptedEqual = 1,
-        CreatedBesideOwn = 2,
-    }
 
     /// <summary>The result of the adoption; null when the resource is to be created.</summary>
     public async Task<StepResult?> TryAsync(string fleet, DecodedOperation create, DecodedOperation repair, Adopt adopt, bool overwrites)
@@ -79,20 +71,18 @@ internal sealed class Adoption(ReplicationContext context, LocalInstance instanc
         var values = NaturalKey.OfValues(kind, instance.Ids.ToLocal(create, create.Body).Span, ComparedBy(repair));
         var alike = await FindOwnAsync(create, instance.Ids.SearchFor(create, values));
         var result = WhyNotListed(alike) ?? await AdoptEqualAsync(alike, adopt);
-        if (result?.State != StepState.Waiting) Note(fleet, create.Path, result is null ? Signs.CreatedBesideOwn : Signs.AdoptedEqual);
+        if (result is null) RaiseDoubt(fleet, create.Path);
         return result;
     }
 
-    // A service that has some of the fleet's resources may have others in an older state, which nothing tells from its own.
-    private void Note(string fleet, string collection, Signs sign)
+    // The service may have the resource in an older state, and nothing tells that from one of the site's own.
+    private void RaiseDoubt(string fleet, string collection)
     {
-        var known = _signs.Find($"{fleet} {collection}");
-        _signs.Set($"{fleet} {collection}", known | sign);
-        if (known.HasFlag(sign) || (known | sign) == Signs.AdoptedEqual) return;
+        if (_doubted.Find($"{fleet} {collection}")) return;
+        _doubted.Set($"{fleet} {collection}", true);
 
         var doubt = $"the fleet {fleet} has created resources in {collection} beside those that {context.Site} already had. "
             + "Without a 'naturalKey' in the profile, only equal ones are recognized: look for duplicates there, and delete the older ones";
-        if (known == Signs.None) warn(doubt);
-        else context.Events.Publish(new DataDamaged(doubt));
+        context.Events.Publish(new DataDamaged(doubt));
     }
 }

@@ -32,7 +32,7 @@ internal sealed class SiteFleets
             Trust = around.Trust,
             Links = new MeshFleetLinks(context.Mesh, context.Deadlines, around.IsMetered),
             Resources = new FleetResources(
-                context, instance, shared.Executor, repairer, sender, _records, _writes, new(context, instance, warn), broad,
+                context, instance, shared.Executor, repairer, sender, _records, _writes, new(context, instance), broad,
                 new(context.Site, _records, shared.Runs.OtherGroups)),
             Labels = around.Labels,
             Files = around.Files,

@@ -110,6 +110,16 @@ public sealed class FleetTests : Chain
     }
 
     [Fact]
+    public async Task WithoutANaturalKeyTheFirstCreateBesideAnOwnResourceIsAnIncident()
+    {
+        var shop = await JoinAsync("shop-1", await InviteShopsAsync());
+        await ExpectAsync(201, shop, "POST", "/v1/orders", null, """{"key":"a","count":1}""");
+        await ExpectAsync(201, Office, "POST", "/v1/orders", Founding, """{"key":"a","count":2}""");
+        await RunAsync(Office, "fleets", "till", "--wait");
+        Assert.Contains("look for duplicates", (await shop.CheopsAsync("status")).Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task ANameThatTheAuthorHasFreedIsFreedAtAShopThatHasSlept()
     {
         var shop = await JoinAsync("shop-1", await InviteShopsAsync());
