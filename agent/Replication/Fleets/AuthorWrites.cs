@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Collections.Immutable;
 using Cheops.Agent.Fleets;
 using Cheops.Agent.Fleets.State;
 using Cheops.Agent.Interception;
@@ -24,13 +25,15 @@ namespace Cheops.Agent.Replication.Fleets;
 internal sealed record AuthorWrite(ExecutionOutcome Outcome, StepResult Recorded = default);
 
 /// <summary>Carries a client's write out at the author, and brings its result into the draft. The caller has the fleet's turn.</summary>
-/// <remarks>A dependent whose read is refused before a deletion, and gets 404 afterwards, counts as deleted with it.</remarks>
 internal sealed class AuthorWrites(
     ReplicationContext context, LocalInstance instance, OperationExecutor executor, DirectSender sender, FleetRecords records,
     ContentCapture capture)
 {
     // The last write of each fleet while it is not settled. Only this has its credential.
     private readonly ConcurrentDictionary<string, Unsettled> _unsettled = new(StringComparer.Ordinal);
+
+    // Of each fleet's last write, if it is a deletion: the ids of the dependents whose reads were refused before it.
+    private readonly ConcurrentDictionary<string, ImmutableArray<long>> _hidden = new(StringComparer.Ordinal);
 
     private sealed record Unsettled(DecodedOperation Write, ExecutionOutcome? Outcome);
 
@@ -41,9 +44,10 @@ internal sealed class AuthorWrites(
         var fleet = author.Head.Name;
         RequireOwnPath(fleet, write);
         RequireOwner(author, write);
-        if (write.Kind == OperationKind.Delete) await NoteMissingDependentsAsync(author, write);
+        var hidden = write.Kind == OperationKind.Delete ? await LookAtDependentsAsync(author, write) : [];
         var evidence = write.Kind == OperationKind.Delete ? await ReadBeforeAsync(fleet, write) : null;
-        await author.IntendAsync(IntentOf(write), capture.EntriesAddedBy(author, write));
+        await author.IntendAsync(IntentOf(write, hidden), capture.EntriesAddedBy(author, write));
+        _hidden[fleet] = hidden;
         _unsettled[fleet] = new(write, null);
         if (write.Kind == OperationKind.Delete) author.NoteDeletion(write.AtUnixMs, string.Join(' ', write.Marks()));
         var outcome = await SendAsync(fleet, write);
@@ -95,7 +99,7 @@ internal sealed class AuthorWrites(
         }
 
         if (recorded.State != StepState.Waiting) End(author, write).NoteSettled();
-        else if (!author.IsUnsettled) await author.IntendAsync(IntentOf(write), addedEntries: 0);
+        else if (!author.IsUnsettled) await author.IntendAsync(IntentOf(write, []), addedEntries: 0);
         return new(outcome, recorded);
     }
 
@@ -103,8 +107,9 @@ internal sealed class AuthorWrites(
     /// <remarks>No credential is stored. After a start, a write that had one is looked for with the site's own, or its stand-in.</remarks>
     public async Task<StepResult> SettleAsync(Author author, ReadOnlyMemory<byte> intent)
     {
-        if (ReadIntent(intent) is not var (stored, actor))
+        if (ReadIntent(intent) is not var (stored, actor, hidden))
             return new(StepState.Failed, "the record of the write is damaged. Apply the fleet's resources again");
+        _hidden[author.Head.Name] = hidden;
         var (write, outcome) = _unsettled.GetValueOrDefault(author.Head.Name) is { } live && live.Write.Id == stored.Id
             ? live
             : new(stored, null);
@@ -273,9 +278,18 @@ internal sealed class AuthorWrites(
         var why = isInFleet
             ? "the resource holds data or other resources, so a fleet does not delete it at other sites"
             : $"the resource is not in the fleet {author.Head.Name}";
-        return outcome?.Kind != OutcomeKind.Done || (isInFleet && !isLasting) ? StepResult.Done
+        return outcome?.Kind != OutcomeKind.Done || (isInFleet && !isLasting) ? new(StepState.Done, WarningOfHidden(author))
             : new(StepState.Shared, $"{write.Replicant.MetaId} is deleted at {context.Site} alone: {why}");
     }
+
+    private ImmutableArray<long> HiddenAt(Author author) => _hidden.GetValueOrDefault(author.Head.Name, []);
+
+    private string WarningOfHidden(Author author) =>
+        HiddenAt(author).Select(author.Fleet.Holdings.Find).FirstOrDefault(static held => held?.Finding == DriftWatch.Missing)
+            is { Entry.Address: var address }
+            ? $"{address} stays in the fleet: its read was refused before the deletion, so its 404 now does not show that it is deleted. "
+                + "If it is, delete it with the fleet's scope too"
+            : "";
 
     // A service that records owners deletes only what is owned, and that is in no fleet. No user deletes what was missing before.
     private static IEnumerable<Holding> DependentsOf(Author author, DecodedOperation deletion, string address, HashSet<string> seen) =>
@@ -284,8 +298,10 @@ internal sealed class AuthorWrites(
             .Where(static held => held is { Exists: true, Finding: not DriftWatch.Missing });
 
     // Afterwards, nothing tells what the service has deleted from what it had lost, or hides from this user.
-    private async Task NoteMissingDependentsAsync(Author author, DecodedOperation deletion)
+    // It notes those that are missing, and returns the ids of those whose reads are refused.
+    private async Task<ImmutableArray<long>> LookAtDependentsAsync(Author author, DecodedOperation deletion)
     {
+        var hidden = ImmutableArray.CreateBuilder<long>();
         using var documents = context.Documents.OpenUnlessWithin();
         var first = records.AddressOf(deletion.Replicant);
         var (seen, open) = (new HashSet<string> { first }, new Queue<string>([first]));
@@ -298,8 +314,11 @@ internal sealed class AuthorWrites(
                 else if (read.Content is null && FollowerRequests.ResultOf(read.Reply) is { State: StepState.Waiting } unread)
                     throw Unread(held, unread.Detail);
                 else open.Enqueue(held.Entry.Address);
+                if (read is { IsGone: false, Content: null, Reply.IsTooLarge: false }) hidden.Add(held.Id);
             }
         }
+
+        return hidden.ToImmutable();
 
         FleetException Unread(Holding dependent, string reason) => new(
             503,
@@ -317,7 +336,9 @@ internal sealed class AuthorWrites(
                 : read.Content is null ? FollowerRequests.ResultOf(read.Reply)
                 : StepResult.Done;
             if (result.State == StepState.Waiting) return result;
-            if (read.IsGone) author.Delete(held.Entry.Address);
+            if (!read.IsGone) continue;
+            if (HiddenAt(author).Contains(held.Id)) author.Fleet.Follower.Drift.NoteMissing(held);
+            else author.Delete(held.Entry.Address);
         }
 
         return StepResult.Done;
@@ -336,19 +357,21 @@ internal sealed class AuthorWrites(
 
     private bool HasSiteCredential(Operation request) => instance.Client.HasSiteCredential(request.Replicant.Service);
 
-    private static ReadOnlyMemory<byte> IntentOf(DecodedOperation write)
+    private static ReadOnlyMemory<byte> IntentOf(DecodedOperation write, ImmutableArray<long> hidden)
     {
         var bare = write with { Headers = HeaderLines.Where(write.Headers.Span, name => !Actor.IsOfUser(name, write.Profile)) };
-        return FleetContent.Write(Actor.Of(write).Write(new EntryWriter().Id(write.Id).Number(write.AtUnixMs)), bare).Written;
+        var intent = FleetContent.Write(Actor.Of(write).Write(new EntryWriter().Id(write.Id).Number(write.AtUnixMs)), bare);
+        return (hidden.IsEmpty ? intent : Numbers.Write(intent, hidden)).Written;
     }
 
-    private (DecodedOperation Write, Actor Actor)? ReadIntent(ReadOnlyMemory<byte> intent)
+    private (DecodedOperation Write, Actor Actor, ImmutableArray<long> Hidden)? ReadIntent(ReadOnlyMemory<byte> intent)
     {
         var reader = new EntryReader(intent);
         var (id, at, actor, request) = (reader.Id(), reader.Number(), Actor.Read(ref reader), FleetContent.Read(ref reader));
+        var hidden = reader.IsWhole ? [] : Numbers.Read(ref reader, Edition.EntriesMax);
         if (!reader.IsWhole) return null;
         var site = Principal.Operator(request.Replicant.Service, context.ProfileOf(request.Replicant));
         var reading = IsNamed(actor) && HasSiteCredential(request) ? new Actor(context.Site, site.User, site.Groups, site.Headers) : actor;
-        return (context.Decode(reading.Make(request, id) with { AtUnixMs = at }), actor);
+        return (context.Decode(reading.Make(request, id) with { AtUnixMs = at }), actor, hidden);
     }
 }

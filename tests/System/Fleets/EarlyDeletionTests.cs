@@ -59,6 +59,25 @@ public sealed class EarlyDeletionTests : Chain
         Assert.Single(At(shop).Writes, "POST /v1/notes");
     }
 
+    [Fact]
+    public async Task ADependentThatIsHiddenBeforeAndAfterADeletionStaysInTheFleet()
+    {
+        var shop = await SleeperAsync("/v1/items", """{"name":"tea"}""", """{"name":"n","item":"tea"}""");
+        (At(Office).Things[Note]["item"], At(shop).Things[Note]["item"]) = ("other", "other");
+        At(Office).ReadsRefused[Note] = 403;
+        At(Office).BeforeResponse = request =>
+        {
+            if (request == "DELETE /v1/items/tea") At(Office).ReadsRefused[Note] = 404;
+            return Task.CompletedTask;
+        };
+
+        var response = await ExpectAsync(200, Office, "DELETE", "/v1/items/tea", Till);
+        Assert.Contains($"{Note} stays in the fleet", response, StringComparison.Ordinal);
+        await shop.StartAsync();
+        await UntilAsync("the shop deletes the parent", () => At(shop).Writes.Contains("DELETE /v1/items/tea"));
+        Assert.DoesNotContain($"DELETE {Note}", At(shop).Writes);
+    }
+
     private static string IdIn(string response) => $"{JsonNode.Parse(response.Split('\n')[0])!["id"]}";
 
     private async Task<Site> SleeperAsync(string parents, string parent, string child, bool hasReferences = true)

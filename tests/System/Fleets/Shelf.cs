@@ -39,6 +39,9 @@ internal sealed class Shelf : IAsyncDisposable
     /// <summary>The one request, as <c>METHOD PATH</c>, that gets 503; null for none.</summary>
     public string? BusyFor { get; set; }
 
+    /// <summary>The status of every read of some paths, whatever is there.</summary>
+    public ConcurrentDictionary<string, int> ReadsRefused { get; } = new();
+
     /// <summary>Whether a resource says when it was created, which tells it from a later one with its id.</summary>
     public bool HasTimes { get; set; } = true;
 
@@ -70,6 +73,7 @@ internal sealed class Shelf : IAsyncDisposable
         if (BeforeEffect is { } first) await first($"{call.Method} {path}");
         var (status, answer) = IsBusy || BusyFor == $"{call.Method} {path}" ? (503, null)
             : user is null ? (401, null)
+            : call.Method == "GET" && ReadsRefused.TryGetValue(path, out var refusal) ? (refusal, null)
             : path == "/whoami" ? (200, new JsonObject { ["name"] = user })
             : (int?)body?["price"] > PriceMax ? (422, new JsonObject { ["message"] = "too expensive" })
             : Do(call.Method, path, body);
