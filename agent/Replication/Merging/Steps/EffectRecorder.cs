@@ -5,6 +5,7 @@ using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Documents;
+using Cheops.Agent.Translation.Ids;
 using Cheops.Agent.Translation.Text;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
@@ -136,6 +137,7 @@ internal sealed class EffectRecorder(StepParts parts, Deletions deletions, Actio
         {
             var isRecorded = edit.Progress.Unapplied.IsEmpty && edit.Record.LiveReplicaOf(_site) is not null;
             edit.Before = isRecorded ? null : form.Shape.Read(slot.Intent!.Before)?.Fields;
+            if (request.IsSiteOperation && !request.IsRepair()) KeepCleared(edit, form, change!);
             edit.Make(change!, mayRepeat: !CarriesDrift(slot, form, change!));
         }
     }
@@ -147,6 +149,24 @@ internal sealed class EffectRecorder(StepParts parts, Deletions deletions, Actio
         var earlier = edit.Replica?.Creates.RemoveAll(dot => !edit.Record.IsLive(dot)) ?? [];
         var own = replicant.WithReplicaOf(_site, replicant.LocalIds[_site], replicant.Identities.GetValueOrDefault(_site, ""));
         edit.Replica = new(own, earlier.Add(edit.Make(create).Dot));
+    }
+
+    // A restore needs a second request where the service clears what the first omits. Until that has set them again, they are conflicts.
+    private static void KeepCleared(RecordEdit edit, RequestForm form, Change change)
+    {
+        if (form is not { Request.Method: "PATCH", Sent.Fields: var sent }) return;
+
+        var wrapper = BodyFields.WrapperOf(form.Shape.Kind) is { } name ? FieldPointer.Member("", name) : "";
+        foreach (var value in change.Values.Where(value => value.Kind == FieldKind.Leaf && IsEmpty(value) && !IsNamed(value.Path)))
+        {
+            if (edit.Seen.At(value.Path) is not { Field.IsComparable: true } old || IsEmpty(old.Field)) continue;
+
+            edit.Add(new ConflictNote(ConflictKind.Field, old.Field, old.Change.Author, "the service has cleared it during a restore"));
+        }
+
+        static bool IsEmpty(Field value) => Field.IsUnset(value.Content) || value.Content == "\"\"";
+
+        bool IsNamed(string path) => path.Length > 0 && path != wrapper && (sent.Has(path) || IsNamed(FieldPointer.Parent(path)));
     }
 
     // A write that changes no value still adds a revision, and later requests name revisions by their numbers.

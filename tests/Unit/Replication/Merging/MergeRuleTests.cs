@@ -346,6 +346,25 @@ public sealed class MergeRuleTests : MergingSites
     }
 
     [Fact]
+    public async Task What_an_interrupted_restore_leaves_cleared_is_a_conflict()
+    {
+        await ApartAsync("{'a':'x','b':'y'}", "PATCH {'a':'lost'}", "PATCH {'a':'won','b':'kept'}");
+        await LinkAsync();
+        foreach (var store in Stores.Values)
+            store.AfterPatch = static (document, sent) => document["b"] = sent["b"]?.DeepClone() ?? "";
+        Stores["Site1"].Refuses = static asked => asked.Content.Contains("kept", StringComparison.Ordinal) ? 403 : 0;
+        await ApiAsync("Site1", HttpMethod.Post, "conflicts/restore");
+        await CrashAsync("Site1");
+        Stores["Site1"].Refuses = static _ => 0;
+        await StartAsync("Site1");
+        await Sites.PassAsync(10_000);
+        await ExpectAsync("{'a':'lost','b':''}", "b='kept'");
+
+        await ApiAsync("Site1", HttpMethod.Post, "conflicts/restore");
+        await ExpectAsync("{'a':'lost','b':'kept'}");
+    }
+
+    [Fact]
     public async Task A_value_that_only_this_replica_has_is_not_called_restored()
     {
         await ApartAsync("{'a':1}", "PATCH {'a':2}", "PATCH {'a':3}");
