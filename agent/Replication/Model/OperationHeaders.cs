@@ -31,6 +31,7 @@ internal static class OperationHeaders
     private const string Project = "project=";
     private const string Replaces = "Cheops-Replaces";
     private const string Done = "Cheops-Done";
+    private const string Vanishes = "Cheops-Vanishes";
     private const string Keeps = "Cheops-Keeps";
     private const string Ties = "Cheops-Ties";
     private const string Author = "Cheops-Author";
@@ -210,6 +211,14 @@ internal static class OperationHeaders
         && (recorded with { Body = default }).ExceededLimit() is null
             ? recorded
             : request;
+
+    /// <summary>Records that the replica was gone after a request that is no DELETE.</summary>
+    public static T AsVanishing<T>(this T request) where T : Operation =>
+        request.WithHeader(Vanishes, "1") is var recorded && (recorded with { Body = default }).ExceededLimit() is null
+            ? recorded
+            : request;
+
+    public static bool IsVanishing(this Operation request) => request.Header(Vanishes).Length > 0;
 
     /// <summary>What <see cref="WithEffect"/> has recorded; empty for none, and for a request that was derived from that one.</summary>
     public static ReadOnlyMemory<byte> RecordedEffect(this Operation request) =>

@@ -10,7 +10,6 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Merging.Steps;
 
 /// <summary>Keeps what a deletion would destroy unseen, and ends the replicants that go with a container.</summary>
-/// <remarks>Only a DELETE counts. A deletion by a field, such as CouchDB's <c>_deleted</c>, keeps no document.</remarks>
 internal sealed class Deletions(StepParts parts, Func<IEnumerable<RecordSlot>> openSlots)
 {
     private readonly RecordStore _store = parts.Store;
@@ -37,7 +36,7 @@ internal sealed class Deletions(StepParts parts, Func<IEnumerable<RecordSlot>> o
     {
         foreach (var content in _store.Read(() => ContentsOf(reader)))
         {
-            var document = await ReadAsync(content);
+            var document = await ReadAsync(content, reader);
             _store.Edit(content.Key, edit =>
             {
                 if (edit.Record.LiveReplicaOf(_site) is null) return;
@@ -49,12 +48,19 @@ internal sealed class Deletions(StepParts parts, Func<IEnumerable<RecordSlot>> o
             });
         }
 
+        await KeepOwnAsync(slot, deletion, reader);
+    }
+
+    /// <summary>The same for the replica alone, also before another request that has made its origin's replica vanish.</summary>
+    /// <exception cref="IOException">It cannot be read or stored now.</exception>
+    public async Task KeepOwnAsync(RecordSlot slot, Change deletion, DecodedOperation reader)
+    {
         // Each site speaks for its own users' changes.
         var unseen = _store.Read(() => slot.Record.Changes.Where(change =>
             change.Site == _site && !deletion.Basis.Covers(change.Dot) && change.Kind is ChangeKind.Values or ChangeKind.Action
             && change.Creates.Any(deletion.Creates.Contains)).ToList());
         var isAnyLost = unseen.Exists(static change => change.Kind == ChangeKind.Action || change.Values.Any(IsInDocument));
-        if (isAnyLost && await ReadAsync(slot) is { } own)
+        if (isAnyLost && await ReadAsync(slot, reader) is { } own)
         {
             _store.Edit(slot.Key, edit =>
             {
@@ -72,11 +78,12 @@ internal sealed class Deletions(StepParts parts, Func<IEnumerable<RecordSlot>> o
         }
 
         await _store.SyncAsync();
+    }
 
-        async Task<Document?> ReadAsync(RecordSlot of) => _store.ReplicantOf(of) is { } replicant && replicant.LocalIds.ContainsKey(_site)
+    private async Task<Document?> ReadAsync(RecordSlot of, DecodedOperation reader) =>
+        _store.ReplicantOf(of) is { } replicant && replicant.LocalIds.ContainsKey(_site)
             ? (await parts.Documents.ReadAnyhowAsync(replicant, reader)).Final().Document
             : null;
-    }
 
     /// <summary>Ends what a deletion has taken along of other groups. It comes before the deletion's own record.</summary>
     /// <exception cref="IOException">It cannot be stored now.</exception>

@@ -99,8 +99,9 @@ internal sealed class EffectRecorder(StepParts parts, Deletions deletions, Actio
     /// <param name="form">Its form for that slot.</param>
     /// <param name="outcome">Its outcome.</param>
     /// <param name="effect">What it has done to the slot's replica, unless it has made or deleted that.</param>
+    /// <param name="isGone">Whether a read after it has found no replica, as after a PUT of CouchDB's <c>_deleted</c>.</param>
     public async Task RecordAsync(
-        RecordSlot slot, DecodedOperation request, RequestForm form, ExecutionOutcome outcome, RequestEffect? effect)
+        RecordSlot slot, DecodedOperation request, RequestForm form, ExecutionOutcome outcome, RequestEffect? effect, bool isGone)
     {
         var hasMade = ReplicaAddress.Parse(outcome.Result.LocalId) is { Id.Length: > 0 } made
             && (!made.IsUncertain || outcome.Result.Status == 201);
@@ -114,6 +115,7 @@ internal sealed class EffectRecorder(StepParts parts, Deletions deletions, Actio
             : effect is { IsAction: true } ? ChangeKind.Action
             : ChangeKind.Values;
         var recorded = form.Request.WithEffect(request.Kind == form.Request.Kind ? outcome.Result.Effect : null);
+        if (isGone && kind != ChangeKind.Deletion) recorded = recorded.AsVanishing();
         var change = effect is null && kind != ChangeKind.Deletion ? null : parts.ChangeOf(kind, recorded) with
         {
             Values = [.. effect?.Values ?? []],

@@ -137,7 +137,7 @@ internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder, Act
         {
             if (isTraced) _store.Edit(slot.Key, static edit => edit.Mark(Deviation.Reordered));
             if (intent.Status == 0 && effect is not null) effect = effect with { Touched = [.. effect.Touched.Intersect(traces)] };
-            await recorder.RecordAsync(slot, request, form, isTraced ? done : outcome!, effect);
+            await recorder.RecordAsync(slot, request, form, isTraced ? done : outcome!, effect, read is { IsGone: true });
         }
         else
         {
@@ -188,7 +188,7 @@ internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder, Act
 
         // Anybody can send a body, so it is made into fields only once the service has accepted it.
         var form = await recorder.FormOfAsync(slot, request);
-        var after = before is null ? null : parts.Documents.DocumentIn(outcome.Response, form, before);
+        var (after, isGone) = (before is null ? null : parts.Documents.DocumentIn(outcome.Response, form, before), false);
         if (before is not null && after is null && _store.ReplicantOf(slot) is { } replicant && replicant.LocalIds.ContainsKey(_site))
         {
             var read = parts.Documents.Reuse(replicant, outcome.After) ?? await parts.Documents.ReadAnyhowAsync(replicant, request);
@@ -199,11 +199,11 @@ internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder, Act
                 return outcome;
             }
 
-            after = read.Document;
+            (after, isGone) = (read.Document, read.IsGone);
         }
 
         var effect = form.Request.Kind == OperationKind.Update ? recorder.EffectOf(slot, form, before, after, outcome.Result.Status) : null;
-        await recorder.RecordAsync(slot, request, form, outcome, effect);
+        await recorder.RecordAsync(slot, request, form, outcome, effect, isGone);
         if (request.Kind != OperationKind.Update || effect is { IsVisible: false } or { IsAction: true })
             await SyncAsync(slot, isSent: true);
         return outcome;

@@ -46,6 +46,14 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
 
         if (attempt.Replicant?.IsUnconfirmedAt(_site) == true) return attempt.Skip(0, Containers.Describe(attempt.Slot.Key, _site));
 
+        return await ChangeAsync(attempt);
+    }
+
+    private async Task<bool> ChangeAsync(ChangeAttempt attempt)
+    {
+        var (slot, change, request) = (attempt.Slot, attempt.Change, attempt.Request!);
+        if (change.Kind != ChangeKind.Reassertion && request.IsVanishing())
+            await deletions.KeepOwnAsync(slot, change, attempt.AllowFallback(parts.Documents.Admit(request, slot.Key)));
         return await (change.Kind == ChangeKind.Action ? ActAsync(attempt) : values.WriteIfFitAsync(attempt));
     }
 

@@ -345,6 +345,20 @@ public sealed class MergeRuleTests : MergingSites
         Assert.Empty(await ConflictsAsync("Site2"));
     }
 
+    [Theory]
+    [InlineData("PUT {'_deleted':true}", "PATCH {'a':2}")]
+    [InlineData("PATCH {'a':2}", "PUT {'_deleted':true}")]
+    [InlineData("PATCH {'_deleted':true}", "PATCH {'a':2}")]
+    public async Task A_deletion_by_a_field_keeps_the_document_with_a_change_that_it_did_not_know(string first, string second)
+    {
+        await ApartAsync("{'a':1,'b':1}", first, second);
+        await LinkAsync();
+        await Sites.PassAsync(3 * Proto.Bounds.FollowRefusedMs);
+        Assert.All(Stores.Values, store => Assert.Empty(store.Documents));
+        foreach (var name in Names)
+            Assert.Contains(await ConflictsAsync(name), one => one!["lost"]!["value"]!.ToString() == """{"a":2,"b":1}""");
+    }
+
     [Fact]
     public async Task What_an_interrupted_restore_leaves_cleared_is_a_conflict()
     {

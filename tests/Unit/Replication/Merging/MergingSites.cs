@@ -145,6 +145,7 @@ internal sealed class DocumentStore
         if (method == "PATCH") AfterPatch?.Invoke(now, PatchIn(asked.Content));
         if (now["owner"] is { } owner && !Documents.ContainsKey($"/v1/things/{owner}")) return (400, null);
 
+        if (now["_deleted"] is not null && Documents.Remove(path)) return (200, null);
         if (action == "sell") now["stock"] = (int)now["stock"]! - 1;
         else if (action == "reset") now["labels"] = new JsonObject { ["a"] = 0 };
         else if (action != "") now["power"] = action;
