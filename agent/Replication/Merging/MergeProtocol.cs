@@ -13,6 +13,7 @@ using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Agent.Replication.Merging.Sync;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Reconciliation;
+using Cheops.Agent.Support;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
@@ -88,7 +89,7 @@ internal sealed class MergeProtocol : IReplicationProtocol
         return Task.FromResult<ISiteGroup>(Open(sites));
     }
 
-    public Task StartAsync()
+    public async Task StartAsync()
     {
         var recovery = new MergeRecovery(_parts.Context, _parts.Keyring, id => FindGroup(id)?.Store, sites => Open(sites).Store);
         var isDamaged = recovery.Run(_log);
@@ -107,7 +108,9 @@ internal sealed class MergeProtocol : IReplicationProtocol
         if (!All.IsEmpty) DropOutdated();
         foreach (var group in All) group.Start();
         _isStarted = true;
-        return Task.CompletedTask;
+
+        // The log is cut already. On a full disk the next sync tries again.
+        if (recovery.Salvaged.Count > 0) await _log.SyncAsync().IgnoringErrors();
     }
 
     public Task TickAsync()

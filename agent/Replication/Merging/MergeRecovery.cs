@@ -65,6 +65,7 @@ internal sealed class MergeRecovery(
             var (frame, keyName) = StoreFrames.Unlock(stored, keyring);
             if (frame.IsEmpty) _incomplete.Add(group);
             else if (StoreFrames.DigestIn(frame) is { } digest) Compare(group, digest);
+            else if (find(StoreFrames.ShadowOf(group)) is { } store) ReplaySalvaged(store.Id, frame);
             else Replay(group, frame, keyName);
         }
         catch (Exception e) when (e is not IOException)
@@ -86,6 +87,17 @@ internal sealed class MergeRecovery(
         HasUnlockedFrames |= keyName == 0;
         store.IsUnsettled = true;
         store.Shelf.Trim();
+    }
+
+    private void ReplaySalvaged(GroupId group, ReadOnlyMemory<byte> frame)
+    {
+        if (StoreFrames.DeltaIn(frame.ToArray()) is not { } delta) return;
+
+        NoteOwn(group, delta.Key, delta.Added.OfType<Change>());
+        if (!delta.Added.IsEmpty) return;
+
+        Salvaged.RemoveAll(one => one.Group == group);
+        _salvaged.RemoveWhere(one => one.Item1 == group);
     }
 
     // The frames before a digest may have lost their keys, as long as all its records are there.

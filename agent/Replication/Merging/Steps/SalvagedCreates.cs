@@ -10,8 +10,8 @@ internal sealed record SalvagedChange(GroupId Group, ReplicantKey Key, Change Ch
 /// <summary>Records anew the replicants that this site has created behind the damage of its log, and that no other site has got.</summary>
 /// <remarks>
 /// Their deltas cannot be replayed: the version vector would then cover the lost ones too, and a site that has those would drop them. Nor
-/// can they be recorded anew at once, since they might then be there twice. So they wait until all sites are heard. A replicant that still
-/// has a record needs none of this, since its replica is verified.
+/// can they be recorded anew at once, since they might then be there twice. So they wait in the log until all sites are heard. A replicant
+/// that still has a record needs none of this, since its replica is verified.
 /// </remarks>
 internal sealed class SalvagedCreates(StepParts parts, EffectRecorder recorder)
 {
@@ -23,6 +23,7 @@ internal sealed class SalvagedCreates(StepParts parts, EffectRecorder recorder)
     {
         var intents = _store.Slots.Select(static slot => slot.Intent?.Request.Id).ToHashSet();
         _waiting = [.. salvaged.Where(one => !intents.Contains(one.Change.Id)).OrderBy(static one => one.Change.Dot.Number)];
+        _store.SaveSalvaged([.. _waiting.Select(static one => new Delta(one.Key, [one.Change], []))]);
         foreach (var one in _waiting) parts.Shared.Blobs.Retain(one.Change.Request?.BodyHash ?? default);
     }
 
@@ -31,6 +32,7 @@ internal sealed class SalvagedCreates(StepParts parts, EffectRecorder recorder)
         if (_waiting.Count == 0 || !_store.HasHeardAll) return;
 
         (var all, _waiting) = (_waiting, []);
+        _store.SaveSalvaged([]);
         var created = new HashSet<ReplicantKey>();
         var ofKey = all.ToLookup(static one => one.Key, static one => one.Change);
         foreach (var (_, key, change) in all)

@@ -26,6 +26,10 @@ internal sealed class LogCompactor(MergeLog log)
         foreach (var store in stores())
         {
             store.SaveGroup();
+            store.Transact(() =>
+            {
+                if (!store.Salvaged.IsEmpty) store.SaveSalvaged(store.Salvaged);
+            });
             size += await SaveAnewAsync(store, static _ => true);
             store.SaveDigest();
         }
@@ -46,6 +50,7 @@ internal sealed class LogCompactor(MergeLog log)
             store.Transact(() =>
             {
                 if (store.IsUnsettled) store.SaveDigest();
+                if (!store.Salvaged.IsEmpty) needed.Add(store.SalvageKeyName);
                 foreach (var slot in store.Slots) needed.Add(slot.KeyName);
             });
         }

@@ -101,6 +101,12 @@ internal sealed class RecordStore
     /// <summary>Why nothing can be recorded now; null when it can.</summary>
     public IOException? Problem => _log.Problem;
 
+    /// <summary>This site's changes from behind a damage of the log, which wait to be recorded anew. Each is a delta of its own.</summary>
+    public ImmutableArray<Delta> Salvaged { get; private set; } = [];
+
+    /// <summary>The name of the key that locks those in the log; 0 for none.</summary>
+    public UInt128 SalvageKeyName { get; private set; }
+
     public RecordSlot? Find(ReplicantKey key) => _slots.GetValueOrDefault(key);
 
     public RecordSlot SlotOf(ReplicantKey key) => Find(key) ?? (_slots[key] = new(key, this));
@@ -208,6 +214,15 @@ internal sealed class RecordStore
 
     /// <summary>Stores the group's own state.</summary>
     public void SaveGroup() => Transact(() => _frames.Add(StoreFrames.OfGroup(this)));
+
+    /// <summary>Stores <see cref="Salvaged"/>, in place of the earlier ones.</summary>
+    public void SaveSalvaged(ImmutableArray<Delta> salvaged) => Transact(() =>
+    {
+        (Salvaged, SalvageKeyName) = (salvaged, salvaged.IsEmpty ? 0 : Keyring.NewName());
+        var shadow = StoreFrames.ShadowOf(Id);
+        _frames.Add(StoreFrames.OfDelta(shadow, new(new("", "", ""), [], [])));
+        foreach (var delta in salvaged) _frames.Add(StoreFrames.Lock(StoreFrames.OfDelta(shadow, delta), SalvageKeyName, _log.Keyring));
+    });
 
     /// <summary>Stores a whole record, and returns its size.</summary>
     public int SaveRecord(RecordSlot slot, bool isChanged)

@@ -61,6 +61,12 @@ internal static class StoreFrames
         return (keyring.Unlock(name, reader.Rest.Span), name);
     }
 
+    /// <summary>
+    /// The id under which a group's salvaged changes are stored as deltas; an empty delta ends the earlier ones. No group has that id, so
+    /// earlier releases skip them. The shadow of a shadow is the group.
+    /// </summary>
+    public static GroupId ShadowOf(GroupId group) => new(~group.Value);
+
     public static GroupId GroupOf(ReadOnlyMemory<byte> frame) => GroupId.Read(frame.Span[1..]);
 
     /// <summary>Whether a start could read a frame about a record.</summary>

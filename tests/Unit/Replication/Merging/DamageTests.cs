@@ -66,6 +66,31 @@ public sealed class DamageTests : MergingSites
     }
 
     [Fact]
+    public async Task Salvaged_creates_outlast_restarts_and_are_recorded_once()
+    {
+        await CutWithAsync("{'n':0}");
+        var before = (await RecordsOfSite1Async()).Count;
+        for (var n = 1; n <= 3; n++) await SendAsync(1, "PUT", $"{{'n':{n}}}", $"{Item}{n}");
+        await RestartDamagedAsync(before);
+        await RestartAsync();
+        await LinkAsync();
+        await Sites.PassAsync(15_000);
+        Assert.All(Names, name => Assert.Equal("a=0 a1=1 a2=2 a3=3", Describe(name)));
+
+        await SendAsync(2, "DELETE", path: $"{Item}3");
+        await LinkAsync();
+        await RestartAsync();
+        await Sites.PassAsync(15_000);
+        Assert.All(Names, name => Assert.Equal("a=0 a1=1 a2=2", Describe(name)));
+
+        async Task RestartAsync()
+        {
+            await CrashAsync("Site1");
+            await StartAsync("Site1");
+        }
+    }
+
+    [Fact]
     public async Task A_crash_is_no_incident()
     {
         await CutWithAsync("{'n':0}");
