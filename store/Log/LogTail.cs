@@ -9,7 +9,10 @@ namespace Cheops.Store.Log;
 /// What lies behind the end that the slots of a log tell of. 1. Records that were synced after the last slot, and may have been
 /// acknowledged, are found by reading on. 2. What lies behind them is zeroed, so that nothing of a former life is ever taken for a record.
 /// </summary>
-/// <remarks>Damage to records that no slot tells of yet looks like a half-written end, and raises no incident.</remarks>
+/// <remarks>
+/// A crash leaves each sector written or zero. So a bad record without a zero sector is damaged, and counts as part of the log. Damage
+/// that zeroes a sector of a record that no slot tells of looks like a half-written end, and raises no incident.
+/// </remarks>
 internal sealed unsafe class LogTail : IDisposable
 {
     // FASTER puts a length before each record, and pads to 4 bytes after it.
@@ -44,7 +47,7 @@ internal sealed unsafe class LogTail : IDisposable
             var from = (int)(position - PageAt(position));
             Read(PageAt(position));
             var to = from;
-            while (SizeOfRecord(Page[to..], sequence, PageAt(position) + to) is > 0 and var size)
+            while (SizeOfWritten(Page[to..], sequence, PageAt(position) + to) is > 0 and var size)
             {
                 to += size;
                 sequence++;
@@ -64,6 +67,43 @@ internal sealed unsafe class LogTail : IDisposable
         if (until == kept.Until) return kept;
         _files.Sync();
         return kept with { Number = kept.Number + 1, Until = until, UntilSequence = sequence };
+    }
+
+    /// <summary>The same as <see cref="SizeOfRecord"/>, also for a record that was written whole and has changed since.</summary>
+    private static int SizeOfWritten(ReadOnlySpan<byte> bytes, ulong sequence, long position)
+    {
+        if (SizeOfRecord(bytes, sequence, position) is > 0 and var intact) return intact;
+        if (bytes.Length < LengthSize || BinaryPrimitives.ReadInt32LittleEndian(bytes) is not (not 0 and var length)) return 0;
+
+        var isPlausible = length >= LogRecord.HeaderSize && length <= bytes.Length - LengthSize;
+        if (isPlausible && LogRecord.ReadHeader(bytes.Slice(LengthSize, length), out _) == LogRecordStatus.Understood) return 0;
+
+        // The length may be what has changed, so the next record tells better.
+        var size = isPlausible ? (LengthSize + length + 3) & ~3 : LengthSize;
+        for (var next = LengthSize; next < bytes.Length; next += LengthSize)
+        {
+            if (!Begins(bytes[next..], sequence + 1)) continue;
+
+            size = next;
+            break;
+        }
+
+        return HasZeroSector(bytes[..size], position) ? 0 : size;
+    }
+
+    private static bool Begins(ReadOnlySpan<byte> bytes, ulong sequence) =>
+        BinaryPrimitives.ReadInt32LittleEndian(bytes) is >= LogRecord.HeaderSize and var length && length <= bytes.Length - LengthSize
+        && LogRecord.ReadHeader(bytes.Slice(LengthSize, length), out var record) == LogRecordStatus.Understood
+        && record.Sequence == sequence;
+
+    private static bool HasZeroSector(ReadOnlySpan<byte> bytes, long position)
+    {
+        for (var at = SectorSize - (int)(position % SectorSize); at < bytes.Length; at += SectorSize)
+        {
+            if (!bytes[at..Math.Min(bytes.Length, at + SectorSize)].ContainsAnyExcept((byte)0)) return true;
+        }
+
+        return false;
     }
 
     /// <summary>How far the next record is from one that begins here; 0 when none begins here.</summary>

@@ -205,6 +205,26 @@ public sealed class FasterOperationLogTests : OperationLogContract, IDisposable
         }
     }
 
+    [Theory]
+    [InlineData(10, 300)]
+    [InlineData(10, 1)]
+    [InlineData(10, 3)]
+    [InlineData(29, 300)]
+    [InlineData(29, 3)]
+    public async Task Damage_that_no_slot_tells_of_is_not_taken_for_a_half_written_end(int hit, int offset)
+    {
+        var positions = await FillAsync(30);
+        _disk = _disk.Crash(new Random(1));
+        await Log.DisposeAsync();
+        _disk.FlipBit((int)(positions[hit] >> 16), (positions[hit] & 0xFFFF) + offset, 3);
+        Log = Make();
+        Assert.Equal((hit, 30L - hit), (Log.Recovery.Records, Log.Recovery.Damage?.RecordsLost));
+
+        await FillAsync(5, first: hit + 1);
+        Log = await CrashAsync(Log, new Random(2), Collect([]));
+        Assert.Equal((hit + 5, null), (Log.Recovery.Records, Log.Recovery.Damage));
+    }
+
     [Fact]
     public async Task A_changed_length_never_makes_a_record_disappear_unnoticed()
     {
