@@ -1,6 +1,7 @@
 using System.Text;
 using Cheops.Agent.Replication.Documents;
 using Cheops.Agent.Translation.Documents;
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Merging.Records;
@@ -11,8 +12,7 @@ namespace Cheops.Agent.Replication.Merging.Records;
 /// </summary>
 /// <remarks>
 /// The author is a change with the same value, else the oldest request that asks for it. A value without either is one that the site has
-/// held before, or that bypassed the agent. A replica that is more than 16 replaced changes behind may reassert a value whose request is
-/// gone.
+/// held before, or that bypassed the agent, or whose request has made way for later ones (<see cref="MayHaveLostAuthor"/>).
 /// </remarks>
 /// <param name="record">The record.</param>
 /// <param name="site">The site.</param>
@@ -35,6 +35,12 @@ internal sealed class ValueAuthors(MergeRecord record, string site, Func<Operati
     public bool IsOfForbiddenAction(Field value) => _merged.At(value.Path)?.Change.Kind == ChangeKind.Reassertion
         && record.ProgressOf(site).Unapplied.Any(record.IsForbiddenAction)
         && record.Touched.Exists(path => FieldPointer.IsWithin(value.Path, path));
+
+    /// <summary>Whether another site reasserts a value whose request may be among the replaced changes that were not kept.</summary>
+    public bool MayHaveLostAuthor(Field value) =>
+        value.Overrides && _merged.At(value.Path)?.Change is { Kind: ChangeKind.Reassertion } winner && winner.Site != site
+        && record.Edits.Count(static one => one is { Kind: ChangeKind.Values, Values.IsEmpty: true }) >= Bounds.MergeReplacedKept
+        && !record.Touched.Exists(path => FieldPointer.IsWithin(value.Path, path)) && Behind(winner, value) is null;
 
     private bool IsAccepted(Change change) => change.Site == site || record.ReplicaOf(site)?.Creates.FirstOrDefault() == change.Dot;
 

@@ -39,8 +39,7 @@ internal sealed class FittedWriter(
             var lacking = planned.Values.FindAll(value => value.Kind != FieldKind.Order && !read.Document!.Fields.Shows(value));
             return (planned, Divide(form, request, lacking));
         });
-        if (forbidden is not null)
-            return new WriteResult(null, $"{FieldPointer.Display(forbidden.Path)}, since {parts.Site} has forbidden an action on it");
+        if (forbidden is not null) return new WriteResult(null, forbidden);
 
         if (parts.Shared.Index.Notes.Of(slot.Key).Has(NoteMarks.OtherForm))
         {
@@ -58,7 +57,7 @@ internal sealed class FittedWriter(
         return result;
     });
 
-    private (List<Share> Shares, Field? Forbidden) Divide(RequestForm form, Operation request, List<Field> values)
+    private (List<Share> Shares, string? Forbidden) Divide(RequestForm form, Operation request, List<Field> values)
     {
         var profile = parts.Context.ProfileOf(slot.Key);
         var authors = new ValueAuthors(slot.Record, parts.Site, sent => new(profile, form.Shape, parts.Context.Decode(sent), sent.Body));
@@ -72,8 +71,15 @@ internal sealed class FittedWriter(
             else shares.Insert(ReferenceEquals(sent, request) ? 0 : shares.Count, new(sent, author.Manager, [.. ofChange]));
         }
 
-        return (shares, values.Find(authors.IsOfForbiddenAction));
+        return (shares, values.Select(value => WhyForbidden(authors, value)).FirstOrDefault(static reason => reason is not null));
     }
+
+    private string? WhyForbidden(ValueAuthors authors, Field value) => authors.IsOfForbiddenAction(value)
+        ? $"{FieldPointer.Display(value.Path)}, since {parts.Site} has forbidden an action on it"
+        : authors.MayHaveLostAuthor(value) && !parts.Former.WasHeld(slot.Key, value)
+            ? $"{FieldPointer.Display(value.Path)}, since {parts.Site} cannot tell who has set the other sites' value. "
+                + $"To accept it, run {slot.Key.Advice("repair")} at another site"
+            : null;
 
     private bool IsSameUser(Operation one, Operation other) => one.Id == other.Id || parts.Instance.Client.IsSameUser(one, other);
 

@@ -45,7 +45,7 @@ internal sealed class FormerValues(RecordStore store, IReplicantTable table, byt
 
         public List<Field> Came { get; } = [];
 
-        public List<(Dot Change, Field Value)> Gone { get; } = [];
+        public List<(Dot Change, Field Value, bool WasHeld)> Gone { get; } = [];
     }
 
     /// <param name="Hashes">The values, oldest first.</param>
@@ -68,8 +68,9 @@ internal sealed class FormerValues(RecordStore store, IReplicantTable table, byt
         }
 
         var left = new HashSet<string>((now as Change)?.Values.Select(static value => value.Path) ?? [], StringComparer.Ordinal);
+        var wasHeld = change.Site == store.Site || slot.Record.ProgressOf(store.Site).Holds(change);
         foreach (var value in change.Values.Where(value => ValueDigests.IsReadable(value) && !left.Contains(value.Path)))
-            step.Gone.Add((change.Dot, value));
+            step.Gone.Add((change.Dot, value, wasHeld));
     }
 
     /// <summary>Stores what a transaction has replaced.</summary>
@@ -90,27 +91,36 @@ internal sealed class FormerValues(RecordStore store, IReplicantTable table, byt
     public Func<long, Replaced> Of(ReplicantKey key)
     {
         var entry = Read(key);
-        return digest => entry.Hashes.LastIndexOf(HashOf(digest)) is var at && at < 0 ? Replaced.Never
-            : at < entry.Earlier ? Replaced.BeforeStart
-            : Replaced.SinceStart;
+        return digest => Math.Max(entry.Hashes.LastIndexOf(HashOf(digest)), entry.Hashes.LastIndexOf(HashOf(~digest))) switch
+        {
+            < 0 => Replaced.Never,
+            var at => at < entry.Earlier ? Replaced.BeforeStart : Replaced.SinceStart,
+        };
     }
 
-    // A record that is new here says nothing of the fields that it once lacked.
-    private static List<Field> ReplacedBy(Step step, MergeRecord record)
+    /// <summary>Whether this site had carried out the change with a value when that was replaced.</summary>
+    public bool WasHeld(ReplicantKey key, Field value) => Read(key).Hashes.Contains(HashOf(ValueDigests.Of(value)));
+
+    // A record that is new here says nothing of the fields that it once lacked. A value that was never held has the inverse digest.
+    private static List<long> ReplacedBy(Step step, MergeRecord record)
     {
         var before = record.Edits.Where(change => !step.Added.Contains(change.Dot)).SelectMany(static change => change.Values)
             .Concat(step.Gone.Where(one => !step.Added.Contains(one.Change)).Select(static one => one.Value)).ToList();
         var had = before.Where(static value => !ValueDigests.IsUnset(value)).Select(static value => value.Path)
             .ToHashSet(StringComparer.Ordinal);
         var added = step.Came.Where(value => before.Count > 0 && !ValueDigests.IsUnset(value) && !had.Contains(value.Path));
-        return [.. added.Select(static value => value with { Content = null }), .. step.Gone.Select(static one => one.Value)];
+        return
+        [
+            .. added.Select(static value => ValueDigests.Of(value with { Content = null })),
+            .. step.Gone.Select(static one => one.WasHeld ? ValueDigests.Of(one.Value) : ~ValueDigests.Of(one.Value)),
+        ];
     }
 
-    private void Add(RecordSlot slot, List<Field> replaced)
+    private void Add(RecordSlot slot, List<long> replaced)
     {
         var (entry, isAwaited) = (Read(slot.Key), slot.Record.ProgressOf(store.Site).Deviates(Deviation.Unverified));
         var most = isAwaited ? AwaitedValuesMax : FormerValuesMax;
-        var hashes = replaced.TakeLast(most).Select(value => HashOf(ValueDigests.Of(value))).Distinct().ToList();
+        var hashes = replaced.TakeLast(most).Select(HashOf).Distinct().ToList();
         var isNew = hashes.ToHashSet();
         var earlier = entry.Hashes.Take(entry.Earlier).Count(hash => !isNew.Contains(hash));
         entry.Hashes.RemoveAll(isNew.Contains);

@@ -27,8 +27,10 @@ public sealed class MergeRightsTests : MergingSites
         await ExpectAsync("{'url':'guest','level':1}", change == "{'level':2}" ? "level=2" : "url='b'");
     }
 
-    [Fact]
-    public async Task A_value_that_its_record_has_lost_is_known_by_its_request()
+    [Theory]
+    [InlineData(0)]
+    [InlineData(Proto.Bounds.MergeReplacedKept + 4)]
+    public async Task A_refused_value_that_its_record_has_lost_does_not_arrive(int replaced)
     {
         await SendAsync(1, "PUT", "{'url':'a'}");
         await LinkAsync();
@@ -37,6 +39,7 @@ public sealed class MergeRightsTests : MergingSites
         await SettleAsync();
         Cut();
         await SendAsync(2, "PATCH", "{'locked':true}", fields: Admin);
+        for (var n = 0; n < replaced; n++) await SendAsync(1, "PATCH", $"{{'url':'b{n}'}}", fields: Admin);
         await SendAsync(1, "PATCH", "{'url':'b'}", fields: Admin);
         Stores["Site2"].Refuses = IsImmutable;
         await SettleAsync();
