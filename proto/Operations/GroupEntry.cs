@@ -32,7 +32,7 @@ public enum SiteResult : byte
 public abstract record GroupEntry
 {
     /// <summary>The newest version that this agent reads; older ones it reads too. Each site tells its own in its heartbeats.</summary>
-    public const byte Newest = 10;
+    public const byte Newest = 11;
 
     /// <summary>The first version whose readers assert every user as it is (<see cref="UserNames"/>).</summary>
     public const byte WideUsers = 5;
@@ -45,6 +45,9 @@ public abstract record GroupEntry
 
     /// <summary>The first version that has <see cref="Parts"/>.</summary>
     public const byte Sealing = 10;
+
+    /// <summary>The first version whose readers take the marks of skipped changes from a snapshot.</summary>
+    public const byte SkipMarks = 11;
 
     private protected GroupEntry()
     {

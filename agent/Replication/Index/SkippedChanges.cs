@@ -44,6 +44,13 @@ internal sealed class SkippedChanges(IReplicantTable table)
         if (Read(record) is var sites && sites.Remove(site)) Write(record, sites);
     }
 
+    /// <summary>A replicant's marks for a snapshot: each site with its last skipped division.</summary>
+    public SortedDictionary<string, string> Export(ReplicantRecord record) => Read(record);
+
+    /// <summary>Takes a replicant's marks from a snapshot.</summary>
+    /// <exception cref="IOException">The table cannot be written.</exception>
+    public void Import(ReplicantRecord record, SortedDictionary<string, string> sites) => Write(record, sites);
+
     private static byte[] KeyOf(ReplicantRecord record) => IndexKeys.Hashed('G', record.Key);
 
     private SortedDictionary<string, string> Read(ReplicantRecord record)

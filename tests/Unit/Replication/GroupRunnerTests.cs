@@ -396,6 +396,24 @@ public sealed class GroupRunnerTests(ITestOutputHelper output)
     }
 
     [Fact]
+    public async Task A_snapshot_tells_where_a_change_was_skipped()
+    {
+        using var all = new SimulatedReplicas(1);
+        var ((from, known), (to, restored)) = (all.Sites[0].ByHand(), all.Sites[1].ByHand());
+        var key = new ReplicantKey("numbers", "/v1/things", "m");
+        var created = new OutcomeEntry(new OperationId(1), "Site1", Decision.Accepted, "m", new ServiceResult(201, "17", ""));
+        await from.ApplyAsync(1, new ProposedEntry(all.Create(1, "Site1", "a")).Encode(), true);
+        await from.ApplyAsync(2, created.Encode(), true);
+        known.Skipped.Add(known.Find(from.Founding.Id, key)!, "Site3", "");
+        var pieces = new List<ReadOnlyMemory<byte>>();
+        await foreach (var piece in from.CaptureAsync()) pieces.Add(piece);
+
+        await to.RestoreAsync(2, Each(pieces));
+        var record = restored.Find(to.Founding.Id, key)!;
+        Assert.Equal((false, true), (restored.Skipped.Has(record, "Site2"), restored.Skipped.Has(record, "Site3")));
+    }
+
+    [Fact]
     public async Task A_snapshot_tells_which_sites_were_removed()
     {
         using var all = new SimulatedReplicas(1);

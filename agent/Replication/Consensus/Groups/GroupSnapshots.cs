@@ -25,7 +25,10 @@ internal sealed class GroupSnapshots(
         GroupState State,
         IReadOnlyList<ReplicantRecord> Records,
         IReadOnlyDictionary<OperationId, int> PieceNumbers,
-        int StoredPieces);
+        int StoredPieces)
+    {
+        public IReadOnlyList<SnapshotPiece.Skips> Skips { get; init; } = [];
+    }
 
     /// <summary>Yields the pieces of a snapshot of this moment.</summary>
     public async IAsyncEnumerable<ReadOnlyMemory<byte>> CaptureAsync([EnumeratorCancellation] CancellationToken cancellation)
@@ -41,11 +44,19 @@ internal sealed class GroupSnapshots(
             open = [.. group.Now.Open.Select(one => (one, one.Export(!isSealing), isSealing ? one.ExportExcerpts() : default))];
             moves = [.. group.Now.Moving];
             foreach (var (site, index) in group.Now.Removed) pieces.Add(SnapshotPiece.Of(site, index));
+            var (version, records) = (GroupReplicas.EntryVersionOf(founding, parts), new List<ReplicantRecord>());
             parts.Index.Visit(record =>
             {
-                if (record.Group == founding.Id) pieces.Add(SnapshotPiece.Of(record, GroupReplicas.EntryVersionOf(founding, parts)));
+                if (record.Group == founding.Id) records.Add(record);
                 return true;
             });
+            foreach (var record in records)
+            {
+                pieces.Add(SnapshotPiece.Of(record, version));
+                if (version >= GroupEntry.SkipMarks && parts.Index.Skipped.Export(record) is { Count: > 0 } sites)
+                    pieces.Add(SnapshotPiece.Of(new SnapshotPiece.Skips(record.Key, sites)));
+            }
+
             parts.Notes.VisitMoves(founding.Id, marks => pieces.Add(SnapshotPiece.Of(marks)));
         }
 
@@ -75,20 +86,20 @@ internal sealed class GroupSnapshots(
     /// <exception cref="IOException">A piece is malformed, or the table cannot be written.</exception>
     public async Task<Snapshot> ReadAsync(long index, IAsyncEnumerable<ReadOnlyMemory<byte>> pieces, CancellationToken cancellation)
     {
-        var records = new List<ReplicantRecord>();
+        var (records, skips) = (new List<ReplicantRecord>(), new List<SnapshotPiece.Skips>());
         var notes = parts.Notes;
         var state = new GroupState(parts.Site, founding.Sites, key => notes.MovesOf(founding.Id, key));
         var pieceNumbers = new Dictionary<OperationId, int>();
         var count = 0;
         await foreach (var piece in pieces.WithCancellation(cancellation))
         {
-            var id = Import(piece.ToArray(), state, records);
+            var id = Import(piece.ToArray(), state, records, skips);
             if (piece.Span[0] is not ((byte)'O' or (byte)'C')) continue;
             if (id is { } operation) pieceNumbers[operation] = count;
             notes.SaveRestoredPiece(founding.Id, index, count++, SnapshotPiece.Convert(piece, seals.ToStored).Span);
         }
 
-        return new Snapshot(index, state, records, pieceNumbers, count);
+        return new Snapshot(index, state, records, pieceNumbers, count) { Skips = skips };
     }
 
     /// <summary>Replaces the group's replicants in the table by the snapshot's. The caller holds the group's lock.</summary>
@@ -111,6 +122,11 @@ internal sealed class GroupSnapshots(
         foreach (var record in snapshot.Records) parts.Index.Import(record.Version > 0 ? record : record.BroughtAt(snapshot.Index));
         foreach (var operation in snapshot.State.Open.Where(operation => !keys.Contains(operation.Key)))
             RecordIfDue(operation, snapshot.State);
+        foreach (var (key, sites) in snapshot.Skips)
+        {
+            if (parts.Index.Find(founding.Id, key) is { } record) parts.Index.Skipped.Import(record, sites);
+        }
+
         parts.Notes.SaveRemoved(founding.Id, snapshot.State.Removed, snapshot.State.Absences);
         parts.Notes.SaveRestored(founding.Id, snapshot.Index, snapshot.StoredPieces);
     }
@@ -135,19 +151,23 @@ internal sealed class GroupSnapshots(
         for (var number = 0; number < restored.Count; number++)
         {
             var piece = SnapshotPiece.Convert(parts.Notes.RestoredPiece(founding.Id, restored.Index, number), seals.FromStored);
-            if (Import(piece, group.Now, []) is { } id) pieceNumbers[id] = number;
+            if (Import(piece, group.Now, [], []) is { } id) pieceNumbers[id] = number;
         }
 
         payloads.Restored(restored.Index, pieceNumbers);
     }
 
     // Returns the id of the operation whose request the piece carries; null for other pieces.
-    private OperationId? Import(ReadOnlyMemory<byte> piece, GroupState state, List<ReplicantRecord> records)
+    private OperationId? Import(
+        ReadOnlyMemory<byte> piece, GroupState state, List<ReplicantRecord> records, List<SnapshotPiece.Skips> skips)
     {
         switch (SnapshotPiece.Decode(piece, founding.Sites))
         {
             case SnapshotPiece.Created created:
                 records.Add(created.Replicant);
+                return null;
+            case SnapshotPiece.Skips skipped:
+                skips.Add(skipped);
                 return null;
             case SnapshotPiece.MoveMarks marks:
                 parts.Index.SaveMoves(founding.Id, marks.Moves);

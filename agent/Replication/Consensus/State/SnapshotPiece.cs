@@ -13,6 +13,9 @@ internal abstract record SnapshotPiece
 {
     internal sealed record Created(ReplicantRecord Replicant) : SnapshotPiece;
 
+    /// <summary>The sites at which a person has skipped a change of a replicant, each with its last skipped division.</summary>
+    internal sealed record Skips(ReplicantKey Key, SortedDictionary<string, string> Sites) : SnapshotPiece;
+
     /// <summary>A replicant's arrivals and departures.</summary>
     internal sealed record MoveMarks(ReplicantMoves Moves) : SnapshotPiece;
 
@@ -34,6 +37,13 @@ internal abstract record SnapshotPiece
         new EntryWriter().Byte((byte)'R').Bytes(replicant.ForOthers.Encode(ReplicantRecord.ReadWith(entryVersion)).Span).Written;
 
     public static ReadOnlyMemory<byte> Of(ReplicantMoves moves) => new EntryWriter().Byte((byte)'M').Bytes(moves.Encode().Span).Written;
+
+    public static ReadOnlyMemory<byte> Of(Skips skips)
+    {
+        var writer = skips.Key.Write(new EntryWriter()).Small(skips.Sites.Count);
+        foreach (var (site, shares) in skips.Sites) writer.Text(site).Text(shares);
+        return new EntryWriter().Byte((byte)'K').Bytes(writer.Written.Span).Written;
+    }
 
     public static ReadOnlyMemory<byte> Of(string removedSite, long index) =>
         new EntryWriter().Byte((byte)'X').Bytes(Encoding.ASCII.GetBytes(removedSite)).Number(index).Written;
@@ -70,6 +80,7 @@ internal abstract record SnapshotPiece
         {
             (byte)'R' when ReplicantRecord.Decode(part) is { } replicant => new Created(replicant),
             (byte)'M' when ReplicantMoves.Decode(part) is { } moves => new MoveMarks(moves),
+            (byte)'K' => DecodeSkips(part),
             (byte)'X' when IsSiteName(part.Span) => new Removed(Encoding.ASCII.GetString(part.Span), reader.Number()),
             (byte)'C' when GroupEntry.Decode(part) is ClosingEntry closing => new OpenMove(closing, reader.Number()),
             (byte)'O' when GroupEntry.Decode(part) is ProposedEntry { Operation: var operation, Parts: var parts } =>
@@ -79,6 +90,15 @@ internal abstract record SnapshotPiece
             _ => null,
         };
         return reader.IsWhole ? piece : null;
+    }
+
+    private static Skips? DecodeSkips(ReadOnlyMemory<byte> bytes)
+    {
+        var reader = new EntryReader(bytes);
+        var skips = new Skips(ReplicantKey.Read(ref reader), new(StringComparer.Ordinal));
+        for (var left = reader.Count(Bounds.PlanSiteCountMax); left > 0; left--)
+            skips.Sites[reader.Text(Bounds.SiteNameLengthMax)] = reader.Text(Bounds.SharesSizeMax);
+        return reader.IsWhole ? skips : null;
     }
 
     private static bool IsSiteName(ReadOnlySpan<byte> name) => name.Length is > 0 and <= Bounds.SiteNameLengthMax && Ascii.IsValid(name);
