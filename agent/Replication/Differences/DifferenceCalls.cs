@@ -190,7 +190,8 @@ internal sealed class DifferenceCalls(DifferenceParts parts, OwnFieldKeeper keep
                         await parts.SaveAsync(record, parts.FieldsOf(record, replica));
                 }
 
-                await TellAsync(record);
+                // What the other sites still know shows whether a backup's fields were reset since.
+                if (!parts.Restored.Awaits(entry)) await TellAsync(record);
             }
             catch (Exception e) when (e is IOException or OperationCanceledException)
             {

@@ -16,7 +16,7 @@ internal sealed class RestoreCalls(DifferenceParts parts, OwnFieldKeeper keeper)
 {
     public const string LinkService = "cheops.restores";
 
-    private const string CommonPath = "/common", KeptPath = "/kept";
+    private const string CommonPath = "/common", KeptPath = "/kept", KnownPath = "/known";
     private const int Most = Bounds.TableValueSizeMax;
 
     // Another status than the one with which an agent refuses a service that it lacks.
@@ -43,6 +43,17 @@ internal sealed class RestoreCalls(DifferenceParts parts, OwnFieldKeeper keeper)
         return mayPass ? null : fields;
     }
 
+    /// <summary>Whether the other sites know none of this site's own fields of a backup any more, as after a reset.</summary>
+    /// <returns>Null when a later attempt may tell.</returns>
+    public async Task<bool?> AreEndedAsync(ReplicantRecord record, List<OwnField> fields)
+    {
+        var statuses = new List<int>();
+        foreach (var site in record.LocalIds.Keys.Where(site => site != _context.Site))
+            statuses.Add((await AskAsync(site, KnownPath, record, [.. DifferenceParts.NamesOf(fields)]))?.Status ?? NotYet);
+        if (statuses.Distinct().ToList() is [NotYet]) return null;
+        return statuses.Contains(410) && !statuses.Contains(200);
+    }
+
     /// <summary>Whether another site's replica has that site's own values.</summary>
     public async Task<bool> HasOwnValuesAsync(ReplicantRecord record, string site) =>
         await AskAsync(site, KeptPath, record, []) is { Status: 200 };
@@ -63,6 +74,7 @@ internal sealed class RestoreCalls(DifferenceParts parts, OwnFieldKeeper keeper)
             return request.Target switch
             {
                 KeptPath => new(await SettleAsync(record) ? 200 : 409),
+                KnownPath => new(parts.Table.Find(record)?.Names.GetValueOrDefault(request.Site)?.Any(paths.Contains) == true ? 200 : 410),
                 CommonPath => record.Moves == moves ? await CommonAsync(record, user.SentBy(request.Site), paths) : new(NotYet),
                 _ => new(404),
             };

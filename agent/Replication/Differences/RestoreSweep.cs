@@ -1,3 +1,4 @@
+using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Documents;
@@ -99,12 +100,25 @@ internal sealed class RestoreSweep(DifferenceParts parts, OwnFieldKeeper keeper,
             var isLacking = fields.Exists(field => !Field.AreSame(FieldValues.At(replica, field.Path), field.Own));
             await parts.SaveAsync(record, fields, isOverwritten: isLacking);
             if (isLacking) await keeper.SettleAsync(record, user, fields);
-            return updated is not null;
+            return updated is not null && await TryReportResetAsync(record, fields);
         }
         catch (Exception e) when (e is IOException or OperationCanceledException)
         {
             // The next round tries again.
             return false;
         }
+    }
+
+    // The other sites may also have lost their data, so the own values stay, and a person decides.
+    private async Task<bool> TryReportResetAsync(ReplicantRecord record, List<OwnField> fields)
+    {
+        if (await calls.AreEndedAsync(record, fields) is not { } areEnded) return false;
+        if (!areEnded) return true;
+
+        _context.Events.Publish(new DataDamaged(
+            $"the backup has brought back own fields of {record.Key} at {_context.Site} that the other sites do not know: "
+            + $"{string.Join(", ", DifferenceParts.NamesOf(fields))}. If they were reset after the backup, "
+            + $"run {record.Key.Advice("reset", "--site", _context.Site)} again"));
+        return true;
     }
 }

@@ -248,6 +248,9 @@ internal sealed class SimulatedSites : IAsyncDisposable
         /// <summary>The log of its mergeable replicants; null before it has one.</summary>
         public MemoryOperationLog? MergeLog { get; set; }
 
+        /// <summary>The own fields that its next start gets from a backup.</summary>
+        public byte[] RestoredFile { get; set; } = [];
+
         public MemoryShelf Shelf { get; private set; } = new();
 
         /// <summary>Makes its next start one without data; it is called when other sites have reported.</summary>
@@ -313,6 +316,7 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 GoneSites = () => _all.Gone(Name),
                 TakeOverAfter = _all.TakeOverAfter,
                 NoteReported = NoteReported,
+                Restored = new(RestoredFile, left => RestoredFile = left.ToArray()),
                 DriftOf = _ => Drift,
                 Warn = (_, line) => Warnings.Enqueue(line),
             });

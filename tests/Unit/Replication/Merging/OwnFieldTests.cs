@@ -1,4 +1,5 @@
 using System.Text.Json.Nodes;
+using Cheops.Agent.Replication.Differences;
 using Cheops.Tests.Unit.Collaboration;
 
 namespace Cheops.Tests.Unit.Replication.Merging;
@@ -30,6 +31,27 @@ public sealed class OwnFieldTests : MergingSites
         Assert.DoesNotContain("reset", (await AskAsync(1, "PATCH", "{'price':5}")).ToString(), StringComparison.Ordinal);
         Assert.Equal("5 5 -", Values("price"));
         Assert.Empty(await ConflictsAsync("Site1"));
+    }
+
+    [Theory]
+    [InlineData("&", true)]
+    [InlineData("&", false)]
+    [InlineData("&~", true)]
+    [InlineData("&~", false)]
+    public async Task A_backup_that_undoes_a_reset_raises_an_incident(string symbol, bool isReset)
+    {
+        await DifferAsync(symbol);
+        var site = Sites["Site2"];
+        var backup = SavedFields.WriteFile(0, [.. site.Replication!.Index.Differences.All]);
+        if (isReset) await SucceedsAsync(CommandAsync($"{Name}/reset", "site=Site2"));
+        await Sites.PassAsync(3_000);
+        await CrashAsync("Site2");
+        site.RestoredFile = backup;
+        await StartAsync("Site2");
+        await Sites.PassAsync(30_000);
+
+        Assert.Empty(site.RestoredFile);
+        Assert.Equal(isReset, site.Incidents.All.Any(one => one.Summary.Contains("reset after the backup", StringComparison.Ordinal)));
     }
 
     [Theory]
