@@ -151,9 +151,16 @@ internal sealed class EffectCheck(
         if (note.Has(NoteMarks.Unsure) || note.LacksEffect || groups.Find(job.Group)?.LastAppliedUnixMs(key, _site) > note.ChangedUnixMs)
             return false;
         var written = new WrittenFields(FieldSelection.SentIn(change.ResourceProfile!, change, change.Body), default, now);
-        return instance.Contents.OwnFields?.HasAny(key) != true && viewer.BaselineOf(key, note).MovedIn(now)
-            .Any(name => now.PathOf(name) is { } path ? written.IsAsWritten(path) : showsRemovals);
+        var baseline = viewer.BaselineOf(key, note);
+        return instance.Contents.OwnFields?.HasAny(key) != true
+            && (baseline.MovedIn(now).Any(name => now.PathOf(name) is { } path ? written.IsAsWritten(path) : showsRemovals)
+                || (note.Has(NoteMarks.Written) && OnlyAdds(written, baseline, now)));
     }
+
+    // The replica has a field that no user had written, and none of a user's that the request omits.
+    private static bool OnlyAdds(WrittenFields written, Baseline baseline, ReplicaFields now) =>
+        written.Paths.Any(path => now[path] is { LooksOwn: false } leaf && baseline.Find(leaf.Name) is null)
+        && baseline.Fields.All(field => now.PathOf(field.Name) is not { } path || written.Names(path));
 
     /// <inheritdoc/>
     public async Task NoteWrittenAsync(ReplicantRecord record, DecodedOperation writer, IReadOnlyCollection<Field> values, long atUnixMs)

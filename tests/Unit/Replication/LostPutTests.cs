@@ -128,6 +128,23 @@ public sealed class LostPutTests : CommandedSites
         Assert.Equal([body, body], _versions["Site3"][1..]);
     }
 
+    [Fact]
+    public async Task A_PUT_that_only_adds_a_field_is_one_version_after_a_crash_of_its_own_site()
+    {
+        _addsOwnField = true;
+        await ExpectEqualVersionsAsync("&", "Site1", Loss.CrashAfter, """{"value":"one"}""", """{"value":"one","note":"new"}""");
+        Assert.Empty(Sites["Site1"].Incidents.All);
+    }
+
+    [Fact]
+    public async Task A_repetition_that_may_have_added_a_version_raises_an_incident()
+    {
+        _addsOwnField = true;
+        await CreateAsync("&&", Json, """{"value":"one"}""");
+        await LoseAsync("Site1", Loss.CrashAfter, Json, """{"value":"one"}""");
+        Assert.Contains("one more version", Assert.Single(Sites["Site1"].Incidents.All).Summary, StringComparison.Ordinal);
+    }
+
     private static string ScopeOf(string symbol) => $"Scope: {string.Join($" {symbol} ", Names)}\r\n";
 
     private async Task ExpectEqualVersionsAsync(string symbol, string site, Loss loss, string first, string second, string headers = Json)

@@ -31,13 +31,25 @@ internal sealed class PutEvidence(
 
         // Only the request itself shows that its user may write to a resource that this site had before.
         var mayAdopt = attempt.Retry.HasFoundOwn || operation.TiesAt(context.Site) || (job.IsForgotten && IsNew(job));
-        if (mayAdopt || await ReadAsync(job, attempt.Cancellation) is not ({ } read, { Executed: true, IsPartial: false } found))
-            return null;
+        if (mayAdopt || await ReadAsync(job, attempt.Cancellation) is not ({ } read, { Executed: true } found)) return null;
 
         // The service was to check the identity with the request.
-        return ResourceIdentity.AreSame(job.Precondition, ResourceIdentity.Of(operation.ResourceProfile, read.Body.Span)) == false
-            ? null
-            : found;
+        if (ResourceIdentity.AreSame(job.Precondition, ResourceIdentity.Of(operation.ResourceProfile, read.Body.Span)) == false)
+            return null;
+        if (!found.IsPartial) return found;
+        ReportIfVersionMayDouble(job, read);
+        return null;
+    }
+
+    // A crash has taken the read before the request along, and no comparison looks at revisions. A condition would refuse a repetition.
+    private void ReportIfVersionMayDouble(ExecutionJob job, BufferedResponse read)
+    {
+        var put = job.Operation;
+        if (job is not { Decides: true, MayBeExecuted: true } || put.NamedRevision() is not null) return;
+        if (put.Header(OwnRevision.IfMatch).Length > 0 || OwnRevision.NumberIn(put.ResourceProfile, read) is null) return;
+        context.Events.Publish(new DataDamaged(
+            $"{job.View.Key} may have one more version at {context.Site} than at its other sites: the agent stopped during operation "
+            + $"{put.Id}, and repeats it since no read shows whether it was executed. Compare the versions before you use their numbers"));
     }
 
     public static bool Handles(DecodedOperation operation) =>
