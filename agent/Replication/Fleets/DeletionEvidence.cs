@@ -1,3 +1,4 @@
+using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Instance.Copies;
 using Cheops.Agent.Replication.Model;
@@ -31,10 +32,14 @@ internal sealed record DeletionEvidence(DecodedOperation Deletion, ReplicantReco
         var mayLinger = outcome.Result.Status == 202 || Deletion.ResourceProfile is { EndsLater: true };
         if (mayLinger || after.IsOtherThan(Record!, context.Site) || context.IsTerminating(Deletion, shown)) return null;
 
-        // A service may go on showing what it has deleted, with a mark that no profile describes.
+        // A service may go on showing what it has deleted, with a mark that no profile describes. But a field may also change by
+        // itself, so a change counts only for a request that can have meant nothing else.
         var isUnchanged = Before?.Reply.Response is { Status: 200 } former && former.Body.Span.SequenceEqual(shown.Body.Span);
-        return !isUnchanged && Deletion.Query.Length <= 1 ? null
+        return !isUnchanged && marks is null && !HasOptions() ? null
             : $"{path} still exists at {context.Site}, so the other sites keep it. If the service deletes it later, retry the request, "
                 + "or give its kind \"ends\": \"later\" in the profile";
     }
+
+    private bool HasOptions() => Deletion.Query.Length > 1 || HeaderLines.Names(Deletion.Headers.Span).Any(name =>
+        name.StartsWith("X-", StringComparison.OrdinalIgnoreCase) && !Actor.IsOfUser(name, Deletion.Profile));
 }

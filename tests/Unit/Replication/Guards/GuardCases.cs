@@ -57,6 +57,13 @@ internal static class GuardCases
             Header = "X-Shelf: test",
             Except = [(Column.Fleet, new(422, "still exists at Site1", $"Site1 -test{Tea}"))],
         },
+        ["unknown header beside a field that changes by itself"] =
+            new($"DELETE {Tea}", new(200, "", $"Site1 -test{Tea}, Site2 -test{Tea}"))
+            {
+                Given = """POST /v1/items {"name":"tea","count":4,"hasSensor":true}""",
+                Header = "X-Shelf: test",
+                Except = [(Column.Fleet, new(422, "still exists at Site1", $"Site1 -test{Tea}"))],
+            },
         ["change by an unknown parameter"] =
             new($"PATCH {Tea}?shelf=test {Price}", new(200, "", $"Site1 ~test{Tea}, Site2 ~test{Tea}"))
             {

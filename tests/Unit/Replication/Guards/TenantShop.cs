@@ -31,6 +31,7 @@ internal sealed class TenantShop(string site)
         """;
 
     private int _made;
+    private int _readings;
 
     /// <summary>The resources by their paths. Another tenant's or user's path has that name before it.</summary>
     public SortedDictionary<string, JsonObject> Things { get; } = new(StringComparer.Ordinal);
@@ -79,6 +80,12 @@ internal sealed class TenantShop(string site)
         if (method == "POST") (path, sent) = (path[..path.LastIndexOf('/')], new() { ["sold"] = true });
         if (method == "PUT") Things.TryAdd(path, []);
         if (!Things.TryGetValue(path, out var thing)) return Response(404);
+        if (method == "GET" && thing.ContainsKey("hasSensor"))
+        {
+            thing = thing.DeepClone().AsObject();
+            thing["reading"] = ++_readings;
+        }
+
         foreach (var (name, value) in sent.Where(member => member.Key != "uid")) thing[name] = value?.DeepClone();
         if (method == "DELETE" && (field is null || !thing.Remove(field))) Things.Remove(path);
         var isTask = method == "PATCH" && path.StartsWith("/v1/jobs", StringComparison.Ordinal);
