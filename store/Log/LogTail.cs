@@ -79,7 +79,7 @@ internal sealed unsafe class LogTail : IDisposable
         if (isPlausible && LogRecord.ReadHeader(bytes.Slice(LengthSize, length), out _) == LogRecordStatus.Understood) return 0;
 
         // The length may be what has changed, so the next record tells better.
-        var size = isPlausible ? (LengthSize + length + 3) & ~3 : LengthSize;
+        var size = ((isPlausible ? LengthSize + length : bytes.LastIndexOfAnyExcept((byte)0) + 1) + 3) & ~3;
         for (var next = LengthSize; next < bytes.Length; next += LengthSize)
         {
             if (!Begins(bytes[next..], sequence + 1)) continue;
@@ -88,7 +88,7 @@ internal sealed unsafe class LogTail : IDisposable
             break;
         }
 
-        return HasZeroSector(bytes[..size], position) ? 0 : size;
+        return isPlausible && HasZeroSector(bytes[..size], position) ? 0 : size;
     }
 
     private static bool Begins(ReadOnlySpan<byte> bytes, ulong sequence) =>
