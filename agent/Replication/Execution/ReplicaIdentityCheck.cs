@@ -110,9 +110,14 @@ internal sealed class ReplicaIdentityCheck(
             return result;
         }
 
-        var mayOverwrite = operation.Method != "POST" && (hasReplica ? job.Replicant!.IsTerminating : isOthers);
+        var mayOverwrite = MayReplace(job) && (hasReplica ? job.Replicant!.IsTerminating : isOthers);
         return mayOverwrite ? await CheckNameIsFreeAsync(attempt) : IdentityCheckResult.Here;
     }
+
+    // A header that chooses a tenant for all of a user's requests is no mark: the ordinary read has it.
+    private static bool MayReplace(ExecutionJob job) => job.Operation.Method != "POST"
+        || (HeaderLines.Names(job.Operation.DecodedHeaders.Acting).Any(static name => !ActingHeaders.SaysWho(name))
+            && job.View.Makes == job.View.Id && IsNamedByRequest(job));
 
     // Without a profile, a POST may have its name in any field. An id that the service chooses is in no other resource's way.
     private static bool IsNamedByRequest(ExecutionJob job) => job.View.Key.MetaId is { Length: > 0 } id

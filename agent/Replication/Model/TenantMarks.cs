@@ -50,7 +50,7 @@ internal sealed record TenantMarks(List<string> Parameters, List<string> Headers
     // A write may take its tenant from a field beside its name, or at the top of its body, unless its path has the tenant.
     private static TenantMarks? InBody(DecodedOperation operation)
     {
-        if (operation is not { Body.IsEmpty: false, Match.Resource: { } kind } || !operation.IsJson()) return null;
+        if (operation is not { Body.IsEmpty: false, ResourceProfile: { } kind } || !operation.IsJson()) return null;
         var beside = kind.Id is { Segments: [_, _, ..] segments } ? segments[..^1] : [];
         var listed = operation.Profile.Tenants.Where(static name => name.StartsWith('?')).Select(static name => name[1..]);
         foreach (var name in OfFields.Concat(listed))

@@ -173,6 +173,18 @@ public sealed class ReplicaIdentityTests : CommandedSites
     }
 
     [Theory]
+    [InlineData("PUT", Tea)]
+    [InlineData("POST", "/v1/items")]
+    public async Task A_create_overwrites_nothing_in_the_tenant_in_which_its_user_acts(string method, string target)
+    {
+        (Third.Upserts, Third.Items["prod/tea"]) = (true, Parse("{'name':'tea','price':8}"));
+        await SendAsync(method, target, All("&~") + "X-Tenant: prod\r\n", """{"name":"tea","price":1}""");
+        await Sites.PassAsync(5_000);
+        Assert.Equal(("prod/tea=1", "prod/tea=8"), (_shops["Site2"].State, Third.State));
+        Assert.Single(FailedAt("Site1"));
+    }
+
+    [Theory]
     [InlineData("&")]
     [InlineData("&&")]
     [InlineData("&~")]
@@ -230,7 +242,7 @@ public sealed class ReplicaIdentityTests : CommandedSites
         {
             if (step == "off")
             {
-                await SendAsync("PUT", "/v1/items/first", All(by), """{"name":"first","stock":3}""");
+                await SendAsync("POST", "/v1/items", All(by), """{"name":"first","stock":3}""");
                 await SendAsync("DELETE", "/v1/items/first", "");
                 await Sites.PassAsync(2_000);
                 await CrashAsync("Site3");

@@ -25,7 +25,9 @@ internal sealed class TenantShop
     {
         var (method, target) = (asked.FirstLine.Split(' ')[0], asked.FirstLine.Split(' ')[1].Split('?', '='));
         var sent = asked.Content.Length > 0 ? JsonNode.Parse(asked.Content)!.AsObject() : [];
-        var tenant = target is [_, "namespace", var named] ? named : asked.Field("X-Shop-Namespace") ?? $"{sent["namespace"] ?? "default"}";
+        var tenant = target is [_, "namespace", var named]
+            ? named
+            : asked.Field("X-Shop-Namespace") ?? asked.Field("X-Tenant") ?? $"{sent["namespace"] ?? "default"}";
         var name = target[0].Split('/') is [_, _, _, var last] ? last : $"{sent["name"]}";
         var (status, item) = Refuses(method) is > 0 and var refusal ? (refusal, null) : Answer(method, $"{tenant}/{name}", sent);
         if (method != "GET" && status < 300) Executed.Add(method);

@@ -18,7 +18,8 @@ internal sealed class CreatedIdentity(ReplicationContext context, TenantLook ten
         if (operation.Kind != OperationKind.Create || outcome is not { Kind: OutcomeKind.Done, Result.LocalId.Length: > 0 }) return outcome;
 
         // Before the resource exists, no read shows whether a parameter names the default tenant.
-        var path = job.View.Key.ItemPath(outcome.Result.LocalId);
+        var key = outcome.MetaId.Length > 0 ? job.View.Key with { MetaId = outcome.MetaId } : job.View.Key;
+        var path = key.ItemPath(outcome.Result.LocalId);
         if (job.View.IsInOtherTenant || (await tenants.FindAsync(operation, path, ReadOptions.WithFallback)).Tenant == Tenant.Other)
             return With(ServiceResult.OfOtherTenant);
 
