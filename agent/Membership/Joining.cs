@@ -83,7 +83,7 @@ internal static class Joining
 
     /// <summary>That this site cannot dial the one that has invited it, and what to do; null for any other case.</summary>
     public static string? WhyNotDialed(MemberState state, SiteEntry other) =>
-        other.Site == state.Own.Facts.AdmittedBy && LacksCertificates(state, other.Key)
+        other.Site == state.Own.Facts.AdmittedBy && !other.IsSuccessor && LacksCertificates(state, other.Key)
             ? $"{state.Own.Site} has no certificate for its own key. Unless CHEOPS_JOIN has the invitation, run 'cheops join' with it again"
             : null;
 
