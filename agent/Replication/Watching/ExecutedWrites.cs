@@ -45,11 +45,13 @@ internal sealed class ExecutedWrites(string site, BroadWrites writes, WriteReach
     private string? NameIfBroad(ExecutionJob job)
     {
         var (operation, view) = (job.Operation, job.View);
-        var (method, path) = (Encoding.ASCII.GetBytes(operation.Method), Encoding.UTF8.GetBytes(operation.Path));
         var isPlaced = operation.Kind == OperationKind.Create
             ? view.Makes != view.Id || (operation.Method == "POST" && !job.Decides && !view.MayBeAction)
+                || (IsDescribed(operation) && !operation.Target.Contains('?'))
             : operation.IsRepair() || (job.Replicant is not null && IsDescribed(operation));
-        return !isPlaced && reach.MayBeBroad(operation.Replicant.Service, MatchOf(operation), method, path, operation.Query.Length > 0)
+        if (isPlaced) return null;
+        var (method, path) = (Encoding.ASCII.GetBytes(operation.Method), Encoding.UTF8.GetBytes(operation.Path));
+        return reach.MayBeBroad(operation.Replicant.Service, MatchOf(operation), method, path, operation.Query.Length > 0)
             ? WriteReach.NameOf(operation.Profile, method, path)
             : null;
     }

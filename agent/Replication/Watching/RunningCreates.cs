@@ -21,7 +21,7 @@ namespace Cheops.Agent.Replication.Watching;
 internal sealed class RunningCreates(ReplicationContext context, ResourceIndex index)
 {
     /// <summary>How long after its start a create holds up the writes of its collection.</summary>
-    public const int HoldMs = 3_000;
+    public const int HoldMs = 4_000;
 
     /// <summary>How long after its create the index may still lack a replica's path.</summary>
     private const int IndexedWithinMs = 1_000;
@@ -43,11 +43,32 @@ internal sealed class RunningCreates(ReplicationContext context, ResourceIndex i
 
     private sealed record Made(ReplicantKey Key, byte[] Path, long Number, long At);
 
+    /// <summary>A write's path. It is split and matched at most once, however many creates are running.</summary>
+    public sealed class WrittenPath(string text)
+    {
+        private (string Kind, string? Item)? _matched;
+
+        public string Text => text;
+
+        public string[] Segments => field ??= text.Split('/');
+
+        public string Id => field ??= Uri.UnescapeDataString(text[(text.LastIndexOf('/') + 1)..]);
+
+        /// <summary>The item of a described kind that it names, by any of that kind's paths; null for none.</summary>
+        public string? ItemOf(string kind, ServiceProfile profile)
+        {
+            _matched ??= profile.Paths.Match(Encoding.Latin1.GetBytes(text)) is { Kind: PathKind.Item or PathKind.Action } match
+                ? (match.Resource!.RecordedName, text[..^match.Action.Length])
+                : ("", null);
+            return _matched.Value.Kind == kind ? _matched.Value.Item : null;
+        }
+    }
+
     /// <summary>A create, from its first attempt until its result is known. Each attempt disposes of it.</summary>
     public sealed class Running(RunningCreates all, DecodedOperation create, long startedAt) : IDisposable
     {
         private readonly TaskCompletionSource _over = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        private readonly string[] _collection = create.Replicant.Collection.TrimEnd('/').Split('/');
+        private string[]? _collection;
         private string _acceptedId = "";
         private bool? _isNamed;
 
@@ -67,8 +88,8 @@ internal sealed class RunningCreates(ReplicationContext context, ResourceIndex i
         public Task Over => _over.Task;
 
         private bool IsNamed => _isNamed ??= create.Replicant.MetaId.Length > 0
-            && (!OperationRules.IsPost(create.Match, Encoding.ASCII.GetBytes(create.Method))
-                || create.ResourceProfile is { IdChosenBy: IdChooser.Client }
+            && (create.ResourceProfile is { IdChosenBy: IdChooser.Client }
+                || (create.Method != "POST" && create.ResourceProfile is not { IsCreatedByPut: true })
                 || (create.ResourceProfile is { Collection.IsConvention: true } && HasInBody($"\"{create.Replicant.MetaId}\"")));
 
         public void Note(AttemptResult result, RetryState retry)
@@ -84,16 +105,14 @@ internal sealed class RunningCreates(ReplicationContext context, ResourceIndex i
             && (create.Replicant.MetaId == id || HasInBody($"\"{id}\"") || HasInBody($">{id}<") || HasInBody($"={id}"));
 
         /// <summary>The item in a path whose id the service may be choosing; null for none.</summary>
-        public string? ItemIn(string service, string path)
+        public string? ItemIn(string service, WrittenPath path)
         {
-            var segments = path.Split('/');
-            if (create.Replicant.Service != service || IsNamed || (_acceptedId.Length > 0 && !segments.Contains(_acceptedId))) return null;
-            var match = create.Profile.Paths.Match(Encoding.Latin1.GetBytes(path));
-            return match.Kind is PathKind.Item or PathKind.Action && match.Resource!.RecordedName == create.Resource
-                ? path[..^match.Action.Length]
-                : segments.Length > _collection.Length && _collection.Zip(segments).All(AreAlike)
-                    ? string.Join('/', segments.Take(_collection.Length + 1))
-                    : null;
+            if (create.Replicant.Service != service || path.Text == create.Replicant.Collection || IsNamed) return null;
+            if (_acceptedId.Length > 0 && !path.Segments.Contains(_acceptedId)) return null;
+            var collection = _collection ??= create.Replicant.Collection.TrimEnd('/').Split('/');
+            if (path.Segments.Length > collection.Length && collection.Zip(path.Segments).All(AreAlike))
+                return string.Join('/', path.Segments.Take(collection.Length + 1));
+            return create.ResourceProfile is { Collection.IsConvention: false } ? path.ItemOf(create.Resource, create.Profile) : null;
         }
 
         public void Dispose()
@@ -163,14 +182,12 @@ internal sealed class RunningCreates(ReplicationContext context, ResourceIndex i
     /// <summary>Whether a create may make the resource at a path, and has run for longer than writes wait. It never blocks.</summary>
     public bool IsOverdueAt(string service, ReadOnlySpan<byte> path)
     {
-        var text = TextOf(path);
+        var written = new WrittenPath(TextOf(path));
         return All().Exists(one => HasPassed(one.StartedAt, HoldMs)
-            && (one.HasName(service, IdIn(text)) || one.ItemIn(service, text) is not null));
+            && (one.HasName(service, written.Id) || one.ItemIn(service, written) is not null));
     }
 
     private static string TextOf(ReadOnlySpan<byte> path) => Encoding.Latin1.GetString(path.TrimEnd((byte)'/'));
-
-    private static string IdIn(string path) => Uri.UnescapeDataString(path[(path.LastIndexOf('/') + 1)..]);
 
     private static string NameOf(string service, ReadOnlySpan<byte> path) => service + TextOf(path);
 
@@ -197,11 +214,11 @@ internal sealed class RunningCreates(ReplicationContext context, ResourceIndex i
     // Returns the creates that may make the resource at a path. Their bodies are searched outside the lock, which every create takes.
     private async Task<List<Running>> AwaitAsync(string service, byte[] path, bool byName)
     {
-        var (text, waitMs, awaited) = (TextOf(path), 0.0, new List<Running>());
+        var (written, waitMs, awaited) = (new WrittenPath(TextOf(path)), 0.0, new List<Running>());
         foreach (var running in All())
         {
-            var isNamesake = byName && running.HasName(service, IdIn(text));
-            if (!isNamesake && (running.ItemIn(service, text) is not { } item || await IsKnownAsync(service, item))) continue;
+            var isNamesake = byName && running.HasName(service, written.Id);
+            if (!isNamesake && (running.ItemIn(service, written) is not { } item || await IsKnownAsync(service, item))) continue;
             awaited.Add(running);
             var leftMs = HoldMs - context.Time.GetElapsedTime(running.StartedAt).TotalMilliseconds;
             waitMs = Math.Max(waitMs, isNamesake ? Bounds.RecoveryTimeMaxMs : leftMs);
