@@ -14,7 +14,8 @@ namespace Cheops.Agent.Replication.Documents;
 /// <param name="touched">The fields that earlier actions have changed.</param>
 internal sealed class RequestTraces(RequestForm form, Document before, Func<string, Field?> recorded, List<string> touched)
 {
-    private readonly HashSet<string> _sent = [.. ValuesIn(form.Body ?? form.Form?.Values)];
+    private readonly ILookup<string, string> _namesOfValues =
+        ValuesIn("", form.Body ?? form.Form?.Values).ToLookup(static one => one.Content, static one => one.Name);
 
     /// <returns>
     /// The changes that the request names, and those of users' fields that had not changed by themselves so far. The latter count only if
@@ -33,10 +34,12 @@ internal sealed class RequestTraces(RequestForm form, Document before, Func<stri
         bool IsAsked(Field field) => form.EditsItem && asked.Contains(field.Path);
     }
 
-    // An action may give a field a value from its body. A number or a flag could be the same by chance.
-    private bool IsNamed(Field field, bool isAsked) => FieldPointer.IsPart(field.Path) || (form.Sent is { } sent && form.EditsItem
-        ? isAsked && sent.Fields.Shows(field)
-        : field.Content is { } content && _sent.Contains(content) && (isAsked || content is ['"', not '"', ..]));
+    private bool IsNamed(Field field, bool isAsked) => FieldPointer.IsPart(field.Path)
+        || (form.Sent is { } sent && form.EditsItem ? isAsked && sent.Fields.Shows(field) : HasSentValue(field));
+
+    // An action may give a field a value from its body. Under another name, a number or a flag could be the same by chance.
+    private bool HasSentValue(Field field) => field.Content is { } content && _namesOfValues[content].Any(name =>
+        form.Request.Method != "POST" || content is ['"', not '"', ..] || name == FieldPointer.LastName(field.Path));
 
     private bool WasSteady(Field field, bool isAsked)
     {
@@ -51,10 +54,10 @@ internal sealed class RequestTraces(RequestForm form, Document before, Func<stri
 
     private static bool IsOfUser(Field? known) => known is { Content: not null } && (known.Marks & FieldMarks.Quiet) == 0;
 
-    private static IEnumerable<string> ValuesIn(JsonNode? body) => body switch
+    private static IEnumerable<(string Name, string Content)> ValuesIn(string name, JsonNode? body) => body switch
     {
-        JsonObject members => members.SelectMany(static member => ValuesIn(member.Value)),
-        JsonArray list => list.SelectMany(ValuesIn),
-        _ => [JsonTree.WrittenFormOf(body)],
+        JsonObject members => members.SelectMany(static member => ValuesIn(member.Key, member.Value)),
+        JsonArray list => list.SelectMany(element => ValuesIn(name, element)),
+        _ => [(name, JsonTree.WrittenFormOf(body))],
     };
 }

@@ -106,6 +106,13 @@ public sealed class MergeStoryTests
     }
 
     [Fact]
+    public void A_new_number_that_a_lost_request_below_the_item_names_reaches_all_sites()
+    {
+        var scale = Ask(5, 1, Verb.Set, "replicas") with { Value = "1", Form = Form.MergePatch };
+        for (var seed = 0; seed < 8; seed++) Passes([Create, scale, new Trouble(5_010 + (6 * seed), "Site1", Mishap.Drops, 200)], seed);
+    }
+
+    [Fact]
     public void An_action_is_not_in_doubt_while_its_service_may_still_execute_it()
     {
         for (var seed = 0; seed < 8; seed++)
