@@ -55,9 +55,12 @@ internal sealed class FleetChangeLog(string self, Fleet fleet, FleetParts parts)
         : [new((fleet.Author?.Head.Epoch ?? fleet.Follower.Progress.Edition.Epoch).Count, changes.Max(static one => one.Position))];
 
     /// <inheritdoc/>
-    /// <remarks>What an author has not signed before another takes the fleet is a conflict, and no site executes it.</remarks>
-    public bool HasReceived(IReadOnlyList<LogPlace> places) => fleet.Author is not null || (Newest is { Ancestry: var ancestry }
-        && places.All(place => fleet.Head.Epoch.Count > place.Writer
+    /// <remarks>
+    /// What an author has not signed before another takes the fleet is a conflict, and no site executes it. A site that has never begun an
+    /// edition has nothing of the fleet to lose.
+    /// </remarks>
+    public bool HasReceived(IReadOnlyList<LogPlace> places) => fleet.Author is not null || !fleet.HoldsPaths
+        || (Newest is { Ancestry: var ancestry } && places.All(place => fleet.Head.Epoch.Count > place.Writer
             || (fleet.Head.Epoch.Count == place.Writer && ancestry.Any(written => written.Place >= place.Number))));
 
     /// <inheritdoc/>
