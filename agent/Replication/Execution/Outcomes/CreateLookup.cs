@@ -31,7 +31,7 @@ internal sealed class CreateLookup(
         if (evidence.Executed != false) return evidence;
 
         HashSet<string> known = [.. job.Namesakes ?? []];
-        instance.Client.InFlight.Overdue.NoteRuledOut(job.Operation.Id, () => FindStrayAsync(job, known));
+        instance.Client.InFlight.NoteRuledOut(job.Operation.Id, () => FindStrayAsync(job, known));
         return evidence;
     }
 

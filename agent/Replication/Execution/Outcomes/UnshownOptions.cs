@@ -13,7 +13,7 @@ internal static class UnshownOptions
     // These describe the request, and not the resource.
     private static readonly string[] OfRequest =
     [
-        "Forwarded", "X-Real-", "X-Remote-", "Request", "Trace", "X-B3-", "Correlation", "Csrf", "-Version", "-Date", "Length",
+        "Forwarded", "X-Real-", "Request", "Trace", "X-B3-", "Correlation", "Csrf", "-Version", "-Date", "Length",
         "MD5", "Digest", "Sha256", "Checksum", "Trailer", "User-Agent", "Content-Type",
     ];
 
@@ -27,7 +27,8 @@ internal static class UnshownOptions
         if (isData && stored is not ("" or "application/octet-stream") && put.MediaType() is [_, ..] sent && sent != stored) return false;
 
         return put.Query.Split(['?', '&'], StringSplitOptions.RemoveEmptyEntries).All(IsOfRequest)
-            && HeaderLines.Names(put.Headers.Span).All(name => !MayBeStored(name) || read.Header(name) == put.Header(name));
+            && HeaderLines.Names(put.Headers.Span).Where(name => MayBeStored(name) && put.Rules.FrontProxy?.IsUserHeader(name) != true)
+                .All(name => read.Header(name) == put.Header(name));
 
         bool IsOfRequest(string parameter) => Forms.ValueOf(parameter) == QueryCredentials.Redacted
             || put.ResourceProfile?.Revision?.Parameters.Contains(Forms.NameOf(parameter)) == true;

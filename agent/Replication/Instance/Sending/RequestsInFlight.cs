@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
 using Cheops.Proto.Operations;
@@ -21,18 +22,19 @@ internal sealed class RequestsInFlight(ReplicationContext context)
     /// </summary>
     internal const int AbandonedTimeMaxMs = 5_000;
 
+    /// <summary>Most abandoned requests that are looked for after that time.</summary>
+    private const int OverdueMax = 256;
+
     private static readonly TimeSpan Lifetime = TimeSpan.FromMilliseconds(AbandonedTimeMaxMs);
 
     // The values are the timestamps at which the requests were abandoned. An entry may not be evicted, so only time bounds their number.
     private readonly ExpiringMap<OperationId, long> _operations = new(int.MaxValue, Lifetime, context.Time);
     private readonly ExpiringMap<ReplicantKey, long> _replicants = new(int.MaxValue, Lifetime, context.Time);
+    private readonly ConcurrentDictionary<OperationId, OverdueRequest> _overdue = new();
 
     // The earlier run of the agent has ended before this one could open the data directory.
     private readonly long _startedAt = context.Time.GetTimestamp();
     private volatile bool _isEarlierRunUnknown;
-
-    /// <summary>The requests that a service may execute even later.</summary>
-    public OverdueRequests Overdue { get; } = new(context);
 
     /// <summary>Notes how a request has ended. One that never reached the service is not in flight.</summary>
     public void Note(Operation operation, InstanceRequest request, ServiceReply reply)
@@ -42,8 +44,12 @@ internal sealed class RequestsInFlight(ReplicationContext context)
         var now = context.Time.GetTimestamp();
         _operations.Set(operation.Id, now);
         if (operation.Replicant.MetaId.Length > 0) _replicants.Set(operation.Replicant, now);
-        Overdue.Watch(operation);
+        if (_overdue.Count < OverdueMax) _ = WatchAsync(operation.Id, new(context, operation.Id, operation.Replicant));
     }
+
+    /// <summary>Notes that a read has ruled out a create. Nothing follows unless its request was abandoned.</summary>
+    public void NoteRuledOut(OperationId create, Func<Task<string?>> findStray) =>
+        _overdue.GetValueOrDefault(create)?.FindStray ??= findStray;
 
     /// <summary>Notes that the agent's earlier run may have sent a change of a replicant.</summary>
     public void NoteEarlierRun(ReplicantKey key)
@@ -65,6 +71,13 @@ internal sealed class RequestsInFlight(ReplicationContext context)
         if (_operations.MayHaveAny && _operations.TryGet(operation.Id, out var own)) latest = Math.Max(latest, own);
         if (_replicants.MayHaveAny && _replicants.TryGet(operation.Replicant, out var other)) latest = Math.Max(latest, other);
         return latest == long.MinValue ? Task.CompletedTask : WaitAsync(latest, cancellation);
+    }
+
+    private async Task WatchAsync(OperationId id, OverdueRequest request)
+    {
+        if (!_overdue.TryAdd(id, request)) return;
+        await request.LookAsync().IgnoringErrors();
+        _overdue.TryRemove(id, out _);
     }
 
     private TimeSpan RemainingOf(long abandonedAt) => Lifetime - context.Time.GetElapsedTime(abandonedAt);
