@@ -77,25 +77,12 @@ internal sealed class DeleteCollection(
             if (result is WriteOutcome.Relay { Response.Status: >= 300 and < 500 }) return result;
         }
 
-        // With the query that makes a list of it, an item's path would name other sites' own resources too.
-        var query = QueryOfMembers(write);
         var accepted = new List<WriteContext>();
         foreach (var replicant in nested.Intersect(candidates).Concat(candidates.Except(nested)))
         {
             var record = replicant.Record!;
-            var deletion = About(operation, record) with { Target = record.Key.ItemPath() + query };
-            var isGone = result is WriteOutcome.RunLocally ? false : await IsGoneAsync(operation, record);
-            var isDue = result is WriteOutcome.RunLocally or WriteOutcome.Relay { Response.Status: 202 } && meant.Contains(replicant);
-            if (isGone == true)
-            {
-                deletion = deletion.DoneAt(site);
-            }
-            else if (!isDue)
-            {
-                if (isGone is null || (result is WriteOutcome.Relay { Response.Status: 202 } && nested.Contains(replicant)))
-                    write.Warn($"{record.Key.DisplayPath()} may be deleted at {site}, and stays at its other sites");
+            if (await DeletionOfAsync(write, record, result, meant.Contains(replicant), nested.Contains(replicant)) is not { } deletion)
                 continue;
-            }
 
             using var member = write.ForMember(replicant, policies.Of((ReplicationOperator)record.Operator), deletion);
             member.Shape = write.Shape with { Resource = deletion.ResourceProfile ?? write.Shape.Resource };
@@ -108,6 +95,22 @@ internal sealed class DeleteCollection(
 
         await WarnOfRemainingAsync(write, accepted);
         return result;
+    }
+
+    // What the request means for one replicant's sites, after this site's service has responded so. Null if the replicant stays.
+    private async Task<DecodedOperation?> DeletionOfAsync(
+        WriteContext write, ReplicantRecord record, WriteOutcome result, bool isListed, bool isNested)
+    {
+        // With the query that makes a list of it, an item's path would name other sites' own resources too.
+        var deletion = About(write.Operation, record) with { Target = record.Key.ItemPath() + QueryOfMembers(write) };
+        var (isUnsent, isDeferred) = (result is WriteOutcome.RunLocally, result is WriteOutcome.Relay { Response.Status: 202 });
+        var isGone = isUnsent ? false : await IsGoneAsync(write.Operation, record);
+        if (isGone == true) return deletion.DoneAt(context.Site);
+        if (isListed && (isUnsent || isDeferred)) return deletion;
+
+        if (isGone is null || (isDeferred && isNested))
+            write.Warn($"{record.Key.DisplayPath()} may be deleted at {context.Site}, and stays at its other sites");
+        return null;
     }
 
     // The deepest come first, since a service may refuse to delete what is below a deleted resource.
