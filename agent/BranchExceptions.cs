@@ -91,11 +91,6 @@ using System.Diagnostics.CodeAnalysis;
     + "Cheops.Agent.Replication.Documents.RequestForm,Cheops.Agent.Replication.Documents.Document,"
     + "Cheops.Agent.Replication.Documents.Document,System.Int32)~Cheops.Agent.Replication.Documents.RequestEffect")]
 [assembly: SuppressMessage("Maintainability", "CA1502", Scope = "member", Target =
-    "~M:Cheops.Agent.Replication.Merging.Steps.EffectRecorder.RecordAsync(Cheops.Agent.Replication.Merging.Storage.RecordSlot,"
-    + "Cheops.Agent.Replication.Model.DecodedOperation,Cheops.Agent.Replication.Documents.RequestForm,"
-    + "Cheops.Agent.Replication.Execution.Jobs.ExecutionOutcome,Cheops.Agent.Replication.Documents.RequestEffect)"
-    + "~System.Threading.Tasks.Task")]
-[assembly: SuppressMessage("Maintainability", "CA1502", Scope = "member", Target =
     "~M:Cheops.Agent.Replication.Merging.Steps.LocalChanges.SettleAsync(Cheops.Agent.Replication.Merging.Storage.RecordSlot,"
     + "Cheops.Agent.Replication.Model.DecodedOperation)~System.Threading.Tasks.Task")]
 [assembly: SuppressMessage("Maintainability", "CA1502", Scope = "member", Target =

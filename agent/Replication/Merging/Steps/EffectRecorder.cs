@@ -111,37 +111,19 @@ internal sealed class EffectRecorder(StepParts parts, Deletions deletions, Actio
             return;
         }
 
-        var kind = request.Kind == OperationKind.Delete ? ChangeKind.Deletion
-            : effect is { IsAction: true } ? ChangeKind.Action
-            : ChangeKind.Values;
-        var recorded = form.Request.WithEffect(request.Kind == form.Request.Kind ? outcome.Result.Effect : null);
-        if (isGone && kind != ChangeKind.Deletion) recorded = recorded.AsVanishing();
-        var change = effect is null && kind != ChangeKind.Deletion ? null : parts.ChangeOf(kind, recorded) with
-        {
-            Values = [.. effect?.Values ?? []],
-            Touched = [.. effect?.Touched.Take(Bounds.MergeTouchedMax) ?? []],
-            Manager = form.Manager,
-        };
-        if (kind == ChangeKind.Deletion) await deletions.EndOtherGroupsAsync(slot, request);
+        var change = ChangeOf(request, form, outcome, effect, isGone);
+        if (request.Kind == OperationKind.Delete) await deletions.EndOtherGroupsAsync(slot, request);
         _store.Transact(() =>
         {
             if (change is not null && (slot.Record.ReplicaOf(_site) is not null || form.Shape.Kind.HasNoItems))
             {
                 if (request.IsRepair() && form.Shape.Read(slot.Intent!.Before) is { } source) RecordOverruled(slot, form.Shape, source);
-                if (kind == ChangeKind.Deletion) deletions.Record(slot, change, outcome.IsTerminating);
-                else _store.Edit(slot.Key, Make);
+                if (change.Kind == ChangeKind.Deletion) deletions.Record(slot, change, outcome.IsTerminating);
+                else RecordUpdate(slot, request, form, change);
             }
 
             End(slot, isInDoubt: false);
         });
-
-        void Make(RecordEdit edit)
-        {
-            var isRecorded = edit.Progress.Unapplied.IsEmpty && edit.Record.LiveReplicaOf(_site) is not null;
-            edit.Before = isRecorded ? null : form.Shape.Read(slot.Intent!.Before)?.Fields;
-            if (request.IsSiteOperation && !request.IsRepair()) KeepCleared(edit, form, change!);
-            edit.Make(change!, mayRepeat: !CarriesDrift(slot, form, change!));
-        }
     }
 
     /// <summary>Records a create whose replica this site has. Other sites' replicas of an earlier one are brought to it.</summary>
@@ -152,6 +134,30 @@ internal sealed class EffectRecorder(StepParts parts, Deletions deletions, Actio
         var own = replicant.WithReplicaOf(_site, replicant.LocalIds[_site], replicant.Identities.GetValueOrDefault(_site, ""));
         edit.Replica = new(own, earlier.Add(edit.Make(create).Dot));
     }
+
+    // Null for a request that has changed nothing.
+    private Change? ChangeOf(DecodedOperation request, RequestForm form, ExecutionOutcome outcome, RequestEffect? effect, bool isGone)
+    {
+        var kind = request.Kind == OperationKind.Delete ? ChangeKind.Deletion
+            : effect is { IsAction: true } ? ChangeKind.Action
+            : ChangeKind.Values;
+        var recorded = form.Request.WithEffect(request.Kind == form.Request.Kind ? outcome.Result.Effect : null);
+        if (isGone && kind != ChangeKind.Deletion) recorded = recorded.AsVanishing();
+        return effect is null && kind != ChangeKind.Deletion ? null : parts.ChangeOf(kind, recorded) with
+        {
+            Values = [.. effect?.Values ?? []],
+            Touched = [.. effect?.Touched.Take(Bounds.MergeTouchedMax) ?? []],
+            Manager = form.Manager,
+        };
+    }
+
+    private void RecordUpdate(RecordSlot slot, DecodedOperation request, RequestForm form, Change change) => _store.Edit(slot.Key, edit =>
+    {
+        var isRecorded = edit.Progress.Unapplied.IsEmpty && edit.Record.LiveReplicaOf(_site) is not null;
+        edit.Before = isRecorded ? null : form.Shape.Read(slot.Intent!.Before)?.Fields;
+        if (request.IsSiteOperation && !request.IsRepair()) KeepCleared(edit, form, change);
+        edit.Make(change, mayRepeat: !CarriesDrift(slot, form, change));
+    });
 
     // A restore needs a second request where the service clears what the first omits. Until that has set them again, they are conflicts.
     private static void KeepCleared(RecordEdit edit, RequestForm form, Change change)
