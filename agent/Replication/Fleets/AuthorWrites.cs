@@ -183,8 +183,16 @@ internal sealed class AuthorWrites(
             if (outcome is null && write.Method == "POST") return StepResult.Done;
         }
 
+        var result = await CaptureAsync(author, write, actor, outcome, own);
+        return result.State != StepState.Missing ? result : isKnown ? result with { State = StepState.Failed } : StepResult.Done;
+    }
+
+    // Claims the path of the resource that a write has left, and brings that resource into the draft.
+    private async Task<StepResult> CaptureAsync(
+        Author author, DecodedOperation write, Actor actor, ExecutionOutcome? outcome, ReplicantRecord? own)
+    {
         var isMade = HasCreated(write, outcome);
-        var record = own is null || isMade ? NewRecord(fleet, write, outcome, isMade) : own;
+        var record = own is null || isMade ? NewRecord(author.Head.Name, write, outcome, isMade) : own;
         if (record.Key.ExceededLimit() is { } limit) return new(StepState.Failed, $"the new resource cannot be a replicant: {limit}");
         if (!ReferenceEquals(record, own) && await WhyNotInDefaultTenantAsync(write, record) is { } elsewhere) return elsewhere;
         if (!records.Claim(record))
@@ -206,7 +214,7 @@ internal sealed class AuthorWrites(
         }
 
         if (result.State != StepState.Done && own is null) records.Release(record);
-        return result.State != StepState.Missing ? result : isKnown ? result with { State = StepState.Failed } : StepResult.Done;
+        return result;
     }
 
     private static bool HasCreated(DecodedOperation write, ExecutionOutcome? outcome) => outcome is { Kind: OutcomeKind.Done }

@@ -170,14 +170,8 @@ internal sealed class ContentCapture(
         using var lease = new BlobLease(blobs);
         original.Content.ForgetOwn();
         var (create, repair) = await instance.Copier.InMemoryAsync(original, lease, context.Closing);
-        var (kind, note, pins) = (create.ResourceProfile!, index.Notes.Of(original.Record.Key), new JsonObject());
-
-        // What a service makes for itself differs at each site, and must not fail a follower.
-        if (kind is { Traits.RecordsWriters: false, Copy.Fields.IsEmpty: true } && original.Content.IsJson && note.Has(NoteMarks.Written))
-        {
-            var named = note.Fields.Select(static field => field.Name).Union(PatchedBy(write, kind, original));
-            repair = repair.Repairing(named.Union(before?.Repair.RepairedFields() ?? []).Order());
-        }
+        var (kind, pins) = (create.ResourceProfile!, new JsonObject());
+        repair = OfWrittenFields(repair, kind, original, write, before);
 
         var earlier = JsonTree.TryParse((before?.Pins ?? default).Span) as JsonObject;
         if (write is not null && !kind.Choosable.IsEmpty && JsonTree.TryParse(create.Body.Span) is JsonObject copy)
@@ -200,6 +194,17 @@ internal sealed class ContentCapture(
 
         JsonObject Compared(ResourceContent content) =>
             ContentComparison.FieldsOf(kind, AdoptedRecord.IsNamedByClients(kind, original.Record.Key.MetaId), [], content);
+    }
+
+    // What a service makes for itself differs at each site, and must not fail a follower.
+    private DecodedOperation OfWrittenFields(
+        DecodedOperation repair, ResourceProfile kind, Original original, DecodedOperation? write, FleetContent? before)
+    {
+        var note = index.Notes.Of(original.Record.Key);
+        if (kind is not { Traits.RecordsWriters: false, Copy.Fields.IsEmpty: true } || !original.Content.IsJson
+            || !note.Has(NoteMarks.Written)) return repair;
+        var named = note.Fields.Select(static field => field.Name).Union(PatchedBy(write, kind, original));
+        return repair.Repairing(named.Union(before?.Repair.RepairedFields() ?? []).Order());
     }
 
     // A small document keeps the bytes that earlier agents gave it, so that writing it again begins no edition.
