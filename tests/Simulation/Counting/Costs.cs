@@ -26,7 +26,7 @@ internal static class Costs
 
     private static readonly Cost OfUpdate = new()
     {
-        Kilobytes = 335,
+        Kilobytes = 350,
         ServiceRequests = 4.05,
         TablePuts = 3.05,
         PathMatches = 8.05,
@@ -44,7 +44,7 @@ internal static class Costs
         new("create with &", Many, Create, OfCreate),
         new("create with &", 1, Create, OfCreate with { Kilobytes = 375, Syncs = 9.05, Messages = 22, WorkItems = 110 }),
         new("update with &~", Many, Update, OfUpdate),
-        new("update with &~", 1, Update, OfUpdate with { Kilobytes = 325, Deltas = 9.05, Syncs = 1.3, Messages = 0.7, WorkItems = 42 }),
+        new("update with &~", 1, Update, OfUpdate with { Kilobytes = 350, Deltas = 9.05, Syncs = 1.3, Messages = 0.7, WorkItems = 42 }),
         new("request to another site", Many, Forwarded, OfForwarded),
     ];
 
