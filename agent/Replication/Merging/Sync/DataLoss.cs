@@ -27,9 +27,20 @@ internal static class DataLoss
                 edit.Progress = edit.Progress with { Passed = known, Observed = [] };
                 edit.Mark(Deviation.Unverified);
                 foreach (var change in edit.Record.Changes.Where(change => known.Covers(change.Dot))) edit.NoteTouched(change);
+                RepeatDeletion(edit, store.Site);
             });
         }
     });
+
+    // A site that lags may have had the replica created anew, before a forgotten report said that its deletion is carried out.
+    private static void RepeatDeletion(RecordEdit edit, string site)
+    {
+        if (edit.Replica is not { Replicant.IsTerminating: false } replica || edit.Record.LiveReplicaOf(site) is not null) return;
+
+        var deletion = edit.Record.Edits.LastOrDefault(change =>
+            change.Kind == ChangeKind.Deletion && edit.Progress.Holds(change) && change.Creates.Any(replica.Creates.Contains));
+        if (deletion is not null) edit.Pass(deletion, new(deletion.Dot, UnappliedState.Retried, new(0, "", "")));
+    }
 
     /// <summary>Notes that this site has all that another one has. That site's later changes are for these data.</summary>
     /// <returns>Whether it is heard for the first time since a loss.</returns>
