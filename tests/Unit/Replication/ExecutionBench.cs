@@ -43,13 +43,12 @@ internal sealed class ExecutionBench : IDisposable
         Ids = new IdTranslation(Index.Store);
         Instance = new LocalInstance(context, shop, Ids, _seal, own ?? NoServiceCredentials.Instance, bytes => bytes.Fill(7));
         var requests = new RequestBuilder(context, null!, Instance.Ids, new OwnerTranslator("Site1", Index));
+        var journal = new Journal.Recovery().Open(new MemoryOperationLog(), new LogRetention());
         var variants = new ReplicaVariants(new ShareVariant(context, new(context), Index.Skipped));
-        Execution = new OperationExecutor(context, Instance, requests, Journal, variants);
+        Execution = new OperationExecutor(context, Instance, requests, journal, variants);
     }
 
     public FakeTimeProvider Time { get; } = new();
-
-    public Journal Journal { get; } = new Journal.Recovery().Open(new MemoryOperationLog(), new LogRetention());
 
     public ProfileSet Profiles { get; }
 

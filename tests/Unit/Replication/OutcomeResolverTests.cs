@@ -46,27 +46,27 @@ public sealed class OutcomeResolverTests : IDisposable
     [InlineData(false)]
     public async Task What_stands_there_with_its_key_is_its_own(bool decides)
     {
-        await _bench.Journal.NoteSendingAsync(default, 1, Create(decides).Operation.Id);
         _shop.Ids.Add("5");
         var verdict = await _bench.CarryOutAsync(Create(decides));
         Assert.Equal((OutcomeKind.Done, "5", 0), (verdict.Kind, verdict.Result.LocalId, _shop.Creates));
     }
 
     [Theory]
-    [InlineData(null)]
-    [InlineData(503)]
-    [InlineData(409)]
-    public async Task A_create_that_no_service_has_executed_adopts_nothing_by_its_key(int? status)
+    [InlineData(false, false)]
+    [InlineData(true, true)]
+    public async Task A_create_that_was_held_up_adopts_by_its_key_only_if_it_was_sent_since(bool isSentSince, bool adopts)
     {
         var create = Create(decides: false);
-        if (status is not null)
-        {
-            await _bench.Journal.NoteSendingAsync(default, 1, create.Operation.Id);
-            await _bench.Journal.NoteResponseAsync(create.Operation.Id, status.Value, "");
-        }
+        var first = create with { MayBeExecuted = false };
+        _shop.Instead = ReplyKind.Unreachable;
+        await _bench.TryAsync(first, _bench.Begin(first));
+        _shop.Instead = isSentSince ? ReplyKind.Lost : ReplyKind.Unreachable;
+        await _bench.TryAsync(first, _bench.Begin(first));
 
+        _shop.Instead = null;
         _shop.Ids.Add("5");
-        Assert.Equal((OutcomeKind.InDoubt, 0), ((await _bench.CarryOutAsync(create)).Kind, _shop.Creates));
+        var outcome = (await _bench.TryAsync(create, _bench.Begin(create))).Outcome;
+        Assert.Equal((adopts ? OutcomeKind.Done : OutcomeKind.InDoubt, 0), (outcome?.Kind, _shop.Creates));
     }
 
     // Two things may well have one name: the other is a replicant of its own, known here under another meta-id.
@@ -110,9 +110,13 @@ public sealed class OutcomeResolverTests : IDisposable
 
         public int Creates { get; private set; }
 
+        /// <summary>What becomes of a POST in the place of its execution; null for nothing.</summary>
+        public ReplyKind? Instead { get; set; }
+
         public Task<ServiceReply> SendAsync(InstanceRequest send, CancellationToken cancellation)
         {
             var path = Encoding.ASCII.GetString(send.Target.Span).Split('?')[0];
+            if (send.Method == "POST" && Instead is { } kind) return Task.FromResult(new ServiceReply(kind, null, "no response"));
             if (send.Method == "POST")
             {
                 Creates++;

@@ -113,13 +113,21 @@ internal sealed class Journal
     public async Task NoteAcceptedAsync(GroupId group, long index, OperationId id, int status, string localId)
     {
         if (Find(id) is { } known && (known.LocalId.Length > 0 || localId.Length == 0)) return;
+        await NoteDurablyAsync(id, new(group, index, 0, status, localId));
+    }
+
+    /// <summary>Notes, durably, that a request without a note has not reached the application.</summary>
+    public Task NoteUnprocessedAsync(GroupId group, long index, OperationId id) => NoteDurablyAsync(id, new(group, index, 0, 503, ""));
+
+    private async Task NoteDurablyAsync(OperationId id, Note note)
+    {
         try
         {
-            await _log.WaitDurableAsync(await AppendAsync(ResponseKind, id, new Note(group, index, 0, status, localId)));
+            await _log.WaitDurableAsync(await AppendAsync(ResponseKind, id, note));
         }
         catch (OperationLogException)
         {
-            // Without this note a crash leaves the operation in doubt, which is safe.
+            // Without this note, a read decides after a crash.
         }
     }
 

@@ -144,8 +144,8 @@ internal sealed class CreateLookup(
             else areOthersRuledOut &= IsRuledOut(job, item);
         }
 
-        // What a create that was never sent finds is the site's own, however alike it is.
-        var isKeyProof = !SharesNames(operation) && (!job.IsFoundByKey || job.IsForgotten || journal.MayBeExecuted(operation.Id));
+        // What a create finds that the journal shows as unexecuted is the site's own, however alike it is.
+        var isKeyProof = !SharesNames(operation) && (journal.Find(operation.Id) is null || journal.MayBeExecuted(operation.Id));
         return candidates switch
         {
             [] when areOthersRuledOut => new(false),

@@ -74,9 +74,7 @@ internal sealed class OperationSender(LocalInstance instance, RequestBuilder req
         var mayFallBack = !job.Decides || job.View.IsTakenOver || job.MayUseSiteCredential || operation.IsSiteOperation;
         var reply = await instance.Client.SendAsync(operation, mayFallBack, BuildAsync, cancellation);
         reply = ReportedFailures.Judge(job, reply);
-
-        // The refusal of a repetition says nothing of the first request.
-        if (isJournalled && (!isRepetition || reply.Response is { Status: < 300 })) await NoteReplyAsync(job, reply);
+        await (isJournalled ? NoteReplyAsync(job, reply, isRepetition) : NoteIfHeldUpAsync(job, reply));
         return reply;
 
         async Task<(InstanceRequest, IAsyncDisposable?)> BuildAsync(Caller caller)
@@ -99,17 +97,27 @@ internal sealed class OperationSender(LocalInstance instance, RequestBuilder req
         }
     }
 
-    private static bool IsJournalled(ExecutionJob job) =>
-        (job.Operation.RetrySafety == RetrySafety.JournalFirst && !job.IsVerifiedByRead) || job.IsFoundByKey;
+    private bool IsJournalled(ExecutionJob job) => job.IsFoundByKey
+        ? journal.Find(job.Operation.Id) is not null
+        : job.Operation.RetrySafety == RetrySafety.JournalFirst && !job.IsVerifiedByRead;
+
+    // A create that goes through at once costs no sync. While one is held up, the site's users may make a resource with its key.
+    private Task NoteIfHeldUpAsync(ExecutionJob job, ServiceReply reply) =>
+        job is { IsFoundByKey: true, Decides: false }
+        && (reply.Kind == ReplyKind.Unreachable || ServiceStatus.IsUnprocessed(reply.Response?.Status ?? 0))
+            ? journal.NoteUnprocessedAsync(job.Group, job.View.Position, job.Operation.Id)
+            : Task.CompletedTask;
 
     // The note of the request is in the log, so the next start must find there too that the request has reached no service.
-    private async Task NoteReplyAsync(ExecutionJob job, ServiceReply reply)
+    private async Task NoteReplyAsync(ExecutionJob job, ServiceReply reply, bool isRepetition)
     {
+        // The refusal of a repetition says nothing of the first request.
+        if (isRepetition && reply.Response is not { Status: < 300 }) return;
         var operation = job.Operation;
         if (reply.Kind == ReplyKind.Unreachable)
         {
             await journal.NoteResponseAsync(operation.Id, 503, "");
-            journal.Forget(operation.Id);
+            if (!job.IsFoundByKey) journal.Forget(operation.Id);
         }
         else if (reply.Response is { } response)
         {
