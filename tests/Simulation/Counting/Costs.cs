@@ -28,7 +28,7 @@ internal static class Costs
     {
         Kilobytes = 350,
         ServiceRequests = 4.05,
-        TablePuts = 3.05,
+        TablePuts = 6.05,
         PathMatches = 8.05,
         Deltas = 7.5,
         Syncs = 0.1,
