@@ -226,8 +226,12 @@ internal sealed class RemoteValues(StepParts parts)
             attempt.Pass(Merge, UnappliedState.Failed, refused);
             _store.Edit(slot.Key, edit =>
             {
+                var isRepeated = change.Kind != ChangeKind.Reassertion && edit.Progress.Reassertions == 1;
                 edit.Make(reassertion);
                 edit.Pass(change);
+
+                // Each user's change is answered once, so such answers count as one. Another site's reassertion can then still get one.
+                if (isRepeated) edit.Progress = edit.Progress with { Reassertions = 1 };
             });
         });
         return true;
