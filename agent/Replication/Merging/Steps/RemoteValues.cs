@@ -224,21 +224,22 @@ internal sealed class RemoteValues(StepParts parts)
         _store.Transact(() =>
         {
             attempt.Pass(Merge, UnappliedState.Failed, refused);
-            _store.Edit(slot.Key, edit =>
-            {
-                var isRepeated = change.Kind != ChangeKind.Reassertion && edit.Progress.Reassertions == 1;
-                edit.Make(reassertion);
-                edit.Pass(change);
-
-                // Each user's change is answered once, so such answers count as one. Another site's reassertion can then still get one.
-                if (isRepeated) edit.Progress = edit.Progress with { Reassertions = 1 };
-            });
+            _store.Edit(slot.Key, edit => Reassert(edit, reassertion, change));
         });
         return true;
 
         void Merge(RecordEdit edit) => Merged(attempt, edit);
 
         bool Lost() => attempt.End(ExecutionOutcome.NoReplica($"the replica at {_site} is missing"));
+    }
+
+    // Each user's change is refused once, so those reassertions count as one. One is then left for another site's reassertion.
+    private static void Reassert(RecordEdit edit, Change reassertion, Change refused)
+    {
+        var isRepeated = refused.Kind != ChangeKind.Reassertion && edit.Progress.Reassertions == 1;
+        edit.Make(reassertion);
+        edit.Pass(refused);
+        if (isRepeated) edit.Progress = edit.Progress with { Reassertions = 1 };
     }
 
     // The replica's own values in the fields that the service has refused to change; none when the site has reasserted too often.
