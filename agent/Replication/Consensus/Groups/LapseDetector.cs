@@ -1,5 +1,6 @@
 using Cheops.Agent.Replication.Consensus.State;
 using Cheops.Agent.Replication.Index;
+using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Operations;
 using Cheops.Raft;
@@ -94,7 +95,7 @@ internal sealed class LapseDetector(GroupFounding founding, GroupRunnerParts par
 
     private void NoteOwnReport(OperationId id)
     {
-        if (dispatcher.HasExecuted(id) || !group.Now.TryFind(id, out var operation)) return;
+        if (!group.Now.TryFind(id, out var operation) || HasExecuted(operation)) return;
         if (operation.StepAt(_site) != SiteStep.Pending) return;
 
         // The result of an operation that the log held may have been on its way at a crash.
@@ -113,6 +114,11 @@ internal sealed class LapseDetector(GroupFounding founding, GroupRunnerParts par
         if (!_isReported) parts.Events.Publish(new DataAreOlder(founding.Sites));
         _isReported = true;
     }
+
+    // A backup may have the note of a create that was held up or in flight, and a service from before its execution.
+    private bool HasExecuted(OperationState operation) => operation.Kind != OperationKind.Create
+        ? dispatcher.HasExecuted(operation.Id)
+        : dispatcher.OutcomeOf(operation.Id) is not null || ServiceStatus.IsSuccess(parts.Journal.Find(operation.Id)?.Status ?? 0);
 
     // The agent has started anew between the failure and the person's word. Its service may be older than the repair by hand.
     private void NoteRepairByHand(OperationId id)
