@@ -265,7 +265,7 @@ public sealed class ArchitectureTests
 
     // Lower a number when an entry goes. Never raise one.
     [Theory]
-    [InlineData("agent", 41)]
+    [InlineData("agent", 40)]
     [InlineData("raft", 0)]
     [InlineData("store", 0)]
     [InlineData("proto", 3)]
