@@ -40,7 +40,7 @@ public sealed class SameNameTests : IAsyncLifetime
             more: mesh.Logs);
         var there = failed.GetProperty("sites").GetProperty("Site2");
         Assert.Equal(("failed", 409), (there.GetProperty("step").GetString(), there.GetProperty("status").GetInt32()));
-        Assert.Contains("taken", there.GetProperty("answer").GetString(), StringComparison.Ordinal);
+        Assert.Contains("at Site2 is replicated with other sites", there.GetProperty("answer").GetString(), StringComparison.Ordinal);
 
         // Everyone has what was created there; at Site2 it is what was carried out first.
         var loser = failed.GetProperty("origin").GetString();
