@@ -11,11 +11,12 @@ public sealed class OrderWithGroupsTests : Chain
     [InlineData(Till, "office &~ shop-1")]
     public async Task ADeletionWaitsAtAShopForTheEarlierChange(string notes, string items)
     {
-        var shop = NewSite("shop-1", await InviteShopsAsync());
-        Office.Settings["CHEOPS_ALLOW"] = "shop-1=write";
+        var shop = await JoinAsync("shop-1", await InviteShopsAsync());
+        Office.Settings["CHEOPS_ALLOW"] = "office=write,shop-1=write";
         await Office.EndAsync();
         await Office.StartAsync();
-        await JoinAsync(shop);
+        await Office.SeesAsync(shop.Name, "up");
+        await shop.SeesAsync(Office.Name, "up");
         await ExpectAsync(201, Office, "POST", "/v1/items", items, """{"name":"tea"}""");
         await ExpectAsync(201, Office, "POST", "/v1/notes", notes, """{"name":"n","item":"tea"}""");
         await UntilAsync("the shop has both", () => At(shop).Things.Count == 2);
