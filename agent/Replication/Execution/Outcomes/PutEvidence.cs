@@ -59,8 +59,18 @@ internal sealed class PutEvidence(
     public async Task<(BufferedResponse? Read, OutcomeEvidence Evidence)> ReadAsync(ExecutionJob job, CancellationToken cancellation)
     {
         var operation = job.Operation;
-        if (operation is { BodyHash.IsEmpty: false, BodySize: <= Bounds.OperationResponseSizeMax } && operation.IsJson())
-            job = job with { Operation = operation = operation.WithBody(await requests.LoadBodyAsync(job, cancellation)) };
+        if (operation is not { BodyHash.IsEmpty: false, BodySize: <= Bounds.OperationResponseSizeMax } || !operation.IsJson())
+            return await CompareAsync(job, cancellation);
+
+        // A service may keep the bulk of a large body where no read shows it. So a read can prove such a PUT, and never rules it out.
+        var loaded = operation.WithBody(await requests.LoadBodyAsync(job, cancellation));
+        var (read, evidence) = await CompareAsync(job with { Operation = loaded }, cancellation);
+        return (read, evidence.Executed == false ? default : evidence);
+    }
+
+    private async Task<(BufferedResponse? Read, OutcomeEvidence Evidence)> CompareAsync(ExecutionJob job, CancellationToken cancellation)
+    {
+        var operation = job.Operation;
 
         // Clients such as curl name another media type for their JSON.
         var isDocument = operation.ResourceProfile is not { IsVerbatim: true } && operation.BodyHash.IsEmpty
