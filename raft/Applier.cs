@@ -78,6 +78,9 @@ internal sealed class Applier
     /// <summary>What the machine may have done for entries up to here is not known any more.</summary>
     public void Forgot(long until) => _machine.Forgot(until);
 
+    /// <inheritdoc cref="IGroupMachine.Forked"/>
+    public void Forked(string member) => _machine.Forked(member);
+
     /// <inheritdoc cref="IGroupMachine.Reported"/>
     public void Reported(string site, ReadOnlyMemory<byte> entry) => _machine.Reported(site, entry);
 

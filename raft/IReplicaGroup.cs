@@ -167,6 +167,11 @@ public interface IGroupMachine
     /// <param name="until">Index of the entry by which the others let it in; for a copy, of the last one that they hold.</param>
     void Forgot(long until);
 
+    /// <summary>A member has committed other entries than this site, and is not heard any more. Called at any time.</summary>
+    void Forked(string member)
+    {
+    }
+
     /// <summary>
     /// Writes a snapshot of what all entries up to the last applied one have made of the machine, for a member that needs
     /// entries which the log does not hold any more. Pieces of any size, at most <see cref="Proto.Bounds.GroupEntrySizeMax"/>.

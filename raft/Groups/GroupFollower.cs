@@ -50,6 +50,13 @@ internal sealed class GroupFollower(GroupSite site, GroupMembers members, GroupN
             return;
         }
 
+        if (members.Forks.IsShownBy(append, entries))
+        {
+            await members.ReportForkAsync(from);
+            await members.RefuseAsync(from, append, GroupRefusal.Unable);
+            return;
+        }
+
         var awake = await node.WakeAsync(campaigns: false, site.Closing);
         if (entries.Count > 0) node.Touch();
         var response = await awake.Election.TakeEntriesAsync(from, new Append(append.A, append.B, append.C, entries), site.Closing);
@@ -72,6 +79,13 @@ internal sealed class GroupFollower(GroupSite site, GroupMembers members, GroupN
     {
         if (members.Founding.Sites is var sites && notice.Frame.A < sites.Length && node.Current?.Leader == from)
             applier.Reported(sites[(int)notice.Frame.A], notice.Body);
+        return default;
+    }
+
+    /// <summary>Takes a member's notice that it has another history.</summary>
+    public ValueTask TakeForkedAsync(string from)
+    {
+        members.NoteFork(from);
         return default;
     }
 

@@ -33,7 +33,7 @@ internal sealed class GroupMembers
     public GroupMembers(GroupSite site, FoundingRecord record, GroupLog log, Applier applier)
     {
         (_site, _log, _applier) = (site, log, applier);
-        Guard = new VoteGuard(site, log);
+        (Guard, Forks) = (new VoteGuard(site, log), new ForkWatch(site, log));
         (_record, _founding) = (record, record.Founding);
         Others = [.. record.Voters.Where(v => !_site.IsHere(v))];
     }
@@ -52,6 +52,9 @@ internal sealed class GroupMembers
 
     /// <summary>What keeps data from a backup from counting for more than they hold.</summary>
     public VoteGuard Guard { get; }
+
+    /// <summary>The members with another history.</summary>
+    public ForkWatch Forks { get; }
 
     /// <summary>Whether this site decides alone, for the moment in which it changes who counts: of two it is the one that is left.</summary>
     public bool IsAlone
@@ -123,7 +126,21 @@ internal sealed class GroupMembers
     public bool IsReachable(string site) => _site.Post.IsUp(site) && !IsUnheard(site);
 
     /// <summary>Whether a member gets nothing of this group and is not heard in it, although this site does not bar it.</summary>
-    public bool IsUnheard(string site) => IsWitness ? IsBarredByPartner(site) : IsUnfitWitness(site);
+    public bool IsUnheard(string site) => Forks.Has(site) || (IsWitness ? IsBarredByPartner(site) : IsUnfitWitness(site));
+
+    /// <summary>Ceases to hear a member with another history. Neither may count the other's log as a copy of its own.</summary>
+    public void NoteFork(string site)
+    {
+        if (Forks.Add(site)) _applier.Forked(site);
+        Guard.Forget(site);
+    }
+
+    /// <summary>Notes a fork that this site has found, and tells the member, whose own log may not show it.</summary>
+    public Task ReportForkAsync(string site)
+    {
+        NoteFork(site);
+        return SendAsync(site, new GroupFrame { Kind = GroupFrameKind.Forked }, default);
+    }
 
     // A site that does not know of the bar would go on with the witness, and its partner would get those changes later. Two that bar each
     // other are both heard, or a stolen site could keep its partner from removing it.
@@ -179,6 +196,7 @@ internal sealed class GroupMembers
     public string AbsenceAdvice => Unreached() switch
     {
         [] => "Retry",
+        var sites when Array.Exists(sites, Forks.Has) => "Run 'cheops incidents'",
         var sites when Array.Exists(sites, IsShutOut) => "Check CHEOPS_ALLOW at these sites, then retry",
         [var site] => $"Retry when {site} is up",
         _ => "Retry when enough of these sites are up",
@@ -186,7 +204,10 @@ internal sealed class GroupMembers
 
     private string[] Unreached() => [.. Others.Where(site => !IsReachable(site) || IsDraining(site))];
 
-    private string StateOf(string site) => IsShutOut(site) ? "excluded by CHEOPS_ALLOW" : IsDraining(site) ? "draining" : "down";
+    private string StateOf(string site) => Forks.Has(site) ? "excluded for a different history of changes"
+        : IsShutOut(site) ? "excluded by CHEOPS_ALLOW"
+        : IsDraining(site) ? "draining"
+        : "down";
 
     private bool IsAway(string site) => _site.Post.IsAway(site) || IsUnheard(site);
 
@@ -214,12 +235,15 @@ internal sealed class GroupMembers
     // ---- questions and answers ------------------------------------------------------------------------------------------
 
     /// <summary>Tells a member something that it also learns otherwise, should the message be lost.</summary>
-    public async Task TellAsync(string site, GroupFrame notice, ReadOnlyMemory<byte> body = default)
+    public Task TellAsync(string site, GroupFrame notice, ReadOnlyMemory<byte> body = default) =>
+        IsReachable(site) ? SendAsync(site, notice, body) : Task.CompletedTask;
+
+    private async Task SendAsync(string site, GroupFrame notice, ReadOnlyMemory<byte> body)
     {
         try
         {
             notice = notice with { Group = Id, Generation = (uint)Record.Generation };
-            if (IsReachable(site)) await _site.Post.SendAsync(site, notice, body, _site.Options.ProposeTimeMax);
+            await _site.Post.SendAsync(site, notice, body, _site.Options.ProposeTimeMax);
         }
         catch (IOException)
         {

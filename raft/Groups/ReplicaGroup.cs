@@ -42,6 +42,7 @@ internal sealed class ReplicaGroup : IReplicaGroup
         _log = new GroupLog(founding.Id, site.Log, recovered, site.Budget, machine.ReplayFrom - 1)
         {
             Committed = OnCommitted,
+            TermsToSkip = TermsToSkip,
             ToStored = machine.ToStored,
             FromStored = machine.FromStored,
         };
@@ -186,7 +187,13 @@ internal sealed class ReplicaGroup : IReplicaGroup
     /// <summary>Another site has told how the group stands there.</summary>
     public Task CompareAsync(string site, ComparedGroup there)
     {
-        if (Record.IncarnationOf(site) == _site.IncarnationOf(site)) _members.Guard.NoteCommitted(there.CommitIndex);
+        if (Record.IncarnationOf(site) == _site.IncarnationOf(site))
+        {
+            if (_members.Forks.Has(site) || (there.Generation == Record.Generation && _members.Forks.IsShownBy(there)))
+                return _members.ReportForkAsync(site);
+            _members.Guard.NoteCommitted(site, there.CommitIndex);
+        }
+
         return _sleep.CompareAsync(there);
     }
 
@@ -219,6 +226,7 @@ internal sealed class ReplicaGroup : IReplicaGroup
     /// <summary>A member came, went, or has other data.</summary>
     public void OnPeerChanged(string site)
     {
+        if (!_site.Post.IsUp(site)) _members.Forks.Forget(site);
         if (_members.IsReachable(site))
         {
             if (_members.IsStranger(site)) _ = _changes.LetInAsync();
@@ -282,6 +290,7 @@ internal sealed class ReplicaGroup : IReplicaGroup
         GroupFrameKind.Barrier => _proposals.AnswerBarrierAsync(from, question.Frame),
         GroupFrameKind.Committed => _follower.TakeCommittedAsync(question.Frame),
         GroupFrameKind.Reported => _follower.TakeReportedAsync(from, question),
+        GroupFrameKind.Forked => _follower.TakeForkedAsync(from),
         GroupFrameKind.Sleep => _sleep.AnswerSleepAsync(from, question.Frame),
         GroupFrameKind.Grant => _lead.AnswerGrantAsync(from, question.Frame),
         GroupFrameKind.Lead => _lead.AnswerLeadAsync(from, question),
@@ -297,6 +306,8 @@ internal sealed class ReplicaGroup : IReplicaGroup
         GroupException { Error: GroupError.Full } => GroupRefusal.Full,
         _ => GroupRefusal.Unable,
     };
+
+    private long TermsToSkip() => _members.Others.All(_members.IsReachable) ? 0 : _members.Forks.TermsToSkip;
 
     private void OnCommitted(long index) => _applier.Signal();
 }

@@ -15,12 +15,18 @@ namespace Cheops.Raft.Groups;
 internal sealed class VoteGuard(GroupSite site, GroupLog log)
 {
     private readonly Lock _gate = new();
-    private long _committed;
+    private readonly Dictionary<string, long> _committed = new(StringComparer.Ordinal);
 
     /// <summary>A member has told how far the group is committed.</summary>
-    public void NoteCommitted(long index)
+    public void NoteCommitted(string member, long index)
     {
-        lock (_gate) _committed = Math.Max(_committed, index);
+        lock (_gate) _committed[member] = Math.Max(_committed.GetValueOrDefault(member), index);
+    }
+
+    /// <summary>What a member has told is of another history (<see cref="ForkWatch"/>), which no vote can save any more.</summary>
+    public void Forget(string member)
+    {
+        lock (_gate) _committed.Remove(member);
     }
 
     /// <summary>The members that a site with copied data has yet to hear; none when it has heard enough of them.</summary>
@@ -54,7 +60,7 @@ internal sealed class VoteGuard(GroupSite site, GroupLog log)
     {
         lock (_gate)
         {
-            if (lastIndex < _committed) return false;
+            if (_committed.Values.Any(told => lastIndex < told)) return false;
         }
 
         return site.Copy.NewestOf(log.Id).IsWithin(lastIndex, lastTerm);

@@ -51,6 +51,9 @@ internal sealed class GroupLog
     /// <inheritdoc cref="IGroupMachine.FromStored"/>
     public Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> FromStored { get; init; } = static stored => stored;
 
+    /// <summary>How many terms a campaign leaves out.</summary>
+    public Func<long> TermsToSkip { get; init; } = static () => 0;
+
     /// <summary>The term.</summary>
     public long Term => _state.Vote.Term;
 
@@ -97,11 +100,11 @@ internal sealed class GroupLog
         await WaitDurableAsync(position);
     }
 
-    /// <summary>This site begins to campaign in the next term, voting for itself; durable when it completes.</summary>
+    /// <summary>This site begins to campaign in a later term, voting for itself; durable when it completes.</summary>
     /// <returns>The term.</returns>
     public async ValueTask<long> CampaignAsync(string site)
     {
-        var term = Term + 1;
+        var term = Term + 1 + TermsToSkip();
         await VoteAsync(term, site);
         return term;
     }

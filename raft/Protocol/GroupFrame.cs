@@ -38,6 +38,8 @@ internal enum GroupFrameKind : byte
     Reported = 20,
     /// <summary>The sender waits for a leader, and reaches none. Not answered.</summary>
     Leaderless = 21,
+    /// <summary>The sender and the receiver have committed different entries. Not answered.</summary>
+    Forked = 22,
     /// <summary>Remove a site from all groups of the asked.</summary>
     RemoveSite = 15,
     /// <summary>Have you met this site, with these data? Or: do you honour this removal?</summary>

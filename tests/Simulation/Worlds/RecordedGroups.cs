@@ -107,6 +107,8 @@ internal sealed class RecordedGroups(IGroupHost inner, Func<GroupId, SiteLog> lo
 
         public void Forgot(long until) => inner.Forgot(until);
 
+        public void Forked(string member) => inner.Forked(member);
+
         public IAsyncEnumerable<ReadOnlyMemory<byte>> CaptureAsync(CancellationToken cancellation = default) =>
             inner.CaptureAsync(cancellation);
 

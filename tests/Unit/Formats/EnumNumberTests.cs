@@ -69,7 +69,7 @@ public sealed class EnumNumberTests
             ((byte)GroupFrameKind.Committed, 7), ((byte)GroupFrameKind.Sleep, 8), ((byte)GroupFrameKind.Grant, 9),
             ((byte)GroupFrameKind.Lead, 10), ((byte)GroupFrameKind.Found, 11), ((byte)GroupFrameKind.Compare, 12),
             ((byte)GroupFrameKind.Remove, 14), ((byte)GroupFrameKind.RemoveSite, 15), ((byte)GroupFrameKind.HasMet, 16),
-            ((byte)GroupFrameKind.Reported, 20), ((byte)GroupFrameKind.Leaderless, 21),
+            ((byte)GroupFrameKind.Reported, 20), ((byte)GroupFrameKind.Leaderless, 21), ((byte)GroupFrameKind.Forked, 22),
             ((byte)GroupFrameKind.Reply, 64), ((byte)GroupFrameKind.Refused, 65), ((byte)GroupFrameKind.Fragment, 96));
         Pin<GroupRefusal>(
             ((byte)GroupRefusal.UnknownGroup, 1), ((byte)GroupRefusal.Incarnation, 2), ((byte)GroupRefusal.Unable, 3),

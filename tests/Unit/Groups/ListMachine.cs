@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using System.Text;
 using Cheops.Raft;
@@ -59,6 +60,10 @@ public sealed class ListMachine(List<(long Index, string Entry)>? checkpoint = n
     public long ForgottenUntil { get; private set; }
 
     public void Forgot(long until) => ForgottenUntil = until;
+
+    public ConcurrentBag<string> Forks { get; } = [];
+
+    public void Forked(string member) => Forks.Add(member);
 
     public ValueTask SeenAsync(ReadOnlyMemory<byte> entry)
     {

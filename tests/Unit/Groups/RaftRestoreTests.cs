@@ -61,6 +61,35 @@ public sealed class RaftRestoreTests
         await AssertNothingLostAsync(cluster, id);
     }
 
+    [Theory]
+    [InlineData(1, 1)]
+    [InlineData(1, 6)]
+    [InlineData(6, 1)]
+    public async Task Two_histories_are_reported_and_never_mixed(int lost, int later)
+    {
+        await using var cluster = Impatient();
+        var id = await LoseAcknowledgedAsync(cluster, isNoticed: false, lost + 1);
+        await cluster.CrashAsync("A");
+        foreach (var site in new[] { "B", "C" }) await cluster.StartAsync(site);
+        for (var i = 0; i < later; i++) await cluster.InsistAsync(() => cluster.Host("B").Find(id)!, "later");
+
+        await cluster.StartAsync("A");
+        await cluster.UntilAsync(
+            () => Reports("A", "B") && Reports("A", "C") && Reports("B", "A") && Reports("C", "A"), "all report the fork");
+        await Assert.ThrowsAsync<GroupException>(() => cluster.ProposeAsync(cluster.Host("A").Find(id)!, "refused"));
+        await cluster.InsistAsync(() => cluster.Host("B").Find(id)!, "last");
+        Assert.Equal(["first", "acknowledged"], cluster.Machine("A", id).Entries.Distinct());
+
+        await cluster.CrashAsync("A");
+        cluster.Wipe("A");
+        await cluster.StartAsync("A");
+        await cluster.FindAsync("A", id);
+        await cluster.UntilAsync(() => cluster.Machine("A", id).Entries.Contains("last"), "A rejoins with new data");
+        Assert.Equal(["first", "later", "last"], cluster.Machine("A", id).Entries.Distinct());
+
+        bool Reports(string site, string other) => cluster.Machine(site, id).Forks.Contains(other);
+    }
+
     private static RaftCluster Impatient()
     {
         var cluster = new RaftCluster(7);
@@ -69,7 +98,7 @@ public sealed class RaftRestoreTests
     }
 
     // Afterwards only A is up, and only A has the second entry.
-    private static async Task<GroupId> LoseAcknowledgedAsync(RaftCluster cluster, bool isNoticed)
+    private static async Task<GroupId> LoseAcknowledgedAsync(RaftCluster cluster, bool isNoticed, int times = 1)
     {
         var group = await cluster.FoundAsync("A", "B", "C");
         var id = group.Founding.Id;
@@ -83,7 +112,7 @@ public sealed class RaftRestoreTests
         foreach (var site in new[] { "B", "C" }) await cluster.CrashAsync(site);
         var backup = cluster.Backup("C");
         await cluster.StartAsync("C");
-        await cluster.InsistAsync(() => group, "acknowledged");
+        for (var i = 0; i < times; i++) await cluster.InsistAsync(() => group, "acknowledged");
         await cluster.CrashAsync("C");
         cluster.Restore("C", backup, isNoticed);
         return id;
@@ -96,6 +125,7 @@ public sealed class RaftRestoreTests
         {
             await cluster.UntilAsync(() => cluster.Machine(site, id).Entries.Contains("last"), $"{site} goes on");
             Assert.Equal(["first", "acknowledged", "last"], cluster.Machine(site, id).Entries.Distinct());
+            Assert.Empty(cluster.Machine(site, id).Forks);
         }
     }
 }

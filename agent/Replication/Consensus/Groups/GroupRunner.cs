@@ -344,6 +344,12 @@ internal sealed class GroupRunner : IGroupMachine
     }
 
     /// <inheritdoc/>
+    public void Forked(string member) => _parts.Events.Publish(new DataDamaged(
+        $"{_parts.Site} and {member} have different histories of {string.Join(" & ", _founding.Sites)}, and exchange no changes of it. "
+        + "A site was restored from a disk image, and its quorum has lost acknowledged changes. Only the site without a quorum has "
+        + "them. See 'cheops incidents --help'"));
+
+    /// <inheritdoc/>
     public ValueTask ReplayedAsync(long seenUntil)
     {
         lock (_state.Gate)
