@@ -126,7 +126,8 @@ internal sealed class PassingRequests(
     // A profile's path for items also matches a batch, such as POST /db/_bulk_docs.
     private bool IsUndescribed(in PlannedRequest request) => request.Match.Kind is PathKind.None or PathKind.Convention
         || (request.Match.Resource is { Traits.NamesAllSiteFields: false, Upload: null }
-            && (request.Exchange.Request.Method == HttpMethod.Post || DeletesCollection(request)));
+            && (request.Exchange.Request.Method == HttpMethod.Post || DeletesCollection(request)
+                || (request.Match.Kind == PathKind.Collection && request.Exchange.Request.Method != HttpMethod.Delete)));
 
     private bool DeletesCollection(in PlannedRequest request) => request.Exchange.Request.Method == HttpMethod.Delete
         && index.MayBeCollection(request.Service, request.Exchange.Path.TrimEnd((byte)'/'));

@@ -45,13 +45,16 @@ internal sealed class WriteReach(ResourceIndex index, TimeProvider time)
     {
         var isPost = OperationRules.IsPost(match, method);
         if (match.Kind is PathKind.None or PathKind.Convention) return isPost || !IsItem(service, path.TrimEnd((byte)'/'));
-        if (match.Resource is not { Visibility: Visibility.Global, Upload: null, HasNoItems: false } kind) return false;
+        if (match.Resource is not { Visibility: not Visibility.None, Upload: null, HasNoItems: false } kind) return false;
+
+        // A kind that is never replicated may be a transaction on those that are, as PUT /v1/txn is.
+        if (kind.Visibility == Visibility.Local) return match.Kind == PathKind.Collection && !kind.Traits.NamesAllSiteFields;
 
         // A profile's paths also match batches, such as POST /db/_bulk_docs and POST /bucket?delete.
         return match.Kind switch
         {
             PathKind.Collection when isPost => kind.Instead.Length > 0 || (hasQuery && !kind.Traits.NamesAllSiteFields),
-            PathKind.Collection => index.MayBeCollection(service, path),
+            PathKind.Collection => !method.SequenceEqual("DELETE"u8) || index.MayBeCollection(service, path),
             PathKind.Item => isPost && kind is { PutsByPost: false, Traits.NamesAllSiteFields: false },
             _ => false,
         };
