@@ -44,9 +44,39 @@ internal sealed record StoredPut(IReadOnlyList<(string Path, string? Value)> Fur
         }
     }
 
+    /// <summary>Whether a read has other values than a body. A field that it lacks may be one that no read shows, as a password.</summary>
+    /// <param name="read">The response's body.</param>
+    /// <param name="sent">The request's body.</param>
+    /// <param name="covers">Whether a representation has every value of a body.</param>
+    public static bool Contradicts(ReadOnlyMemory<byte> read, ReadOnlyMemory<byte> sent, Func<byte[], byte[], bool> covers)
+    {
+        try
+        {
+            if (JsonTree.TryParse(read.Span) is not { } shown || JsonTree.TryParse(sent.Span) is not { } body) return false;
+            shown = Unwrap(shown, body) ?? shown;
+            RemoveUnshown(body, shown);
+            return !covers(JsonTree.BytesOf(shown), JsonTree.BytesOf(body));
+        }
+        catch (InvalidOperationException)
+        {
+            // A string has half of a surrogate pair.
+            return false;
+        }
+    }
+
     /// <summary>Whether a field of an earlier read is gone.</summary>
     public bool LacksFieldOf(StoredPut earlier) =>
         earlier.Further.Select(static one => one.Path).Except(Further.Select(static one => one.Path)).Any();
+
+    private static void RemoveUnshown(JsonNode? sent, JsonNode? shown)
+    {
+        if ((sent, shown) is not (JsonObject fields, JsonObject present)) return;
+        foreach (var (name, value) in fields.ToList())
+        {
+            if (present.ContainsKey(name)) RemoveUnshown(value, present[name]);
+            else fields.Remove(name);
+        }
+    }
 
     // Only one object may have the body's fields. Of two, one may be an earlier version.
     private static JsonObject? Unwrap(JsonNode shown, JsonNode body) =>

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Cheops.Agent.Replication.Instance.Sending;
+using Cheops.Agent.Replication.Model;
 using Cheops.Tests.Twins;
 using Cheops.Tests.Unit.Collaboration;
 using Cheops.Tests.Unit.Profiles;
@@ -143,6 +144,27 @@ public sealed class LostPutTests : CommandedSites
         await CreateAsync("&&", Json, """{"value":"one"}""");
         await LoseAsync("Site1", Loss.CrashAfter, Json, """{"value":"one"}""");
         Assert.Contains("one more version", Assert.Single(Sites["Site1"].Incidents.All).Summary, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(true, """{"value":"one","password":"secret"}""")]
+    [InlineData(true, """{"value":"two","password":"secret"}""")]
+    [InlineData(false, """{"value":"two","password":"secret"}""")]
+    [InlineData(false, """{"value":"one","note":"new"}""")]
+    public async Task A_PUT_that_always_gets_500_is_refused_only_if_a_read_rules_it_out(bool isExecuted, string body)
+    {
+        await CreateAsync("&", Json, """{"value":"one"}""");
+        Sites["Site1"].Services[_service] = asked =>
+        {
+            if (!asked.FirstLine.StartsWith("PUT", StringComparison.Ordinal)) return AnswerAsync("Site1", asked);
+            if (isExecuted) _versions["Site1"].Add(asked.Content);
+            return Task.FromResult<string?>(SimulatedSites.Answer(500, "{}", Json));
+        };
+        _ = Sites["Site1"].AskAsync(_service, "PUT", Item, Json, body);
+        await Sites.PassAsync(70_000);
+
+        var open = Sites["Site1"].Replication!.Protocol.Groups.SelectMany(static group => group.Open(static _ => true));
+        Assert.Equal(isExecuted, open.Any(static one => one.StepAt("Site1") == SiteStep.InDoubt));
     }
 
     private static string ScopeOf(string symbol) => $"Scope: {string.Join($" {symbol} ", Names)}\r\n";

@@ -114,7 +114,7 @@ internal sealed class PutEvidence(
         if (Find(read) is not { } stored)
         {
             if (read.Body.Span.SequenceEqual(operation.Body.Span)) return JudgeBytes(job, read);
-            return operation.IsJson() && operation.IsCoveredBy(read.Body, desired) == false ? new(false) : default;
+            return operation.IsJson() && IsRuledOut(job, read, desired) ? new(false) : default;
         }
 
         var before = BeforeOf(job);
@@ -128,6 +128,12 @@ internal sealed class PutEvidence(
         StoredPut? Find(BufferedResponse item) => StoredPut.In(
             operation.ResourceProfile, job.View.Key.MetaId, item.Body, desired, shown => operation.IsCoveredBy(shown, desired) == true);
     }
+
+    // A missing field counts only where a read shows every field, or where the revision has not moved.
+    private bool IsRuledOut(ExecutionJob job, BufferedResponse read, ReadOnlyMemory<byte> desired) =>
+        job.Operation.IsCoveredBy(read.Body, desired) == false
+        && (job.Operation.ResourceProfile is { Traits.RecordsWriters: true } || HasAddedRevision(job, BeforeOf(job), read) == false
+            || StoredPut.Contradicts(read.Body, desired, (shown, sent) => job.Operation.IsCoveredBy(shown, sent) != false));
 
     private OutcomeEvidence JudgeUnchanged(ExecutionJob job, BufferedResponse read, StoredPut stored, StoredPut? earlier, bool isLacking)
     {
