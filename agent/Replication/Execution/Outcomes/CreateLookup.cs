@@ -31,7 +31,8 @@ internal sealed class CreateLookup(
         if (evidence.Executed != false) return evidence;
 
         HashSet<string> known = [.. job.Namesakes ?? []];
-        instance.Client.InFlight.NoteRuledOut(job.Operation.Id, () => FindStrayAsync(job, known));
+        var isOfEarlierRun = job is { MayBeExecuted: true, IsForgotten: false, IsFoundByKey: true } && MayBeSent(job.Operation);
+        instance.Client.InFlight.NoteRuledOut(job.Operation, isOfEarlierRun, () => FindStrayAsync(job, known));
         return evidence;
     }
 
@@ -145,7 +146,7 @@ internal sealed class CreateLookup(
         }
 
         // What a create finds that the journal shows as unexecuted is the site's own, however alike it is.
-        var isKeyProof = !SharesNames(operation) && (journal.Find(operation.Id) is null || journal.MayBeExecuted(operation.Id));
+        var isKeyProof = !SharesNames(operation) && MayBeSent(operation);
         return candidates switch
         {
             [] when areOthersRuledOut => new(false),
@@ -168,6 +169,8 @@ internal sealed class CreateLookup(
         FinalResponse(operation, matches.LastReply);
         return matches.IsExhaustive ? matches.Ids : null;
     }
+
+    private bool MayBeSent(Operation create) => journal.Find(create.Id) is null || journal.MayBeExecuted(create.Id);
 
     private static bool SharesNames(DecodedOperation operation) =>
         operation is { Kind: OperationKind.Create, RetrySafety: RetrySafety.VerifyByLookup }

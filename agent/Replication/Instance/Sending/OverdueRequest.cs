@@ -7,7 +7,7 @@ namespace Cheops.Agent.Replication.Instance.Sending;
 /// Looks for the work of an abandoned request that a service executes after its time in <see cref="RequestsInFlight"/>. Nothing can stop
 /// such a request, so a person must hear of it: by a finding on its replica, or by an incident if it has made a resource.
 /// </summary>
-/// <remarks>The sweep's rounds find what comes still later, or after a restart, but only in a replica.</remarks>
+/// <remarks>The sweep's rounds find what comes still later, but only in a replica.</remarks>
 internal sealed class OverdueRequest(ReplicationContext context, OperationId id, ReplicantKey key)
 {
     private static readonly int[] PausesMs = [10_000, 5_000, 10_000, 20_000, 40_000, 80_000];

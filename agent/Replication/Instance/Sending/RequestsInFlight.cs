@@ -44,12 +44,23 @@ internal sealed class RequestsInFlight(ReplicationContext context)
         var now = context.Time.GetTimestamp();
         _operations.Set(operation.Id, now);
         if (operation.Replicant.MetaId.Length > 0) _replicants.Set(operation.Replicant, now);
-        if (_overdue.Count < OverdueMax) _ = WatchAsync(operation.Id, new(context, operation.Id, operation.Replicant));
+
+        // The sweep finds the late work of any other request.
+        if (TryWatch(operation) || operation.Kind != OperationKind.Create) return;
+        context.Events.Publish(new DataDamaged(
+            $"over {OverdueMax} requests at {context.Site} have lost their responses. If {operation.Replicant.Service} has executed "
+            + "creates among them late, it has resources that are not replicated. Compare its lists with another site's"));
     }
 
     /// <summary>Notes that a read has ruled out a create. Nothing follows unless its request was abandoned.</summary>
-    public void NoteRuledOut(OperationId create, Func<Task<string?>> findStray) =>
-        _overdue.GetValueOrDefault(create)?.FindStray ??= findStray;
+    /// <param name="create">The create.</param>
+    /// <param name="isOfEarlierRun">Whether the agent's earlier run may have abandoned it.</param>
+    /// <param name="findStray">See <see cref="OverdueRequest.FindStray"/>.</param>
+    public void NoteRuledOut(Operation create, bool isOfEarlierRun, Func<Task<string?>> findStray)
+    {
+        if (isOfEarlierRun) TryWatch(create);
+        _overdue.GetValueOrDefault(create.Id)?.FindStray ??= findStray;
+    }
 
     /// <summary>Notes that the agent's earlier run may have sent a change of a replicant.</summary>
     public void NoteEarlierRun(ReplicantKey key)
@@ -71,6 +82,12 @@ internal sealed class RequestsInFlight(ReplicationContext context)
         if (_operations.MayHaveAny && _operations.TryGet(operation.Id, out var own)) latest = Math.Max(latest, own);
         if (_replicants.MayHaveAny && _replicants.TryGet(operation.Replicant, out var other)) latest = Math.Max(latest, other);
         return latest == long.MinValue ? Task.CompletedTask : WaitAsync(latest, cancellation);
+    }
+
+    private bool TryWatch(Operation operation)
+    {
+        if (_overdue.Count < OverdueMax) _ = WatchAsync(operation.Id, new(context, operation.Id, operation.Replicant));
+        return _overdue.ContainsKey(operation.Id) || context.Closing.IsCancellationRequested;
     }
 
     private async Task WatchAsync(OperationId id, OverdueRequest request)
