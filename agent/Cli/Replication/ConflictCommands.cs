@@ -120,19 +120,27 @@ internal static class ConflictCommands
         return exitCode;
     }
 
+    // Clients write while the question is open, so a yes holds only for what was shown.
     private static async Task<int> ConfirmAsync(Invocation invocation, Question question, ApiClient client, string chosen)
     {
-        var reply = await client.GetAsync($"{chosen}/preview", Bounds.OperationWaitMaxMs + Bounds.ApiTimeMaxMs);
-        var previews = reply.Status == 200 ? reply.Read<RestorePreviewResponse>().Conflicts : null;
-        if (previews is []) return ExitCode.Ok;
+        for (string? agreed = null; ;)
+        {
+            var reply = await client.GetAsync($"{chosen}/preview", Bounds.OperationWaitMaxMs + Bounds.ApiTimeMaxMs);
+            var previews = reply.Status == 200 ? reply.Read<RestorePreviewResponse>().Conflicts : null;
+            if (previews is []) return ExitCode.Ok;
 
-        // An agent of an earlier release has no preview. The conflict itself tells that from a wrong id.
-        if (previews is null && await client.GetAsync(chosen) is { Status: not 200 } unknown) return Fail(invocation, unknown);
+            // An agent of an earlier release has no preview. The conflict itself tells that from a wrong id.
+            if (previews is null && await client.GetAsync(chosen) is { Status: not 200 } unknown) return Fail(invocation, unknown);
 
-        var text = previews is null ? "The agent does not say what the restore will remove.\n" : string.Concat(previews.Select(Describe));
-        return await question.AskAsync($"{text}Restore at all sites?")
-            ? ExitCode.Ok
-            : invocation.Fail(ExitCode.Failed, "nothing is restored");
+            var text = previews is null
+                ? "The agent does not say what the restore will remove.\n"
+                : string.Concat(previews.Select(Describe));
+            if (text == agreed) return ExitCode.Ok;
+            var news = agreed is null ? "" : "The result has changed meanwhile. To restore whatever it is, use --yes.\n";
+            if (!await question.AskAsync($"{news}{text}Restore at all sites?"))
+                return invocation.Fail(ExitCode.Failed, "nothing is restored");
+            agreed = text;
+        }
     }
 
     private static string Describe(RestorePreviewInfo preview) =>

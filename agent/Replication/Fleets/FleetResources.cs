@@ -86,9 +86,9 @@ internal sealed class FleetResources(
     {
         var (replica, repair) = (HeldReplica.Of(held) with { Actor = copy.Actor }, RepairOf(copy));
 
-        // A replica that is taken over from a former resource must lose what users had set only in that one.
-        if (repair.RepairedFields() is { } named && ContentOf(head, held)?.Repair.RepairedFields() is { } former)
-            repair = repair.Repairing(named.Union(former).Order());
+        // A replica that is taken over from a former resource, or is restored, must lose what users had set only before.
+        if (repair.RepairedFields() is { } named && ContentOf(head, held)?.Repair is { } before)
+            repair = before.RepairedFields() is { } former ? repair.Repairing(named.Union(former).Order()) : repair.RepairingAll();
         var read = await ReadAsync(repair, replica.Record);
         if (WhyUnread(repair, replica.Record, read) is { } unread) return unread;
         if (IsAnother(head, held, read, copy)) return LeaveToSite(head, held, StepState.Missing);

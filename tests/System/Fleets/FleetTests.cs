@@ -334,19 +334,23 @@ public sealed class FleetTests : Chain
         await UntilAsync("the shop gets that write", () => At(shop).Things.ContainsKey("/v1/items/rice"));
         await UntilFleetAsync(spare, "its edition is stable", fleet => (int?)fleet["stable"] == 2);
 
-        // The author acknowledges a write, and is lost before it signs an edition.
+        // The author acknowledges two writes, and is lost before it signs an edition.
         await ExpectAsync(201, Office, "POST", "/v1/items", Till, """{"name":"milk"}""", "token-of-office");
+        await ExpectAsync(200, Office, "PATCH", "/v1/items/rice", Till, """{"price":5}""", "token-of-office");
         await Office.KillAsync();
         await spare.SeesAsync("office", "down");
         Assert.Contains("continues from edition 2", await RunAsync(spare, "fleets", "take", "till"), StringComparison.Ordinal);
+        await ExpectAsync(200, spare, "PATCH", "/v1/items/rice", Till, """{"later":1}""", "token-of-spare");
         await ExpectAsync(200, spare, "PATCH", Tea, Till, """{"price":2}""", "token-of-spare");
         await UntilAsync("the shop follows the new author", () => At(shop)[Tea, "price"] == "2");
 
         await Office.StartAsync();
-        await Wait.UntilAsync("the lost write is a conflict", async () => await Office.MetricAsync("cheops_conflicts") == 1, more: Logs);
+        await Wait.UntilAsync("the lost writes are conflicts", async () => await Office.MetricAsync("cheops_conflicts") == 2, more: Logs);
         Assert.Contains("/v1/items/milk", await RunAsync(Office, "conflicts"), StringComparison.Ordinal);
         await RunAsync(Office, "conflicts", "restore", "--all");
         await UntilAsync("the shop gets the restored write", () => At(shop).Things.ContainsKey("/v1/items/milk"));
+        await UntilAsync("the shop gets the restored price", () => At(shop)["/v1/items/rice", "price"] == "5");
+        await UntilAsync("the later field is removed", () => new[] { spare, shop }.All(site => At(site)["/v1/items/rice", "later"] != "1"));
         Assert.Equal("no conflicts", await RunAsync(Office, "conflicts"));
 
         static string LineOf(Site site) => $"*:ci Authorization: Bearer token-of-{site.Name}";

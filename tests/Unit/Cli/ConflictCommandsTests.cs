@@ -114,8 +114,8 @@ public sealed class ConflictCommandsTests
     }
 
     [Theory]
-    [InlineData("conflicts restore a1", "y\n", 0, "GET a1/preview, POST a1/restore")]
-    [InlineData("conflicts restore --all", " Yes\n", 0, "GET preview, POST restore")]
+    [InlineData("conflicts restore a1", "y\n", 0, "GET a1/preview, GET a1/preview, POST a1/restore")]
+    [InlineData("conflicts restore --all", " Yes\n", 0, "GET preview, GET preview, POST restore")]
     [InlineData("conflicts restore a1", "\n", 1, "GET a1/preview")]
     [InlineData("conflicts restore --all", "", 1, "GET preview")]
     [InlineData("conflicts restore a1 --yes", "", 0, "POST a1/restore")]
@@ -132,8 +132,19 @@ public sealed class ConflictCommandsTests
         Assert.Equal(requests.StartsWith("GET", StringComparison.Ordinal), ran.Error.StartsWith(Asked, StringComparison.Ordinal));
     }
 
-    private static async Task<Ran> RunAsync(string line, string body, int status = 200, string? typed = null)
+    [Fact]
+    public async Task A_restore_asks_again_if_it_would_remove_what_was_written_during_the_question()
     {
+        const string Before = """{"conflicts":[{"id":"a1","service":"dns","path":"/z","removes":[],"sets":[]}]}""";
+        const string After = """{"conflicts":[{"id":"a1","service":"dns","path":"/z","removes":["new: 1"],"sets":[]}]}""";
+        var ran = await RunAsync("conflicts restore a1", Before, typed: "y\nn\n", laterBody: After);
+        Assert.Equal((1, false), (ran.ExitCode, ran.Request.Contains("POST", StringComparison.Ordinal)));
+        Assert.Contains("removes new: 1", ran.Error, StringComparison.Ordinal);
+    }
+
+    private static async Task<Ran> RunAsync(string line, string body, int status = 200, string? typed = null, string? laterBody = null)
+    {
+        using var input = new StringReader(typed ?? "");
         using var agent = new TcpListener(IPAddress.Loopback, 0);
         using StringWriter output = new(), error = new();
         agent.Start();
@@ -143,7 +154,7 @@ public sealed class ConflictCommandsTests
             Error = error,
             Environment = new Dictionary<string, string>(),
             Time = TimeProvider.System,
-            In = () => new StringReader(typed!),
+            In = () => input,
             IsInTerminal = typed is not null,
             ErrorTerminal = typed is null ? null : new(error, new Dictionary<string, string>(), static () => 80),
         };
@@ -155,6 +166,7 @@ public sealed class ConflictCommandsTests
             using var reader = new StreamReader(client.GetStream());
             requests.Add((await reader.ReadLineAsync())![..^" HTTP/1.1".Length]);
             await client.GetStream().WriteAsync(Encoding.UTF8.GetBytes($"HTTP/1.1 {status} X\r\n\r\n{body}"));
+            body = laterBody ?? body;
         }
 
         return new(await running, string.Join(", ", requests), output.ToString(), error.ToString());
