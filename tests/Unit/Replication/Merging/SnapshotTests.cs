@@ -61,6 +61,21 @@ public sealed class SnapshotTests : MergingSites
         foreach (var name in Names) Assert.Empty(await ConflictsAsync(name));
     }
 
+    [Theory]
+    [InlineData(1, true)]
+    [InlineData(3, true)]
+    [InlineData(1, false)]
+    public async Task A_deleted_resource_that_a_snapshot_brings_back_raises_an_incident(int deletedAt, bool alsoService)
+    {
+        await BeginAsync();
+        await SendAsync(deletedAt, "DELETE");
+        await LinkAsync();
+
+        await PutBackAsync(alsoService);
+        Assert.Equal(alsoService, Sites["Site3"].Incidents.All.Any(one => one.Summary.Contains(Item, StringComparison.Ordinal)));
+        Assert.Empty(Sites["Site1"].Incidents.All.Concat(Sites["Site2"].Incidents.All));
+    }
+
     [Fact]
     public async Task A_restart_before_the_service_is_back_changes_nothing()
     {
