@@ -170,12 +170,20 @@ public sealed partial class Agent : IAgent, IAgentStatus
         Tokens = _tokens,
         Plans = _plans,
         Calls = _calls,
-        Owner = new SocketOwners(_settings.Services.Select(SocketOf), _context.Time).Find,
+        Owner = MakeOwners().Find,
         DefaultScopes = service => _settings.DefaultScopesOf(service),
         Replication = _replication.Opened,
         Observer = Tries,
         Offered = [_members.Answers, new Echoes(_mesh.Node)],
     });
+
+    // A call for a request of the earlier run must not take the scope of a new one.
+    private SocketOwners MakeOwners()
+    {
+        var owners = new SocketOwners(_settings.Services.Select(SocketOf), _context.Time);
+        foreach (var service in owners.WithAbandonedRequests()) _workflows.GoOn(null, service, _profiles.For(service));
+        return owners;
+    }
 
     private DashboardHandler MakeApi()
     {

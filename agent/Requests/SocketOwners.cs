@@ -18,7 +18,7 @@ internal readonly record struct ServiceSocket(string Service, IPAddress? Address
 /// <remarks>
 /// A service is the processes that hold the socket on which it listens. An agent that may not look into those processes
 /// goes by the user that owns both sockets, if only one service runs as that user. Reads /proc alone, which never waits
-/// for a device; it is asked only while services here carry out requests with scopes.
+/// for a device; it is asked only at the start, and while services here carry out requests with scopes.
 /// </remarks>
 internal sealed class SocketOwners(IEnumerable<ServiceSocket> services, TimeProvider time)
 {
@@ -46,6 +46,14 @@ internal sealed class SocketOwners(IEnumerable<ServiceSocket> services, TimeProv
         var seen = candidates.Where(holder => holder.ProcessIds.Any(process => Sockets(process).Contains(link))).ToArray();
         if (seen.Length > 0) return seen.Length == 1 ? seen[0].Service : null;
         return candidates is [{ ProcessIds: [] } only] ? only.Service : null;
+    }
+
+    /// <summary>The services that still hold a connection whose client has gone, as the agent's earlier run has after a crash.</summary>
+    public IEnumerable<string> WithAbandonedRequests()
+    {
+        byte[][] tables = [Read("tcp"), Read("tcp6")];
+        return _services.Where(one => Array.Exists(tables, table => SocketTable.HasAbandoned(table, one.Address, one.Port)))
+            .Select(static one => one.Service);
     }
 
     // Each end may have an IPv6 socket for IPv4: neither tells what the other has.

@@ -64,6 +64,21 @@ internal static class SocketTable
         return found;
     }
 
+    /// <summary>Whether a server holds a connection that its client has closed (CLOSE_WAIT).</summary>
+    /// <inheritdoc cref="FindListening"/>
+    public static bool HasAbandoned(byte[] table, IPAddress? address, int port)
+    {
+        var wanted = Unmapped(TextOf(new IPEndPoint(address ?? IPAddress.Any, port)));
+        if (address is null) wanted = wanted[^PortLength..];
+        foreach (var line in Lines(table))
+        {
+            if (!Column(line, StateColumn).SequenceEqual("08"u8)) continue;
+            if (Unmapped(Column(line, LocalColumn)).EndsWith(wanted, StringComparison.Ordinal)) return true;
+        }
+
+        return false;
+    }
+
     /// <summary>Counts the connections of a server of this machine from other hosts, and from other users than one.</summary>
     /// <param name="tables">The whole text of both tables.</param>
     /// <param name="server">The end.</param>

@@ -31,4 +31,24 @@ public sealed class SocketOwnersTests
         Assert.Null(owners.Find(from.Address.ToString(), from.Port, new IPEndPoint(to.Address, to.Port ^ 1)));
         Assert.Null(owners.Find(from.Address.ToString(), from.Port, null));
     }
+
+    [Theory]
+    [InlineData("127.0.0.1")]
+    [InlineData(null)]
+    public void A_service_that_holds_the_connection_of_a_client_that_has_gone_may_still_work(string? address)
+    {
+        using var service = new TcpListener(IPAddress.Loopback, 0);
+        service.Start();
+        var port = ((IPEndPoint)service.LocalEndpoint).Port;
+        var owners = new SocketOwners([new("shop", address is null ? null : IPAddress.Parse(address), port)], TimeProvider.System);
+        using var client = new TcpClient("127.0.0.1", port);
+        using var accepted = service.AcceptSocket();
+        Assert.Empty(owners.WithAbandonedRequests());
+
+        client.Client.Shutdown(SocketShutdown.Send);
+        Assert.Equal(0, accepted.Receive(new byte[1]));
+
+        // A table that changes while it is read may lack a line.
+        Assert.True(SpinWait.SpinUntil(() => owners.WithAbandonedRequests().Contains("shop"), TimeSpan.FromSeconds(10)));
+    }
 }
