@@ -100,7 +100,8 @@ public sealed class TraceTests : IAsyncLifetime
                 "Site3 client GET back", "Site1 server GET back",
             ]);
         await sites.QuietAsync();
-        Assert.Equal(["Site1", "Site1", "Site1"], calls.Select(call => call.Back));
+        string?[] reached = [.. calls.Select(call => call.Back)];
+        Assert.True(reached is ["Site1", "Site1", "Site1"], $"{string.Join('\n', reached)}\n{mesh.Logs()}");
         Assert.Single(calls.Select(call => call.Head["traceparent"]!.Split('-')[1]).Distinct());
 
         // This change has no scope, so the service's own calls have none either.
