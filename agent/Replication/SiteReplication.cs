@@ -81,7 +81,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         var workflows = parts.Workflows is null ? null : new OperationWorkflows(context, parts.Workflows, parts.Loans);
         var instance = new LocalInstance(
             context, parts.Service, Ids, parts.Seal, parts.Credentials, parts.Random, parts.SiteKeys, workflows, Index.Store.Reliances,
-            parts.SiteUsers);
+            parts.SiteUsers, Index.Store.Tenants);
         var requests = new RequestBuilder(context, parts.Blobs, instance.Ids, new OwnerTranslator(parts.Site, Index));
         var sender = new DirectSender(context, instance.Client, requests, parts.Journal);
         var differences = new DifferenceParts(context, groups, Index, instance, requests, sender) { Restored = parts.Restored };
@@ -93,7 +93,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         (instance.Contents.OwnFields, instance.Copier.Notes) = (keeper, Index.Notes);
         var probe = new ReplicaProbe(context, new ReplicaComparer(context, groups, Index, instance, variants));
         var dryRuns = new DryRuns(context, instance, sender);
-        var names = new NameConflictCheck(context, Index, instance.Reader, instance.Ids, instance.Tenants);
+        var names = new NameConflictCheck(context, Index, instance.Reader, instance.Ids, instance.Tenants, instance.FreeNames);
         var preflight = new Preflight(
             context, groups, dryRuns, names, instance.References, instance.Variables, instance.Client, instance.StandIns, variants);
 

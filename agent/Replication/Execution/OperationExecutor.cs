@@ -1,3 +1,4 @@
+using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Execution.Outcomes;
 using Cheops.Agent.Replication.Execution.Senders;
@@ -26,6 +27,7 @@ internal sealed class OperationExecutor
     private readonly OutcomeResolver _resolver;
     private readonly LocalInstance _instance;
     private readonly CreatedIdentity _created;
+    private readonly Journal _journal;
 
     public OperationExecutor(
         ReplicationContext context,
@@ -39,7 +41,7 @@ internal sealed class OperationExecutor
         OtherReplicants? others = null)
     {
         (_context, _limiters, _variants, _origins) = (context, instance.Limiters, variants, instance.Origins);
-        (_instance, Effects, Others) = (instance, effects, others);
+        (_instance, _journal, Effects, Others) = (instance, journal, effects, others);
         var replicas = new JobReader(context, instance);
         var outcomes = new OutcomeBuilder(context, instance.Ids, replicas, journal);
         var creates = new CreateLookup(context, instance, requests, replicas, variants, journal);
@@ -55,7 +57,8 @@ internal sealed class OperationExecutor
             _resolver,
             creates,
             outcomes,
-            new ReplicaIdentityCheck(context, requests, replicas, creates, journal, instance.Tenants, others, isNoStranger),
+            new ReplicaIdentityCheck(
+                context, requests, replicas, creates, journal, instance.Tenants, instance.FreeNames, others, isNoStranger),
             new NameConflictResolver(context, sender, requests, replicas, outcomes, instance.ChangeRight),
             new ReadinessWait(context, replicas, instance.Ids, journal),
             new ReplicaRepairer(context, instance, requests, variants),
@@ -75,6 +78,15 @@ internal sealed class OperationExecutor
 
     /// <summary>Null where a site has only one group.</summary>
     public OtherReplicants? Others { get; }
+
+    /// <summary>Journals an unsent create with a natural key, if it has waited for this site or will wait for its service.</summary>
+    /// <remarks>The site's users may make a resource with that key meanwhile, which a restart must not take for the create's.</remarks>
+    public Task NoteIfWaitingAsync(GroupId group, OperationView unsent) => unsent is { Kind: OperationKind.Create, Method: "POST" }
+        && (_context.IsOfBacklog(unsent) || _limiters.Of(unsent.Key.Service).WhyUnreachable is not null)
+        && _context.ResourceOf(unsent.Key, unsent.Resource) is { IdChosenBy: IdChooser.Service, SharesNames: false, NaturalKey: [_, ..] }
+        && _journal.Find(unsent.Id) is null
+            ? _journal.NoteUnprocessedAsync(group, unsent.Position, unsent.Id)
+            : Task.CompletedTask;
 
     /// <summary>Runs an operation to its outcome.</summary>
     /// <exception cref="IOException">The body or the service cannot be had now. The protocol calls again later.</exception>

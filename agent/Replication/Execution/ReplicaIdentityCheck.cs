@@ -67,6 +67,7 @@ internal sealed class ReplicaIdentityCheck(
     CreateLookup creates,
     Journal journal,
     TenantLook tenants,
+    FreeNames free,
     OtherReplicants? others,
     Func<DecodedOperation, ReplicantRecord, Task<bool>>? isNoStranger)
 {
@@ -111,19 +112,30 @@ internal sealed class ReplicaIdentityCheck(
         }
 
         var mayOverwrite = MayReplace(job) && (hasReplica ? job.Replicant!.IsTerminating : isOthers);
-        return mayOverwrite ? await CheckNameIsFreeAsync(attempt) : IdentityCheckResult.Here;
+        return mayOverwrite && !free.Take(operation.Id) ? await CheckNameIsFreeAsync(attempt) : IdentityCheckResult.Here;
     }
 
-    // A header that chooses a tenant for all of a user's requests is no mark: the ordinary read has it.
+    // Some services replace by a POST too, and no preflight reaches a site that is down. Replacing an earlier replica is meant.
+    // A number that the response has given is the service's choice, also if the body happens to have it.
     private static bool MayReplace(ExecutionJob job) => job.Operation.Method != "POST"
-        || (HeaderLines.Names(job.Operation.DecodedHeaders.Acting).Any(static name => !ActingHeaders.SaysWho(name))
-            && job.View.Makes == job.View.Id && IsNamedByRequest(job));
+        || (job.View.Makes == job.View.Id && IsNamedByRequest(job) && job.Replicant?.Earlier is null
+            && job.Operation.ResourceProfile is not { Traits.RefusesRevival: true }
+            && (job.Operation.Replicant.MetaId.Length > 0 || job.View.Key.MetaId.AsSpan().ContainsAnyExceptInRange('0', '9')));
+
+    // What a POST makes may have no GET, or one that responds with 200 to any name. A signature may hold for the POST alone.
+    // Some services go on showing what they have deleted, and say themselves whether its name is free.
+    private bool ShowsNoNamesake(ExecutionJob job, BufferedResponse read) => job.Operation.Method == "POST" && (read.Status == 200
+        ? IsDying(job, read) || (job.Operation.Replicant.MetaId.Length == 0 && !HasName(job, read.Body))
+        : read.Status is 401 or 500 or 501);
+
+    private static bool HasName(ExecutionJob job, ReadOnlyMemory<byte> body) =>
+        body.Span.IndexOf(Encoding.UTF8.GetBytes($"\"{job.View.Key.MetaId}\"")) >= 0;
 
     // Without a profile, a POST may have its name in any field. An id that the service chooses is in no other resource's way.
     private static bool IsNamedByRequest(ExecutionJob job) => job.View.Key.MetaId is { Length: > 0 } id
         && !ReplicaIds.IsUnique(job.Operation.ResourceProfile, id)
         && (job.Operation.Replicant.MetaId.Length > 0 || (job.Operation.ResourceProfile is { Collection.IsConvention: true }
-            && job.Operation.Body.Span.IndexOf(Encoding.UTF8.GetBytes($"\"{id}\"")) >= 0));
+            && HasName(job, job.Operation.Body)));
 
     // Null when the request means the default tenant, or its name is free in both. Some services overwrite by a POST too.
     private async Task<IdentityCheckResult?> CheckTenantAsync(Attempt attempt)
@@ -338,10 +350,11 @@ internal sealed class ReplicaIdentityCheck(
         return new(ReplicaPresence.NoPath, $"the path of the replica at {_site} is not known. A profile needs {line}");
     }
 
-    // A create by PUT or PATCH would overwrite an existing resource instead of failing.
+    // The create might overwrite an existing resource instead of failing.
     private async Task<IdentityCheckResult> CheckNameIsFreeAsync(Attempt attempt)
     {
         var reply = await replicas.ReadItemAsync(attempt.Job, attempt.Cancellation);
+        if (reply.Response is { } read && ShowsNoNamesake(attempt.Job, read)) return IdentityCheckResult.Here;
         if (reply.Response is not { } item || ServiceStatus.IsTransient(item.Status)) return Unchecked(reply.Describe());
 
         var (job, operation, resource) = (attempt.Job, attempt.Operation, attempt.Operation.ResourceProfile);

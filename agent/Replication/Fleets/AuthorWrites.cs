@@ -234,8 +234,11 @@ internal sealed class AuthorWrites(
     {
         using var documents = context.Documents.OpenUnlessWithin();
         var record = OwnRecord(fleet, deletion.Replicant);
-        return new(deletion, record, record is null ? null : await ReadAsync(deletion, record));
+        return new(deletion, record, record is null ? null : await ReadInOwnTenantAsync(deletion, record));
     }
+
+    private Task<ContentRead> ReadInOwnTenantAsync(DecodedOperation deletion, ReplicantRecord record) =>
+        ReadAsync(instance.Tenants.InTenantOf(record.Key, deletion), record);
 
     // The deletion of a replica that is refused, or whose response is lost, is settled by a read anyway.
     private async Task<string?> WhyKeptAsync(Author author, DeletionEvidence evidence, ExecutionOutcome outcome)
@@ -248,7 +251,7 @@ internal sealed class AuthorWrites(
         }
 
         using var documents = context.Documents.OpenUnlessWithin();
-        return outcome.Kind == OutcomeKind.Done ? evidence.WhyKept(context, outcome, await ReadAsync(deletion, record)) : null;
+        return outcome.Kind == OutcomeKind.Done ? evidence.WhyKept(context, outcome, await ReadInOwnTenantAsync(deletion, record)) : null;
     }
 
     private ReplicantRecord NewRecord(string fleet, DecodedOperation write, ExecutionOutcome? outcome, bool isMade)

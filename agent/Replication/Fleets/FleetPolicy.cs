@@ -39,6 +39,7 @@ internal sealed class FleetPolicy(
         .Without<ContainerRouting>(AuthorAlone)
         .Without<BlockedSiteRouting>(AuthorAlone)
         .Without<MissingReplicaRouting>(AuthorAlone)
+        .With(Phase.RouteDryRun, admission)
 
         .Without<RequireUserName>("FleetAdmission requires the user's name for every write that has a credential")
         .Without<RefuseSiteToken>("an edition holds no credential, and FleetAdmission requires the user's name instead")

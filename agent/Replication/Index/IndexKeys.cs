@@ -33,6 +33,7 @@ namespace Cheops.Agent.Replication.Index;
 /// <item><term>v</term><description>The former values of a mergeable replicant.</description></item>
 /// <item><term>O</term><description><see cref="DifferenceTable"/>.</description></item>
 /// <item><term>N, n</term><description><see cref="Reliances"/>.</description></item>
+/// <item><term>t</term><description>A flag, and under it the <see cref="ReplicaTenants"/>.</description></item>
 /// <item><term>H</term><description>The open handovers (<see cref="HandoverGate"/>).</description></item>
 /// </list>
 /// </remarks>
@@ -52,6 +53,8 @@ internal static class IndexKeys
     public static ReadOnlySpan<byte> Tallied => "F"u8;
 
     public static ReadOnlySpan<byte> Reports => "z"u8;
+
+    public static ReadOnlySpan<byte> Tenants => "t"u8;
 
     public static ReadOnlySpan<byte> Runs => "W"u8;
 

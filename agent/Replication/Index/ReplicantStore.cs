@@ -47,6 +47,8 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
 
     public Reliances Reliances => field ??= new(profiles, table, this);
 
+    public ReplicaTenants Tenants => field ??= new(site, table, this);
+
     public PathHints Hints { get; } = new(site, profiles, isComplete: table.Count == 0);
 
     /// <summary>Held while records change. Groups apply their entries concurrently, and a moving replicant is in two of them.</summary>
@@ -466,6 +468,7 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
         Hints.Remove(record);
         if (Containers.IsContainer(record)) Containers.Set(key, isListed: false);
         Reliances.Remove(key);
+        Tenants.Remove(record);
     }
 
     /// <summary>Removes a record whose aliases lead to another group's record by now, under the <see cref="Gate"/>.</summary>

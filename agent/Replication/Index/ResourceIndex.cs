@@ -63,7 +63,7 @@ internal sealed class ResourceIndex : IReplicantIndex
     /// <summary>Counts the changes of the table that no replay of a log would make again.</summary>
     public int UnloggedChanges =>
         Differences.Changes + Unverified.Changes + Store.Runs.Changes + Handovers.Changes + Store.Reliances.Changes + _takenAlong
-        + Notes.Tally.Changes;
+        + Notes.Tally.Changes + Store.Tenants.Changes;
 
     /// <summary>Whether the table may hold a replicant; false is certain.</summary>
     public bool Any => _table.Count > 0;

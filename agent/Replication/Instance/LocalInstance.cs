@@ -24,7 +24,8 @@ internal sealed class LocalInstance
         SiteKeys? keys = null,
         OperationWorkflows? workflows = null,
         Reliances? reliances = null,
-        SiteKeys? siteUsers = null)
+        SiteKeys? siteUsers = null,
+        ReplicaTenants? tenants = null)
     {
         (Workflows, Reliances) = (workflows, reliances);
         keys ??= SiteKeys.InMemory();
@@ -44,12 +45,13 @@ internal sealed class LocalInstance
         ChangeRight = new ChangeRight(context, Client, Reader, DryRunCatalog);
         Versions = new ServedVersions(context, Reader);
         Ids = new ReplicaIds(context, translation, random);
-        Operations = new OperationFactory(context, random);
+        Operations = new OperationFactory(context, random, tenants);
         var whoami = new WhoamiReader(context, Credentials, Operations, Reader);
         Naming = new UserNaming(NamingSites, whoami, Credentials, signatures, StandIns, context.Time);
         References = new NumberedReferences(context, Reader, translation);
         Variables = new LookedUpVariables(context, Reader, Ids);
-        Tenants = new TenantLook(context, Reader);
+        Tenants = new TenantLook(context, Reader, tenants);
+        FreeNames = new FreeNames(context.Time);
         Contents = new ReplicaContents(context, Reader, Versions, Ids);
         Copier = new ReplicaCopier(context, Reader, Contents, References, translation) { Workflows = workflows, Reliances = reliances };
     }
@@ -91,6 +93,8 @@ internal sealed class LocalInstance
     public LookedUpVariables Variables { get; }
 
     public TenantLook Tenants { get; }
+
+    public FreeNames FreeNames { get; }
 
     public ServedVersions Versions { get; }
 

@@ -25,5 +25,7 @@ internal static class ActingHeaders
     public static bool SaysWho(string name) =>
         !OperationHeaders.IsForAgents(name) && Array.Exists(OfUser, word => name.Contains(word, StringComparison.OrdinalIgnoreCase));
 
+    public static bool SaysTenant(string name) => Has(name) && !SaysWho(name);
+
     public static bool Has(string name) => ByName.Of(name);
 }

@@ -20,9 +20,16 @@ internal sealed class DecodedHeaders(ReadOnlyMemory<byte> lines, ServiceProfile 
     public byte[] Acting => field ??=
         HeaderLines.Where(lines.Span, name => ActingHeaders.Has(name) && profile.Rules.FrontProxy?.IsUserHeader(name) != true);
 
+    /// <summary>Those of <see cref="Acting"/> that may choose a tenant, with their names in lower case and in order.</summary>
+    public byte[] Tenant => field ??= Acting.Length == 0 ? [] : HeaderLines.Pick(
+        Acting,
+        HeaderLines.Names(Acting).Where(ActingHeaders.SaysTenant).Select(static name => name.ToLowerInvariant())
+            .Order(StringComparer.Ordinal));
+
     /// <summary>Whether any header is a client's. A client's request has at least the client's address.</summary>
     public bool AreOfClient => _areOfClient ??= Names.Any(static name =>
-        !OperationHeaders.IsForAgents(name) && !OfSiteOperations.Contains(name, StringComparer.OrdinalIgnoreCase));
+        !OperationHeaders.IsForAgents(name) && !OfSiteOperations.Contains(name, StringComparer.OrdinalIgnoreCase)
+        && !ActingHeaders.SaysTenant(name));
 
     /// <summary>The names of all headers, in their order.</summary>
     public IReadOnlyList<string> Names => field ??= HeaderLines.Names(lines.Span);

@@ -26,6 +26,9 @@ internal sealed record TenantMarks(List<string> Parameters, List<string> Headers
     /// <summary>Whether the request has no such parameter, but a field of that name in its body.</summary>
     public bool AreGuessed { get; private init; }
 
+    /// <summary>Whether they are <see cref="ActingHeaders"/>, in which a request differs from its replicant's create.</summary>
+    public bool AreActing { get; init; }
+
     /// <summary>The marks of an operation; null when it has none.</summary>
     public static TenantMarks? Of(DecodedOperation operation)
     {

@@ -13,7 +13,7 @@ namespace Cheops.Agent.Replication.Probing;
 /// unique. Names are compared exactly, whatever the service takes for equal.
 /// </summary>
 internal sealed class NameConflictCheck(
-    ReplicationContext context, ResourceIndex index, ReplicaReader reader, ReplicaIds ids, TenantLook tenants)
+    ReplicationContext context, ResourceIndex index, ReplicaReader reader, ReplicaIds ids, TenantLook tenants, FreeNames free)
 {
     /// <summary>Whether another resource could have the create's name.</summary>
     public bool MayConflict(DecodedOperation create) => HasChosenName(create) || HasUniqueKey(create);
@@ -35,16 +35,19 @@ internal sealed class NameConflictCheck(
             if (ReplicantOf(create) is not null) return null;
             var read = await reader.GetAsync(create, key.ItemPath(), ReadOptions.Outline, cancellation);
             if (RefusalOfUser(create, read) is { } stranger) return stranger;
-            if (read.Response is { Status: 200 })
+            var marks = TenantMarks.Of(create);
+            var meant = marks is null ? read : await tenants.ReadAsync(create, marks, key.ItemPath(), cancellation);
+            if (read.Response is { Status: 200 } && meant.Response is not { Status: 404 })
                 return new PreflightRefusal(site, 409, $"{site} already has its own {key.MetaId}", AlreadyExists: true);
 
             // Such a resource can become no replica, however equal it is.
-            if (TenantMarks.Of(create) is { } marks
-                && (await tenants.ReadAsync(create, marks, key.ItemPath(), cancellation)).Response is { Status: 200 })
+            if (meant.Response is { Status: 200 })
             {
                 var taken = $"{site} already has its own {key.MetaId}, in the tenant that {marks} chooses";
                 return new PreflightRefusal(site, 409, taken, AlreadyExists: true) { HasAnotherId = true };
             }
+
+            if (read.Response is { Status: 404 } && create.Method == "POST") free.Note(create.Id);
         }
 
         if (!HasUniqueKey(create) || ids.NaturalKeyOf(create) is not { Key.IsWhole: true } search) return null;

@@ -4,6 +4,8 @@ namespace Cheops.Tests.Simulation.Counting;
 
 public sealed class CostTests
 {
+    private const int OfferedSeconds = 4;
+
     public static TheoryData<int> Rows => new(Enumerable.Range(0, Costs.Rows.Length));
 
     [Theory]
@@ -24,7 +26,10 @@ public sealed class CostTests
     {
         var slow = new Setting("slow services", 3, 3, RoundTripMs: 2) { ServiceTime = TimeSpan.FromMilliseconds(200) };
         byte[] Create(int number) => Costs.Write($"POST {collection}", $"Site1 {by} Site2 {by} Site3", $"n{number}", 0);
-        var (best, twice) = (Offer(slow, perSecond: 500, Create), Offer(slow, perSecond: 1_000, Create));
+
+        // No preflight has read the name with '&~', so a following site makes two requests for each of the first site's.
+        var lagMs = by == "&~" ? (OfferedSeconds * 1_000) + (2 * WriteLoad.BurstMaxMs) : 0;
+        var (best, twice) = (Offer(slow, perSecond: 500, Create, lagMs), Offer(slow, perSecond: 1_000, Create, lagMs));
 
         Assert.Equal(0, best.Refused);
         Assert.InRange(twice.Carried, best.Carried, 1.5 * best.Carried);
@@ -75,10 +80,10 @@ public sealed class CostTests
         Assert.All(after.Zip(before), held => Assert.InRange((held.First - held.Second) / (Clients * Each), 100, 1_000));
     }
 
-    private static Offered Offer(Setting setting, int perSecond, Func<int, byte[]> create)
+    private static Offered Offer(Setting setting, int perSecond, Func<int, byte[]> create, int lagMs = 0)
     {
         var mesh = new SteppedMesh(setting);
         mesh.Load(1, 1, create);
-        return mesh.Offer(perSecond, seconds: 4, number => create(number + 1));
+        return mesh.Offer(perSecond, OfferedSeconds, number => create(number + 1), lagMs);
     }
 }

@@ -100,7 +100,7 @@ internal sealed class SteppedMesh
 
     /// <summary>Sends requests to Site1 at a fixed rate, whether or not earlier ones are answered.</summary>
     /// <exception cref="InvalidOperationException">One has failed otherwise than by a refusal that may be retried, or was lost.</exception>
-    public Offered Offer(int perSecond, int seconds, Func<int, byte[]> request)
+    public Offered Offer(int perSecond, int seconds, Func<int, byte[]> request, int lagMs = 0)
     {
         var (answers, before) = (new (bool IsTaken, TimeSpan Took)[perSecond * seconds], _sites[0].Executed);
         var idle = new Stack<Channel>();
@@ -116,6 +116,7 @@ internal sealed class SteppedMesh
                 throw Failure(Clients.Describe(answer));
             answers[at] = (answer.Status == 201, _time.GetElapsedTime(begun));
         })));
+        if (lagMs > 0) Pass(lagMs);
         if (_sites.Any(site => site.Executed - before != answers.Count(static one => one.IsTaken)))
             throw Failure("the sites have not executed just the writes that were taken");
         var late = answers[(answers.Length / 2)..].ToLookup(static one => one.IsTaken, static one => one.Took);

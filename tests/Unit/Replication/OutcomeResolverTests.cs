@@ -69,6 +69,16 @@ public sealed class OutcomeResolverTests : IDisposable
         Assert.Equal((adopts ? OutcomeKind.Done : OutcomeKind.InDoubt, 0), (outcome?.Kind, _shop.Creates));
     }
 
+    [Fact]
+    public async Task A_create_of_a_backlog_that_has_made_no_attempt_adopts_nothing_by_its_key()
+    {
+        var create = Create(decides: false);
+        await _bench.Execution.NoteIfWaitingAsync(create.Group, create.View);
+
+        _shop.Ids.Add("5");
+        Assert.Equal((OutcomeKind.InDoubt, 0), ((await _bench.CarryOutAsync(create)).Kind, _shop.Creates));
+    }
+
     // Two things may well have one name: the other is a replicant of its own, known here under another meta-id.
     [Theory]
     [InlineData(true)]

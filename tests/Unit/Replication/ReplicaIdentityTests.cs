@@ -173,6 +173,39 @@ public sealed class ReplicaIdentityTests : CommandedSites
     }
 
     [Theory]
+    [InlineData("&~", "shop", false)]
+    [InlineData("&~", "plain", false)]
+    [InlineData("&", "plain", false)]
+    [InlineData("&", "shop", true)]
+    [InlineData("&&", "shop", true)]
+    [InlineData("+", "shop", true)]
+    public async Task A_POST_replaces_no_resource_of_a_site_that_was_not_asked(string by, string service, bool isOff)
+    {
+        (_service, Third.Upserts, Third.Items["default/tea"]) = (service, true, Parse("{'name':'tea','price':8}"));
+        await PlayAsync(isOff ? "off POST" : "POST", by);
+        if (isOff) await StartAsync("Site3");
+        await Sites.PassAsync(20_000);
+        Assert.Equal(("default/tea=1", "default/tea=8"), (_shops["Site2"].State, Third.State));
+        Assert.Single(FailedAt("Site1"));
+    }
+
+    [Theory]
+    [InlineData("&~", "shop", "POST off POST POST")]
+    [InlineData("&", "shop", "POST off POST POST")]
+    [InlineData("&", "shop", "off POST POST POST")]
+    [InlineData("&~", "shop", "off POST POST")]
+    [InlineData("&", "plain", "POST off POST POST")]
+    [InlineData("&~", "plain", "POST off POST POST")]
+    public async Task A_POST_may_replace_a_replica(string by, string service, string history)
+    {
+        _service = service;
+        foreach (var shop in _shops.Values) shop.Upserts = true;
+        await PlayAsync(history, by);
+        await StartAsync("Site3");
+        await AllAgreeAsync();
+    }
+
+    [Theory]
     [InlineData("PUT", Tea)]
     [InlineData("POST", "/v1/items")]
     public async Task A_create_overwrites_nothing_in_the_tenant_in_which_its_user_acts(string method, string target)
@@ -198,6 +231,47 @@ public sealed class ReplicaIdentityTests : CommandedSites
         await SendAsync("DELETE", Tea, "");
         await Sites.PassAsync(5_000);
         Assert.Equal("default/tea=8 prod/tea=1", Third.State);
+    }
+
+    [Theory]
+    [InlineData("PUT", Tea)]
+    [InlineData("POST", "/v1/items")]
+    public async Task A_create_in_another_tenant_may_have_the_name_of_a_sites_own_resource(string method, string path)
+    {
+        Third.Items["default/tea"] = Parse("{'name':'tea','price':8}");
+        await SendAsync(method, $"{path}?namespace=prod", All("&"), """{"name":"tea","price":1}""");
+        await Sites.PassAsync(5_000);
+        Assert.Equal("default/tea=8 prod/tea=1", Third.State);
+    }
+
+    [Theory]
+    [InlineData("&")]
+    [InlineData("&~")]
+    public async Task A_replica_is_checked_and_repaired_in_its_users_tenant_also_after_a_restart(string by)
+    {
+        Third.Items["default/tea"] = Parse("{'name':'tea','price':8}");
+        await SendAsync("PUT", Tea, All(by) + "X-Tenant: prod\r\n", """{"name":"tea","price":1}""");
+        await Sites.PassAsync(5_000);
+        await CrashAsync("Site3");
+        await StartAsync("Site3");
+        await Sites.PassAsync(10_000);
+
+        Third.Items["prod/tea"]["price"] = 5;
+        await SucceedsAsync(CommandAsync("mend", "site=Site3"));
+        await Sites.PassAsync(5_000);
+        Assert.Equal("default/tea=8 prod/tea=1", Third.State);
+    }
+
+    [Fact]
+    public async Task An_adopted_resource_stays_in_the_tenant_of_its_changes()
+    {
+        _shops["Site1"].Items["prod/tea"] = Parse("{'name':'tea','price':1}");
+        (_shops["Site1"].Items["test/tea"], Third.Items["test/tea"]) = (Parse("{'price':7}"), Parse("{'price':8}"));
+        await SendAsync("PATCH", Tea, All("&") + "X-Tenant: prod\r\n", """{"price":2}""");
+        await SendAsync("PATCH", Tea, "X-Tenant: prod\r\n", """{"price":3}""");
+        await SendAsync("DELETE", Tea, "X-Tenant: test\r\n");
+        await Sites.PassAsync(5_000);
+        Assert.Equal("prod/tea=3 test/tea=8", Third.State);
     }
 
     [Theory]

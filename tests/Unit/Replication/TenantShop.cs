@@ -31,7 +31,7 @@ internal sealed class TenantShop
         var name = target[0].Split('/') is [_, _, _, var last] ? last : $"{sent["name"]}";
         var (status, item) = Refuses(method) is > 0 and var refusal ? (refusal, null) : Answer(method, $"{tenant}/{name}", sent);
         if (method != "GET" && status < 300) Executed.Add(method);
-        var location = status == 201 ? $"Location: /v1/items/{name}\r\n" : "";
+        var location = status == 201 || (status, method) is (200, "POST") ? $"Location: /v1/items/{name}\r\n" : "";
         return Task.FromResult<string?>(PairOfSites.Answer(status, item?.ToJsonString() ?? "", location));
     }
 

@@ -328,6 +328,7 @@ internal sealed class OperationDispatcher
     {
         var view = run.Operation;
         if (!IsRetried(view.Id) && _replicas.WhyInConflict(view) is { } conflict) return Refuse(run, conflict, 0);
+        if (!run.MayBeExecuted) await _parts.Shared.Executor.NoteIfWaitingAsync(_groupId, view);
         if (_parts.Shared.Runs.Concerns(_groupId, view.Key, view.Kind, view.After)) await PassGateAsync(run);
 
         // A site that was cut off gets a run's create before the deletion that may call it off.

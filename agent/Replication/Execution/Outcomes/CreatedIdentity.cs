@@ -23,6 +23,8 @@ internal sealed class CreatedIdentity(ReplicationContext context, TenantLook ten
         if (job.View.IsInOtherTenant || (await tenants.FindAsync(operation, path, ReadOptions.WithFallback)).Tenant == Tenant.Other)
             return With(ServiceResult.OfOtherTenant);
 
+        var isNew = operation.Method == "POST" || job.Replicant is null;
+        tenants.NoteCreated(key, isNew ? job.View.Makes : job.Replicant!.CreatedBy, operation);
         return outcome.Result.Identity.Length == 0 && MayStateOwnAge(operation)
             && (await replicas.ReadAsync(operation, path, context.Closing)).Response is { Status: 200 } item
                 ? With(ResourceIdentity.Of(operation.ResourceProfile, item.Body.Span))

@@ -28,6 +28,9 @@ internal sealed record Principal(
 {
     private const string OperatorName = "cheops";
 
+    /// <summary>Whether it is the site itself, which acts in the tenant in which each replica was made.</summary>
+    public bool IsSite { get; private init; }
+
     /// <summary>The client of a request, with credentials for some sites.</summary>
     public static Principal ClientOf(PlannedRequest request, ImmutableArray<string> sites, SealedCredentials credentials)
     {
@@ -100,5 +103,5 @@ internal sealed record Principal(
 
     // Without a client's address, the site's credential may stand in.
     private static Principal Recorded(string service, string user, ImmutableArray<string> groups) =>
-        new(user, groups, Encoding.ASCII.GetBytes($"Host: {service}\r\n"), static _ => []);
+        new(user, groups, Encoding.ASCII.GetBytes($"Host: {service}\r\n"), static _ => []) { IsSite = true };
 }

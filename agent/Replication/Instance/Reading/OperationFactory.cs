@@ -6,7 +6,7 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Replication.Instance.Reading;
 
 /// <summary>Makes the ids of operations, and the operations that stand for the agent's own reads.</summary>
-internal sealed class OperationFactory(ReplicationContext context, RandomBytes random)
+internal sealed class OperationFactory(ReplicationContext context, RandomBytes random, ReplicaTenants? tenants)
 {
     public long NowUnixMs => context.Time.GetUtcNow().ToUnixTimeMilliseconds();
 
@@ -38,7 +38,9 @@ internal sealed class OperationFactory(ReplicationContext context, RandomBytes r
             Resource = resource,
             Method = "GET",
             Target = key.ItemPath(),
-            Headers = principal.Headers,
+            Headers = principal.IsSite && tenants?.Of(key) is [_, ..] lines
+                ? (byte[])[.. principal.Headers.Span, .. lines]
+                : principal.Headers,
             User = principal.User,
             UserGroups = principal.Groups,
             Credentials = principal.CredentialsFor(id),

@@ -3,15 +3,17 @@ using System.Text.Json.Nodes;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Profiles.Observed;
+using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Replication.Model;
+using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Instance.Reading;
 
 /// <summary>Whose resource a write means.</summary>
 internal enum Tenant
 {
-    /// <summary>The default tenant's, which its path alone names.</summary>
+    /// <summary>The default tenant's, which its path alone names, or that of the replica's create.</summary>
     Default,
 
     Other,
@@ -31,10 +33,44 @@ internal readonly record struct TenantFinding(Tenant Tenant, TenantMarks? Marks,
 
 /// <summary>
 /// Finds out whether a request's <see cref="TenantMarks"/> give its path another resource. A replicant is known by its path alone, so it is
-/// always what a read without them shows.
+/// always what a read without them shows. That read has the <see cref="ActingHeaders"/> with which the replica was made.
 /// </summary>
-internal sealed class TenantLook(ReplicationContext context, ReplicaReader reader)
+internal sealed class TenantLook(ReplicationContext context, ReplicaReader reader, ReplicaTenants? recorded)
 {
+    /// <summary>Notes the tenant in which a create has made its replica here.</summary>
+    public void NoteCreated(ReplicantKey key, OperationId createdBy, DecodedOperation create) =>
+        recorded?.Note(key, createdBy, create.DecodedHeaders.Tenant);
+
+    /// <summary>A write's user, acting in the tenant in which a replicant was made.</summary>
+    public DecodedOperation InTenantOf(ReplicantKey key, DecodedOperation write) =>
+        recorded?.FindOther(key, write.DecodedHeaders.Tenant) is var (_, lines) ? WithTenant(write, lines) : write;
+
+    /// <summary>Reads a replica with a write's acting headers and with those of its create. Equal headers cost no request.</summary>
+    public async ValueTask<TenantFinding> FindActingAsync(DecodedOperation write, ReplicantKey key, string path)
+    {
+        var own = write.DecodedHeaders.Tenant;
+        if (recorded?.FindOther(key, own) is not var (create, lines)) return default;
+        var marks = new TenantMarks([], [.. HeaderLines.Names(own).Union(HeaderLines.Names(lines))]) { AreActing = true };
+        var (creator, target) = (WithTenant(write, lines), TargetOf(write, path));
+        var meant = await ReadAsync(write, target, ReadOptions.None, context.Closing);
+        if (meant.Response is { Status: 401 }) return default;
+        var plain = await ReadAsync(creator, target, ReadOptions.None, context.Closing);
+        var found = await CompareAsync(creator, target, plain, meant, marks, ReadOptions.None);
+        if (found.Tenant == Tenant.Unavailable) return found;
+
+        // An adopted resource has no row, nor has a replica of 0.3.0. Its tenant is the first that shows it, and that client is told.
+        if (lines.Length == 0 && plain.Response!.Status != 200)
+        {
+            if (meant.Response!.Status != 200) return default;
+            if (plain.Response.Status != 403) recorded.Note(key, create, own);
+            return new(Tenant.Unknown, marks, $"its create's tenant is not on record, and a read without it gets {plain.Response.Status}");
+        }
+
+        return plain.Response!.Status != meant.Response!.Status ? new(Tenant.Other, marks)
+            : found.Tenant == Tenant.Default && lines.Length > 0 && own.Length > 0 ? new(Tenant.Unknown, marks, "both reads are equal")
+            : found;
+    }
+
     /// <summary>Reads a write's item with and without its marks. A write without marks costs no request.</summary>
     /// <param name="write">The write, whose user reads.</param>
     /// <param name="path">The item's path at this site.</param>
@@ -52,6 +88,19 @@ internal sealed class TenantLook(ReplicationContext context, ReplicaReader reade
         // The service refuses the write itself, in its own words.
         if (meant.Response is { Status: 401 }) return default;
         var plain = await ReadAsync(unmarked, target, options, context.Closing);
+        return await CompareAsync(unmarked, target, plain, meant, marks, options);
+    }
+
+    private static DecodedOperation WithTenant(DecodedOperation write, byte[] lines)
+    {
+        var own = HeaderLines.Names(write.DecodedHeaders.Tenant);
+        var others = HeaderLines.Where(write.Headers.Span, name => !own.Contains(name, StringComparer.OrdinalIgnoreCase));
+        return write with { Headers = (byte[])[.. others, .. lines] };
+    }
+
+    private async Task<TenantFinding> CompareAsync(
+        DecodedOperation unmarked, string target, ServiceReply plain, ServiceReply meant, TenantMarks marks, ReadOptions options)
+    {
         if (WhyUnclear(plain, meant) is { } unclear) return unclear with { Marks = marks };
         var (first, marked) = (plain.Response!, meant.Response!);
         if (first.Status == marked.Status && (first.Status == 404 || first.Body.Span.SequenceEqual(marked.Body.Span))) return default;

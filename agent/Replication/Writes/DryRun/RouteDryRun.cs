@@ -10,7 +10,7 @@ internal sealed class RouteDryRun(string site, ForwardToMember forward) : IWrite
     /// <summary>Whether a write is such a dry run. That of a deletion stays at one site: with a body, a service may execute it.</summary>
     public static bool IsForAllSites(WriteContext write) => write.Request.Profile.Trial is not null
         && RequestShape.IsDryRun(write.Request, write.Request.Exchange.ResourceMatchIn(write.Request.Profile))
-        && write is { NamesSites: true, Sites.Length: > 1 }
+        && write is { NamesSites: true, IsShared: true }
         && ShapeOf(write) is { Kind: OperationKind.Create or OperationKind.Update };
 
     public ValueTask<WriteOutcome?> RunAsync(WriteContext write)

@@ -57,7 +57,7 @@ internal sealed class DeleteCollection(
         });
 
         var nested = NestedIn(write);
-        if (await FindMeantAsync(write, write.Members.RemoveRange(nested), listed) is not { } meant)
+        if (await FindMeantAsync(write, nested, listed) is not var (meant, unlistedOnes))
             return CallProblems.NotConnected(site, write.Request.Service, new IOException("no read shows which tenant the request means"));
         WriteOutcome result = new WriteOutcome.RunLocally();
         var candidates = meant;
@@ -65,7 +65,7 @@ internal sealed class DeleteCollection(
             || await dryRuns.RunAsync(operation, asSent: true) is not { Status: 200 })
         {
             // A list may have further pages, or be none. A 404 afterwards proves a deletion only of what the user saw before.
-            foreach (var unlisted in write.Members.RemoveRange(meant))
+            foreach (var unlisted in unlistedOnes)
             {
                 if (await IsGoneAsync(operation, unlisted.Record!) == false) candidates = candidates.Add(unlisted);
             }
@@ -124,22 +124,28 @@ internal sealed class DeleteCollection(
     private static DecodedOperation About(DecodedOperation deletion, ReplicantRecord member) =>
         deletion with { Replicant = member.Key, Resource = member.Resource };
 
-    // The listed replicants. Another tenant's list may have their names too. Null when the service cannot be asked now.
-    private async Task<ImmutableArray<Replicant>?> FindMeantAsync(WriteContext write, ImmutableArray<Replicant> members, ListedIds ids)
+    // The listed replicants, and the others that the request may reach. Another tenant's list may have their names too.
+    // Null when the service cannot be asked now.
+    private async Task<(ImmutableArray<Replicant> Listed, List<Replicant> Others)?> FindMeantAsync(
+        WriteContext write, ImmutableArray<Replicant> nested, ListedIds ids)
     {
-        var operation = write.Operation;
-        var listed = members.RemoveAll(member => member.Record!.AddressAt(context.Site) is not { } address || !ids.Has(address.Id));
-        if (TenantMarks.Of(operation) is null) return listed;
-        var ofDefault = ImmutableArray.CreateBuilder<Replicant>();
-        foreach (var member in listed)
+        var (listed, others, below) = (ImmutableArray.CreateBuilder<Replicant>(), new List<Replicant>(), nested.ToHashSet());
+        foreach (var member in write.Members)
         {
-            var path = member.Record!.Key.ItemPath(member.Record.LocalIds[context.Site]);
-            var tenant = (await instance.Tenants.FindAsync(operation with { Replicant = member.Record.Key }, path)).Tenant;
-            if (tenant == Tenant.Unavailable) return null;
-            if (tenant != Tenant.Other) ofDefault.Add(member);
+            if (member.Record!.AddressAt(context.Site) is not { } address) continue;
+            var key = member.Record!.Key;
+            var (operation, path) = (write.Operation with { Replicant = key }, key.ItemPath(member.Record.LocalIds[context.Site]));
+            var acting = (await instance.Tenants.FindActingAsync(operation, key, path)).Tenant;
+            if (acting == Tenant.Other) continue;
+
+            var isListed = !below.Contains(member) && ids.Has(address.Id);
+            var marked = isListed ? (await instance.Tenants.FindAsync(operation, path)).Tenant : Tenant.Default;
+            if (acting == Tenant.Unavailable || marked == Tenant.Unavailable) return null;
+            if (isListed && marked != Tenant.Other) listed.Add(member);
+            else others.Add(member);
         }
 
-        return ofDefault.ToImmutable();
+        return (listed.ToImmutable(), others);
     }
 
     private static string QueryOfMembers(WriteContext write) =>

@@ -3,6 +3,7 @@ using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance.Reading;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Writes.Place;
 
@@ -21,18 +22,25 @@ internal sealed class OtherTenantsResource(string site, TenantLook tenants) : IW
     {
         var key = write.Replicant?.Key ?? write.Operation.Replicant;
         var path = key.ItemPath(write.Replicant?.LocalIds.GetValueOrDefault(site) ?? key.MetaId);
-        var (tenant, marks, failure) = await tenants.FindAsync(write.Operation, path);
+        return Judge(write, key, await tenants.FindActingAsync(write.Operation, key, path))
+            ?? Judge(write, key, await tenants.FindAsync(write.Operation, path));
+    }
+
+    private WriteOutcome? Judge(WriteContext write, ReplicantKey key, TenantFinding found)
+    {
+        var (tenant, marks, failure) = found;
         if (tenant == Tenant.Default) return null;
         if (tenant != Tenant.Other)
         {
             var doubt = $"no read shows whether {marks} makes {key.DisplayPath()} another tenant's resource ({failure})";
             if (tenant == Tenant.Unavailable) return CallProblems.NotConnected(site, write.Request.Service, new IOException(doubt));
-            write.Warn($"{doubt}. The change is executed at all its sites, as one in the default tenant");
+            write.Warn($"{doubt}. The change is executed at all its sites, as a change of the replicant");
             return null;
         }
 
-
-        var reason = $"with {marks}, {key.DisplayPath()} is another tenant's resource, and only those of the default tenant are replicated";
+        var reason = marks!.AreActing
+            ? $"{key.DisplayPath()} is another tenant's resource: the request differs in {marks} from the create of that path's replicant"
+            : $"with {marks}, {key.DisplayPath()} is another tenant's resource, and only those of the default tenant are replicated";
         if (write.NamesSites || write.Request.Exchange.Origin.Link is not null)
             return ReplicationProblems.NotReplicable($"{reason}. Nothing was changed. Send the request at each site, without a scope");
         write.Warn($"executed at {site} alone: {reason}");

@@ -34,6 +34,9 @@ internal sealed record GuardCase(string Request, Expected Expected)
 {
     public string Given { get; init; } = """POST /v1/items {"name":"tea","count":4,"price":3}""";
 
+    /// <summary>A header of <see cref="Given"/>; empty for none.</summary>
+    public string GivenHeader { get; init; } = "";
+
     /// <summary>A request that Site1's service gets next, past the agent; empty for none.</summary>
     public string Own { get; init; } = "";
 

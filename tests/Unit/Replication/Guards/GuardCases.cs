@@ -17,8 +17,8 @@ internal static class GuardCases
     private static readonly Expected TeaChanged = new(200, "", $"Site1 ~{Tea}, Site2 ~{Tea}");
     private static readonly Expected TeaDeleted = new(200, "", $"Site1 -{Tea}, Site2 -{Tea}");
 
-    public static Dictionary<string, GuardCase> All { get; } = new[] { Tenants(), Users(), Paths(), SiteBound(), Profile(), Scopes() }
-        .SelectMany(cases => cases).ToDictionary();
+    public static Dictionary<string, GuardCase> All { get; } =
+        new[] { Tenants(), TenantsOfUsers(), Users(), Paths(), SiteBound(), Profile(), Scopes() }.SelectMany(cases => cases).ToDictionary();
 
     private static Dictionary<string, GuardCase> Tenants() => new()
     {
@@ -81,6 +81,42 @@ internal static class GuardCases
             Except = [(Column.Fleet, new(422, "another tenant's", "Site1 +test/v1/orders/1"))],
         },
     };
+
+    private static Dictionary<string, GuardCase> TenantsOfUsers()
+    {
+        const string Prod = "X-Tenant: prod", Test = "X-Tenant: test";
+        return new()
+        {
+            ["DELETE by a user of another tenant"] = new($"DELETE {Tea}", OtherTenant) { Header = Test },
+            ["DELETE by a user of a third tenant"] = new($"DELETE {Tea}", OtherTenant) { GivenHeader = Prod, Header = Test },
+            ["PUT without the create's tenant"] = new($"PUT {Tea} {Whole}", OtherTenant) { GivenHeader = Prod },
+            ["POST by a user of a third tenant"] =
+                new($"POST /v1/items {Whole}", OtherTenant) { GivenHeader = Prod, Header = "X-Tenant: empty" },
+            ["user of a third tenant at the second site"] =
+                new($"PATCH {Tea} {Price}", new(200, "executed at Site2 alone", $"Site2 ~test{Tea}"))
+                {
+                    GivenHeader = Prod,
+                    Header = Test,
+                    Scope = "",
+                    At = "Site2",
+                },
+            ["collection of a third tenant's user"] = new("DELETE /v1/items", new(200, "", $"Site1 -test{Tea}"))
+            {
+                GivenHeader = Prod,
+                Header = Test,
+                Scope = "",
+                Except = [(Column.Fleet, NotItsScope)],
+            },
+            ["DELETE in the create's tenant"] =
+                new($"DELETE {Tea}", new(200, "", $"Site1 -prod{Tea}, Site2 -prod{Tea}")) { GivenHeader = Prod, Header = "x-tenant: prod" },
+            ["header that chooses no tenant"] = new($"DELETE {Tea}", TeaDeleted) { Header = "X-Organization: acme" },
+            ["two values that show the same"] = new($"PATCH {Tea} {Price}", TeaChanged with { Says = "both reads are equal" })
+            {
+                GivenHeader = "X-Organization: acme",
+                Header = "X-Organization: other",
+            },
+        };
+    }
 
     private static Dictionary<string, GuardCase> Users()
     {
@@ -176,7 +212,12 @@ internal static class GuardCases
                 (Column.Fleet, new(422, "byte for byte")),
             ],
         },
-        ["refused dry run"] = new($"POST /v1/items?lock&dryRun=All {Mate}", Locked) { Except = [(Column.Fleet, new(201))] },
+        ["refused dry run"] = new($"POST /v1/items?lock&dryRun=All {Mate}", Locked),
+        ["dry run in another tenant"] = new($"PATCH {Tea}?dryRun=All&namespace=test {Price}", OtherTenant)
+        {
+            // The dry run of a divided resource is joined like a read, and meets no step of a write.
+            Except = [(Column.Divided, new(200))],
+        },
         ["dry run"] = new($"PATCH {Tea}?dryRun=All {Price}", new(200)),
         ["verbatim resource with a default scope"] = new("PUT /v1/files/a {}", new(200, "", "Site1 +/v1/files/a, Site2 +/v1/files/a"))
         {

@@ -86,7 +86,7 @@ public sealed class GuardTableTests : IAsyncLifetime
 
     private async Task ArrangeAsync(GuardCase row, Column column)
     {
-        var given = await SendAsync("Site1", row.Given, column.Scope);
+        var given = await SendAsync("Site1", row.Given, column.Scope, row.GivenHeader);
         Assert.True(given.FirstLine.Contains(" 20", StringComparison.Ordinal), $"{given}");
         await _sites.UntilAsync("both sites have the resource", () => _shops.Values.All(shop => shop.Things.Count == 2));
         await SimulatedTime.PassAsync(_sites.Time, 1_000, 50);

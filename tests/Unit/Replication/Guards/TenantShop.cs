@@ -53,7 +53,8 @@ internal sealed class TenantShop(string site)
         if (path == "/me") return Response(200, new JsonObject { ["login"] = user });
         if (!path.StartsWith("/v1/", StringComparison.Ordinal)) return Response(403);
         var owner = path.StartsWith("/v1/key", StringComparison.Ordinal) ? user
-            : query["namespace"] ?? query["shelf"] ?? asked.Field("X-Shop-Namespace") ?? asked.Field("X-Shelf");
+            : query["namespace"] ?? query["shelf"] ?? asked.Field("X-Shop-Namespace") ?? asked.Field("X-Shelf")
+                ?? asked.Field("X-Tenant");
         var sent = asked.Content.Length > 0 ? JsonNode.Parse(asked.Content)!.AsObject() : [];
         if (query["dryRun"] is not null) return Response(method == "POST" ? 201 : 200, sent);
         return path.EndsWith('s') ? AtCollection(method, owner + path, sent) : AtItem(method, owner + path, sent, query["field"]);
