@@ -31,6 +31,8 @@ internal static class IncidentCommands
                                      scope only(SITE).
               damaged log of &~      Do not restart the agent until all sites have been up. If a resource that
                                      the incident names has stayed local, run 'cheops replicants add-site'.
+              different histories    At the site without a quorum, save the values that the others lack. Then
+                                     back it up, move its data away, restore it, and write those values again.
               lost keyring           Set the own fields again, or move the data away and run 'cheops restore'.
                                      Check the changes of &~ that no other site had yet.
               lost own fields        Repair the replicants, and then set the own fields again.

@@ -50,7 +50,7 @@ internal static class ResolveCommands
 
             If the change waits for a Job, the command cancels that wait instead. The site must be up, and then
             executes all changes that the Job held up. Check the Job first, since those changes may depend on
-            its work.
+            its work. In the same way, a deletion that waits for a change of another group is then executed.
             """,
         Run = RunSkipAsync,
     };
