@@ -25,6 +25,9 @@ internal sealed class MemberTalk(MembersParts parts, KeptMembership kept, Cancel
     /// <summary>How often a site looks whether certificates are to be renewed.</summary>
     private const int CertificateLookMs = 3_600_000;
 
+    /// <summary>For how long after it has joined a site is asked again at once; for how long in a row; and after which pause.</summary>
+    private const int NewcomerMs = 15_000, GatherMs = 2_000, GatherPauseMs = 200;
+
     private readonly Dictionary<string, long> _askedAt = [];
     private readonly ConcurrentDictionary<string, bool> _refused = new();
     private readonly NearSearch _near = new(parts, kept, closing);
@@ -49,7 +52,7 @@ internal sealed class MemberTalk(MembersParts parts, KeptMembership kept, Cancel
         if (kept.State is not { } state) return;
         var up = kept.UpNow(state).ToArray();
         News.Tell(state, up);
-        await RenewAsync();
+        if (up.Length > 0) await RenewAsync();
         if (_measuring.IsCompleted) _measuring = _near.StepAsync(state);
         if (!_asking.IsCompleted) return;
 
@@ -130,15 +133,37 @@ internal sealed class MemberTalk(MembersParts parts, KeptMembership kept, Cancel
         // A site that has moved dials others, for some of which it has certificates of long ago.
         var looksAtAges = kept.NowMs - _agesLookedAt is < 0 or >= CertificateLookMs || _agesLookedFor != state.Own.Joined;
         if (looksAtAges) (_agesLookedAt, _agesLookedFor) = (kept.NowMs, state.Own.Joined);
-        foreach (var other in Needed(state).Where(other => !state.Certificates.ContainsKey(other.Key) || (looksAtAges && IsDue(state, other, now))).ToArray())
+        var wanted = Needed(state).Where(other => !state.Certificates.ContainsKey(other.Key) || (looksAtAges && IsDue(state, other, now)));
+        var asked = wanted.Where(other => TryBeginAsking(state, other)).ToArray();
+        foreach (var (other, isGiven) in asked.Zip(await GatherAsync(state, asked)))
         {
-            // One that is up through another site is asked soon again: without its certificate there is no way to it once that site is gone.
-            var pause = (kept.UpNow(state).Contains(other) ? 1 : 5) * Bounds.MemberTickMs;
-            if (_askedAt.TryGetValue(other.Key, out var asked) && kept.NowMs >= asked && kept.NowMs - asked < pause) continue;
-            _askedAt[other.Key] = kept.NowMs;
-            if (await RenewAsync(state, other)) _askedAt.Remove(other.Key);
+            if (isGiven) _askedAt.Remove(other.Key);
             else if (looksAtAges) _agesLookedAt = kept.NowMs - CertificateLookMs + RefusedAskMs;
         }
+    }
+
+    // Each further site to dial restarts nats-server, which fails the requests of the sites that have joined beside this one. So the
+    // restart waits a moment for the certificates that are still missing.
+    private async Task<bool[]> GatherAsync(MemberState state, SiteEntry[] others)
+    {
+        var (given, begun) = (new bool[others.Length], parts.Time.GetTimestamp());
+        while (true)
+        {
+            given = await Task.WhenAll(others.Select(async (other, at) => given[at] || await RenewAsync(state, other)));
+            var isLacking = others.Where((other, at) => !given[at] && kept.NowMs - other.Facts.Since is >= 0 and < NewcomerMs).Any();
+            if (!isLacking || closing.IsCancellationRequested || parts.Time.GetElapsedTime(begun).TotalMilliseconds >= GatherMs)
+                return given;
+            await Task.Delay(TimeSpan.FromMilliseconds(GatherPauseMs), parts.Time);
+        }
+    }
+
+    private bool TryBeginAsking(MemberState state, SiteEntry other)
+    {
+        // One that is up through another site is asked soon again: without its certificate there is no way to it once that site is gone.
+        var pause = (kept.UpNow(state).Contains(other) ? 1 : 5) * Bounds.MemberTickMs;
+        if (_askedAt.TryGetValue(other.Key, out var asked) && kept.NowMs >= asked && kept.NowMs - asked < pause) return false;
+        _askedAt[other.Key] = kept.NowMs;
+        return true;
     }
 
     // Those that it dials, and some that it would dial if it moved: then it is too late to ask.

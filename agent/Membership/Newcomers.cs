@@ -121,8 +121,10 @@ internal sealed class Newcomers(MembersParts parts, KeptMembership kept, MemberL
     }
 
     // Of thousands it gets the rest by gossip when it is linked.
-    private static Welcome WelcomeOf(MemberState state, SiteEntry entry, GivenCertificates[] certificates)
+    private Welcome WelcomeOf(MemberState state, SiteEntry entry, GivenCertificates[] certificates)
     {
+        // With those that have joined meanwhile, the newcomer can ask for all its certificates at once.
+        if (kept.State is { } present && certificates.All(one => present.Catalog.Of(one.By) is not null)) state = present;
         var members = state.Catalog;
         var told = Catalog.Unjudged.Merge(members.Part(static _ => true, Bounds.ToldSizeMax, out _));
         foreach (var one in certificates) told = told.With(members.Of(one.By)!);
