@@ -32,8 +32,9 @@ internal sealed class HandoverSite(ProtocolParts parts, GroupRegistry groups)
         var handover = open.Handover;
         if (_gate.IsEntered(handover.Key)) return new(open.Phase, false, $"a change of the replicant is under way at {_site}");
 
-        // A change with 'only' may have been under way when the command looked.
-        if (handover.Operator == Operation.Strong && parts.Index.Differences.WhyNotOneCopy(handover.Record, [_site]) is { } differs)
+        // A change with 'only' may have been under way when the command looked. The command's record may not show this replica yet.
+        var record = parts.Index.Find(handover.Source, handover.Key) ?? handover.Record;
+        if (handover.Operator == Operation.Strong && parts.Index.Differences.WhyNotOneCopy(record, [_site]) is { } differs)
             throw new CommandException(409, differs);
 
         var state = "";

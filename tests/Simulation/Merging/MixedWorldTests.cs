@@ -71,6 +71,16 @@ public sealed class MixedWorldTests
     }
 
     [Fact]
+    public void A_replicant_does_not_become_one_copy_at_a_site_that_has_not_heard_of_a_replica_with_own_fields()
+    {
+        var only = Set(2, 6_000, "Site2", Stores.Own) with { OnlyAt = "Site2" };
+        Step[] steps = [Create, new Trouble(1_030, "Site2", Mishap.IsBusy, 1_500), CutOff("Site1"), CutOff("Site3"), only];
+        for (var at = 10_000; at < 12_000; at += 100) Passes("&~", Dialect.Cluster, [.. steps, new SetMode(at, "item1", "Site1", "&&")]);
+
+        static Cut CutOff(string from) => new(2_000, "Site2", from, BothWays: true, 8_000, 0);
+    }
+
+    [Fact]
     public void A_change_of_operator_waits_for_an_action_that_no_profile_describes()
     {
         var act = Set(2, 6_000, "Site1", "increment") with { Verb = Verb.Act };
