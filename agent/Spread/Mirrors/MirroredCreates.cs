@@ -92,11 +92,11 @@ internal sealed class MirroredCreates(string site, SiteClient siteClient, IMesh 
     private async Task<ImmutableArray<string>> TellAsync(PlannedRequest request, BufferedResponse answer, ImmutableArray<string> others)
     {
         var creator = MirrorCreator.Write(request);
-        if (PathOf(request, answer) is not { } path || creator.Length > Bounds.RecordedUserSizeMax) return others;
+        if (known is null || PathOf(request, answer) is not { } path || creator.Length > Bounds.RecordedUserSizeMax) return others;
         var there = others.RemoveAll(other => !mesh.Sites.Any(one => one.Name == other && one.State == SiteState.Up));
         var refusing = creator.IsEmpty ? await FindRefusingAsync(request, there, path) : [];
         var mirror = new Mirror(site, request.Service, path) { Others = others.RemoveRange(refusing), Creator = creator };
-        if (!await known!.Refresher.LookAsync(siteClient, request, mirror)) return others;
+        if (!await known.Refresher.LookAsync(siteClient, request, mirror)) return others;
         var isKnown = await Task.WhenAll(there.Select(known.Sender.SendNowAsync));
         refusing = refusing.AddRange(there.Where(other => known.Sender.IsRefused(mirror, other)));
         if (!refusing.IsEmpty)
