@@ -30,8 +30,9 @@ internal interface IReplicaIds : IIdMap
     /// </summary>
     /// <param name="created">The new resource, with its meta-id if it has one.</param>
     /// <param name="localId">Its id here.</param>
+    /// <param name="headers">The create's headers. Another tenant may have the same id.</param>
     /// <returns>Whether another replicant's replica had the id.</returns>
-    bool NoteCreated(ReplicantKey created, string localId);
+    bool NoteCreated(ReplicantKey created, string localId, ReadOnlyMemory<byte> headers);
 }
 
 /// <summary>
@@ -59,7 +60,8 @@ internal sealed class IdTranslation(IReplicaIds ids)
     public bool IsReplicaAt(string service, string path) => ids.CollectionOfReplicaAt(service, path) is not null;
 
     /// <inheritdoc cref="IReplicaIds.NoteCreated"/>
-    public bool NoteCreated(ReplicantKey created, string localId) => ids.NoteCreated(created, localId);
+    public bool NoteCreated(ReplicantKey created, string localId, ReadOnlyMemory<byte> headers) =>
+        ids.NoteCreated(created, localId, headers);
 
     /// <summary>Translates a request for the instance here; and says how its answer is.</summary>
     /// <exception cref="IOException">The client was lost while a small body was read.</exception>
@@ -101,7 +103,8 @@ internal sealed class IdTranslation(IReplicaIds ids)
             edits.Removed |= KnownField.ContentLength.Bit();
             return created is null ? new TranslatedBody(answer, translator) : new CreatedBody(answer, translator, new(created), IsReused);
 
-            bool IsReused(string? id) => id is not null && ids.NoteCreated(new(service.Name, collection, ""), id);
+            bool IsReused(string? id) => id is not null
+                && ids.NoteCreated(new(service.Name, collection, ""), id, BufferedResponse.HeadersOf(head, KnownFields.AssertedUser));
         }
     }
 

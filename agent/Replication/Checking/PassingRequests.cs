@@ -162,8 +162,10 @@ internal sealed class PassingRequests(
                     select (Record: index.Store.AtItem(request.Service, IndexKeys.ItemPath(new(request.Service, collection, id), id)),
                         IsDeleted: isDeletion && inPath.Contains(id));
         var members = DeletesCollection(request) ? index.ListCollection(request.Service, request.Exchange.Path.TrimEnd((byte)'/')) : [];
-        foreach (var (record, isDeleted) in named.Concat(members.Select(static one => (Record: (ReplicantRecord?)one.Record, true)))
-            .DistinctBy(static one => one.Record?.Key))
+        var all = named.Concat(members.Select(static one => (Record: (ReplicantRecord?)one.Record, true)))
+            .DistinctBy(static one => one.Record?.Key).ToList();
+        await NoteIfBatchAsync(request, all.Select(static one => one.Record));
+        foreach (var (record, isDeleted) in all)
         {
             if (record is not { IsTerminating: false, LocalIds.Count: > 1 } || !record.LocalIds.ContainsKey(context.Site)) continue;
             var look = looksLeft-- > 0 && !deadline.Token.IsCancellationRequested && TryCount()
@@ -175,6 +177,16 @@ internal sealed class PassingRequests(
             if (!look.IsCompletedSuccessfully || !await look)
                 index.Notes.Edit(record.Key, static note => note.With(NoteMarks.MaybeTouched));
         }
+    }
+
+    // A POST to a collection passes for a create. One that names that collection's replicas may have replaced them.
+    private async Task NoteIfBatchAsync(PlannedRequest request, IEnumerable<ReplicantRecord?> named)
+    {
+        if (request.Exchange.Request.Method != HttpMethod.Post) return;
+        var collection = index.AddressOf(request.Service, request.Exchange.ResourcePath.TrimEnd((byte)'/'));
+        if (!named.Any(record => record is not null && index.CollectionAddressOf(record.Key) == collection)) return;
+        using var write = await looks.Writes.BeginAsync(request.Service, NameOf(request));
+        write.End = WriteEnd.Executed;
     }
 
     // False when it is not known what the write has done.

@@ -111,8 +111,9 @@ internal sealed class ReplicaIdentityCheck(
             return result;
         }
 
+        var wasFree = operation.Method == "POST" && free.Take(job.View.Key);
         var mayOverwrite = MayReplace(job) && (hasReplica ? job.Replicant!.IsTerminating : isOthers);
-        return mayOverwrite && !free.Take(operation.Id) ? await CheckNameIsFreeAsync(attempt) : IdentityCheckResult.Here;
+        return !wasFree && mayOverwrite ? await CheckNameIsFreeAsync(attempt) : IdentityCheckResult.Here;
     }
 
     // Some services replace by a POST too, and no preflight reaches a site that is down. Replacing an earlier replica is meant.
@@ -171,7 +172,8 @@ internal sealed class ReplicaIdentityCheck(
         if (!others.TryBegin(job.Group, job.View.Key)) return new(ReplicaPresence.Unknown, "another create of that name comes first");
         if (others.HolderOf(job.Group, job.View) is not { } holder) return null;
 
-        var reply = await replicas.ReadItemAsync(job, attempt.Cancellation);
+        var ofHolder = job with { Operation = tenants.InTenantOf(holder.Key, job.Operation) };
+        var reply = await replicas.ReadItemAsync(ofHolder, attempt.Cancellation);
         if (reply.Response is not { } item || ServiceStatus.IsTransient(item.Status)) return Unchecked(reply.Describe());
         if (item.Status != 200 || holder.IsOtherAt(_site, IdentityOf(job, item))) return null;
         if (attempt.Context.IsSupersededByDeletion)

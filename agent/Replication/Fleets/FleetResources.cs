@@ -312,6 +312,7 @@ internal sealed class FleetResources(
         var create = CreateOf(copy, begun);
         var expires = RequestMarks.AnyIn(create.ResourceProfile!, create.ResourceProfile!.ExpiresIf, create.Body);
         var replica = new HeldReplica(records.NewRecord(head.Name, create, localId, identity, isMade: true), copy.Actor, expires);
+        instance.Tenants.NoteCreated(replica.Record.Key, replica.Record.CreatedBy, create);
         return new(begun.Entry.Is(EntryMarks.Brought) ? StepState.Shared : StepState.Done) { Local = replica.Encode() };
     }
 

@@ -3,6 +3,7 @@ using System.Collections.Concurrent;
 using System.Text;
 using Cheops.Agent.Calls.Rewrites;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Text;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
@@ -273,11 +274,14 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
     }
 
     /// <inheritdoc/>
-    public bool NoteCreated(ReplicantKey created, string localId)
+    public bool NoteCreated(ReplicantKey created, string localId, ReadOnlyMemory<byte> headers)
     {
         if (IdShape.Of(localId) != IdKind.Number || AtItem(created.Service, IndexKeys.ItemPath(created, localId)) is not { } record)
             return false;
         if (!HasOtherId(record) || record.LocalIds[site] != localId || record.Key.MetaId == created.MetaId) return false;
+
+        // Each tenant may count its own ids.
+        if (!Tenants.Of(record.Key).AsSpan().SequenceEqual(ActingHeaders.TenantIn(headers))) return true;
         try
         {
             unverified.Add(new(record.Key, record.Group, record.Resource, "", Suspicion.Created));

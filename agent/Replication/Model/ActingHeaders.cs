@@ -1,3 +1,4 @@
+using Cheops.Agent.Interception;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Replication.Model;
@@ -26,6 +27,11 @@ internal static class ActingHeaders
         !OperationHeaders.IsForAgents(name) && Array.Exists(OfUser, word => name.Contains(word, StringComparison.OrdinalIgnoreCase));
 
     public static bool SaysTenant(string name) => Has(name) && !SaysWho(name);
+
+    /// <summary>The lines that may choose a tenant, with their names in lower case and in order.</summary>
+    public static byte[] TenantIn(ReadOnlyMemory<byte> lines) => lines.IsEmpty ? [] : HeaderLines.Pick(
+        lines,
+        HeaderLines.Names(lines.Span).Where(SaysTenant).Select(static name => name.ToLowerInvariant()).Order(StringComparer.Ordinal));
 
     public static bool Has(string name) => ByName.Of(name);
 }

@@ -20,11 +20,8 @@ internal sealed class DecodedHeaders(ReadOnlyMemory<byte> lines, ServiceProfile 
     public byte[] Acting => field ??=
         HeaderLines.Where(lines.Span, name => ActingHeaders.Has(name) && profile.Rules.FrontProxy?.IsUserHeader(name) != true);
 
-    /// <summary>Those of <see cref="Acting"/> that may choose a tenant, with their names in lower case and in order.</summary>
-    public byte[] Tenant => field ??= Acting.Length == 0 ? [] : HeaderLines.Pick(
-        Acting,
-        HeaderLines.Names(Acting).Where(ActingHeaders.SaysTenant).Select(static name => name.ToLowerInvariant())
-            .Order(StringComparer.Ordinal));
+    /// <inheritdoc cref="ActingHeaders.TenantIn"/>
+    public byte[] Tenant => field ??= ActingHeaders.TenantIn(Acting);
 
     /// <summary>Whether any header is a client's. A client's request has at least the client's address.</summary>
     public bool AreOfClient => _areOfClient ??= Names.Any(static name =>

@@ -47,7 +47,7 @@ internal sealed class NameConflictCheck(
                 return new PreflightRefusal(site, 409, taken, AlreadyExists: true) { HasAnotherId = true };
             }
 
-            if (read.Response is { Status: 404 } && create.Method == "POST") free.Note(create.Id);
+            if (read.Response is { Status: 404 } && create.Method == "POST") free.Note(key);
         }
 
         if (!HasUniqueKey(create) || ids.NaturalKeyOf(create) is not { Key.IsWhole: true } search) return null;

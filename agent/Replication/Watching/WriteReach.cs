@@ -44,7 +44,8 @@ internal sealed class WriteReach(ResourceIndex index, TimeProvider time)
     public bool MayBeBroad(string service, in PathMatch match, ReadOnlySpan<byte> method, ReadOnlySpan<byte> path, bool hasQuery)
     {
         var isPost = OperationRules.IsPost(match, method);
-        if (match.Kind is PathKind.None or PathKind.Convention) return isPost || !IsItem(service, path.TrimEnd((byte)'/'));
+        path = path.TrimEnd((byte)'/');
+        if (match.Kind is PathKind.None or PathKind.Convention) return isPost || !IsItem(service, path);
         if (match.Resource is not { Visibility: not Visibility.None, Upload: null, HasNoItems: false } kind) return false;
 
         // A kind that is never replicated may be a transaction on those that are, as PUT /v1/txn is.
@@ -55,7 +56,7 @@ internal sealed class WriteReach(ResourceIndex index, TimeProvider time)
         {
             PathKind.Collection when isPost => kind.Instead.Length > 0 || (hasQuery && !kind.Traits.NamesAllSiteFields),
             PathKind.Collection => !method.SequenceEqual("DELETE"u8) || index.MayBeCollection(service, path),
-            PathKind.Item => isPost && kind is { PutsByPost: false, Traits.NamesAllSiteFields: false },
+            PathKind.Item => !kind.Traits.NamesAllSiteFields && ((isPost && !kind.PutsByPost) || MayMeanMany(service, IdIn(path))),
             _ => false,
         };
     }
@@ -74,13 +75,19 @@ internal sealed class WriteReach(ResourceIndex index, TimeProvider time)
 
     private static ReadOnlySpan<byte> Above(ReadOnlySpan<byte> path) => path[..Math.Max(0, path.LastIndexOf((byte)'/'))];
 
-    // A word such as _all, a pattern or a list in an item's place means many.
+    private static string IdIn(ReadOnlySpan<byte> path) =>
+        Uri.UnescapeDataString(Encoding.Latin1.GetString(path[(path.LastIndexOf((byte)'/') + 1)..]));
+
+    // A word such as _all, a pattern or a list in an item's place.
+    private bool MayMeanMany(string service, string id) =>
+        (id is "all" or "bulk" or "batch" or ['_', ..] || id.AsSpan().ContainsAny("*,;")) && !index.Store.Hints.MayHaveId(service, id);
+
     private bool IsItem(string service, ReadOnlySpan<byte> path)
     {
-        var id = Uri.UnescapeDataString(Encoding.Latin1.GetString(path[(path.LastIndexOf((byte)'/') + 1)..]));
+        var id = IdIn(path);
         if (IsCollection(service, path)) return false;
         return IdShape.Of(id) != IdKind.Name || index.Store.Hints.MayHaveId(service, id)
-            || (!id.StartsWith('_') && !id.AsSpan().ContainsAny("*,;") && IsCollection(service, Above(path)));
+            || (!MayMeanMany(service, id) && IsCollection(service, Above(path)));
     }
 
     private bool IsCollection(string service, ReadOnlySpan<byte> path) => !path.IsEmpty

@@ -263,15 +263,37 @@ public sealed class ReplicaIdentityTests : CommandedSites
     }
 
     [Fact]
-    public async Task An_adopted_resource_stays_in_the_tenant_of_its_changes()
+    public async Task A_create_in_another_tenant_follows_the_deletion_of_its_paths_replicant()
+    {
+        await SendAsync("PUT", Tea, All("&~") + "X-Tenant: test\r\n", """{"name":"tea","price":1}""");
+        await PlayAsync("off", "&");
+        await SendAsync("DELETE", Tea, "X-Tenant: test\r\n");
+        await Sites.PassAsync(1_000);
+        await SendAsync("PUT", Tea, All("&") + "X-Tenant: prod\r\n", """{"name":"tea","price":2}""");
+        Third.Refuses = static method => method == "DELETE" ? 503 : 0;
+        await StartAsync("Site3");
+        await Sites.PassAsync(12_000);
+        Assert.Equal("test/tea=1", Third.State);
+        Third.Refuses = static _ => 0;
+        await AllAgreeAsync();
+
+        await Sites.WithTimeAsync(Sites["Site3"].AskAsync(_service, "PATCH", Tea, Json + "X-Tenant: prod\r\n", """{"price":3}"""));
+        await AllAgreeAsync();
+        Assert.Equal("prod/tea=3", Third.State);
+    }
+
+    [Theory]
+    [InlineData("&")]
+    [InlineData("&~")]
+    public async Task An_adopted_resource_stays_in_the_tenant_of_its_adoption(string by)
     {
         _shops["Site1"].Items["prod/tea"] = Parse("{'name':'tea','price':1}");
-        (_shops["Site1"].Items["test/tea"], Third.Items["test/tea"]) = (Parse("{'price':7}"), Parse("{'price':8}"));
-        await SendAsync("PATCH", Tea, All("&") + "X-Tenant: prod\r\n", """{"price":2}""");
+        (_shops["Site1"].Items["default/tea"], Third.Items["default/tea"]) = (Parse("{'price':7}"), Parse("{'price':8}"));
+        await SendAsync("PATCH", Tea, All(by) + "X-Tenant: prod\r\n", """{"price":2}""");
         await SendAsync("PATCH", Tea, "X-Tenant: prod\r\n", """{"price":3}""");
-        await SendAsync("DELETE", Tea, "X-Tenant: test\r\n");
+        await SendAsync("DELETE", Tea, "");
         await Sites.PassAsync(5_000);
-        Assert.Equal("prod/tea=3 test/tea=8", Third.State);
+        Assert.Equal("default/tea=8 prod/tea=3", Third.State);
     }
 
     [Theory]

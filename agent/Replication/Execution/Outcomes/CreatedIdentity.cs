@@ -15,6 +15,12 @@ internal sealed class CreatedIdentity(ReplicationContext context, TenantLook ten
     public async ValueTask<ExecutionOutcome?> CompleteAsync(ExecutionJob job, ExecutionOutcome? outcome)
     {
         var operation = job.Operation;
+        if (outcome is { Kind: OutcomeKind.Done } && job.Replicant is { } tied && operation.DecodedHeaders.Tenant.Length > 0
+            && operation.TiesAt(context.Site))
+        {
+            tenants.NoteCreated(tied.Key, tied.CreatedBy, operation);
+        }
+
         if (operation.Kind != OperationKind.Create || outcome is not { Kind: OutcomeKind.Done, Result.LocalId.Length: > 0 }) return outcome;
 
         // Before the resource exists, no read shows whether a parameter names the default tenant.

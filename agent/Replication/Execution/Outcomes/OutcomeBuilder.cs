@@ -67,7 +67,7 @@ internal sealed class OutcomeBuilder(ReplicationContext context, ReplicaIds ids,
     private async Task<ExecutionOutcome> CreatedAsync(ExecutionJob job, BufferedResponse response, string localId)
     {
         var (address, warning) = await _paths.FindAsync(job, response, localId);
-        if (response.Status == 201) ids.NoteCreated(job.View.Key, address.Id);
+        if (response.Status == 201) NoteCreated(job, address.Id);
 
         // The journal has the guess, and not all of the response that has disproved it.
         if (!address.HasIdInPath && address.ToString() != localId && journal.Find(job.Operation.Id) is not null)
@@ -86,5 +86,15 @@ internal sealed class OutcomeBuilder(ReplicationContext context, ReplicaIds ids,
         var mayRemain = response.Status == 202 || context.IsTerminating(job.Operation, response) || job.Operation.Target.Contains('?')
             || job.Operation.ResourceProfile is { EndsLater: true };
         return mayRemain && (await replicas.ReadItemAsync(job, CancellationToken.None)).Response is { Status: 200 };
+    }
+
+    // Ids are translated without a look at the tenant, so a service that counts them for each tenant needs a person.
+    private void NoteCreated(ExecutionJob job, string localId)
+    {
+        var key = job.View.Key;
+        if (!ids.NoteCreated(key, localId, job.Operation) || job.Operation.DecodedHeaders.Tenant.Length == 0) return;
+        context.Events.Publish(new DataDamaged(
+            $"{key.Service} at {context.Site} has given two replicas in {key.Collection} the same id. If they belong to different "
+            + "tenants, responses show the meta-id of the wrong one. Replicate that collection in one tenant only"));
     }
 }

@@ -48,7 +48,8 @@ internal sealed class ReplicaIds(ReplicationContext context, IdTranslation trans
     public bool IsReplicaAt(ReplicantKey key, string path) => translation.IsReplicaAt(key.Service, path);
 
     /// <inheritdoc cref="IReplicaIds.NoteCreated"/>
-    public bool NoteCreated(ReplicantKey created, string localId) => translation.NoteCreated(created, localId);
+    public bool NoteCreated(ReplicantKey created, string localId, DecodedOperation create) =>
+        translation.NoteCreated(created, localId, create.DecodedHeaders.Tenant);
 
     /// <summary>A body of an operation with this site's ids.</summary>
     public ReadOnlyMemory<byte> ToLocal(DecodedOperation operation, ReadOnlyMemory<byte> body)

@@ -37,13 +37,13 @@ internal readonly record struct TenantFinding(Tenant Tenant, TenantMarks? Marks,
 /// </summary>
 internal sealed class TenantLook(ReplicationContext context, ReplicaReader reader, ReplicaTenants? recorded)
 {
-    /// <summary>Notes the tenant in which a create has made its replica here.</summary>
+    /// <summary>Notes the tenant in which a create or an adoption has made a replica here.</summary>
     public void NoteCreated(ReplicantKey key, OperationId createdBy, DecodedOperation create) =>
         recorded?.Note(key, createdBy, create.DecodedHeaders.Tenant);
 
     /// <summary>A write's user, acting in the tenant in which a replicant was made.</summary>
     public DecodedOperation InTenantOf(ReplicantKey key, DecodedOperation write) =>
-        recorded?.FindOther(key, write.DecodedHeaders.Tenant) is var (_, lines) ? WithTenant(write, lines) : write;
+        recorded?.Of(key) is { } lines && !lines.AsSpan().SequenceEqual(write.DecodedHeaders.Tenant) ? WithTenant(write, lines) : write;
 
     /// <summary>Reads a replica with a write's acting headers and with those of its create. Equal headers cost no request.</summary>
     public async ValueTask<TenantFinding> FindActingAsync(DecodedOperation write, ReplicantKey key, string path)
@@ -58,7 +58,7 @@ internal sealed class TenantLook(ReplicationContext context, ReplicaReader reade
         var found = await CompareAsync(creator, target, plain, meant, marks, ReadOptions.None);
         if (found.Tenant == Tenant.Unavailable) return found;
 
-        // An adopted resource has no row, nor has a replica of 0.3.0. Its tenant is the first that shows it, and that client is told.
+        // A replica of 0.3.0 has no row, nor has one whose site has lost its data. Its tenant is the first that shows it.
         if (lines.Length == 0 && plain.Response!.Status != 200)
         {
             if (meant.Response!.Status != 200) return default;

@@ -52,6 +52,7 @@ internal sealed class AdoptExisting(
         if (write.Plan.Replicant is null && result.Record is { } record)
         {
             var operation = write.Operation;
+            instance.Tenants.NoteCreated(record.Key, record.CreatedBy, operation);
             var target = translation.Translate(operation.Target, request.Profile, request.Service, Direction.ToMeta);
             operation = operation with { Kind = OperationKind.Update, Replicant = record.Key, Target = target };
             write.Operation = operation.IsJson() && !operation.Body.IsEmpty

@@ -39,7 +39,7 @@ internal sealed class OtherTenantsResource(string site, TenantLook tenants) : IW
         }
 
         var reason = marks!.AreActing
-            ? $"{key.DisplayPath()} is another tenant's resource: the request differs in {marks} from the create of that path's replicant"
+            ? $"{key.DisplayPath()} is another tenant's resource: the replicant of that path is on record with another {marks}, or none"
             : $"with {marks}, {key.DisplayPath()} is another tenant's resource, and only those of the default tenant are replicated";
         if (write.NamesSites || write.Request.Exchange.Origin.Link is not null)
             return ReplicationProblems.NotReplicable($"{reason}. Nothing was changed. Send the request at each site, without a scope");

@@ -109,6 +109,13 @@ internal static class GuardCases
             },
             ["DELETE in the create's tenant"] =
                 new($"DELETE {Tea}", new(200, "", $"Site1 -prod{Tea}, Site2 -prod{Tea}")) { GivenHeader = Prod, Header = "x-tenant: prod" },
+            ["number that a third tenant has too"] =
+                new("""POST /v1/orders {"count":4}""", new(201, "", "Site1 +test/v1/orders/1, Site2 +test/v1/orders/1"))
+                {
+                    Given = """POST /v1/orders {"count":8}""",
+                    GivenHeader = Prod,
+                    Header = Test,
+                },
             ["header that chooses no tenant"] = new($"DELETE {Tea}", TeaDeleted) { Header = "X-Organization: acme" },
             ["two values that show the same"] = new($"PATCH {Tea} {Price}", TeaChanged with { Says = "both reads are equal" })
             {
