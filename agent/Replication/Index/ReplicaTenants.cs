@@ -1,4 +1,5 @@
 using System.Buffers;
+using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
@@ -25,6 +26,14 @@ internal sealed class ReplicaTenants(string site, IReplicantTable table, Replica
         return !lines.AsSpan().SequenceEqual(ofRequest) && store.Find(key) is { } record && record.LocalIds.ContainsKey(site)
             ? (record.CreatedBy, lines)
             : null;
+    }
+
+    /// <summary>Whether a request gives a header of a replica's create another value. A header that one lacks proves nothing.</summary>
+    public bool NamesOther(ReplicantKey key, ReadOnlyMemory<byte> headers)
+    {
+        var lines = Of(key);
+        return HeaderLines.Names(lines).Any(name =>
+            HeaderLines.ValueOf(headers.Span, name) is { Length: > 0 } value && value != HeaderLines.ValueOf(lines, name));
     }
 
     public void Note(ReplicantKey key, OperationId create, byte[] lines)

@@ -3,7 +3,6 @@ using System.Collections.Concurrent;
 using System.Text;
 using Cheops.Agent.Calls.Rewrites;
 using Cheops.Agent.Profiles;
-using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Text;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
@@ -281,7 +280,7 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
         if (!HasOtherId(record) || record.LocalIds[site] != localId || record.Key.MetaId == created.MetaId) return false;
 
         // Each tenant may count its own ids.
-        if (!Tenants.Of(record.Key).AsSpan().SequenceEqual(ActingHeaders.TenantIn(headers))) return true;
+        if (Tenants.NamesOther(record.Key, headers)) return true;
         try
         {
             unverified.Add(new(record.Key, record.Group, record.Resource, "", Suspicion.Created));
