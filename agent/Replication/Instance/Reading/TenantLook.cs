@@ -29,7 +29,11 @@ internal enum Tenant
 /// <param name="Tenant">Whose resource the write means.</param>
 /// <param name="Marks">What may choose another tenant; null when the write has nothing of the kind.</param>
 /// <param name="Failure">Why the tenant is not known, for a person; else empty.</param>
-internal readonly record struct TenantFinding(Tenant Tenant, TenantMarks? Marks, string Failure = "");
+internal readonly record struct TenantFinding(Tenant Tenant, TenantMarks? Marks, string Failure = "")
+{
+    public string DoubtAbout(ReplicantKey key) =>
+        $"no read shows whether {Marks} makes {key.DisplayPath()} another tenant's resource ({Failure})";
+}
 
 /// <summary>
 /// Finds out whether a request's <see cref="TenantMarks"/> give its path another resource. A replicant is known by its path alone, so it is

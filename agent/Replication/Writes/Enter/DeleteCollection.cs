@@ -130,21 +130,24 @@ internal sealed class DeleteCollection(
         WriteContext write, ImmutableArray<Replicant> nested, ListedIds ids)
     {
         var (listed, others, below) = (ImmutableArray.CreateBuilder<Replicant>(), new List<Replicant>(), nested.ToHashSet());
+        string? doubt = null;
         foreach (var member in write.Members)
         {
             if (member.Record!.AddressAt(context.Site) is not { } address) continue;
             var key = member.Record!.Key;
             var (operation, path) = (write.Operation with { Replicant = key }, key.ItemPath(member.Record.LocalIds[context.Site]));
-            var acting = (await instance.Tenants.FindActingAsync(operation, key, path)).Tenant;
-            if (acting == Tenant.Other) continue;
+            var acting = await instance.Tenants.FindActingAsync(operation, key, path);
+            if (acting.Tenant == Tenant.Other) continue;
 
             var isListed = !below.Contains(member) && ids.Has(address.Id);
-            var marked = isListed ? (await instance.Tenants.FindAsync(operation, path)).Tenant : Tenant.Default;
-            if (acting == Tenant.Unavailable || marked == Tenant.Unavailable) return null;
-            if (isListed && marked != Tenant.Other) listed.Add(member);
+            var marked = isListed ? await instance.Tenants.FindAsync(operation, path) : default;
+            if (acting.Tenant == Tenant.Unavailable || marked.Tenant == Tenant.Unavailable) return null;
+            if ((marked.Tenant == Tenant.Default ? acting : marked) is { Tenant: Tenant.Unknown } unsure) doubt ??= unsure.DoubtAbout(key);
+            if (isListed && marked.Tenant != Tenant.Other) listed.Add(member);
             else others.Add(member);
         }
 
+        if (doubt is not null) write.Warn($"{doubt}. If the request deletes it, all its sites do");
         return (listed.ToImmutable(), others);
     }
 

@@ -28,11 +28,11 @@ internal sealed class OtherTenantsResource(string site, TenantLook tenants) : IW
 
     private WriteOutcome? Judge(WriteContext write, ReplicantKey key, TenantFinding found)
     {
-        var (tenant, marks, failure) = found;
+        var (tenant, marks, _) = found;
         if (tenant == Tenant.Default) return null;
         if (tenant != Tenant.Other)
         {
-            var doubt = $"no read shows whether {marks} makes {key.DisplayPath()} another tenant's resource ({failure})";
+            var doubt = found.DoubtAbout(key);
             if (tenant == Tenant.Unavailable) return CallProblems.NotConnected(site, write.Request.Service, new IOException(doubt));
             write.Warn($"{doubt}. The change is executed at all its sites, as a change of the replicant");
             return null;

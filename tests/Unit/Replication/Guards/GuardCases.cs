@@ -107,6 +107,13 @@ internal static class GuardCases
                 Scope = "",
                 Except = [(Column.Fleet, NotItsScope)],
             },
+            ["collection with two values that show the same"] = new("DELETE /v1/items", TeaDeleted with { Says = "both reads are equal" })
+            {
+                GivenHeader = "X-Organization: acme",
+                Header = "X-Organization: other",
+                Scope = "",
+                Except = [(Column.Fleet, NotItsScope)],
+            },
             ["DELETE in the create's tenant"] =
                 new($"DELETE {Tea}", new(200, "", $"Site1 -prod{Tea}, Site2 -prod{Tea}")) { GivenHeader = Prod, Header = "x-tenant: prod" },
             ["number that a third tenant has too"] =
