@@ -25,8 +25,11 @@ internal sealed class MemberTalk(MembersParts parts, KeptMembership kept, Cancel
     /// <summary>How often a site looks whether certificates are to be renewed.</summary>
     private const int CertificateLookMs = 3_600_000;
 
-    /// <summary>For how long after it has joined a site is asked again at once; for how long in a row; and after which pause.</summary>
-    private const int NewcomerMs = 15_000, GatherMs = 2_000, GatherPauseMs = 200;
+    /// <summary>How long a site counts as a newcomer.</summary>
+    private const int NewcomerMs = 15_000;
+
+    /// <summary>How long requests for newcomers' certificates are retried, and the pause between attempts.</summary>
+    private const int GatherMs = 2_000, GatherPauseMs = 200;
 
     private readonly Dictionary<string, long> _askedAt = [];
     private readonly ConcurrentDictionary<string, bool> _refused = new();
