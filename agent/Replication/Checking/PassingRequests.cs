@@ -197,8 +197,7 @@ internal sealed class PassingRequests(
         var (note, site) = (index.Notes.Of(record), context.Site);
         if (note.Has(NoteMarks.Ended) || note.Finding is { ChangedAt: "", Cause: "" } || note.LacksEffect) return true;
         if (note.Has(NoteMarks.Unsure)) return false;
-        var reader = instance.Operations.Read(Principal.ClientOf(request, [site], instance.Credentials), record);
-        var sight = await looks.Viewer.ReadAsync(record, reader, note.Has(NoteMarks.Bulky), cancellation);
+        var sight = await ReadAsUserAsync(request, record, note.Has(NoteMarks.Bulky), cancellation);
 
         // Another user may see less of a replica, or nothing.
         var seesAll = note.Has(NoteMarks.Open) || request.User is not null;
@@ -217,5 +216,16 @@ internal sealed class PassingRequests(
             + $"{(isGone ? "is now missing" : $"has changed in {what}")}. Only a request to the replicant's own path reaches all its sites";
         Warn(request, text);
         return true;
+    }
+
+    // The client may act in another tenant than the replica's. A replica of 0.3.0 has none on record, and may be in the client's.
+    private async Task<Sight> ReadAsUserAsync(PlannedRequest request, ReplicantRecord record, bool isBulky, CancellationToken cancellation)
+    {
+        var client = instance.Operations.Read(Principal.ClientOf(request, [context.Site], instance.Credentials), record);
+        var reader = instance.Tenants.InTenantOf(record.Key, client);
+        var sight = await looks.Viewer.ReadAsync(record, reader, isBulky, cancellation);
+        return sight.State == LookState.Present || reader.DecodedHeaders.Tenant.Length > 0 || ReferenceEquals(reader, client)
+            ? sight
+            : await looks.Viewer.ReadAsync(record, client, isBulky, cancellation);
     }
 }

@@ -27,6 +27,7 @@ internal sealed class OperationExecutor
     private readonly OutcomeResolver _resolver;
     private readonly LocalInstance _instance;
     private readonly CreatedIdentity _created;
+    private readonly MissedReplica _missed;
     private readonly Journal _journal;
 
     public OperationExecutor(
@@ -48,6 +49,7 @@ internal sealed class OperationExecutor
         var puts = new PutEvidence(context, instance.Ids, requests, replicas, effects);
         _resolver = new OutcomeResolver(context, instance.Ids, requests, replicas, creates, puts, outcomes, journal);
         _created = new CreatedIdentity(context, instance.Tenants, replicas);
+        _missed = new MissedReplica(context.Site, instance.Tenants);
         var sender = new OperationSender(instance, requests, replicas, journal);
         Attempts = new AttemptRunner(
             context,
@@ -201,7 +203,7 @@ internal sealed class OperationExecutor
     private async Task<AttemptResult> IdentifyAsync(Attempt attempt)
     {
         var result = await Attempts.RunAsync(attempt);
-        return result with { Outcome = await _created.CompleteAsync(attempt.Job, result.Outcome) };
+        return result with { Outcome = await _created.CompleteAsync(attempt.Job, await _missed.JudgeAsync(attempt.Job, result.Outcome)) };
     }
 
     // Where another site has decided, the origin's service judges the request as a following site. It may hide a resource by a 404.

@@ -324,6 +324,22 @@ public sealed class ReplicaIdentityTests : CommandedSites
         Assert.Equal("default/tea=3", Third.State);
     }
 
+    [Theory]
+    [InlineData("")]
+    [InlineData("X-Tenant: prod\r\n")]
+    public async Task A_batch_in_another_tenant_is_not_warned_of_the_replica(string tenant)
+    {
+        _service = "plain";
+        await SendAsync("PUT", Tea, All("&") + tenant, """{"name":"tea","price":1}""");
+        await Sites.PassAsync(2_000);
+        _shops["Site1"].Items["test/tea"] = Parse("{'name':'tea','price':7}");
+
+        var response = await SendAsync("PATCH", "/v1/items", "X-Tenant: test\r\n", """{"name":"tea","price":8}""");
+        Assert.DoesNotContain($"the replicant {Tea}", response.Head, StringComparison.Ordinal);
+        response = await SendAsync("PATCH", "/v1/items", tenant, """{"name":"tea","price":9}""");
+        Assert.Contains($"the replicant {Tea} has changed in price", response.Head, StringComparison.Ordinal);
+    }
+
     private static string All(string by) => $"Scope: {string.Join($" {by} ", Names)}\r\n";
 
     private List<OperationView> FailedAt(string site) =>

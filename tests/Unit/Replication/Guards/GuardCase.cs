@@ -43,6 +43,9 @@ internal sealed record GuardCase(string Request, Expected Expected)
     /// <summary>A header of that request and of the case's; empty for none.</summary>
     public string Header { get; init; } = "";
 
+    /// <summary>Whether each site's tea in the tenant test equals its replica.</summary>
+    public bool HasTwin { get; init; }
+
     public string At { get; init; } = "Site1";
 
     /// <summary>The request's scope; null for the column's.</summary>

@@ -18,7 +18,8 @@ internal static class GuardCases
     private static readonly Expected TeaDeleted = new(200, "", $"Site1 -{Tea}, Site2 -{Tea}");
 
     public static Dictionary<string, GuardCase> All { get; } =
-        new[] { Tenants(), TenantsOfUsers(), Users(), Paths(), SiteBound(), Profile(), Scopes() }.SelectMany(cases => cases).ToDictionary();
+        new[] { Tenants(), TenantsOfUsers(), EqualTenants(), Users(), Paths(), SiteBound(), Profile(), Scopes() }
+            .SelectMany(cases => cases).ToDictionary();
 
     private static Dictionary<string, GuardCase> Tenants() => new()
     {
@@ -128,6 +129,28 @@ internal static class GuardCases
             {
                 GivenHeader = "X-Organization: acme",
                 Header = "X-Organization: other",
+            },
+        };
+    }
+
+    private static Dictionary<string, GuardCase> EqualTenants()
+    {
+        const string Alone = "executed at Site1 alone";
+        Expected deleted = new(200, Alone, $"Site1 -test{Tea}"), changed = new(200, Alone, $"Site1 ~test{Tea}");
+        return new()
+        {
+            ["DELETE of an equal resource"] = new($"DELETE {Tea}?namespace=test", deleted) { HasTwin = true },
+            ["DELETE of a user's equal resource"] = new($"DELETE {Tea}", deleted) { HasTwin = true, Header = "X-Tenant: test" },
+            ["DELETE of an equal resource without the create's tenant"] =
+                new($"DELETE {Tea}", deleted) { HasTwin = true, GivenHeader = "X-Tenant: prod", Header = "X-Tenant: test" },
+            ["PATCH of an equal resource"] = new($"PATCH {Tea}?namespace=test {Price}", changed) { HasTwin = true },
+            ["PUT of a user's equal resource"] = new($"PUT {Tea} {Whole}", changed) { HasTwin = true, Header = "X-Tenant: test" },
+            ["collection with a user's equal resource"] = new("DELETE /v1/items", deleted with { Status = 204 })
+            {
+                HasTwin = true,
+                Header = "X-Tenant: test",
+                Scope = "",
+                Except = [(Column.Fleet, NotItsScope)],
             },
         };
     }

@@ -82,6 +82,13 @@ public sealed class GuardTableTests : IAsyncLifetime
         var seen = (response.FirstLine.Split(' ')[1], ChangesSince(before));
         Assert.All(Names, site => Assert.Empty(_sites[site].Errors));
         Assert.True(says && seen == ($"{expected.Status}", expected.Changes), $"{seen}: {response.Field("Warning")} {response.Content}");
+        if (!row.HasTwin) return;
+
+        // The replicant has outlived the write.
+        before = Snapshot();
+        await SendAsync("Site1", """PATCH /v1/items/tea {"price":5}""", column == Column.Fleet ? column.Scope : "", row.GivenHeader);
+        await SimulatedTime.PassAsync(_sites.Time, FollowMs, 50);
+        Assert.Matches("^Site1 ~(prod)?/v1/items/tea, Site2 ~(prod)?/v1/items/tea$", ChangesSince(before));
     }
 
     private async Task ArrangeAsync(GuardCase row, Column column)
@@ -90,6 +97,8 @@ public sealed class GuardTableTests : IAsyncLifetime
         Assert.True(given.FirstLine.Contains(" 20", StringComparison.Ordinal), $"{given}");
         await _sites.UntilAsync("both sites have the resource", () => _shops.Values.All(shop => shop.Things.Count == 2));
         await SimulatedTime.PassAsync(_sites.Time, 1_000, 50);
+        foreach (var things in _shops.Values.Select(shop => shop.Things).Where(_ => row.HasTwin))
+            things["test/v1/items/tea"] = things.Single(thing => thing.Key != "test/v1/items/tea").Value.DeepClone().AsObject();
         if (row.Own.Split(' ', 3) is [var method, var target, var body])
             await _shops["Site1"].RespondAsync(new($"{method} {target} HTTP/1.1\r\n{row.Header}\r\n", body));
         if (row.HasDefaultScope) _sites["Site1"].DefaultScopes = DefaultScope.Read(column.Scope, "Site1", static _ => { });
