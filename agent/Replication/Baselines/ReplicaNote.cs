@@ -57,6 +57,9 @@ internal enum NoteMarks
 
     /// <summary>The service shows the JSON of the last PUT byte for byte, as an object store does.</summary>
     AsWritten = 32768,
+
+    /// <summary>The POST that made the replica has given it its id, so that of a copy must too.</summary>
+    NamedByPost = 65536,
 }
 
 /// <summary>A site's baseline of its replica, and its finding on the replicant. It lies in the record, and no other site gets it.</summary>

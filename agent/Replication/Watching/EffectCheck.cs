@@ -5,6 +5,7 @@ using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Execution.Senders;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance;
+using Cheops.Agent.Replication.Instance.Copies;
 using Cheops.Agent.Replication.Instance.Revisions;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
@@ -398,7 +399,7 @@ internal sealed class EffectCheck(
     {
         var (note, key, operation) = (result.Note, result.Record.Key, result.Operation);
         var isOfItem = RequestForm.BelowOf(operation.Profile, operation).Length == 0;
-        if (result.IsCreate) note = note.With(result.IsCopy ? NoteMarks.Guessed : NoteMarks.Written);
+        if (result.IsCreate) note = OfCreate(note, result);
         if (result.After.Fields is not null) note = note.With(NoteMarks.Bulky, result.After.IsBulky);
         if (result.After is { Fields: not null, IsBulky: false })
         {
@@ -423,6 +424,9 @@ internal sealed class EffectCheck(
 
         if (result.IsSuspect || note.Finding is not null) Suspect(key);
     }
+
+    private ReplicaNote OfCreate(ReplicaNote note, Result create) => note.With(create.IsCopy ? NoteMarks.Guessed : NoteMarks.Written)
+        .With(NoteMarks.NamedByPost, ReplicaCopier.ChoosesId(create.Operation, create.Body, create.Record.LocalIds[_site]));
 
     // Only an object store shows a document's bytes with an entity tag. A service that parses JSON may show the same bytes by chance.
     private static ReplicaNote WithStored(ReplicaNote note, Result put)

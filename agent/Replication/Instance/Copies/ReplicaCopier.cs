@@ -16,6 +16,7 @@ using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Ids;
 using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Resources;
+using Cheops.Agent.Translation.Text;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
@@ -183,6 +184,23 @@ internal sealed class ReplicaCopier(
         && (copy.Parts.Any(part => content.ElementsOf(part).Count > 0 || part.Resource.Length > 0)
             || copy.States.Any(state => content.Has(state.Value)));
 
+    /// <summary>Whether a POST has given its resource a name as its id, although no profile says that clients do.</summary>
+    /// <remarks>References by such a name are not translated, so a copy with another id would break them.</remarks>
+    public static bool ChoosesId(DecodedOperation create, ReadOnlyMemory<byte> body, string id)
+    {
+        if (create is not { Method: "POST", ResourceProfile: { IdChosenBy: not IdChooser.Client } kind }) return false;
+        try
+        {
+            return IdShape.Of(id) == IdKind.Name && create.IsJson() && JsonTree.TryParse(body.Span) is JsonObject sent
+                && IdsIn(sent, kind) is var (holder, names) && Array.Exists(names, name => JsonTree.TextOf(holder[name]) == id);
+        }
+        catch (InvalidOperationException)
+        {
+            // A string has half of a surrogate pair.
+            return false;
+        }
+    }
+
     /// <summary>The create of a copy, with its body in memory.</summary>
     public DecodedOperation CreateOf(Original original)
     {
@@ -310,7 +328,7 @@ internal sealed class ReplicaCopier(
         : throw new IOException($"{key.Service} at {context.Site} responded with {response.Status}{Explained(reply)}");
 
     // A service that chooses its ids must not get another site's. In a document that is put under a name, any other id is the user's.
-    private static byte[] WithoutId(Original original, ResourceProfile? resource, string? name)
+    private byte[] WithoutId(Original original, ResourceProfile? resource, string? name)
     {
         var root = original.Content.Item.DeepClone().AsObject();
 
@@ -320,10 +338,12 @@ internal sealed class ReplicaCopier(
         if (resource?.Revision is null) OwnValues.RemoveRevisions(root, but: isUsers ? "etag" : "");
         if (resource?.IdChosenBy != IdChooser.Client)
         {
-            var holder = resource?.Id is { Segments.Length: 2 } path && root[path.Segments[0]] is JsonObject inner ? inner : root;
-            foreach (var id in resource?.Id is { } declared ? [declared.Segments[^1]] : IdsIn(holder))
+            var key = original.Record.Key;
+            var chosen = name is null && Notes?.Of(key).Has(NoteMarks.NamedByPost) == true ? key.MetaId : null;
+            var (holder, ids) = IdsIn(root, resource);
+            foreach (var id in ids)
             {
-                if (name is null || JsonTree.TextOf(holder[id]) == name) holder.Remove(id);
+                if (JsonTree.TextOf(holder[id]) is var value && value != chosen && (name is null || value == name)) holder.Remove(id);
             }
         }
 
@@ -375,6 +395,13 @@ internal sealed class ReplicaCopier(
         return await lease.StoreAsync(writer, cancellation);
     }
 
-    private static string[] IdsIn(JsonObject holder) =>
-        [.. holder.Select(static member => member.Key).Where(static name => FieldOwnership.Of(name, default).IsAny(FieldOwner.AssignedId))];
+    private static (JsonObject Holder, string[] Names) IdsIn(JsonObject root, ResourceProfile? resource)
+    {
+        var holder = resource?.Id is { Segments.Length: 2 } path && root[path.Segments[0]] is JsonObject inner ? inner : root;
+        return (holder, resource?.Id is { } declared
+            ? [declared.Segments[^1]]
+            : [.. holder.Select(static member => member.Key).Where(IsId)]);
+
+        static bool IsId(string name) => FieldOwnership.Of(name, default).IsAny(FieldOwner.AssignedId);
+    }
 }

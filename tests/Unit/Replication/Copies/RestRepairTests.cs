@@ -43,6 +43,30 @@ public sealed class RestRepairTests : CommandedSites
         Assert.Equal(size, _third.Only["note"]!.ToString().Length);
     }
 
+    [Theory]
+    [InlineData("""{"id":"top","price":7}""", "top")]
+    [InlineData("""{"name":"top","price":7}""", null)]
+    public async Task A_copy_keeps_an_id_only_if_the_client_has_chosen_it(string body, string? copied)
+    {
+        var posted = new Dictionary<string, JsonObject>();
+        foreach (var site in Names)
+        {
+            Sites[site].Services["shop"] = asked =>
+            {
+                var isPost = asked.FirstLine.StartsWith("POST", StringComparison.Ordinal);
+                if (isPost) posted[site] = JsonNode.Parse(asked.Content)!.AsObject();
+                var shown = posted.GetValueOrDefault(site)?.DeepClone();
+                shown?["id"] = "top";
+                return Task.FromResult<string?>(SimulatedSites.Answer(shown is null ? 404 : isPost ? 201 : 200, $"{shown}", Json));
+            };
+        }
+
+        await Sites.WithTimeAsync(Sites["Site1"].AskAsync("shop", "POST", Products, Both + Json, body));
+        await QuietAsync();
+        await SucceedsAsync(AddAsync($"{Products}/top", "Site3"));
+        Assert.Equal(copied, (string?)posted["Site3"]["id"]);
+    }
+
     [Fact]
     public async Task A_change_that_the_service_accepts_and_ignores_is_not_reported_as_made()
     {
