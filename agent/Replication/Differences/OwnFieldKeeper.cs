@@ -277,10 +277,16 @@ internal sealed class OwnFieldKeeper(DifferenceParts parts) : IOwnFields, IRepli
 
     private static List<OwnField> WithNewCommon(List<OwnField> fields, RequestForm form, ChangeBody? body, JsonObject? replica)
     {
-        var common = form.Request.IsRepair() ? form.Body as JsonObject
-            : replica is null && body is not { IsWhole: true } ? null
-            : body?.After(FieldValues.With(replica ?? [], fields, own: false));
-        return common is null ? fields : fields.ConvertAll(field => field.With(field.Own, FieldValues.At(common, field.Path)));
+        var isRepair = form.Request.IsRepair();
+        var before = FieldValues.With(replica ?? [], fields, own: false);
+        var common = isRepair ? form.Body as JsonObject : replica is null && body?.Steps is not null ? null : body?.After(before);
+        if (common is null) return fields;
+
+        // Without the replica, a patch tells nothing of a field in an element that it does not name.
+        var isWhole = isRepair || replica is not null || body!.IsWhole;
+        return fields.ConvertAll(field => isWhole || body!.Names(field.Path) || FieldValues.At(before, field.Path) is not null
+            ? field.With(field.Own, FieldValues.At(common, field.Path))
+            : field);
     }
 
     // An earlier attempt may have overwritten own values. After a restore every operation may have had one, and the stored values are old.

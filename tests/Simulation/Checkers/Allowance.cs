@@ -95,6 +95,9 @@ public enum Allowance
 
     /// <summary>A replica of <c>&amp;~</c> counts more pending changes than are listed, as those without a request are not.</summary>
     PendingWithoutRequest,
+
+    /// <summary>A deletion has passed a third site, and waits for an earlier change that only the cut link can bring.</summary>
+    DeletionBehindCut,
 }
 
 /// <summary>The allowances that the judges of one world have made. Each counts once for each request that it excuses.</summary>

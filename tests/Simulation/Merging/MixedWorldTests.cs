@@ -18,6 +18,11 @@ public sealed class MixedWorldTests
     public void Many_mixed_worlds_break_no_promise() => AllPass(1 + SeedsOfFirstTier, Seeds - SeedsOfFirstTier);
 
     [Theory]
+    [InlineData(8300033, "a patch that followed a failed read did not renew the common value of an own field")]
+    public void Mixed_worlds_that_failed_once_do_not_fail_again(int seed, string once) =>
+        Passes(Scenario.Of(seed, new Wishes { Mixed = true }), $"--mixed 1 --seed {seed}: once, {once}");
+
+    [Theory]
     [InlineData("Site1")]
     [InlineData("Site2")]
     public void An_action_that_no_profile_describes_keeps_its_place_beside_an_undecided_change(string actingSite)

@@ -150,9 +150,12 @@ internal sealed partial class Clients(World world)
         if (RequestOf(ask, "") is not { } request || !scope.Contains(there) || !_reading.Add((there, ask.Thing))) return;
         try
         {
+            // A site that has not executed the create yet sends a request with the replicant's scope on.
+            var isBehind = there == ask.Site && ask.SaysScope
+                && !world.History.Applied.Any(one => one.Site == there && one.Replicant == ask.Thing);
             var answer = await ExchangeAsync(ask, $"read{ask.Number}", request, there == ask.Site ? "" : there);
             var isElsewhere = answer is { Status: < 500 } && answer.Field("Cheops-Site") is { } by && by != there;
-            if (isElsewhere && !world.Places.MayLack(there, ask.Thing))
+            if (isElsewhere && !isBehind && !world.Places.MayLack(there, ask.Thing))
                 world.Violate("within its scope", $"{ask.Thing} was to be read at {there}, and {answer!.Field("Cheops-Site")} answered");
             world.Tell(ask.Site, ask.Thing, $"a client reads {request.Target} and {Describe(answer)}");
             if (isElsewhere || (world.Places.MayLack(there, ask.Thing) && (answer is { Status: 404 } || !world.Places.SurelyAt(ask.Thing).Contains(there)))) return;

@@ -126,7 +126,7 @@ internal sealed partial class World
         {
             Cut(true);
             Settle(SilenceMs, isLinked: false);
-            foreach (var item in _stores.Plan.Items.Where(item => item.Sites.Count > 2))
+            foreach (var item in _stores.Plan.Items.Where(item => item.Sites.Count > 2 && !IsDeletionBehindCut(item)))
                 Violations.AddRange(JudgeOf(item).JudgeEquality().Select(one => one with { Promise = "changes pass third sites" }));
             Cut(false);
 
@@ -136,6 +136,17 @@ internal sealed partial class World
                 _world.SetCut(Scenario.Sites[0], Scenario.Sites[1], isCut);
                 _world.SetCut(Scenario.Sites[1], Scenario.Sites[0], isCut);
             }
+        }
+
+        private bool IsDeletionBehindCut(Item item)
+        {
+            var deletion = History.Writes.FindLast(write => write.Effect == Effect.Delete && write.Item == item.Name);
+            var (first, second) = (Scenario.Sites[0], Scenario.Sites[1]);
+            var ofPair = _stores.Plan.Items.Where(other => other.Sites.Order().SequenceEqual([first, second])).Select(other => other.Name);
+            var isCutOff = History.Writes.TakeWhile(write => !ReferenceEquals(write, deletion)).Any(write => ofPair.Contains(write.Item));
+            var isTold = _person.Open.Any(open => open.Contains($" lists {item.Name} ", StringComparison.Ordinal)
+                && open.Contains("which has not reached", StringComparison.Ordinal));
+            return deletion is not null && _world.Allowances.Excuse(Allowance.DeletionBehindCut, deletion.Request, isCutOff && isTold);
         }
 
         private MergeJudge JudgeOf(Item item) => new(History, item, _person.Look(item), _world.Allowances);

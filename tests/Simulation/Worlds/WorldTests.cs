@@ -49,6 +49,9 @@ public sealed partial class WorldTests(ITestOutputHelper output)
     }
 
     [Fact]
+    public void A_site_whose_full_disk_has_kept_it_from_a_create_may_send_a_read_on() => Passes(8100439, new Wishes());
+
+    [Fact]
     public void Strong_replicants_behave_as_one_copy() =>
         Parallel.For(0, 20, OnAllCores, i => Passes(First + i, Plain with { Sites = 3 + (i % 2), Strong = true }));
 

@@ -34,6 +34,25 @@ public sealed class OwnFieldTests : MergingSites
     }
 
     [Theory]
+    [MemberData(nameof(Operators))]
+    public async Task A_patch_renews_the_common_value_whichever_read_before_it_fails(string symbol)
+    {
+        await DifferAsync(symbol);
+        for (var failing = 1; failing <= 3; failing++)
+        {
+            var (reads, isPatched, price) = (0, false, 10 + failing);
+            Stores["Site2"].Refuses = asked =>
+                !(isPatched |= asked.FirstLine.StartsWith("PATCH", StringComparison.Ordinal)) && ++reads == failing ? 503 : 0;
+
+            // A client that gets 503 retries.
+            await Sites.WithTimeAsync(Sites["Site2"].AskAsync(Service, "PATCH", Item, Json, $$"""{"price":{{price}}}"""));
+            if (!isPatched) await AskAsync(2, "PATCH", $"{{'price':{price}}}");
+            await Sites.PassAsync(2500);
+            Assert.Equal(($"{price} 7 -", ""), (Values("price"), await CheckAsync()));
+        }
+    }
+
+    [Theory]
     [InlineData("&", true)]
     [InlineData("&", false)]
     [InlineData("&~", true)]
