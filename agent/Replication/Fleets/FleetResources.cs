@@ -332,6 +332,8 @@ internal sealed class FleetResources(
 
         var fields = repairer.DifferencesOf(repair, record, read.Content!);
         if (repair.ResourceProfile!.IsContainer && (begun.Entry.Is(EntryMarks.Brought) || !fields.IsEmpty)) return new(StepState.Shared);
+        if (overwrites && !fields.IsEmpty)
+            context.Events.Publish(new ReplicaRemark(record.Key, $"a repair overwrites {context.Site}'s own resource of that name"));
         return fields.IsEmpty || overwrites || IsBlank(repair, read)
             ? Made(head, begun, copy, localId, read.Identity)
             : new(
