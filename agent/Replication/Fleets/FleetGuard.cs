@@ -30,7 +30,7 @@ internal sealed class FleetGuard(FleetSite site, ResourceIndex index, IWriteGuar
             foreach (var fleet in others)
             {
                 if (fleet.Holdings.All.FirstOrDefault(held => held.Exists && IsIn(held.Entry, address)) is { } inner)
-                    return (plan, FleetProblems.NotItsScope($"this request would delete {inner.Entry.Address}, which", fleet));
+                    return (plan, FleetProblems.NotItsScope($"this request may delete {inner.Entry.Address}, which", fleet));
             }
         }
 

@@ -125,10 +125,19 @@ internal sealed class EffectCheck(
     /// <inheritdoc/>
     public async Task<BroadWrites.Repair?> BeginRepairAsync(ReplicantRecord record, DecodedOperation reader)
     {
-        var (repair, note) = (writes.BeginRepair(record.Key), notes.Of(record.Key));
-        if (repair.Cause.Length == 0 || !note.HasBaseline) return repair;
-        var sight = await _results.LookAsync(record, reader, note.Has(NoteMarks.Bulky), context.Closing);
-        return sight.Fields is { } now && viewer.BaselineOf(record.Key, note).MovedIn(now).Count == 0 ? null : repair;
+        var repair = writes.BeginRepair(record.Key);
+        return repair.Cause.Length > 0 && await IsAsItsBaselineAsync(record, reader) ? null : repair;
+    }
+
+    /// <inheritdoc/>
+    public async ValueTask<bool> MayShowBroadWriteAsync(ReplicantRecord record, Func<DecodedOperation> reader) =>
+        writes.CauseOf(record.Key).Length > 0 && !await IsAsItsBaselineAsync(record, reader());
+
+    private async Task<bool> IsAsItsBaselineAsync(ReplicantRecord record, DecodedOperation reader)
+    {
+        var note = notes.Of(record.Key);
+        return note.HasBaseline && (await _results.LookAsync(record, reader, note.Has(NoteMarks.Bulky), context.Closing)).Fields is { } now
+            && viewer.BaselineOf(record.Key, note).MovedIn(now).Count == 0;
     }
 
     /// <inheritdoc/>

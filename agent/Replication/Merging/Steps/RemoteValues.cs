@@ -79,7 +79,7 @@ internal sealed class RemoteValues(StepParts parts)
         var isWhole = isOpaque || (change.Kind == ChangeKind.Values && !change.Values.Any(static value => FieldPointer.IsPart(value.Path))
             && RequestForm.BelowOf(parts.Context.ProfileOf(slot.Key), request).Length > 0);
         var mayRepeat = !retry.MayBeExecuted || isOpaque || (isWhole && request.RetrySafety == RetrySafety.Idempotent);
-        var isInStep = attempt.IsInStep && attempt.Age.TotalMilliseconds < MergeRepeatMaxMs && !retry.MayBeExecuted;
+        var isInStep = await MayRepeatAsItCameAsync(attempt, isWhole);
         var isSent = false;
         if (retry.Accepted is not null || isInStep || (isWhole && mayRepeat && Plan([change]).Values.Count > 0))
         {
@@ -113,6 +113,14 @@ internal sealed class RemoteValues(StepParts parts)
 
         ValueWrite Plan(List<Change> changes, bool restoresWinners = false, Document? held = null) =>
             _store.Read(() => WritePlans.OfChanges(slot.Record, _site, changes, restoresWinners, IsHidden(replica.Replicant, held)));
+    }
+
+    // A PUT repeats the fields that its user has not changed, and would undo a client's write by a filter at this site.
+    private async ValueTask<bool> MayRepeatAsItCameAsync(ChangeAttempt attempt, bool isWhole)
+    {
+        if (!attempt.IsInStep || attempt.Age.TotalMilliseconds >= MergeRepeatMaxMs || attempt.Retry.MayBeExecuted) return false;
+        if (isWhole || attempt.Request is not { Method: "PUT" } put || parts.Shared.Executor.Effects is not { } effects) return true;
+        return !await effects.MayShowBroadWriteAsync(attempt.Replicant!, () => parts.Documents.Admit(put, attempt.Slot.Key));
     }
 
     private bool IsHidden(ReplicantRecord replicant, Document? replica) =>
