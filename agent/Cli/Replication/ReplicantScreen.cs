@@ -137,6 +137,10 @@ internal static class ReplicantScreen
             ],
             "missing" or "differs" when isHere =>
                 ["To restore this site's replica, run at a site whose replica is right:", Shell.Command("cheops replicants repair", name)],
+
+            // The others differ from a replica that lacks a change, and a repair from here would be refused.
+            "missing" or "differs" when replicant.Replicas.GetValueOrDefault(replicant.Site) is { } own
+                && own.PendingOperations + own.FailedOperations + own.InDoubtOperations > 0 => [],
             "missing" or "differs" =>
                 [$"If this site's replica is right, give {site} the same:", screen.Command("replicants repair", name)],
             "unconfirmed" when isHere =>

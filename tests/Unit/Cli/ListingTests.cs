@@ -61,6 +61,15 @@ public sealed class ListingTests : IDisposable
     }
 
     [Theory]
+    [InlineData("failedOperations")]
+    [InlineData("inDoubtOperations")]
+    public async Task A_replica_that_lacks_a_change_is_not_offered_to_the_other_sites(string count)
+    {
+        Edit("/replicants/96dfdcd2", "\"ownFields\"", $"\"{count}\": 1, \"ownFields\"");
+        Assert.DoesNotContain("replicants repair", await OutputAsync("replicants 96dfdcd2"), StringComparison.Ordinal);
+    }
+
+    [Theory]
     [InlineData(0, "")]
     [InlineData(2, "shop-1, apart from its fleets: 2 checked, 0 repaired\n")]
     public async Task A_repair_does_not_count_a_repaired_fleet_as_nothing(int replicants, string summary)

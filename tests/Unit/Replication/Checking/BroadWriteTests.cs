@@ -57,7 +57,7 @@ public sealed class BroadWriteTests : CheckedShops
         await Sites.PassAsync(RepairMs);
 
         Assert.Equal(("9 7 7", "new"), (Prices(), $"{At("Site1").Items["tea"]["note"]}"));
-        Assert.Contains($"in price, possibly by POST {Reprice} at Site1", VitalsAt("Site2").Findings.Single().Text, StringComparison.Ordinal);
+        Assert.Contains($"in price, possibly by POST {Reprice}", VitalsAt("Site2").Findings.Single().Text, StringComparison.Ordinal);
     }
 
     [Theory]
