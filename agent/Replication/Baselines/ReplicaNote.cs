@@ -58,7 +58,7 @@ internal enum NoteMarks
     /// <summary>The service shows the JSON of the last PUT byte for byte, as an object store does.</summary>
     AsWritten = 32768,
 
-    /// <summary>The POST that made the replica has given it its id, so that of a copy must too.</summary>
+    /// <summary>The body of the replica's POST has chosen its id, so a copy keeps that id.</summary>
     NamedByPost = 65536,
 }
 

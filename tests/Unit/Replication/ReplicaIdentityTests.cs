@@ -1,5 +1,6 @@
 using Cheops.Agent.Api;
 using Cheops.Agent.Replication.Model;
+using Cheops.Proto.Operations;
 using Cheops.Tests.Twins;
 using Cheops.Tests.Unit.Collaboration;
 using Cheops.Tests.Unit.Profiles;
@@ -338,6 +339,48 @@ public sealed class ReplicaIdentityTests : CommandedSites
         Assert.DoesNotContain($"the replicant {Tea}", response.Head, StringComparison.Ordinal);
         response = await SendAsync("PATCH", "/v1/items", tenant, """{"name":"tea","price":9}""");
         Assert.Contains($"the replicant {Tea} has changed in price", response.Head, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("?namespace=default", "")]
+    [InlineData("", "X-Tenant: default\r\n")]
+    public async Task Another_clients_change_between_two_reads_does_not_pass_for_another_tenant(string query, string header)
+    {
+        await SendAsync("PUT", Tea, All("&"), """{"name":"tea","price":1}""");
+        var (shop, reads, changesAt) = (_shops["Site1"], 0, 0);
+        Sites["Site1"].Services["shop"] = asked =>
+        {
+            if (asked.FirstLine.StartsWith("GET", StringComparison.Ordinal) && ++reads == changesAt)
+                shop.Items["default/tea"]["stock"] = reads;
+            return shop.AnswerAsync(asked);
+        };
+
+        while (++changesAt <= 8)
+        {
+            reads = 0;
+            var response = await SendAsync("PATCH", Tea + query, header, $$"""{"price":{{10 + changesAt}}}""");
+            Assert.DoesNotContain("tenant", response.Head, StringComparison.Ordinal);
+            await Sites.PassAsync(2_000);
+            Assert.Equal($"default/tea={10 + changesAt}", Third.State);
+        }
+    }
+
+    [Theory]
+    [InlineData("&")]
+    [InlineData("&~")]
+    public async Task One_change_puts_the_tenant_of_an_earlier_releases_replicant_on_record_at_all_sites(string by)
+    {
+        const string Prod = "X-Tenant: prod\r\n";
+        await SendAsync("PUT", Tea, All(by) + Prod, """{"name":"tea","price":1}""");
+        await Sites.PassAsync(2_000);
+        var key = new ReplicantKey("shop", "/v1/items", "tea");
+        var tenants = Names.Select(site => Sites[site].Replication!.Index.Store.Tenants).ToList();
+        tenants.ForEach(ofSite => ofSite.Note(key, default, []));
+
+        await SendAsync("PATCH", Tea, Prod, """{"price":2}""");
+        await Sites.PassAsync(2_000);
+        Assert.All(tenants, ofSite => Assert.Equal("x-tenant: prod\r\n"u8.ToArray(), ofSite.Of(key)));
+        Assert.Equal(("", "prod/tea=2"), (await CheckAsync(), Third.State));
     }
 
     private static string All(string by) => $"Scope: {string.Join($" {by} ", Names)}\r\n";

@@ -15,10 +15,11 @@ internal sealed class CreatedIdentity(ReplicationContext context, TenantLook ten
     public async ValueTask<ExecutionOutcome?> CompleteAsync(ExecutionJob job, ExecutionOutcome? outcome)
     {
         var operation = job.Operation;
-        if (outcome is { Kind: OutcomeKind.Done } && job.Replicant is { } tied && operation.DecodedHeaders.Tenant.Length > 0
-            && operation.TiesAt(context.Site))
+        if (outcome is { Kind: OutcomeKind.Done } && job.Replicant is { } known && operation.DecodedHeaders.Tenant.Length > 0)
         {
-            tenants.NoteCreated(tied.Key, tied.CreatedBy, operation);
+            if (operation.TiesAt(context.Site)) tenants.NoteCreated(known.Key, known.CreatedBy, operation);
+            else if (!job.Decides && operation.Kind == OperationKind.Update)
+                await tenants.NoteChangedAsync(operation, known.Key, job.ItemPathAt(context.Site));
         }
 
         if (operation.Kind != OperationKind.Create || outcome is not { Kind: OutcomeKind.Done, Result.LocalId.Length: > 0 }) return outcome;

@@ -1,8 +1,6 @@
 using System.Text;
 using Cheops.Agent.Calls.Headers;
-using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Execution.Jobs;
-using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Instance.Reading;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Operations;
@@ -26,8 +24,7 @@ internal sealed class MissedReplica(string site, TenantLook tenants)
 
     private async ValueTask<ExecutionOutcome?> LookAsync(ExecutionJob job, ExecutionOutcome done)
     {
-        // A service that finishes the write between two reads would pass for two tenants, but not twice.
-        if (await FindOtherAsync(job) is null || await FindOtherAsync(job) is not { } marks) return done;
+        if (await FindOtherAsync(job) is not { } marks) return done;
 
         var reason = $"executed at {site} alone: with {marks}, {job.View.Key.DisplayPath()} is another tenant's resource";
         var response = done.Response!.AsSent ?? done.Response;
@@ -41,8 +38,12 @@ internal sealed class MissedReplica(string site, TenantLook tenants)
     private async ValueTask<TenantMarks?> FindOtherAsync(ExecutionJob job)
     {
         var (write, path) = (job.Operation, job.ItemPathAt(site));
-        return await tenants.FindActingAsync(write, job.View.Key, path) is (Tenant.Other, var acting, _) ? acting
-            : await tenants.FindAsync(write, path) is (Tenant.Other, var marks, _) ? marks
-            : null;
+        var found = await tenants.FindActingAsync(write, job.View.Key, path);
+        if (found.Tenant != Tenant.Other) found = await tenants.FindAsync(write, path);
+
+        // A parameter may also be a filter, which the replica no longer passes after its change.
+        var isMissed = found is { Tenant: Tenant.Other, Statuses.Replica: 200 }
+            && (found.Statuses.Other == 200 || write.Kind == OperationKind.Delete);
+        return isMissed ? found.Marks : null;
     }
 }

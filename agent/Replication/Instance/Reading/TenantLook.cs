@@ -31,6 +31,9 @@ internal enum Tenant
 /// <param name="Failure">Why the tenant is not known, for a person; else empty.</param>
 internal readonly record struct TenantFinding(Tenant Tenant, TenantMarks? Marks, string Failure = "")
 {
+    /// <summary>For another tenant: the status of the read of the replica, and of the read in that tenant.</summary>
+    public (int Replica, int Other) Statuses { get; init; }
+
     public string DoubtAbout(ReplicantKey key) =>
         $"no read shows whether {Marks} makes {key.DisplayPath()} another tenant's resource ({Failure})";
 }
@@ -45,6 +48,12 @@ internal sealed class TenantLook(ReplicationContext context, ReplicaReader reade
     public void NoteCreated(ReplicantKey key, OperationId createdBy, DecodedOperation create) =>
         recorded?.Note(key, createdBy, create.DecodedHeaders.Tenant);
 
+    /// <summary>Looks for the tenant of a replica that has none on record, after a write with a tenant's header has changed it.</summary>
+    public async ValueTask NoteChangedAsync(DecodedOperation write, ReplicantKey key, string path)
+    {
+        if (recorded?.Of(key) is []) await FindActingAsync(write, key, path);
+    }
+
     /// <summary>A write's user, acting in the tenant in which a replicant was made.</summary>
     public DecodedOperation InTenantOf(ReplicantKey key, DecodedOperation write) =>
         recorded?.Of(key) is { } lines && !lines.AsSpan().SequenceEqual(write.DecodedHeaders.Tenant) ? WithTenant(write, lines) : write;
@@ -56,23 +65,28 @@ internal sealed class TenantLook(ReplicationContext context, ReplicaReader reade
         if (recorded?.FindOther(key, own) is not var (create, lines)) return default;
         var marks = new TenantMarks([], [.. HeaderLines.Names(own).Union(HeaderLines.Names(lines))]) { AreActing = true };
         var (creator, target) = (WithTenant(write, lines), TargetOf(write, path));
-        var meant = await ReadAsync(write, target, ReadOptions.None, context.Closing);
+        var meant = await ReadMeantAsync();
         if (meant.Response is { Status: 401 }) return default;
-        var plain = await ReadAsync(creator, target, ReadOptions.None, context.Closing);
-        var found = await CompareAsync(creator, target, plain, meant, marks, ReadOptions.None);
+        var plain = await ReadPlainAsync();
+        var found = await CompareAsync(plain, meant, marks, ReadPlainAsync, ReadMeantAsync);
         if (found.Tenant == Tenant.Unavailable) return found;
 
         // A replica of 0.3.0 has no row, nor has one whose site has lost its data. Its tenant is the first that shows it.
-        if (lines.Length == 0 && plain.Response!.Status != 200)
+        var statuses = (Replica: plain.Response!.Status, Other: meant.Response!.Status);
+        if (lines.Length == 0 && statuses.Replica != 200)
         {
-            if (meant.Response!.Status != 200) return default;
-            if (plain.Response.Status != 403) recorded.Note(key, create, own);
-            return new(Tenant.Unknown, marks, $"its create's tenant is not on record, and a read without it gets {plain.Response.Status}");
+            if (statuses.Other != 200 || found.Tenant == Tenant.Default) return default;
+            if (statuses.Replica != 403) recorded.Note(key, create, own);
+            return new(Tenant.Unknown, marks, $"its create's tenant is not on record, and a read without it gets {statuses.Replica}");
         }
 
-        return plain.Response!.Status != meant.Response!.Status ? new(Tenant.Other, marks)
+        return found.Tenant == Tenant.Unknown && statuses.Replica != statuses.Other ? new(Tenant.Other, marks) { Statuses = statuses }
             : found.Tenant == Tenant.Default && lines.Length > 0 && own.Length > 0 ? new(Tenant.Unknown, marks, "both reads are equal")
             : found;
+
+        Task<ServiceReply> ReadMeantAsync() => ReadAsync(write, target, ReadOptions.None, context.Closing);
+
+        Task<ServiceReply> ReadPlainAsync() => ReadAsync(creator, target, ReadOptions.None, context.Closing);
     }
 
     /// <summary>Reads a write's item with and without its marks. A write without marks costs no request.</summary>
@@ -83,16 +97,18 @@ internal sealed class TenantLook(ReplicationContext context, ReplicaReader reade
     {
         if (TenantMarks.Of(write) is not { } marks) return default;
         var unmarked = write with { Headers = HeaderLines.Where(write.Headers.Span, name => !marks.Headers.Contains(name)) };
-        var target = TargetOf(write, path);
-        var meant = await ReadAsync(write, marks, path, context.Closing, options);
+        var meant = await ReadMeantAsync();
 
         // The parameter for a field of the body may be unknown to the service.
         if (marks.AreGuessed && meant.Response is not { Status: 200 or 404 }) return default;
 
         // The service refuses the write itself, in its own words.
         if (meant.Response is { Status: 401 }) return default;
-        var plain = await ReadAsync(unmarked, target, options, context.Closing);
-        return await CompareAsync(unmarked, target, plain, meant, marks, options);
+        return await CompareAsync(await ReadPlainAsync(), meant, marks, ReadPlainAsync, ReadMeantAsync);
+
+        Task<ServiceReply> ReadMeantAsync() => ReadAsync(write, marks, path, context.Closing, options);
+
+        Task<ServiceReply> ReadPlainAsync() => ReadAsync(unmarked, TargetOf(write, path), options, context.Closing);
     }
 
     private static DecodedOperation WithTenant(DecodedOperation write, byte[] lines)
@@ -102,19 +118,20 @@ internal sealed class TenantLook(ReplicationContext context, ReplicaReader reade
         return write with { Headers = (byte[])[.. others, .. lines] };
     }
 
-    private async Task<TenantFinding> CompareAsync(
-        DecodedOperation unmarked, string target, ServiceReply plain, ServiceReply meant, TenantMarks marks, ReadOptions options)
+    private static async Task<TenantFinding> CompareAsync(
+        ServiceReply plain, ServiceReply meant, TenantMarks marks, Func<Task<ServiceReply>> readPlain, Func<Task<ServiceReply>> readMeant)
     {
         if (WhyUnclear(plain, meant) is { } unclear) return unclear with { Marks = marks };
         var (first, marked) = (plain.Response!, meant.Response!);
         if (first.Status == marked.Status && (first.Status == 404 || first.Body.Span.SequenceEqual(marked.Body.Span))) return default;
 
-        // What differs between two equal requests proves nothing: the resource may be changing just now.
-        var reread = await ReadAsync(unmarked, target, options, context.Closing);
-        if (reread.Response is not { } again || again.Status != first.Status)
+        // Other clients may be changing the resource. So only a read between two equal ones proves a difference, and must repeat it.
+        var (between, last) = ((await readMeant()).Response, (await readPlain()).Response);
+        if (between is null || last?.Status != first.Status || (between.Status != first.Status && between.Status != marked.Status))
             return new(Tenant.Unavailable, marks, "the resource has changed between two reads");
-        var isOther = first.Status != marked.Status || Differences(first, marked).Except(Differences(first, again)).Any();
-        return isOther ? new(Tenant.Other, marks) : default;
+        var isOther = between.Status == marked.Status && (first.Status != marked.Status
+            || Differences(first, marked).Intersect(Differences(first, between)).Except(Differences(first, last)).Any());
+        return isOther ? new(Tenant.Other, marks) { Statuses = (first.Status, marked.Status) } : default;
     }
 
     /// <summary>Reads an item in the tenant that a write's marks choose.</summary>

@@ -145,6 +145,11 @@ internal static class GuardCases
                 new($"DELETE {Tea}", deleted) { HasTwin = true, GivenHeader = "X-Tenant: prod", Header = "X-Tenant: test" },
             ["PATCH of an equal resource"] = new($"PATCH {Tea}?namespace=test {Price}", changed) { HasTwin = true },
             ["PUT of a user's equal resource"] = new($"PUT {Tea} {Whole}", changed) { HasTwin = true, Header = "X-Tenant: test" },
+            ["filter that the changed replica no longer passes"] =
+                new($$"""PATCH {{Tea}}?env=prod {"env":"test"}""", TeaChanged)
+                {
+                    Given = """POST /v1/items {"name":"tea","count":4,"env":"prod"}""",
+                },
             ["collection with a user's equal resource"] = new("DELETE /v1/items", deleted with { Status = 204 })
             {
                 HasTwin = true,

@@ -56,6 +56,7 @@ internal sealed class TenantShop(string site)
             : query["namespace"] ?? query["shelf"] ?? asked.Field("X-Shop-Namespace") ?? asked.Field("X-Shelf")
                 ?? asked.Field("X-Tenant");
         var sent = asked.Content.Length > 0 ? JsonNode.Parse(asked.Content)!.AsObject() : [];
+        if (query["env"] is { } env && Things.GetValueOrDefault(owner + path)?["env"] is { } own && $"{own}" != env) return Response(404);
         if (query["dryRun"] is not null) return Response(method == "POST" ? 201 : 200, sent);
         return path.EndsWith('s') ? AtCollection(method, owner + path, sent) : AtItem(method, owner + path, sent, query["field"]);
     }
