@@ -383,6 +383,20 @@ public sealed class ReplicaIdentityTests : CommandedSites
         Assert.Equal(("", "prod/tea=2"), (await CheckAsync(), Third.State));
     }
 
+    [Fact]
+    public async Task The_deletion_of_another_tenants_equal_resource_spares_the_other_sites_own()
+    {
+        await SendAsync("PUT", Tea, All("&"), """{"name":"tea","price":1}""");
+        await Sites.PassAsync(2_000);
+        _shops["Site1"].Items["test/tea"] = Parse("{'name':'tea','price':1}");
+        Third.Items["test/tea"] = Parse("{'name':'tea','price':5}");
+
+        await SendAsync("DELETE", Tea, "X-Tenant: test\r\n");
+        await SendAsync("PATCH", Tea, "", """{"price":2}""");
+        await Sites.PassAsync(2_000);
+        Assert.Equal(("default/tea=2", "default/tea=2 test/tea=5"), (_shops["Site1"].State, Third.State));
+    }
+
     private static string All(string by) => $"Scope: {string.Join($" {by} ", Names)}\r\n";
 
     private List<OperationView> FailedAt(string site) =>
