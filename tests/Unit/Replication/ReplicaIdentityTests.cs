@@ -397,6 +397,20 @@ public sealed class ReplicaIdentityTests : CommandedSites
         Assert.Equal(("default/tea=2", "default/tea=2 test/tea=5"), (_shops["Site1"].State, Third.State));
     }
 
+    [Fact]
+    public async Task A_write_with_a_tenant_is_warned_if_no_read_shows_what_it_has_changed()
+    {
+        await SendAsync("PUT", Tea, All("&"), """{"name":"tea","price":1}""");
+        await Sites.PassAsync(2_000);
+        var shop = _shops["Site1"];
+        shop.Refuses = method => method == "GET" && shop.Executed.Contains("PATCH") ? 503 : 0;
+
+        var response = await SendAsync("PATCH", Tea, "X-Tenant: default\r\n", """{"price":2}""");
+        await Sites.PassAsync(2_000);
+        Assert.Contains("no read shows whether x-tenant", response.Head, StringComparison.Ordinal);
+        Assert.Equal("default/tea=2", Third.State);
+    }
+
     private static string All(string by) => $"Scope: {string.Join($" {by} ", Names)}\r\n";
 
     private List<OperationView> FailedAt(string site) =>

@@ -1,5 +1,6 @@
 using System.Text;
 using Cheops.Agent.Calls.Headers;
+using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Instance.Reading;
 using Cheops.Agent.Replication.Model;
@@ -24,26 +25,30 @@ internal sealed class MissedReplica(string site, TenantLook tenants)
 
     private async ValueTask<ExecutionOutcome?> LookAsync(ExecutionJob job, ExecutionOutcome done)
     {
-        if (await FindOtherAsync(job) is not { } marks) return done;
+        var (write, key, response) = (job.Operation, job.View.Key, done.Response!);
+        var found = await tenants.FindActingAsync(write, key, job.ItemPathAt(site));
+        if (found.Tenant is Tenant.Default or Tenant.Unknown) found = await tenants.FindAsync(write, job.ItemPathAt(site));
+        if (found.Tenant is Tenant.Default or Tenant.Unknown) return done;
 
-        var reason = $"executed at {site} alone: with {marks}, {job.View.Key.DisplayPath()} is another tenant's resource";
-        var response = done.Response!.AsSent ?? done.Response;
-        var warning = Encoding.ASCII.GetBytes($"Warning: {WarningHeader.Of(site, reason)}\r\n");
+        // A parameter may also be a filter, which the replica no longer passes after its change.
+        if (found.Statuses.Replica != 200 || (found.Statuses.Other != 200 && write.Kind != OperationKind.Delete))
+        {
+            var doubt = $"no read shows whether {found.Marks} has made this a change of another tenant's {key.DisplayPath()}. "
+                + "It is executed at all the replicant's sites";
+            return done with { Response = WithWarning(response, doubt) };
+        }
+
+        var reason = $"executed at {site} alone: with {found.Marks}, {key.DisplayPath()} is another tenant's resource";
         return new(OutcomeKind.Refused, new(response.Status, "", Excerpts.Of(reason)))
         {
-            Response = response with { Headers = (byte[])[.. response.Headers.Span, .. warning] },
+            Response = WithWarning(response, reason),
         };
     }
 
-    private async ValueTask<TenantMarks?> FindOtherAsync(ExecutionJob job)
+    private BufferedResponse WithWarning(BufferedResponse response, string text)
     {
-        var (write, path) = (job.Operation, job.ItemPathAt(site));
-        var found = await tenants.FindActingAsync(write, job.View.Key, path);
-        if (found.Tenant != Tenant.Other) found = await tenants.FindAsync(write, path);
-
-        // A parameter may also be a filter, which the replica no longer passes after its change.
-        var isMissed = found is { Tenant: Tenant.Other, Statuses.Replica: 200 }
-            && (found.Statuses.Other == 200 || write.Kind == OperationKind.Delete);
-        return isMissed ? found.Marks : null;
+        if (response.AsSent is { } sent) return response with { AsSent = WithWarning(sent, text) };
+        var warning = Encoding.ASCII.GetBytes($"Warning: {WarningHeader.Of(site, text)}\r\n");
+        return response with { Headers = (byte[])[.. response.Headers.Span, .. warning] };
     }
 }
