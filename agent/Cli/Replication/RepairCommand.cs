@@ -36,8 +36,7 @@ internal static class RepairCommand
 
             At a site of a fleet, --site also overwrites the resources that differ from the edition, runs a
             failed Job again, and deletes the resources that the edition lacks. That includes the site's own
-            resources whose names the fleet needs: 'cheops fleets FLEET' shows them first, and the site's log
-            names each one that is overwritten.
+            resources whose names the fleet needs, so read 'cheops fleets FLEET' first.
 
             Without --site, the exit code is 0 only if all sites are up and now have equal replicas. --recreate
             also repairs an immutable replica, such as a flavor. It skips resources that hold other resources or
