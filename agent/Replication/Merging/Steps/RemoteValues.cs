@@ -115,12 +115,12 @@ internal sealed class RemoteValues(StepParts parts)
             _store.Read(() => WritePlans.OfChanges(slot.Record, _site, changes, restoresWinners, IsHidden(replica.Replicant, held)));
     }
 
-    // A request may repeat fields that its user has not changed, and would undo a client's write by a filter at this site.
+    // A PUT repeats the fields that its user has not changed, and would undo a client's write by a filter at this site.
     private async ValueTask<bool> MayRepeatAsItCameAsync(ChangeAttempt attempt, bool isWhole)
     {
         if (!attempt.IsInStep || attempt.Age.TotalMilliseconds >= MergeRepeatMaxMs || attempt.Retry.MayBeExecuted) return false;
-        if (isWhole || attempt.Request is not { } request || parts.Shared.Executor.Effects is not { } effects) return true;
-        return !await effects.MayShowBroadWriteAsync(attempt.Replicant!, () => parts.Documents.Admit(request, attempt.Slot.Key));
+        if (isWhole || attempt.Request is not { Method: "PUT" } put || parts.Shared.Executor.Effects is not { } effects) return true;
+        return !await effects.MayShowBroadWriteAsync(attempt.Replicant!, () => parts.Documents.Admit(put, attempt.Slot.Key));
     }
 
     private bool IsHidden(ReplicantRecord replicant, Document? replica) =>
