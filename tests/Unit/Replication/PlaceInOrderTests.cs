@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Api;
 using Cheops.Agent.Hosting;
+using Cheops.Agent.Mesh;
 using Cheops.Agent.Profiles;
 using Cheops.Tests.Twins;
 using Cheops.Tests.Unit.Collaboration;
@@ -296,6 +297,19 @@ public sealed class PlaceInOrderTests : CommandedSites
         await AskAsync(200, "PATCH", Tea, "{'count':5}", "Site2");
         await AskAsync(200, "PATCH", Tea, "{'count':6}");
         Assert.Equal("6, 4", Seen(Tea, "count"));
+    }
+
+    [Fact]
+    public async Task A_site_with_a_change_in_doubt_forwards_no_change_to_a_site_that_it_bars()
+    {
+        await StockAsync("&");
+        Second.Instead = (method, _) => method == "POST" ? 500 : null;
+        await AskAsync(200, "POST", $"{Tea}/move", "{'shelf':'new'}");
+        await Sites.PassAsync(20_000);
+        Sites["Site2"].Policy = SitePolicy.ReadRules("*:Site1=read,Site3=write");
+        await Sites.PassAsync(2000);
+        await AskAsync(200, "PATCH", Tea, "{'count':5}", "Site2");
+        Assert.Equal("4, 5", Seen(Tea, "count"));
     }
 
     [Theory]

@@ -34,10 +34,11 @@ internal sealed class BlockedSiteRouting(ReplicationContext context, GroupRegist
         var lagging = backlog.LaggingSites.ToHashSet();
         return context.Mesh.Sites.NearestFirst().FirstOrDefault(site =>
             site is { IsSelf: false, State: SiteState.Up } && record.LocalIds.ContainsKey(site.Name)
-            && !lagging.Contains(site.Name) && MayDecide(request, site))?.Name;
+            && group.RemainingSites.Contains(site.Name) && !lagging.Contains(site.Name) && MayDecide(request, site))?.Name;
     }
 
     // This site would have to follow a write whose credential it has withheld.
-    private static bool MayDecide(in PlannedRequest request, SiteStatus site) =>
-        !site.Troubles.ContainsKey(request.Service) && !NamingSites.Withholds(request, site);
+    private bool MayDecide(in PlannedRequest request, SiteStatus site) =>
+        !site.Troubles.ContainsKey(request.Service) && !NamingSites.Withholds(request, site)
+        && context.Mesh.WhyNotAmong(request.Service, site.Name, [context.Site]) is null;
 }
