@@ -93,10 +93,14 @@ internal sealed class OperationExecutor
     /// <summary>Runs an operation to its outcome.</summary>
     /// <exception cref="IOException">The body or the service cannot be had now. The protocol calls again later.</exception>
     /// <exception cref="OperationCanceledException">The operation is not due any more, or the agent shuts down.</exception>
-    public async Task<ExecutionOutcome> RunAsync(IExecutionContext execution)
+    public Task<ExecutionOutcome> RunAsync(IExecutionContext execution) =>
+        RunAsync(execution, new RetryState(_context.Time.GetTimestamp(), execution.MayBeExecuted));
+
+    /// <summary>Runs an operation for a protocol that reads in <paramref name="retry"/> what a cancelled run may have executed.</summary>
+    /// <inheritdoc cref="RunAsync(IExecutionContext)" path="/exception"/>
+    public async Task<ExecutionOutcome> RunAsync(IExecutionContext execution, RetryState retry)
     {
         var limiter = _limiters.Of(execution.Operation.Key.Service);
-        var retry = new RetryState(_context.Time.GetTimestamp(), execution.MayBeExecuted);
         while (true)
         {
             // No client waits here for an operation that this site decides in the place of another.

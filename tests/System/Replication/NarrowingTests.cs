@@ -165,6 +165,44 @@ public sealed class NarrowingTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task AChangeThatANarrowingStopsBeforeItIsSentIsRefusedAndHoldsUpNoOther()
+    {
+        await using var sites = await NumbersSites.StartAsync(3, 3, SetUp);
+        var id = await sites.CreatedAsync(1, "kept");
+        await sites.QuietAsync();
+        sites.Of(1).BeforeRead = async () =>
+        {
+            if ((await sites.OperationsAsync(1)).Count == 0) return;
+            sites.Of(1).BeforeRead = null;
+            await ReloadedAsync(sites, "Site2=write");
+        };
+
+        var stopped = await sites.PutAsync(1, id, "kept", "stopped");
+        AssertRefused(stopped, "CHEOPS_ALLOW at Site1 would need Site3=write");
+        Assert.True(stopped.Json.GetProperty("retrySafe").GetBoolean());
+        await Wait.UntilAsync("Site1 goes on", async () => (await sites.PutAsync(1, id, "kept", "1")).Status == 200, more: sites.Mesh.Logs);
+        await sites.QuietAsync(1, 2);
+        Assert.Equal([["0", "1"], ["0", "1"], ["0"]], Enumerable.Range(1, 3).Select(site => sites.Of(site).ValuesOf("kept").ToArray()));
+    }
+
+    [Fact]
+    public async Task AChangeThatANarrowingStopsAfterItWasSentIsInDoubt()
+    {
+        await using var sites = await NumbersSites.StartAsync(3, 3, SetUp);
+        var id = await sites.CreatedAsync(1, "kept");
+        await sites.QuietAsync();
+        sites.Of(1).Behaviour = async (call, _) =>
+        {
+            await ReloadedAsync(sites, "Site2=write");
+            await call.AnswerJsonAsync(500, "{}");
+        };
+
+        var stopped = await sites.PutAsync(1, id, "kept", "stopped");
+        Assert.EndsWith("operation-undecided", stopped.Json.GetProperty("type").GetString(), StringComparison.Ordinal);
+        Assert.False(stopped.Json.GetProperty("retrySafe").GetBoolean());
+    }
+
+    [Fact]
     public async Task ARemovedSiteIsToldHowToMakeItsReplicaItsOwn()
     {
         await using var sites = await NumbersSites.StartAsync(3, 3, SetUp);
@@ -324,6 +362,12 @@ public sealed class NarrowingTests : IAsyncDisposable
     {
         sites.Mesh[at].Reload(variable, value);
         foreach (var site in told) await LogsAsync(sites, site, "stop replicating");
+    }
+
+    private static Task ReloadedAsync(NumbersSites sites, string rules)
+    {
+        sites.Mesh[1].Reload(Allow, rules);
+        return LogsAsync(sites, 1, "event=Reloaded");
     }
 
     private static Task LogsAsync(NumbersSites sites, int site, string text) => Wait.UntilAsync(

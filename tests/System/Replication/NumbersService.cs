@@ -38,6 +38,9 @@ internal sealed class NumbersService : IAsyncDisposable
     /// <summary>How changes are treated: given the call and what executes it, which gives status and body; null for well.</summary>
     public Func<RestCall, Func<(int Status, string Body)>, Task>? Behaviour { get; set; }
 
+    /// <summary>Awaited before each GET is answered; null for nothing.</summary>
+    public Func<Task>? BeforeRead { get; set; }
+
     /// <summary>Told of every change while it is executed: the method, the thing's key, and what was given or added; for a DELETE what its query says as <c>op</c>.</summary>
     public Action<string, string, string>? Executed { get; init; }
 
@@ -95,6 +98,7 @@ internal sealed class NumbersService : IAsyncDisposable
             return;
         }
 
+        if (call.Method == "GET" && BeforeRead is { } before) await before();
         var (status, answer) = Execute(call, path, body);
         await call.AnswerJsonAsync(status, answer);
     }

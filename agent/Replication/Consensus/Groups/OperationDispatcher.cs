@@ -290,15 +290,29 @@ internal sealed class OperationDispatcher
 
     private async Task<ExecutionOutcome> ExecuteAsync(Run run)
     {
-        var id = run.State.Id;
-        if (_outcomes.TryGetValue(id, out var known) && known.Kind == OutcomeKind.Done) return known;
+        if (_outcomes.TryGetValue(run.State.Id, out var known) && known.Kind == OutcomeKind.Done) return known;
         if (run.WhyNotAllowed is { } reason) return Refuse(run, reason, 403);
+        try
+        {
+            return await ExecuteAllowedAsync(run);
+        }
+        catch (OperationCanceledException) when (run is { IsUnexecuted: true, IsNext: true, WhyNotAllowed: { } narrowed }
+            && !_parts.Closing.IsCancellationRequested)
+        {
+            // Only this run knows that the service has executed nothing. The next run would have to report a doubt.
+            return Refuse(run, narrowed, 403);
+        }
+    }
+
+    private async Task<ExecutionOutcome> ExecuteAllowedAsync(Run run)
+    {
+        var id = run.State.Id;
         if (await WhyUnreadableAsync(run) is { } lost) return Refuse(run, lost, 0);
         if (await (run.Decides ? PrepareToDecideAsync(run) : PrepareToFollowAsync(run)) is { } unsent) return unsent;
         if (await _deletions.PassAsync(run.State, run, run.PassGateAsync) is { } outOfOrder) return outOfOrder;
         _waits.TryRemove(id, out _);
         await Reads.PassAsync(run.State);
-        var outcome = await _parts.Shared.Executor.RunAsync(run);
+        var outcome = await _parts.Shared.Executor.RunAsync(run, run.BeginAttempts());
         if (outcome.Response is not null) Clients.Of(id)?.Response = outcome.Response;
         _waits.TryRemove(id, out _);
 
@@ -394,6 +408,7 @@ internal sealed class OperationDispatcher
         private long _doneBeforeAttempt;
         private EarlierOperations.Wait _wait;
         private Permit? _unrecorded;
+        private RetryState? _attempts;
 
         public OperationState State => state;
 
@@ -403,7 +418,10 @@ internal sealed class OperationDispatcher
 
         public bool MayBeExecuted => mayBeExecuted;
 
-        // A narrowing ends the attempts. The operation is then begun anew, and refused.
+        /// <summary>Whether neither an earlier run nor an attempt of this one can have executed the operation.</summary>
+        public bool IsUnexecuted => !mayBeExecuted && _attempts is null or { MayBeExecuted: false };
+
+        // A narrowing ends the attempts, and the operation is refused.
         public bool IsDue => IsNext && WhyNotAllowed is null;
 
         public string? WhyNotAllowed => !dispatcher._parts.Shared.Context.Mesh.Policy.Narrows ? null : Group.Read(_ =>
@@ -423,6 +441,8 @@ internal sealed class OperationDispatcher
             && !AwaitedRun.Of(deletion, dispatcher._parts.Site).Exists(awaited => awaited.Key == state.Key);
 
         private GuardedState Group => dispatcher._group;
+
+        public RetryState BeginAttempts() => _attempts = new RetryState(dispatcher._parts.Time.GetTimestamp(), mayBeExecuted);
 
         public async Task<ExecutionJob> NextAttemptAsync()
         {
