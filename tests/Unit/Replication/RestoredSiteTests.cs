@@ -106,6 +106,31 @@ public sealed class RestoredSiteTests
     }
 
     [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_deleted_resource_that_is_back_is_told_after_a_snapshot_too(bool isBack)
+    {
+        await using var shops = await StartAsync();
+        await shops.ChangeAsync("POST", "/v1/names", """{"name":"x"}""", All);
+        var (agent, shop) = (await shops.StopAsync("Site3"), shops["Site3"].Held);
+        await shops.StartAsync("Site3", agent);
+        await shops.ChangeAsync("DELETE", X);
+        await shops.StopAsync("Site3");
+        if (isBack) shops["Site3"].Held = shop;
+
+        shops.Sites.Groups!.CutOff("Site3", true);
+        await shops.StartAsync("Site3", agent);
+        await shops.Sites.PassAsync(1_000);
+        var (from, to) = (shops.Sites["Site1"].Replication!.Groups.Single(), shops.Sites["Site3"].Replication!.Groups.Single());
+        await to.RestoreAsync(from.AppliedIndex, from.CaptureAsync());
+        shops.Sites.Groups.CutOff("Site3", false);
+        await shops.Sites.PassAsync(10_000);
+
+        var lapses = shops.Sites["Site1"].Replication!.Protocol.Groups.Single().Open(operation => operation.IsLapse);
+        Assert.Equal(isBack ? "x" : null, lapses.SingleOrDefault()?.Key.MetaId);
+    }
+
+    [Theory]
     [InlineData(false, true, Behind)]
     [InlineData(true, true, Behind)]
     [InlineData(true, false, Complete)]

@@ -103,20 +103,26 @@ internal sealed class GroupSnapshots(
     }
 
     /// <summary>Replaces the group's replicants in the table by the snapshot's. The caller holds the group's lock.</summary>
+    /// <param name="snapshot">The snapshot.</param>
+    /// <param name="dropping">Told of each replicant that the snapshot lacks, before the table drops it.</param>
     /// <exception cref="IOException">The table cannot be written.</exception>
-    public void WriteToTable(Snapshot snapshot)
+    public void WriteToTable(Snapshot snapshot, Action<ReplicantRecord, GroupState> dropping)
     {
         var keys = snapshot.Records.Select(record => record.Key).ToHashSet();
-        var deleted = new List<ReplicantKey>();
+        var deleted = new List<ReplicantRecord>();
         parts.Index.Visit(record =>
         {
             if (record.Group != founding.Id || keys.Contains(record.Key)) return true;
 
             // A replicant that is deleted elsewhere stays in the table until this site has deleted its replica.
-            if (!snapshot.State.QueueOf(record.Key).Any(operation => operation.IsOpenAt(parts.Site))) deleted.Add(record.Key);
+            if (!snapshot.State.QueueOf(record.Key).Any(operation => operation.IsOpenAt(parts.Site))) deleted.Add(record);
             return true;
         });
-        foreach (var key in deleted) parts.Index.Remove(founding.Id, key);
+        foreach (var record in deleted)
+        {
+            dropping(record, snapshot.State);
+            parts.Index.Remove(founding.Id, record.Key);
+        }
 
         // With an old witness a snapshot has no versions. A new one makes tags fail, and none pass that is outdated.
         foreach (var record in snapshot.Records) parts.Index.Import(record.Version > 0 ? record : record.BroughtAt(snapshot.Index));

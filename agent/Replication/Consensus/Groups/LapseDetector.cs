@@ -13,9 +13,9 @@ namespace Cheops.Agent.Replication.Consensus.Groups;
 /// the start, and that it has not executed since, proves that its data are older than they have been. The proof needs nothing of the other
 /// members but their log. The group's lock guards this class too.
 /// Reports of a doubt count as the site's own reports too.
-/// A site that gets a snapshot in place of the log has no such proof. Only a comparison then finds replicas that are behind, and nothing
-/// finds deleted resources that a restore has brought back. After a snapshot of the whole disk, an operation that was in flight then may
-/// show as applied.
+/// A site that gets a snapshot in place of the log has no such proof. Only a comparison then finds replicas that are behind, and a read
+/// finds the deleted resources that the site's table still has. After a snapshot of the whole disk, an operation that was in flight then
+/// may show as applied.
 /// </remarks>
 internal sealed class LapseDetector(GroupFounding founding, GroupRunnerParts parts, GuardedState group, OperationDispatcher dispatcher)
 {
@@ -86,6 +86,16 @@ internal sealed class LapseDetector(GroupFounding founding, GroupRunnerParts par
     /// <param name="hadNothing">Whether this site had no entry of the group before.</param>
     /// <exception cref="IOException">The table cannot be written.</exception>
     public void AfterSnapshot(bool hadNothing) => SuspectAll(hadNothing ? Suspicion.Inherited : Suspicion.None);
+
+    /// <summary>A snapshot lacks a replicant of this site's table. The group takes its replica here for deleted.</summary>
+    /// <remarks>A removed site is asked for no deletion, and a replicant that has left the group need not be deleted.</remarks>
+    /// <exception cref="IOException">The table cannot be written.</exception>
+    public void NoteMissingFromSnapshot(ReplicantRecord record, GroupState snapshot)
+    {
+        if (record.IsTerminating || record.LocalIds.GetValueOrDefault(_site) is not { } localId) return;
+        if (!snapshot.Removed.ContainsKey(_site) && snapshot.LastMarkOf(record.Key) is null or { Kind: MoveMarkKind.Opened })
+            Unverified.Add(new(record.Key, founding.Id, record.Resource, localId, Suspicion.Deleted));
+    }
 
     // A result without a status is a person's word, not the site's.
     private void NoteOwnReport(OperationId id, ServiceResult result)
