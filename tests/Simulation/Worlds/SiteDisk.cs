@@ -35,7 +35,7 @@ internal sealed class SiteDisk(World world, Random chance)
 
     public SiteKeys SiteVersions { get; } = SiteKeys.InMemory();
 
-    public Cheops.Store.SmallFiles Files { get; } = new(null);
+    public Cheops.Store.SmallFiles Files { get; private set; } = new(null);
 
     public MemoryContentStore Contents { get; private set; } = new(world.Clock);
 
@@ -105,6 +105,7 @@ internal sealed class SiteDisk(World world, Random chance)
         Table = loss == DataLoss.Everything ? new MemoryReplicantTable { Capacity = Table.Capacity } : Table.Crash(loss == DataLoss.Table ? "a block was not what was written" : null);
         Contents = loss == DataLoss.Everything ? new MemoryContentStore(_clock) : Contents.Crash(chance);
         if (loss == DataLoss.Everything) _log = null;
+        if (loss == DataLoss.Everything) Files = new(null);
         if (loss == DataLoss.EndOfLog) _log?.LoseEnd(world.ChanceFor("loss").Next(1000));
         if (loss is DataLoss.Everything or DataLoss.EndOfLog) Renewals++;
     }
