@@ -222,6 +222,18 @@ public sealed class MergeStoryTests
         Passes([.. creates, Ask(6, 1, Verb.Delete) with { Item = "room1" }, Cut(12, 2, 3)]);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_replaced_change_between_undescribed_actions_still_comes_before_them(bool isPut)
+    {
+        (_dialect, _item) = (Dialect.Plain, _item with { Usage = Usage.Stock });
+        var restock = Ask(5, 1, Verb.Set, "stock") with { Value = "1", Form = isPut ? Form.Put : Form.MergePatch };
+        Step[] sales = [Ask(4, 1, Verb.Act, "sell"), restock, Ask(6, 1, Verb.Act, "sell"), Ask(7, 1, Verb.Act, "sell")];
+        var story = Passes([Create, .. Alone(3, 1), .. sales, restock with { AtMs = 8_000, Number = 8 }]);
+        Assert.Matches("Site2 +its store answers 200 to ann, m7", story);
+    }
+
     private static AskOfItem Ask(int at, int site, Verb verb, string what = "a") =>
         new(at * 1_000, at, "item1", Sites[site - 1], "ann", verb, what) { Form = Form.MergePatch };
 

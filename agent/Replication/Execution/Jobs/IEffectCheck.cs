@@ -24,10 +24,11 @@ internal interface IEffectCheck
     /// <returns>Null when the replica is as its baseline has it, although a broad write has passed.</returns>
     Task<BroadWrites.Repair?> BeginRepairAsync(ReplicantRecord record, DecodedOperation reader);
 
-    /// <summary>Whether a broad write may have changed a replica. The replica is read only after such a write.</summary>
+    /// <summary>Whether a request repeats a field that a broad write may have changed. The replica is read only after such a write.</summary>
     /// <param name="record">The replicant.</param>
-    /// <param name="reader">Supplies the user.</param>
-    ValueTask<bool> MayShowBroadWriteAsync(ReplicantRecord record, Func<DecodedOperation> reader);
+    /// <param name="admit">Supplies the request.</param>
+    /// <param name="changed">Supplies the values that users have changed, and that the replica is still to get.</param>
+    ValueTask<bool> MayUndoBroadWriteAsync(ReplicantRecord record, Func<DecodedOperation> admit, Func<List<Field>> changed);
 
     /// <summary>Renews a baseline after values were written by requests of the agent's own making.</summary>
     /// <param name="record">The replicant.</param>

@@ -115,13 +115,18 @@ internal sealed class RemoteValues(StepParts parts)
             _store.Read(() => WritePlans.OfChanges(slot.Record, _site, changes, restoresWinners, IsHidden(replica.Replicant, held)));
     }
 
-    // A PUT repeats the fields that its user has not changed, and would undo a client's write by a filter at this site.
+    // A request may repeat fields that its user has not changed, and would undo a client's write by a filter at this site.
     private async ValueTask<bool> MayRepeatAsItCameAsync(ChangeAttempt attempt, bool isWhole)
     {
         if (!attempt.IsInStep || attempt.Age.TotalMilliseconds >= MergeRepeatMaxMs || attempt.Retry.MayBeExecuted) return false;
-        if (isWhole || attempt.Request is not { Method: "PUT" } put || parts.Shared.Executor.Effects is not { } effects) return true;
-        return !await effects.MayShowBroadWriteAsync(attempt.Replicant!, () => parts.Documents.Admit(put, attempt.Slot.Key));
+        if (isWhole || attempt.Request is not { } request || parts.Shared.Executor.Effects is not { } effects) return true;
+        return !await effects.MayUndoBroadWriteAsync(
+            attempt.Replicant!, () => parts.Documents.Admit(request, attempt.Slot.Key), () => ValuesToCome(attempt.Slot));
     }
+
+    // A replaced change has lost its values to the later ones.
+    private List<Field> ValuesToCome(RecordSlot slot) => _store.Read(() => slot.Record.Changes
+        .Where(change => !slot.Record.ProgressOf(_site).Passed.Covers(change.Dot)).SelectMany(static change => change.Values).ToList());
 
     private bool IsHidden(ReplicantRecord replicant, Document? replica) =>
         replica is not null && parts.Context.ResourceOf(replicant) is { } kind && HiddenItems.IsHidden(kind, replica.Json);

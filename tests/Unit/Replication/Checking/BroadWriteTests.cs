@@ -45,15 +45,17 @@ public sealed class BroadWriteTests : CheckedShops
         await DriftAsync("7 7 7");
     }
 
-    [Fact]
-    public async Task A_merged_put_of_another_field_does_not_undo_a_change_by_a_filter()
+    [Theory]
+    [InlineData("PUT")]
+    [InlineData("PATCH")]
+    public async Task A_merged_change_of_another_field_does_not_undo_a_change_by_a_filter(string method)
     {
         await CreateAsync("&~");
         Serve("Site1", $"POST {Reprice}", () => RepriceAsync(200));
         await SendAsync("POST", Reprice, "{}");
         var whole = At("Site2").Items["tea"].DeepClone();
         whole["note"] = "new";
-        await SendAsync("PUT", "/items/tea", whole.ToJsonString(), "", "Site2");
+        await SendAsync(method, "/items/tea", whole.ToJsonString(), "", "Site2");
         await Sites.PassAsync(RepairMs);
 
         Assert.Equal(("9 7 7", "new"), (Prices(), $"{At("Site1").Items["tea"]["note"]}"));
