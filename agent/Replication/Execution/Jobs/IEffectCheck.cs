@@ -24,7 +24,7 @@ internal interface IEffectCheck
     /// <returns>Null when the replica is as its baseline has it, although a broad write has passed.</returns>
     Task<BroadWrites.Repair?> BeginRepairAsync(ReplicantRecord record, DecodedOperation reader);
 
-    /// <summary>Whether a request repeats a field that a broad write may have changed. The replica is read only after such a write.</summary>
+    /// <summary>Whether a request repeats a field that a broad write may have changed. Only such a write causes a read.</summary>
     /// <param name="record">The replicant.</param>
     /// <param name="admit">Supplies the request.</param>
     /// <param name="changed">Supplies the values that users have changed, and that the replica is still to get.</param>
