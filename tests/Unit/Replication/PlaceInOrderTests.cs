@@ -300,16 +300,20 @@ public sealed class PlaceInOrderTests : CommandedSites
     }
 
     [Fact]
-    public async Task A_site_with_a_change_in_doubt_forwards_no_change_to_a_site_that_it_bars()
+    public async Task A_site_with_a_change_in_doubt_forwards_no_change_to_a_removed_site()
     {
-        await StockAsync("&");
+        _scope = "Site1 & Site2 & Site3";
+        await AskAsync(201, "POST", "/v1/products", "{'id':'tea','count':4}");
+        await Sites.PassAsync(2000);
         Second.Instead = (method, _) => method == "POST" ? 500 : null;
+        await AskAsync(201, "PUT", New, "{'height':2}");
         await AskAsync(200, "POST", $"{Tea}/move", "{'shelf':'new'}");
         await Sites.PassAsync(20_000);
         Sites["Site2"].Policy = SitePolicy.ReadRules("*:Site1=read,Site3=write");
-        await Sites.PassAsync(2000);
+        await Sites.WithTimeAsync(Sites["Site2"].Host!.RemoveSiteAsync("Site1").AsTask());
+        await Sites.PassAsync(5000);
         await AskAsync(200, "PATCH", Tea, "{'count':5}", "Site2");
-        Assert.Equal("4, 5", Seen(Tea, "count"));
+        Assert.Equal(("4, 4", "5"), (Seen(Tea, "count"), $"{_shops["Site3"][Tea]?["count"]}"));
     }
 
     [Theory]

@@ -38,7 +38,6 @@ internal sealed class BlockedSiteRouting(ReplicationContext context, GroupRegist
     }
 
     // This site would have to follow a write whose credential it has withheld.
-    private bool MayDecide(in PlannedRequest request, SiteStatus site) =>
-        !site.Troubles.ContainsKey(request.Service) && !NamingSites.Withholds(request, site)
-        && context.Mesh.WhyNotAmong(request.Service, site.Name, [context.Site]) is null;
+    private static bool MayDecide(in PlannedRequest request, SiteStatus site) =>
+        !site.Troubles.ContainsKey(request.Service) && !NamingSites.Withholds(request, site);
 }
