@@ -93,6 +93,9 @@ public sealed record OperationView
     /// <summary>Whether the decision is that no site executes the operation.</summary>
     public bool IsRefused => Decision is Proto.Operations.Decision.Refused or Proto.Operations.Decision.NotExecuted;
 
+    /// <summary>Whether its origin was removed while it decided the operation, and so has never reported what it has executed.</summary>
+    public bool LacksOriginsReport => IsTakenOver && Sites.Contains(Origin) && ResultAt(Origin) is null;
+
     /// <summary>Whether it is a POST that has shown no id. Without a profile, an action is recorded as such a create.</summary>
     public bool MayBeAction =>
         Kind == OperationKind.Create && (Key.MetaId.Length == 0 || (OperationId.TryParse(Key.MetaId, out var id) && id == Id));

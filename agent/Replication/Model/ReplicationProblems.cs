@@ -239,6 +239,15 @@ internal static class ReplicationProblems
         Members = [("operation", operation.ToString())],
     };
 
+    /// <summary>The other sites have removed the site that was executing the operation, and have then refused the operation.</summary>
+    public static Problem RefusedWithoutOrigin(OperationId operation, string origin) =>
+        DecidedElsewhere(operation, Decision.Refused, origin, 0, isNowhere: false) with
+        {
+            Title = "The other sites have refused the operation",
+            Detail = $"the other sites have removed {origin} from the resource's group, and have refused the change. {origin} may have "
+                + $"executed it alone. Read the resource with the scope '{origin}' before you retry",
+        };
+
     // After a 401 a client would fetch a new token and retry, and the other site would refuse that token too.
     private static int StatusForClient(int status) => status == 401 ? 403 : status;
 

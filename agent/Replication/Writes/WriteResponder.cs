@@ -202,6 +202,7 @@ internal sealed class WriteResponder(
             {
                 QuotesService = true,
             },
+            _ when isNowhere && operation.LacksOriginsReport => ReplicationProblems.RefusedWithoutOrigin(id, operation.Origin),
             Decision.NotExecuted when isNowhere && result is { Status: 403 } => CallProblems.NotAllowed(result.Excerpt),
             Decision.NotExecuted when isNowhere => ReplicationProblems.NotExecuted(id, result ?? new ServiceResult(0, "", "")),
             Decision.Refused when !hasResponse && operation.Decider == _site && result is { Excerpt.Length: > 0 } =>

@@ -203,6 +203,27 @@ public sealed class NarrowingTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task ASiteThatIsBarredWhileItExecutesAChangeDoesNotCallItUnexecuted()
+    {
+        await using var sites = await NumbersSites.StartAsync(3, 3, SetUp);
+        await sites.CreatedAsync(3, "kept");
+        await sites.QuietAsync();
+        sites.Of(3).Behaviour = async (call, execute) =>
+        {
+            var (status, body) = execute();
+            sites.Mesh[2].Reload(Allow, "Site1=write");
+            await ReloadedAsync(sites, "Site2=write");
+            await LogsAsync(sites, 1, "event=OperationFailed");
+            await call.AnswerJsonAsync(status, body);
+            foreach (var site in (int[])[1, 2]) sites.Mesh[site].Reload(Allow, null);
+        };
+
+        var created = await sites.CreateAsync(3, "alone");
+        Assert.True(created.Status is 502 or 504, $"{created.Status}: {created.Body}");
+        Assert.False(created.Json.GetProperty("retrySafe").GetBoolean());
+    }
+
+    [Fact]
     public async Task ARemovedSiteIsToldHowToMakeItsReplicaItsOwn()
     {
         await using var sites = await NumbersSites.StartAsync(3, 3, SetUp);
