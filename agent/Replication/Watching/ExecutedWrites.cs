@@ -52,6 +52,7 @@ internal sealed class ExecutedWrites(string site, BroadWrites writes, WriteReach
         if (isPlaced) return null;
         var (method, path) = (Encoding.ASCII.GetBytes(operation.Method), Encoding.UTF8.GetBytes(operation.Path));
         return reach.MayBeBroad(operation.Replicant.Service, MatchOf(operation), method, path, operation.Query.Length > 0)
+            && !reach.IsActionIn(job.Group, operation.Replicant.Service, path)
             ? WriteReach.NameOf(operation.Profile, method, path)
             : null;
     }

@@ -4,6 +4,7 @@ using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Text;
+using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Watching;
 
@@ -72,6 +73,11 @@ internal sealed class WriteReach(ResourceIndex index, TimeProvider time)
         if (isCreate) _collections.Set((service, Encoding.Latin1.GetString(isPost ? path : Above(path))), true);
         return isCreate;
     }
+
+    /// <summary>Whether a write is an action of one of a group's replicants, and no batch of a collection. It may read the disk.</summary>
+    public bool IsActionIn(GroupId group, string service, ReadOnlySpan<byte> path) =>
+        index.FindParent(service, path = path.TrimEnd((byte)'/'))?.Record?.Group == group
+        && !index.MayBeCollection(service, path) && !index.MayBeCollection(service, Above(path));
 
     private static ReadOnlySpan<byte> Above(ReadOnlySpan<byte> path) => path[..Math.Max(0, path.LastIndexOf((byte)'/'))];
 
