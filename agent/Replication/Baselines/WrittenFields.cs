@@ -70,18 +70,6 @@ internal sealed class WrittenFields
         ? _after[path] is { } leaf && Shows(leaf, content)
         : _after[path] is null && Names(path);
 
-    /// <summary>Whether the request would give a field of the replica another value, although no user has changed that field.</summary>
-    /// <param name="name">The field's name in a baseline, which may stand for all that is below a path.</param>
-    /// <param name="isWhole">Whether the request also clears what it omits.</param>
-    /// <param name="changed">The paths that users have changed.</param>
-    public bool MayReset(uint name, bool isWhole, IEnumerable<string> changed)
-    {
-        if (!AreKnown) return true;
-        var path = _after.PathOf(name) ?? Paths.FirstOrDefault(one => FieldNames.Covering(one, other => other == name) is not null);
-        return path is not null && !IsAsWritten(path) && !changed.Any(one => FieldPointer.IsWithin(path, one))
-            && (isWhole || Names(path) || Paths.Any(one => FieldPointer.IsBelow(one, path)));
-    }
-
     // A form has no types, and a service may write a time in another way.
     private static bool Shows(Leaf leaf, string content) =>
         Field.AreSame(leaf.Shown, content) || leaf.Content == content || $"\"{leaf.Shown}\"" == content

@@ -126,27 +126,26 @@ internal sealed class EffectCheck(
     public async Task<BroadWrites.Repair?> BeginRepairAsync(ReplicantRecord record, DecodedOperation reader)
     {
         var repair = writes.BeginRepair(record.Key);
-        return repair.Cause.Length > 0 && await ReadMovedAsync(record, reader) is { Moved.Count: 0 } ? null : repair;
+        return repair.Cause.Length > 0 && await IsAsItsBaselineAsync(record, reader) ? null : repair;
     }
 
     /// <inheritdoc/>
-    public async ValueTask<bool> MayUndoBroadWriteAsync(ReplicantRecord record, Func<DecodedOperation> admit, Func<List<Field>> changed)
+    public bool FollowsBroadWrite(ReplicantKey key) => writes.CauseOf(key).Length > 0;
+
+    /// <inheritdoc/>
+    public async Task<bool> MayResetFieldAsync(ReplicantRecord record, MergedRequest request)
     {
-        if (writes.CauseOf(record.Key).Length == 0) return false;
-        var request = admit();
-        if (await ReadMovedAsync(record, request) is not var (now, moved)) return true;
-        var written = new WrittenFields(FieldSelection.SentIn(request.ResourceProfile!, request, request.Body), default, now);
-        var wanted = changed().ConvertAll(FieldSelection.PathOf);
-        return moved.Any(name => written.MayReset(name, isWhole: request.Method == "PUT", wanted));
+        var note = notes.Of(record.Key);
+        var sight = await _results.LookAsync(record, request.Operation, note.Has(NoteMarks.Bulky), context.Closing);
+        return sight.Fields is not { } now
+            || RepeatedFields.MayReset(request, now, note.HasBaseline ? viewer.BaselineOf(record.Key, note) : null);
     }
 
-    // Null when the replica has no baseline, or cannot be read.
-    private async Task<(ReplicaFields Now, HashSet<uint> Moved)?> ReadMovedAsync(ReplicantRecord record, DecodedOperation reader)
+    private async Task<bool> IsAsItsBaselineAsync(ReplicantRecord record, DecodedOperation reader)
     {
         var note = notes.Of(record.Key);
         return note.HasBaseline && (await _results.LookAsync(record, reader, note.Has(NoteMarks.Bulky), context.Closing)).Fields is { } now
-            ? (now, viewer.BaselineOf(record.Key, note).MovedIn(now))
-            : null;
+            && viewer.BaselineOf(record.Key, note).MovedIn(now).Count == 0;
     }
 
     /// <inheritdoc/>

@@ -24,11 +24,11 @@ internal interface IEffectCheck
     /// <returns>Null when the replica is as its baseline has it, although a broad write has passed.</returns>
     Task<BroadWrites.Repair?> BeginRepairAsync(ReplicantRecord record, DecodedOperation reader);
 
-    /// <summary>Whether a request repeats a field that a broad write may have changed. Only such a write causes a read.</summary>
-    /// <param name="record">The replicant.</param>
-    /// <param name="admit">Supplies the request.</param>
-    /// <param name="changed">Supplies the values that users have changed, and that the replica is still to get.</param>
-    ValueTask<bool> MayUndoBroadWriteAsync(ReplicantRecord record, Func<DecodedOperation> admit, Func<List<Field>> changed);
+    /// <summary>Whether a broad write has passed since a replica's last clean check.</summary>
+    bool FollowsBroadWrite(ReplicantKey key);
+
+    /// <summary>Reads a replica, and tells whether a request would reset a field that only this site has changed.</summary>
+    Task<bool> MayResetFieldAsync(ReplicantRecord record, MergedRequest request);
 
     /// <summary>Renews a baseline after values were written by requests of the agent's own making.</summary>
     /// <param name="record">The replicant.</param>

@@ -51,8 +51,7 @@ internal static class WritePlans
         var isKnown = merged.Shown.Any() && merged.Base?.Values.Any(static value => value.IsOpaque) == false;
         foreach (var own in isKnown ? replica.Fields.All : [])
         {
-            var isOfUser = !own.IsQuiet && own.Content != "null" && !shape.LooksSiteOwn(own, isOfController)
-                && !FieldPointer.IsAmong(own.Path, shape.Kind.Bookkeeping);
+            var isOfUser = IsOfUser(own, shape, isOfController);
 
             // A change may have set a member of an element that only a lost change had added. The other sites then make the element.
             if (isOfUser && merged.At(own.Path) is null && !(own.Kind == FieldKind.Element && IsFilled(own.Path)))
@@ -71,6 +70,15 @@ internal static class WritePlans
         return Plan(record, progress, values, merged.Base?.Manager ?? "");
 
         bool IsFilled(string path) => filled.Exists(value => FieldPointer.IsBelow(value.Path, path));
+    }
+
+    /// <summary>A write that also keeps the replica's fields that the record lacks, since a broad write may have added them.</summary>
+    public static ValueWrite KeepingAdded(MergeRecord record, DocumentShape shape, Document replica, ValueWrite write)
+    {
+        var (merged, isOfController) = (new MergedDocument(record), shape.OfControllers(replica));
+        var added = replica.Fields.All.Where(own => IsOfUser(own, shape, isOfController) && merged.At(own.Path) is null
+            && !write.Values.Exists(value => FieldPointer.Overlap(value.Path, own.Path)));
+        return write with { Held = [.. write.Held, .. added] };
     }
 
     /// <summary>The part of a write that one user makes.</summary>
@@ -125,6 +133,10 @@ internal static class WritePlans
                 .DistinctBy(static field => field.Path),
         ];
     }
+
+    private static bool IsOfUser(Field field, DocumentShape shape, Predicate<string> isOfController) =>
+        !field.IsQuiet && field.Content != "null"
+        && !shape.LooksSiteOwn(field, isOfController) && !FieldPointer.IsAmong(field.Path, shape.Kind.Bookkeeping);
 
     private static ValueWrite Plan(MergeRecord record, SiteProgress progress, List<Field> values, string manager)
     {

@@ -32,10 +32,14 @@ internal sealed class FittedWriter(
     /// <exception cref="IOException">The service gives no verdict now.</exception>
     public Task<WriteResult?> WriteAsync(Operation request, Func<Document, ValueWrite> plan) => AsUserAsync(request, async (form, read) =>
     {
+        var effects = parts.Shared.Executor.Effects;
+        var keepsAdded = effects?.FollowsBroadWrite(slot.Key) == true;
+
         // A change that arrived between the plan and the search for authors would pass for the author of the value that it replaces.
         var (write, (shares, forbidden)) = _store.Read(() =>
         {
             var planned = plan(read.Document!);
+            if (keepsAdded) planned = WritePlans.KeepingAdded(slot.Record, form.Shape, read.Document!, planned);
             var lacking = planned.Values.FindAll(value => value.Kind != FieldKind.Order && !read.Document!.Fields.Shows(value));
             return (planned, Divide(form, request, lacking));
         });
@@ -47,7 +51,6 @@ internal sealed class FittedWriter(
             return lacking is null ? new() : new(null, $"{FieldPointer.Display(lacking.Path)}, and {ReplicationProblems.OtherForm}");
         }
 
-        var effects = parts.Shared.Executor.Effects;
         using var changing = effects?.Changing(slot.Key);
         var result = shares.TrueForAll(share => ReferenceEquals(share.Request, request))
             ? await parts.Writer.WriteAsync(form, replicant, read, write)

@@ -120,13 +120,23 @@ internal sealed class RemoteValues(StepParts parts)
     {
         if (!attempt.IsInStep || attempt.Age.TotalMilliseconds >= MergeRepeatMaxMs || attempt.Retry.MayBeExecuted) return false;
         if (isWhole || attempt.Request is not { } request || parts.Shared.Executor.Effects is not { } effects) return true;
-        return !await effects.MayUndoBroadWriteAsync(
-            attempt.Replicant!, () => parts.Documents.Admit(request, attempt.Slot.Key), () => ValuesToCome(attempt.Slot));
+        return !effects.FollowsBroadWrite(attempt.Slot.Key)
+            || !await effects.MayResetFieldAsync(attempt.Replicant!, WithRecord(request, attempt.Slot));
     }
 
-    // A replaced change has lost its values to the later ones.
-    private List<Field> ValuesToCome(RecordSlot slot) => _store.Read(() => slot.Record.Changes
-        .Where(change => !slot.Record.ProgressOf(_site).Passed.Covers(change.Dot)).SelectMany(static change => change.Values).ToList());
+    private MergedRequest WithRecord(Operation request, RecordSlot slot)
+    {
+        var admitted = parts.Documents.Admit(request, slot.Key);
+        return _store.Read(() =>
+        {
+            var (changes, passed) = (slot.Record.Changes, slot.Record.ProgressOf(_site).Passed);
+            var known = changes.SelectMany(static change => change.Values).Where(static value => value.Content is not null);
+            return new MergedRequest(
+                admitted,
+                [.. changes.Where(change => !passed.Covers(change.Dot)).SelectMany(static change => change.Values)],
+                [.. known.Select(static value => value.Path), .. slot.Record.Touched]);
+        });
+    }
 
     private bool IsHidden(ReplicantRecord replicant, Document? replica) =>
         replica is not null && parts.Context.ResourceOf(replicant) is { } kind && HiddenItems.IsHidden(kind, replica.Json);

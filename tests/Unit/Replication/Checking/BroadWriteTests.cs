@@ -62,6 +62,35 @@ public sealed class BroadWriteTests : CheckedShops
         Assert.Contains($"in price, possibly by POST {Reprice}", VitalsAt("Site2").Findings.Single().Text, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_merged_put_does_not_remove_a_field_that_a_filter_has_added()
+    {
+        await CreateAsync("&~");
+        Serve("Site1", $"POST {Reprice}", () => RespondAsync(At("Site1").Items["tea"].AsObject().TryAdd("discount", 20) ? 200 : 500));
+        await SendAsync("POST", Reprice, "{}");
+        var whole = At("Site2").Items["tea"].DeepClone();
+        whole["price"] = 8;
+        await SendAsync("PUT", "/items/tea", whole.ToJsonString(), "", "Site2");
+        await Sites.PassAsync(RepairMs);
+
+        Assert.Equal(("8 8 8", "20"), (Prices(), $"{At("Site1").Items["tea"]["discount"]}"));
+    }
+
+    [Theory]
+    [InlineData("&", "/items/tea/ring", "7 7 7")]
+    [InlineData("&~", "/items/tea/ring", "7 7 7")]
+    [InlineData("&~", "/items/tea/parts/_bulk", "9 7 7")]
+    public async Task An_action_of_one_replicant_is_no_broad_write(string by, string path, string prices)
+    {
+        await CreateAsync(by);
+        foreach (var site in Names) Serve(site, $"POST {path}", () => RespondAsync(200));
+        await CreateAsync(by, path: "/items/milk");
+        await SendAsync("POST", path, "{}", $"Scope: Site1 {by} Site2 {by} Site3\r\n");
+        At("Site1").Items["milk"]["price"] = 9;
+        await Sites.PassAsync(RepairMs);
+        Assert.Equal(prices, Prices("milk"));
+    }
+
     [Theory]
     [InlineData("&")]
     [InlineData("&~")]
