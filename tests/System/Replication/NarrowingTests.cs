@@ -170,11 +170,10 @@ public sealed class NarrowingTests : IAsyncDisposable
         await using var sites = await NumbersSites.StartAsync(3, 3, SetUp);
         var id = await sites.CreatedAsync(1, "kept");
         await sites.QuietAsync();
+        var reloaded = new Lazy<Task>(() => ReloadedAsync(sites, "Site2=write"));
         sites.Of(1).BeforeRead = async () =>
         {
-            if ((await sites.OperationsAsync(1)).Count == 0) return;
-            sites.Of(1).BeforeRead = null;
-            await ReloadedAsync(sites, "Site2=write");
+            if ((await sites.OperationsAsync(1)).Count > 0) await reloaded.Value;
         };
 
         var stopped = await sites.PutAsync(1, id, "kept", "stopped");
@@ -213,7 +212,7 @@ public sealed class NarrowingTests : IAsyncDisposable
             var (status, body) = execute();
             sites.Mesh[2].Reload(Allow, "Site1=write");
             await ReloadedAsync(sites, "Site2=write");
-            await LogsAsync(sites, 1, "event=OperationFailed");
+            await Wait.UntilAsync("it is refused", () => sites.Mesh.Logs().Contains("event=OperationFailed", StringComparison.Ordinal));
             await call.AnswerJsonAsync(status, body);
             foreach (var site in (int[])[1, 2]) sites.Mesh[site].Reload(Allow, null);
         };
