@@ -60,6 +60,7 @@ public sealed class FasterOperationLog : IOperationLog
         (_beginSequence, _nextSequence) = (opened.At.BeginSequence, opened.At.UntilSequence);
         _room = new LogRoom(files, options, opened.At.Until);
         _device.WriteFailed = Fail;
+        _device.CompleteUntil = () => Tail;
         _slots.CommitFailed = Fail;
         _slots.Committed = Committed;
     }

@@ -29,6 +29,9 @@ public sealed class MemorySegmentFiles(int segmentSize) : ISegmentFiles
     /// <summary>Makes every read fail, while set.</summary>
     public bool FailReads { get; set; }
 
+    /// <summary>Called when a write has begun and its bytes are not copied yet.</summary>
+    public Action? Writing { get; set; }
+
     /// <summary>How often data was made durable.</summary>
     public int Syncs { get; private set; }
 
@@ -109,6 +112,7 @@ public sealed class MemorySegmentFiles(int segmentSize) : ISegmentFiles
     /// <inheritdoc/>
     public void Write(int segment, long offset, ReadOnlySpan<byte> bytes)
     {
+        Writing?.Invoke();
         lock (_gate)
         {
             CheckOn(FailWrites);

@@ -28,6 +28,13 @@ internal sealed class SegmentDevice : StorageDeviceBase
     /// <summary>Told of the first write that failed; on the device's thread.</summary>
     public Action<Exception>? WriteFailed { get; set; }
 
+    /// <summary>Gives the position after the last record that is complete in memory. No write goes beyond it.</summary>
+    /// <remarks>
+    /// FASTER rounds a write up to a sector of its memory, where an append may be under way. A copy of that could hold half of a record,
+    /// which the start after a crash would take for damage (<see cref="LogTail"/>). The files hold zeros there already.
+    /// </remarks>
+    public Func<long> CompleteUntil { get; set; } = static () => long.MaxValue;
+
     /// <summary>The last read that failed. FASTER tells its caller that a read failed, but not why.</summary>
     public Exception? ReadFailure { get; private set; }
 
@@ -40,7 +47,9 @@ internal sealed class SegmentDevice : StorageDeviceBase
         {
             try
             {
-                _files.Write(segmentId, (long)destinationAddress, new ReadOnlySpan<byte>((void*)sourceAddress, (int)numBytesToWrite));
+                var position = (segmentId * SegmentSize) + (long)destinationAddress;
+                var size = (int)Math.Min(numBytesToWrite, CompleteUntil() - position);
+                _files.Write(segmentId, (long)destinationAddress, new ReadOnlySpan<byte>((void*)sourceAddress, size));
             }
             catch (Exception e)
             {

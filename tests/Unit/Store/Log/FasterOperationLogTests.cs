@@ -140,6 +140,28 @@ public sealed class FasterOperationLogTests : OperationLogContract, IDisposable
         }
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(100)]
+    public async Task A_record_that_is_appended_during_a_write_is_no_part_of_that_write(int before)
+    {
+        await FillAsync(before);
+        var during = Task.FromResult(-1L);
+        _disk.Writing = () =>
+        {
+            _disk.Writing = null;
+            during = Log.AppendToBatchAsync(Record(102, 10), RoomFor.Record).AsTask();
+        };
+        var first = await Log.AppendToBatchAsync(Record(101, 10), RoomFor.Record);
+        await Log.WaitDurableAsync(first);
+
+        var second = await during;
+        Assert.Equal(first / 512, second / 512);
+        var rest = new byte[512];
+        _disk.Read((int)(second >> 16), second & 0xFFFF, rest);
+        Assert.Equal(new byte[512], rest);
+    }
+
     [Fact]
     public async Task A_page_that_did_not_reach_the_disk_ends_the_log_although_the_next_one_did()
     {
