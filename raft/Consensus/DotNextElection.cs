@@ -14,6 +14,9 @@ internal sealed class DotNextElection : RaftCluster<DotNextMember>, IElection
     // What a node is given for a moment, in place of the time that was drawn for it.
     private const int AtOnce = 1;
 
+    // DotNext's empty timestamp is the machine's boot, so a node would refuse all candidates for an election time after that.
+    private static readonly Timestamp Never = TimestampOf(long.MinValue / 2);
+
     private readonly ElectionSettings _settings;
     private readonly IElectorate _electorate;
     private readonly Voters _voters;
@@ -25,6 +28,7 @@ internal sealed class DotNextElection : RaftCluster<DotNextMember>, IElection
     {
         (_settings, _electorate, _voters, _drawnTimeout) = (settings, electorate, voters, ElectionTimeoutOf(this));
         _drawnShare = (double)_drawnTimeout / (int)settings.ElectionTimeMin.TotalMilliseconds;
+        LeaderHeardAt(this) = Never;
 
         // DotNext raises this under its lock.
         LeaderChanged += (_, leader) => electorate.OnLeaderChanged(leader?.Site);
@@ -80,7 +84,7 @@ internal sealed class DotNextElection : RaftCluster<DotNextMember>, IElection
 
     ValueTask<bool> IElection.ResignAsync(CancellationToken cancellation) => ResignAsync(cancellation);
 
-    void IElection.ForgetLeader() => Timestamp.VolatileWrite(ref LeaderHeardAt(this), default);
+    void IElection.ForgetLeader() => Timestamp.VolatileWrite(ref LeaderHeardAt(this), Never);
 
     void IElection.SetElectionTime(TimeSpan least)
     {
@@ -138,6 +142,9 @@ internal sealed class DotNextElection : RaftCluster<DotNextMember>, IElection
 
     [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "lastUpdated")]
     private static extern ref Timestamp LeaderHeardAt(RaftCluster<DotNextMember> cluster);
+
+    [UnsafeAccessor(UnsafeAccessorKind.Constructor)]
+    private static extern Timestamp TimestampOf(long ticks);
 
     private sealed class Configuration(ElectionSettings settings) : IClusterMemberConfiguration
     {

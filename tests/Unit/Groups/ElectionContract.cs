@@ -280,6 +280,17 @@ public abstract class ElectionContract : IAsyncLifetime
         Assert.Equal(["B", null], _voters.Leaders);
     }
 
+    [Fact]
+    public async Task A_site_that_knows_no_leader_votes_although_its_machine_has_booted_less_than_an_election_time_ago()
+    {
+        await StartAsync(TimeSpan.FromDays(10));
+        Assert.Equal(VoteResult.Granted, (await _election.TakePreVoteAsync("B", new(1, 0, 0), default)).Result);
+        Assert.Equal(VoteResult.Granted, (await _election.TakeVoteAsync("B", new(1, 0, 0), default)).Result);
+        await AppendAsync("B", term: 1, before: (0, 0));
+        _election.ForgetLeader();
+        Assert.Equal(VoteResult.Granted, (await _election.TakeVoteAsync("C", new(2, 0, 0), default)).Result);
+    }
+
     // ---- as a follower --------------------------------------------------------------------------------------------------
 
     [Theory]
