@@ -533,6 +533,22 @@ public sealed class ItemPathTests : IAsyncLifetime
     }
 
     [Theory]
+    [InlineData("plain", "PATCH", true)]
+    [InlineData("described", "PATCH", true)]
+    [InlineData("described", "PUT", true)]
+    [InlineData("described", "POST", false)]
+    public async Task A_change_of_a_whole_collection_says_that_it_reaches_one_site(string service, string method, bool warns)
+    {
+        _service = service;
+        await CreateAsync(Issues, "shared");
+        _sites["Site1"].Services[service] = _ => Task.FromResult<string?>(SimulatedSites.Answer(200, """{"updated":1}"""));
+
+        var warning = (await AskAsync("Site1", method, $"{Issues}?state=open", body: """{"title":"all"}""")).Field("Warning");
+        Assert.Equal(warns, warning?.Contains("Send one request for each replicant", StringComparison.Ordinal) == true);
+        Assert.DoesNotContain("profile", warning ?? "", StringComparison.Ordinal);
+    }
+
+    [Theory]
     [InlineData("")]
     [InlineData("\t?")]
     [InlineData("\t-")]

@@ -23,7 +23,7 @@ namespace Cheops.Agent.Replication.Writes.Guard;
 /// <summary>
 /// Keeps a write from changing one replica alone in silence. Another spelling of a replicant's path becomes its own
 /// (<see cref="PathSpellings"/>). A write of a replica whose path is not known is refused (<see cref="UnknownPaths"/>). A write below a
-/// replicant, a batch, and a write of a whole collection that no profile describes get a warning.
+/// replicant, a batch, and a write of a whole collection that reaches one site get a warning.
 /// </summary>
 /// <remarks>
 /// A path below a replicant may be an action, a search, or a collection with the site's own resources. Only the first should reach all
@@ -42,7 +42,7 @@ internal sealed class ReplicantGuard(WriteParts parts) : IWriteGuard
         if (!parts.Index.Any || plan is SitePlan { IsLocal: false } || RequestPlanner.IsRead(request.Exchange.Request)) return false;
         return _unknown.MayApply(request) || parts.Index.MayBeNested(request.Service, request.Exchange.Path)
             || MovesAndLocks.HasDestination(request.Exchange.Request) || (plan is not AllPlan && !CollectionOfBatch(request).IsEmpty)
-            || MayBeOtherPath(request, plan) || DeletesCollectionHereAlone(request, plan);
+            || MayBeOtherPath(request, plan) || WritesCollectionHereAlone(request, plan);
     }
 
     /// <inheritdoc/>
@@ -54,7 +54,7 @@ internal sealed class ReplicantGuard(WriteParts parts) : IWriteGuard
         if (refusal is null && plan is not AllPlan)
             refusal = new MovesAndLocks(parts.Index).WhyNotHereAlone(request) ?? await CheckBatchAsync(request);
         if (refusal is not null) return (plan, refusal);
-        WarnOfCollectionDeletion(request, plan);
+        WarnOfCollectionWrite(request, plan);
 
         var named = (plan as AllPlan)?.Replicant;
         if (RequestShape.Of(request, named).Shape is not { Kind: not null } shape) return (plan, null);
@@ -107,21 +107,27 @@ internal sealed class ReplicantGuard(WriteParts parts) : IWriteGuard
         }
     }
 
-    // Without a scope, CollectionRequests deletes the replicants at all their sites.
-    private static bool DeletesCollectionHereAlone(in PlannedRequest request, Plan plan) =>
-        request.Exchange.Request.Method == HttpMethod.Delete && plan is SitePlan && !request.MayBeElsewhere
-        && request.Match.Kind == PathKind.Collection && !request.Profile.IsOfSite(request.User?.Name)
-        && !RequestShape.IsDryRun(request, request.Match);
+    // For a deletion without a scope, CollectionRequests deletes the replicants at all their sites.
+    private static bool WritesCollectionHereAlone(in PlannedRequest request, Plan plan) =>
+        plan is SitePlan && request.Match.Kind == PathKind.Collection && request.Exchange.Request.Method switch
+        {
+            HttpMethod.Delete => !request.MayBeElsewhere,
+            HttpMethod.Patch or HttpMethod.Put => !OperationRules.IsPost(request.Match, request.Exchange.Request.MethodBytes),
+            _ => false,
+        }
+        && !request.Profile.IsOfSite(request.User?.Name) && !RequestShape.IsDryRun(request, request.Match);
 
-    private void WarnOfCollectionDeletion(in PlannedRequest request, Plan plan)
+    private void WarnOfCollectionWrite(in PlannedRequest request, Plan plan)
     {
-        if (!DeletesCollectionHereAlone(request, plan)) return;
-        var others = parts.Index.ListCollection(request.Service, request.Exchange.ResourcePath, withNested: true)
+        if (!WritesCollectionHereAlone(request, plan)) return;
+        var isDeletion = request.Exchange.Request.Method == HttpMethod.Delete;
+        var others = parts.Index.ListCollection(request.Service, request.Exchange.ResourcePath, withNested: isDeletion)
             .SelectMany(static member => member.Sites).Where(site => site != _site).Distinct().Order(StringComparer.Ordinal).ToList();
         if (others.Count == 0) return;
 
-        var text = $"the collection has replicants that are also at {string.Join(", ", others)}, but this request deletes only at {_site}. "
-            + "Run 'cheops replicants check' to see the replicas that differ now";
+        var text = $"the collection has replicants that are also at {string.Join(", ", others)}, but this request " + (isDeletion
+            ? $"deletes only at {_site}. Run 'cheops replicants check' to see the replicas that differ now"
+            : $"changes only {_site}. Send one request for each replicant");
         request.Exchange.ForAdmitted.Add("Warning"u8, WarningHeader.Of(_site, text));
     }
 
@@ -228,9 +234,12 @@ internal sealed class ReplicantGuard(WriteParts parts) : IWriteGuard
             && parts.Index.ListCollection(service, exchange.Path) is var members && MissesSites(members))
         {
             var sites = string.Join(", ", members.SelectMany(member => member.Sites).Distinct().Order(StringComparer.Ordinal));
+            var advice = exchange.Request.Method == HttpMethod.Delete
+                ? $", or put \"collection\": \"{Encoding.ASCII.GetString(exchange.Path)}\" into a profile"
+                : "";
             Warn(
                 $"the collection has replicants at {sites}, and this request does not reach all of them. Send one request for each "
-                + $"replicant, or put \"collection\": \"{Encoding.ASCII.GetString(exchange.Path)}\" into a profile");
+                + $"replicant{advice}");
         }
 
         bool MissesSites(ImmutableArray<Replicant> replicants) => replicants.Any(replicant => replicant.Sites.Except(reached).Any()
