@@ -25,7 +25,7 @@ internal static class GroupCommands
 
             PROGRESS counts a site's pending, failed and in-doubt operations. At the leader it also shows how
             far a site's log is behind. -o wide adds whether the group is awake, the position of its log, and
-            its id.
+            its id. TERM may jump by thousands after an election that a member has missed.
             """,
         Options = [CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
         Examples = ["cheops groups", "cheops groups -o json"],
