@@ -144,9 +144,15 @@ internal sealed partial class World
             var (first, second) = (Scenario.Sites[0], Scenario.Sites[1]);
             var ofPair = _stores.Plan.Items.Where(other => other.Sites.Order().SequenceEqual([first, second])).Select(other => other.Name);
             var isCutOff = History.Writes.TakeWhile(write => !ReferenceEquals(write, deletion)).Any(write => ofPair.Contains(write.Item));
-            var isTold = _person.Open.Any(open => open.Contains($" lists {item.Name} ", StringComparison.Ordinal)
-                && open.Contains("which has not reached", StringComparison.Ordinal));
+            var open = _person.Open.ToList();
+            var isTold = IsTold(item.Name) || _stores.Plan.Items.Any(content =>
+                IsTold(content.Name) && Says(item.Name, $"/{item.Name}/items/{content.Name} comes first"));
             return deletion is not null && _world.Allowances.Excuse(Allowance.DeletionBehindCut, deletion.Request, isCutOff && isTold);
+
+            bool IsTold(string name) => Says(name, "which has not reached");
+
+            bool Says(string name, string text) => open.Exists(one =>
+                one.Contains($" lists {name} ", StringComparison.Ordinal) && one.Contains(text, StringComparison.Ordinal));
         }
 
         private MergeJudge JudgeOf(Item item) => new(History, item, _person.Look(item), _world.Allowances);
