@@ -136,13 +136,38 @@ internal sealed class Inviter(MembersParts parts, KeptMembership kept, MemberLin
         + ". Run 'cheops invite' at another site, or add --address HOST:PORT with an address that leads here",
         isFinal: true);
 
-    // The nearest that others reach take it, each with an invitation of its own: whoever comes to one of them ends those of the others.
+    // A site that has just joined restarts its nats-server, and so loses its links for a moment. Asking twice replaces the first line.
     private async Task<JoinLine> InviteElsewhereAsync(MemberState state, string name, TimeSpan life, bool again)
+    {
+        var (start, awaitsLinks) = (parts.Time.GetTimestamp(), false);
+        while (true)
+        {
+            var (line, why, isLinkLost) = await AskOthersAsync(kept.State ?? state, name, life, again);
+            if (line is not null) return line;
+
+            awaitsLinks = isLinkLost || (awaitsLinks && why.Count == 0);
+            if (!awaitsLinks || parts.Time.GetElapsedTime(start).TotalMilliseconds >= Bounds.JoinLinkTimeMaxMs)
+            {
+                var reason = why.Count == 0 ? "no site that accepts connections is up" : string.Join("; ", why);
+                throw new JoinException(
+                    $"other sites cannot connect here (NAT or a firewall), and no other site can admit {name} ({reason}). "
+                        + "Retry later, or add --address HOST:PORT with an address that leads here",
+                    isFinal: false);
+            }
+
+            await Task.Delay(TimeSpan.FromMilliseconds(Bounds.JoinRoundPauseMs), parts.Time);
+        }
+    }
+
+    // The nearest that others reach take it, each with an invitation of its own: whoever comes to one of them ends those of the others.
+    private async Task<(JoinLine? Line, List<string> Why, bool IsLinkLost)> AskOthersAsync(
+        MemberState state, string name, TimeSpan life, bool again)
     {
         var request = new EntryWriter().Text(name).Number((long)life.TotalMilliseconds).Byte((byte)(again ? 1 : 0)).Written;
         var up = kept.UpNow(state).Where(other => other.IsReached).Select(other => other.Site).ToHashSet();
         var why = new List<string>();
         JoinLine? all = null;
+        var isLinkLost = false;
 
         // Who does not honour this site's invitations refuses, and is asked only to say so.
         var dissenting = kept.NotHonouredBy(state).ToHashSet();
@@ -164,16 +189,12 @@ internal sealed class Inviter(MembersParts parts, KeptMembership kept, MemberLin
             catch (IOException e)
             {
                 why.Add($"{other}: {e.Message}");
+                isLinkLost = true;
             }
         }
 
         if (all is not null) kept.Change(now => now with { Asked = AskedWith(now, all, life) });
-        var reason = why.Count == 0 ? "no site that accepts connections is up" : string.Join("; ", why);
-        return all
-            ?? throw new JoinException(
-                $"other sites cannot connect here (NAT or a firewall), and no other site can admit {name} ({reason}). "
-                    + "Retry later, or add --address HOST:PORT with an address that leads here",
-                isFinal: false);
+        return (all, why, isLinkLost);
     }
 
     // The newcomer's key is not known yet. This site signs for it when a member that it asked tells who came.

@@ -1,5 +1,6 @@
 using Cheops.Agent.Membership;
 using Cheops.Agent.Membership.State;
+using Cheops.Agent.Mesh;
 using Cheops.Agent.Mesh.Nats;
 
 namespace Cheops.Tests.Unit.Membership;
@@ -76,6 +77,33 @@ public sealed class FewMembersTests
         var refused = await Assert.ThrowsAsync<JoinException>(() => sites["Site3"].InviteAsync("Site5", TimeSpan.FromHours(1), []));
         Assert.Contains("no site that accepts connections is up", refused.Message, StringComparison.Ordinal);
         Assert.Empty(sites["Site3"].State!.Invitations);
+    }
+
+    [Theory]
+    [InlineData(2, true)]
+    [InlineData(20, false)]
+    public async Task A_site_behind_NAT_asks_again_for_a_while_if_its_links_drop_during_an_invitation(int downSeconds, bool isInvited)
+    {
+        await using var sites = new FewMembers("Site1", "Site2", "Site3");
+        var hidden = sites.Of("Site3");
+        hidden.HideFromOthers();
+        await sites.StartAsync();
+        await sites.PassAsync(TimeSpan.FromSeconds(20));
+        var between = hidden.Between;
+        hidden.Between = (site, _, _) =>
+        {
+            if (isInvited) sites.Away.Add("Site3");
+            throw new LinkException(site, LinkError.SiteDown, "messages were lost");
+        };
+
+        var inviting = sites["Site3"].InviteAsync("Site4", TimeSpan.FromHours(1), []);
+        await sites.PassAsync(TimeSpan.FromSeconds(downSeconds));
+        hidden.Between = between;
+        sites.Away.Clear();
+        await sites.UntilAsync("the command ends", () => inviting.IsCompleted);
+
+        if (isInvited) Assert.Equal(["Site1", "Site2"], (await inviting).All.Select(one => one.Inviter));
+        else Assert.False((await Assert.ThrowsAsync<JoinException>(() => inviting)).IsFinal);
     }
 
     [Fact]
