@@ -30,6 +30,7 @@ public sealed class MergeWorldTests
     [InlineData(8200025, "the judge did not let a deletion wait for a change between the two sites that are cut")]
     [InlineData(20261240, "the replica that a lost disk had recorded displaced the one that was made since")]
     [InlineData(345948682, "the judge did not let a container's deletion wait for an item's, which waited for the cut link")]
+    [InlineData(345948701, "an earlier PUT was sent as it came, over a change whose response was lost")]
     [InlineData(720000026, "a skipped change of a deleted resource kept the requests of all others, at some sites")]
     public void Merges_that_failed_once_do_not_fail_again(int seed, string once) => Passes(seed, $"once, {once}");
 

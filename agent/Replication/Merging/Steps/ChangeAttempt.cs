@@ -26,7 +26,10 @@ internal sealed class ChangeAttempt
         Unapplied = progress.UnappliedOf(change.Dot);
         IsConcurrent = !change.Basis.Covers(progress.Passed);
         IsForgotten = Unapplied is null && parts.Store.MayBeForgotten(change);
-        IsInStep = change.IsRepeatable && !IsForgotten && slot.Record.IsWhole(progress) && progress.Passed.IsSameAs(change.Basis);
+
+        // A later change may be in the replica already, if its response was lost before this one arrived.
+        IsInStep = change.IsRepeatable && !IsForgotten && slot.Record.IsWhole(progress) && progress.Passed.IsSameAs(change.Basis)
+            && slot.Sent.All(sent => sent == change.Dot || progress.Passed.Covers(sent));
         _mayUseSiteCredential = Rulings(slot.Record).Any(static ruling => ruling.IsForWaiting);
     }
 

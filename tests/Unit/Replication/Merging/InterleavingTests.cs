@@ -31,6 +31,31 @@ public sealed class InterleavingTests : MergingSites
     }
 
     [Fact]
+    public async Task An_earlier_PUT_removes_no_field_of_a_change_whose_response_was_lost()
+    {
+        await CutWithAsync("{'url':'a'}");
+        await SendAsync(2, "PUT", "{'url':'b'}");
+        await SendAsync(3, "PATCH", "{'level':2}");
+        var store = Stores["Site1"];
+        Sites["Site1"].Services[Service] = async asked =>
+        {
+            if (!IsA("GET", asked)) _got.Add(asked);
+            var response = await store.AnswerAsync(asked);
+            if (IsA("GET", asked) || _got.Count > 1) return response;
+
+            await _release.Task;
+            return SimulatedSites.Answer(500, "");
+        };
+        await LinkAsync(static (one, other) => one == other || (one != "Site2" && other != "Site2"));
+        Assert.Single(_got);
+        await LinkAsync();
+        _release.SetResult();
+
+        await ExpectAsync("{'url':'b','level':2}");
+        Assert.DoesNotContain(_got, static asked => IsA("PUT", asked) && !asked.Content.Contains("level", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public async Task A_value_that_is_replaced_while_a_site_reads_its_replica_is_not_written_as_the_later_user()
     {
         await CutWithAsync("{'url':'a','level':1}");
