@@ -49,9 +49,9 @@ public sealed class WholeApplicationTests(CurrentKubernetesSites sites) : IClass
         Assert.Equal("2 2 2", await ShelvesAsync());
 
         // The site that was away migrates before it rolls out, although the hook's Job and ServiceAccount are long deleted.
-        await WhileSite3IsAwayAsync(() => HelmAsync(1, All, "upgrade", "shop", Chart, "--set", "replicas=1,version=3"));
+        var warned = await WhileSite3IsAwayAsync(() => HelmAsync(1, All, "upgrade", "shop", Chart, "--set", "replicas=1,version=3"));
         await AllRunAsync("web:3");
-        Assert.Equal("web:2 migrate:3 web:3", _nodes[2].Started);
+        Assert.True(_nodes[2].Started == "web:2 migrate:3 web:3", $"started: {Started}\nhelm: {warned}\n{sites.Mesh.Logs()}");
 
         // A hook that fails at one site, or never starts there, fails the upgrade and holds up no later command.
         (_nodes[2].Fails, _nodes[1].Lacks) = ("migrate:4", "migrate:5");
@@ -116,13 +116,15 @@ public sealed class WholeApplicationTests(CurrentKubernetesSites sites) : IClass
         Assert.Equal("yes", await DirectAsync(3, "auth", "can-i", "list", "nodes", $"--as=system:serviceaccount:{_namespace}:web"));
     }
 
-    private async Task WhileSite3IsAwayAsync(Func<Task<Ran>> helm)
+    private async Task<string> WhileSite3IsAwayAsync(Func<Task<Ran>> helm)
     {
         await sites.Mesh[3].KillAsync();
         await Task.WhenAll(sites.Mesh[1].SeesAsync("Site3", "down"), sites.Mesh[2].SeesAsync("Site3", "down"));
-        Assert.Contains("Site3", (await helm()).Error, StringComparison.Ordinal);
+        var warnings = (await helm()).Error;
+        Assert.Contains("Site3", warnings, StringComparison.Ordinal);
         await sites.Mesh[3].StartAsync();
         await sites.Mesh.LinkedAsync();
+        return warnings;
     }
 
     // Helm leaves the namespace and the definition.
