@@ -11,6 +11,11 @@ internal sealed class FleetCommands(FleetSite site)
 {
     private const int NeighbourWaitBeats = 10;
 
+    /// <summary>How long after its start an agent's links may still be coming up.</summary>
+    private const int LinksComeUpMs = 5_000;
+
+    private readonly long _startedAt = site.Parts.Time.GetTimestamp();
+
     public FleetSite Site => site;
 
     private FleetParts Parts => site.Parts;
@@ -75,8 +80,8 @@ internal sealed class FleetCommands(FleetSite site)
         await site.News.AskAllAsync(int.MaxValue);
         await site.News.AskAdminsAsync();
 
-        // The link to the admin that can confirm the fleet may still be coming up.
-        for (var left = NeighbourWaitBeats; left > 0 && site.IsUnproven(name); left--)
+        // The link to the author, or to the admin that can confirm the fleet, may still be coming up.
+        for (var left = NeighbourWaitBeats; left > 0 && (site.IsUnproven(name) || await IsAuthorAwaitedAsync(name)); left--)
         {
             await Task.Delay(TimeSpan.FromMilliseconds(Bounds.HeartbeatMs), Parts.Time, Parts.Closing);
             await site.News.AskAdminsAsync();
@@ -162,6 +167,11 @@ internal sealed class FleetCommands(FleetSite site)
         told?.Here = FleetInfos.Here(Parts, fleet).Here;
         return told;
     }
+
+    // The first neighbour that is up may lack the author's last head.
+    private async Task<bool> IsAuthorAwaitedAsync(string name) => !Parts.HasPassed(_startedAt, LinksComeUpMs)
+        && site.Find(name)?.Head.Author is { } author && author != Parts.Site
+        && await site.News.AskAsync(author) == NewsExchange.Outcome.NoResponse;
 
     private async Task LeadAsync(Fleet fleet)
     {

@@ -99,6 +99,29 @@ public sealed class FleetRaceTests
         Assert.Equal("good 2"u8.ToArray(), _shop.Things["/a"]);
     });
 
+    [Fact]
+    public void A_take_just_after_a_start_waits_for_the_link_to_the_author() => _world.Simulator.Run(async () =>
+    {
+        var spare = _world.Add("spare", isAdmin: true, isReachable: true);
+        spare.Start();
+        _shop.Start();
+        await FoundAsync();
+        spare.Kill();
+        _shop.IsCut = true;
+        await _office.Service.WriteAsync("/a", "good 2"u8.ToArray());
+        await _world.RunAsync(10);
+
+        (_office.IsCut, _shop.IsCut) = (true, false);
+        spare.Start();
+        var taking = spare.Commands.TakeAsync(FleetWorld.FleetName);
+        await _world.RunAsync(2);
+        _office.IsCut = false;
+        await _world.RunAsync(10);
+
+        await taking;
+        Assert.Equal(("spare", 2, 2), (spare.Fleet!.Head.Author, spare.Fleet.Head.Newest.Number, spare.Fleet.Head.Stable.Number));
+    });
+
     private async Task FoundAsync()
     {
         _office.Start();
