@@ -2,7 +2,6 @@ using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Net;
-using Cheops.Agent.Hosting;
 using Cheops.Agent.Membership.State;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Translation.Text;
@@ -15,7 +14,7 @@ namespace Cheops.Agent.Settings;
 
 /// <summary>
 /// Reads settings from a source of strings, with all mistakes at once. Touches no file and no socket; what can only be
-/// told from files is the business of <see cref="SettingsFiles"/>.
+/// told from files is the business of <c>Hosting/SettingsFiles</c>.
 /// </summary>
 public sealed class SettingsReader
 {

@@ -3,14 +3,17 @@ using SharpFuzz;
 namespace Cheops.Tests.Fuzz;
 
 /// <summary>Lets the product's assemblies beside this one count the branches they take.</summary>
-internal static class Instrumentation
+public static class Instrumentation
 {
-    private static readonly string[] Product = ["Cheops.Proto.dll", "Cheops.Store.dll", "Cheops.Raft.dll", "cheops.dll"];
+    /// <summary>The files of the product's assemblies.</summary>
+    public static IEnumerable<string> ProductFiles() => Directory.EnumerateFiles(AppContext.BaseDirectory, "Cheops.*.dll")
+        .Where(file => !Path.GetFileName(file).StartsWith("Cheops.Tests.", StringComparison.Ordinal))
+        .Append(Path.Combine(AppContext.BaseDirectory, "cheops.dll"));
 
     /// <summary>Instruments them; they must not be loaded yet, and not be instrumented.</summary>
     public static void Run()
     {
-        foreach (var file in Product.Select(name => Path.Combine(AppContext.BaseDirectory, name)).Where(File.Exists))
+        foreach (var file in ProductFiles().ToArray())
         {
             // A new file takes the place of the old one, which is never half written.
             var made = file + ".new";

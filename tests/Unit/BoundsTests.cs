@@ -5,6 +5,7 @@ using Cheops.Proto;
 using Cheops.Proto.Http;
 using Cheops.Raft;
 using Cheops.Store.Table;
+using Cheops.Tests.Unit.Architecture;
 
 namespace Cheops.Tests.Unit;
 
@@ -36,11 +37,7 @@ public sealed class BoundsTests
     [Fact]
     public void NoCodeOfOursHasRegularExpressions()
     {
-        var ours = typeof(Agent.Transport.Channel).Assembly;
-        var parts = ours.GetReferencedAssemblies()
-            .Where(name => name.Name!.StartsWith("Cheops.", StringComparison.Ordinal)).Select(System.Reflection.Assembly.Load);
-
-        var used = parts.Append(ours).SelectMany(part => part.GetReferencedAssemblies());
+        var used = Product.Assemblies.SelectMany(part => part.GetReferencedAssemblies());
         Assert.DoesNotContain(used, name => name.Name == "System.Text.RegularExpressions");
     }
 }

@@ -1,11 +1,12 @@
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
 using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Tests.Fuzz;
 
 namespace Cheops.Tests.Unit.Architecture;
 
 /// <summary>Which folder of the agent may name which. The rules have no exceptions: move the type, or pass in what it needs.</summary>
-/// <remarks>The references are read from the compiled assembly, where <c>nameof</c> and the use of a constant leave no trace.</remarks>
+/// <remarks>The references are read from the compiled assemblies, where <c>nameof</c> and the use of a constant leave no trace.</remarks>
 public sealed class ArchitectureTests
 {
     private const string Root = "Cheops.Agent";
@@ -73,14 +74,30 @@ public sealed class ArchitectureTests
     ];
 
     // The compiler's and the source generators' helper types are in other namespaces.
-    private static readonly List<CompiledType> Types =
-        AssemblyReader.Read(typeof(Agent.Hosting.Agent).Assembly, name => name == "Program" || IsIn(name, Root, '.'));
+    private static readonly Dictionary<string, List<CompiledType>> TypesOf = Product.Agent.ToDictionary(
+        assembly => assembly.GetName().Name!,
+        assembly => AssemblyReader.Read(assembly, name => name == "Program" || IsIn(name, Root, '.')));
 
-    private static readonly (string Folder, string Name, string Text)[] Files = ReadFiles("agent");
+    private static readonly List<CompiledType> Types = [.. TypesOf.Values.SelectMany(types => types)];
+
+    private static readonly (string Folder, string Name, string Text)[] Files =
+        [.. ReadFiles("agent").Where(file => !IsIn(file.Folder, "Assemblies"))];
 
     [Fact]
     public void The_table_has_each_folder_once() =>
         Assert.Equal(Files.Select(file => file.Folder).Distinct().Order(StringComparer.Ordinal), Order.Order(StringComparer.Ordinal));
+
+    // So each folder is compiled once, and the rules below see all of them.
+    [Fact]
+    public void The_assemblies_cut_the_table_into_consecutive_parts() => Assert.Equal(
+        Order,
+        TypesOf.Values.Select(types => types.Select(Folder).Distinct().OrderBy(folder => Array.IndexOf(Order, folder)).ToArray())
+            .OrderBy(folders => Array.IndexOf(Order, folders[0])).SelectMany(folders => folders));
+
+    [Fact]
+    public void The_fuzzer_instruments_each_assembly() => Assert.Equal(
+        Product.Assemblies.Select(assembly => assembly.Location).Order(StringComparer.Ordinal),
+        Instrumentation.ProductFiles().Order(StringComparer.Ordinal));
 
     [Fact]
     public void A_folder_names_only_earlier_ones() => AssertNone(
@@ -328,7 +345,7 @@ public sealed class ArchitectureTests
         [
             .. from path in Directory.EnumerateFiles(root, "*.cs", SearchOption.AllDirectories)
                let folder = Path.GetRelativePath(root, Path.GetDirectoryName(path)!)
-               where !IsIn(folder, "bin") && !IsIn(folder, "obj")
+               where !folder.Split('/').Any(name => name is "bin" or "obj")
                select (folder, Path.GetFileName(path), File.ReadAllText(path)),
         ];
     }

@@ -16,6 +16,7 @@ using Cheops.Proto.Operations;
 using Cheops.Proto.Problems;
 using Cheops.Proto.Scopes;
 using Cheops.Store.Contents;
+using Cheops.Tests.Unit.Architecture;
 using Microsoft.Extensions.Logging;
 
 namespace Cheops.Tests.Unit.Formats;
@@ -23,8 +24,6 @@ namespace Cheops.Tests.Unit.Formats;
 /// <summary>The names by which programs tell errors, metrics and events of the log apart.</summary>
 public sealed class PublicNameTests
 {
-    private static readonly Assembly Agent = typeof(AgentApi).Assembly;
-
     private readonly Transcript _golden = new();
 
     [Fact]
@@ -102,11 +101,11 @@ public sealed class PublicNameTests
     {
         const BindingFlags All = BindingFlags.DeclaredOnly | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.Static
             | BindingFlags.Instance;
-        _golden.AddSet("id, name, level (None: chosen for each event), members", Agent.GetTypes()
+        _golden.AddSet("id, name, level (None: chosen for each event), members", Product.AgentTypes
             .SelectMany(type => type.GetMethods(All))
             .SelectMany(method => method.GetCustomAttributes<LoggerMessageAttribute>(), (method, one) =>
                 $"{one.EventId,4} {one.EventName} {one.Level} {string.Join(' ', MembersOf(method))}"));
-        _golden.AddSet("notices of replication", Agent.GetTypes()
+        _golden.AddSet("notices of replication", Product.AgentTypes
             .Where(type => type.IsSubclassOf(typeof(Notice)) && !type.IsAbstract).Select(type => type.Name));
         _golden.AddSet("alerts", AlertRules.All.Select(rule => $"{rule.Name} {rule.Severity} {rule.Topic}"));
         _golden.Check("log-events");
@@ -115,9 +114,11 @@ public sealed class PublicNameTests
             .Where(one => one.ParameterType != typeof(ILogger) && one.ParameterType != typeof(LogLevel)).Select(one => one.Name);
     }
 
-    private static IEnumerable<string> TextConstants()
+    private static IEnumerable<string> TextConstants() => Product.Agent.SelectMany(TextConstants).Distinct();
+
+    private static IEnumerable<string> TextConstants(Assembly assembly)
     {
-        using var image = new PEReader(File.OpenRead(Agent.Location));
+        using var image = new PEReader(File.OpenRead(assembly.Location));
         var reader = image.GetMetadataReader();
         for (var text = MetadataTokens.UserStringHandle(1); !text.IsNil; text = reader.GetNextHandle(text))
             yield return reader.GetUserString(text);

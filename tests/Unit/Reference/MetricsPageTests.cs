@@ -4,6 +4,7 @@ using Cheops.Agent.Health;
 using Cheops.Agent.Logging;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Tracing;
+using Cheops.Tests.Unit.Architecture;
 using Microsoft.Extensions.Logging;
 
 namespace Cheops.Tests.Unit.Reference;
@@ -70,7 +71,7 @@ public sealed class MetricsPageTests
     [Fact]
     public void Each_named_event_exists()
     {
-        var notices = typeof(Notice).Assembly.GetTypes().Where(type => type.IsSubclassOf(typeof(Notice))).Select(type => type.Name);
+        var notices = Product.AgentTypes.Where(type => type.IsSubclassOf(typeof(Notice))).Select(type => type.Name);
         var others = AgentSource.Find(@"(?:EventName = |LogLevel\.\w+, (?:""log"", )?)""(\w+)""", AgentSource.Files.Values);
         Assert.Empty(NamesOf(Events).Except(notices).Except(others));
     }

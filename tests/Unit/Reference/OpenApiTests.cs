@@ -4,6 +4,7 @@ using System.Text.RegularExpressions;
 using Cheops.Agent.Api;
 using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Dashboard;
+using Cheops.Tests.Unit.Architecture;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Tests.Unit.Reference;
@@ -73,7 +74,7 @@ public sealed class OpenApiTests
     {
         Type[] ofCommands = [typeof(ErrorResponse), typeof(UnknownSiteResponse)];
         var schemas = JsonNode.Parse(OpenApiDocument.Text)!["components"]!["schemas"]!.AsObject();
-        var bodies = typeof(ApiBody).Assembly.GetTypes().Where(type => type.IsSubclassOf(typeof(ApiBody))).Except(ofCommands)
+        var bodies = Product.AgentTypes.Where(type => type.IsSubclassOf(typeof(ApiBody))).Except(ofCommands)
             .Where(type => !type.Name.EndsWith("Output", StringComparison.Ordinal));
         Assert.All(bodies, type => Assert.True(schemas.ContainsKey(type.Name), type.Name));
     }

@@ -4,6 +4,7 @@ using Cheops.Agent.Replication.Writes;
 using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Replication.Writes.Verbatim;
 using Cheops.Proto.Scopes;
+using Cheops.Tests.Unit.Architecture;
 using Cheops.Tests.Unit.Formats;
 
 namespace Cheops.Tests.Unit.Replication;
@@ -46,7 +47,7 @@ public sealed class WritePhasesTests : RecordedSites
     public void Each_step_of_the_pipeline_is_listed_in_the_phase_of_its_folder()
     {
         var prefix = $"{typeof(WritePipeline).Namespace}.";
-        var declared = typeof(WritePipeline).Assembly.GetTypes().Where(type =>
+        var declared = Product.AgentTypes.Where(type =>
             type.IsClass && type.IsAssignableTo(typeof(IWriteStep)) && type.FullName!.StartsWith(prefix, StringComparison.Ordinal));
         var listed = StepsOf(Common).Select(one => $"{prefix}{(one.Phase == Phase.RouteDryRun ? Phase.DryRun : one.Phase)}.{NameOf(one)}");
 

@@ -3,6 +3,7 @@ using Cheops.Agent.Hosting;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Status;
 using Cheops.Proto.Operations;
+using Cheops.Tests.Unit.Architecture;
 using Cheops.Tests.Unit.Replication;
 
 namespace Cheops.Tests.Unit.Support;
@@ -44,7 +45,7 @@ public sealed class ReplicationLogTests
     [Fact]
     public void Every_type_of_notice_has_a_line_of_its_own()
     {
-        var lines = typeof(Notice).Assembly.GetTypes()
+        var lines = Product.AgentTypes
             .Where(type => type.IsSubclassOf(typeof(Notice)) && !type.IsAbstract)
             .ToDictionary(type => type.Name, type => ReplicationLog.LineFor(SampleOf(type), "Site1"));
 

@@ -4,6 +4,7 @@ using Cheops.Agent.Replication.Writes.Context;
 using Cheops.Agent.Settings;
 using Cheops.Proto.Scopes;
 using Cheops.Tests.Twins;
+using Cheops.Tests.Unit.Architecture;
 using Cheops.Tests.Unit.Collaboration;
 using Cheops.Tests.Unit.Profiles;
 
@@ -57,7 +58,7 @@ public sealed class GuardTableTests : IAsyncLifetime
 
     [Fact]
     public void Each_policy_has_a_column() => Assert.Equal(
-        typeof(OperatorPolicy).Assembly.GetTypes().Where(type => !type.IsAbstract && type.IsAssignableTo(typeof(OperatorPolicy)))
+        Product.AgentTypes.Where(type => !type.IsAbstract && type.IsAssignableTo(typeof(OperatorPolicy)))
             .Select(type => type.Name).Order(),
         Column.All.Select(column => column.Policy.Name).Order());
 

@@ -3,64 +3,11 @@ using System.Diagnostics.CodeAnalysis;
 // The methods that have more than 20 branches. The list may only shrink (ArchitectureTests): a method whose parameters change loses its
 // entry, and is then brought under the bound by naming its ideas.
 [assembly: SuppressMessage("Maintainability", "CA1502", Scope = "member", Target =
-    "~M:Cheops.Agent.Applications.Kubernetes.KubernetesStatus.AddReplica(System.Text.Json.Nodes.JsonNode,"
-    + "System.Text.Json.Nodes.JsonNode,System.String)")]
-[assembly: SuppressMessage("Maintainability", "CA1502", Scope = "member", Target =
-    "~M:Cheops.Agent.Applications.Kubernetes.ManagedFields.Remove(System.Text.Json.Nodes.JsonNode,System.Text.Json.Nodes.JsonObject,"
-    + "System.Collections.Generic.List{System.Text.Json.Nodes.JsonNode},System.Text.Json.Nodes.JsonObject,System.Boolean)")]
-[assembly: SuppressMessage("Maintainability", "CA1502", Scope = "member", Target =
-    "~M:Cheops.Agent.Hosting.SettingsFiles.Check(Cheops.Agent.Settings.AgentSettings,"
-    + "System.Collections.Immutable.ImmutableArray{Cheops.Agent.Settings.SettingMistake},System.TimeProvider,System.String)"
-    + "~System.Collections.Immutable.ImmutableArray{Cheops.Agent.Settings.SettingMistake}")]
-[assembly: SuppressMessage("Maintainability", "CA1502", Scope = "member", Target =
-    "~M:Cheops.Agent.Membership.Inviter.InviteAsync(System.String,System.TimeSpan,"
-    + "System.Collections.Immutable.ImmutableArray{System.String},System.Boolean,System.String)"
-    + "~System.Threading.Tasks.Task{Cheops.Agent.Membership.State.JoinLine}")]
-[assembly: SuppressMessage("Maintainability", "CA1502", Scope = "member", Target =
-    "~M:Cheops.Agent.Membership.MemberLinks.Refresh(Cheops.Agent.Membership.State.MemberState)"
-    + "~Cheops.Agent.Membership.State.MemberState")]
-[assembly: SuppressMessage("Maintainability", "CA1502", Scope = "member", Target =
-    "~M:Cheops.Agent.Membership.Members.Explained(System.Collections.Immutable.ImmutableArray{Cheops.Agent.Mesh.SiteStatus})"
-    + "~System.Collections.Immutable.ImmutableArray{Cheops.Agent.Mesh.SiteStatus}")]
-[assembly: SuppressMessage("Maintainability", "CA1502", Scope = "member", Target =
-    "~M:Cheops.Agent.Membership.State.Catalog.Merge(Cheops.Agent.Membership.State.Catalog)~Cheops.Agent.Membership.State.Catalog")]
-[assembly: SuppressMessage("Maintainability", "CA1502", Scope = "member", Target =
-    "~M:Cheops.Agent.Planning.ScopeFit.OfReplicant(Cheops.Agent.Planning.Plan,Cheops.Proto.Scopes.ScopeMode,"
-    + "Cheops.Agent.Planning.Replicant,Cheops.Agent.Profiles.ResourceProfile)~System.Collections.Generic.List{System.String}")]
-[assembly: SuppressMessage("Maintainability", "CA1502", Scope = "member", Target =
-    "~M:Cheops.Agent.Profiles.Inference.InferredKind.WriteId(System.Text.Json.Utf8JsonWriter,"
-    + "Cheops.Agent.Profiles.Inference.ApiField,System.String)")]
-[assembly: SuppressMessage("Maintainability", "CA1502", Scope = "member", Target =
-    "~M:Cheops.Agent.Profiles.Inference.ItemId.Find(Cheops.Agent.Profiles.Inference.ApiVariable,System.String,"
-    + "Cheops.Agent.Profiles.Inference.ApiBody,Cheops.Agent.Profiles.Inference.ApiBody,System.String[])"
-    + "~Cheops.Agent.Profiles.Inference.ApiField")]
-[assembly: SuppressMessage("Maintainability", "CA1502", Scope = "member", Target =
-    "~M:Cheops.Agent.Profiles.OperationRules.Of(Cheops.Agent.Profiles.PathMatch@,System.ReadOnlySpan{System.Byte},"
-    + "System.ReadOnlySpan{System.Byte},System.String@)~Cheops.Agent.Profiles.RequestOperation")]
-[assembly: SuppressMessage("Maintainability", "CA1502", Scope = "member", Target =
-    "~M:Cheops.Agent.Profiles.ResourceReader.ReadMembers(Cheops.Agent.Profiles.ResourceProfile,Cheops.Agent.Profiles.ProfileObject)"
-    + "~Cheops.Agent.Profiles.ResourceProfile")]
-[assembly: SuppressMessage("Maintainability", "CA1502", Scope = "member", Target =
     "~M:Cheops.Agent.Replication.Consensus.Groups.EffectHandler.Handle(Cheops.Agent.Replication.Consensus.State.Effect,System.Int64)")]
 [assembly: SuppressMessage("Maintainability", "CA1502", Scope = "member", Target =
     "~M:Cheops.Agent.Replication.Consensus.Moves.Mover.MoveAsync(Cheops.Proto.Operations.ReplicantRecord,"
     + "System.Collections.Immutable.ImmutableArray{System.String},Cheops.Agent.Replication.Model.MoveOptions,"
     + "Cheops.Proto.Operations.Operation,System.Threading.CancellationToken)~System.Threading.Tasks.Task")]
-[assembly: SuppressMessage("Maintainability", "CA1502", Scope = "member", Target =
-    "~M:Cheops.Agent.Replication.Execution.AttemptRunner.DecideAsync(Cheops.Agent.Replication.Execution.Jobs.Attempt)"
-    + "~System.Threading.Tasks.Task{Cheops.Agent.Replication.Execution.Jobs.AttemptResult}")]
-[assembly: SuppressMessage("Maintainability", "CA1502", Scope = "member", Target =
-    "~M:Cheops.Agent.Replication.Execution.AttemptRunner.FollowAsync(Cheops.Agent.Replication.Execution.Jobs.Attempt)"
-    + "~System.Threading.Tasks.Task{Cheops.Agent.Replication.Execution.Jobs.AttemptResult}")]
-[assembly: SuppressMessage("Maintainability", "CA1502", Scope = "member", Target =
-    "~M:Cheops.Agent.Replication.Execution.AttemptRunner.RunAsync(Cheops.Agent.Replication.Execution.Jobs.Attempt)"
-    + "~System.Threading.Tasks.Task{Cheops.Agent.Replication.Execution.Jobs.AttemptResult}")]
-[assembly: SuppressMessage("Maintainability", "CA1502", Scope = "member", Target =
-    "~M:Cheops.Agent.Replication.Execution.VerbatimRunner.RunAsync(Cheops.Agent.Replication.Execution.Jobs.Attempt)"
-    + "~System.Threading.Tasks.Task{Cheops.Agent.Replication.Execution.Jobs.AttemptResult}")]
-[assembly: SuppressMessage("Maintainability", "CA1502", Scope = "member", Target =
-    "~M:Cheops.Agent.Replication.Index.RecordUpdater.StoreMoved(Cheops.Proto.Operations.GroupId,"
-    + "Cheops.Proto.Operations.ReplicantRecord,Cheops.Proto.Operations.GroupId,System.Boolean)")]
 [assembly: SuppressMessage("Maintainability", "CA1502", Scope = "member", Target =
     "~M:Cheops.Agent.Replication.Merging.ConflictRestorer.RestoreAsync("
     + "System.Collections.Generic.List{Cheops.Agent.Replication.Merging.Records.Conflict},Cheops.Agent.Replication.Model.ISiteGroup,"
@@ -118,14 +65,3 @@ using System.Diagnostics.CodeAnalysis;
 [assembly: SuppressMessage("Maintainability", "CA1502", Scope = "member", Target =
     "~M:Cheops.Agent.Replication.Strong.StrongCalls.TryAsync(Cheops.Agent.Calls.Sites.SiteClient,Cheops.Agent.Calls.PlannedRequest)"
     + "~System.Threading.Tasks.Task{Cheops.Agent.Calls.Call}")]
-[assembly: SuppressMessage("Maintainability", "CA1502", Scope = "member", Target =
-    "~M:Cheops.Agent.Requests.Links.ListLinks.Follow(Cheops.Agent.Translation.Json.JsonToken@)~System.String")]
-[assembly: SuppressMessage("Maintainability", "CA1502", Scope = "member", Target =
-    "~M:Cheops.Agent.Requests.RequestPlanner.Plan(Cheops.Agent.Interception.Exchange,Cheops.Agent.Profiles.ServiceProfile,"
-    + "Cheops.Agent.Requests.FoundScope@,System.Boolean)~Cheops.Agent.Requests.Planned")]
-[assembly: SuppressMessage("Maintainability", "CA1502", Scope = "member", Target =
-    "~M:Cheops.Agent.Translation.Changes.RequestReferences.Needs(Cheops.Agent.Profiles.ProfileSet)"
-    + "~System.Collections.Generic.List{Cheops.Agent.Translation.Changes.Need}")]
-[assembly: SuppressMessage("Maintainability", "CA1502", Scope = "member", Target =
-    "~M:Cheops.Agent.Translation.Ids.JsonTranslator.TryValue(Cheops.Agent.Translation.Json.JsonToken@,"
-    + "System.ReadOnlySpan{System.Byte},System.Buffers.IBufferWriter{System.Byte})~System.Boolean")]
