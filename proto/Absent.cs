@@ -4,8 +4,8 @@ namespace Cheops.Proto;
 public static class Absent
 {
     /// <summary>
-    /// No bytes at all, as opposed to empty ones. In <c>found ? bytes : null</c>, and wherever an array that is null is returned as memory, the
-    /// compiler takes the conversion from arrays: the result is empty memory, and not null.
+    /// No bytes at all, as opposed to empty ones. In <c>found ? bytes : null</c>, and wherever an array that is null is returned as memory,
+    /// the compiler takes the conversion from arrays: the result is empty memory, and not null.
     /// </summary>
     public static ReadOnlyMemory<byte>? Bytes => null;
 }

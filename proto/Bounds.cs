@@ -110,7 +110,8 @@ public static class Bounds
 
     /// <summary>
     /// Fewest bytes a second of a client's body, over the time for which the agent has to wait for it: each byte gives back its
-    /// share of <see cref="BodyStallTimeMaxMs"/>, which is spent by waiting, so that a body that drips ends although no piece of it is late.
+    /// share of <see cref="BodyStallTimeMaxMs"/>, which is spent by waiting, so that a body that drips ends although no piece of it is
+    /// late.
     /// </summary>
     public const int BodyRateMin = 240;
 
@@ -173,7 +174,9 @@ public static class Bounds
     /// <summary>Largest message, or burst of a stream's writes, that overtakes bodies.</summary>
     public const int SmallWriteSizeMax = 4 * 1024;
 
-    /// <summary>Bytes of each direction of a stream that go over the control link: heads and small answers never wait behind bulk.</summary>
+    /// <summary>
+    /// Bytes of each direction of a stream that go over the control link: heads and small answers never wait behind bulk.
+    /// </summary>
     public const int StreamControlSizeMax = 64 * 1024;
 
     /// <summary>Window of a stream before its reader has taken anything.</summary>
@@ -182,7 +185,9 @@ public static class Bounds
     /// <summary>Largest window of one stream.</summary>
     public const int StreamWindowSizeMax = 8 * 1024 * 1024;
 
-    /// <summary>Bytes received from other sites that may wait to be read, over all streams; a stream that would go past it is reset.</summary>
+    /// <summary>
+    /// Bytes received from other sites that may wait to be read, over all streams; a stream that would go past it is reset.
+    /// </summary>
     public const long LinkReceivedHeldMax = 96L * 1024 * 1024;
 
     /// <summary>How long a lane may go without an acknowledgement that it is owed before its frames count as lost, at least.</summary>
@@ -264,7 +269,9 @@ public static class Bounds
 
     // ---- groups (raft/) ------------------------------------------------------------------------------------------
 
-    /// <summary>Bytes of one entry of a group's log, or of one piece of a snapshot; a record's payload must hold it with its framing.</summary>
+    /// <summary>
+    /// Bytes of one entry of a group's log, or of one piece of a snapshot; a record's payload must hold it with its framing.
+    /// </summary>
     public const int GroupEntrySizeMax = 352 * 1024;
 
     /// <summary>Largest message between the hosts of two sites, before it is cut into frames: one largest entry and its framing.</summary>
@@ -282,7 +289,9 @@ public static class Bounds
     /// <summary>The most by which slow links lengthen a wait for a group, and so a command.</summary>
     public const int LinkAllowanceMaxMs = 120_000;
 
-    /// <summary>How long one site tries to remove another from its groups, in milliseconds; what is not decided by then is told as not done.</summary>
+    /// <summary>
+    /// How long one site tries to remove another from its groups, in milliseconds; what is not decided by then is told as not done.
+    /// </summary>
     public const int SiteRemovalTimeMaxMs = 20_000;
 
     /// <summary>How long a write waits for its group to leave out a site that is not allowed any more, in milliseconds.</summary>
@@ -294,7 +303,9 @@ public static class Bounds
     /// <summary>Times that sites were removed from a group and came back, which a replay of its log can tell apart.</summary>
     public const int AbsencesKept = 1024;
 
-    /// <summary>How long the command waits until a site, and the others that it asks, have told what became of it, in milliseconds.</summary>
+    /// <summary>
+    /// How long the command waits until a site, and the others that it asks, have told what became of it, in milliseconds.
+    /// </summary>
     public const int SiteRemovalAnswerTimeMaxMs = 10 * SiteRemovalTimeMaxMs;
 
     // ---- the replicant table and contents (store/) -----------------------------------------------------------------
@@ -348,7 +359,10 @@ public static class Bounds
     /// <summary>Sites for which one version can stand: a target with it still fits (<see cref="TargetSizeMax"/>).</summary>
     public const int JointVersionSitesMax = 256;
 
-    /// <summary>Shortest pause before a site that does not answer is asked again for what changes there; each pause is twice as long as the one before.</summary>
+    /// <summary>
+    /// Shortest pause before a site that does not answer is asked again for what changes there; each pause is twice as long as the one
+    /// before.
+    /// </summary>
     public const int WatchPauseMinMs = 500;
 
     /// <summary>Longest such pause, and how often a watch looks whether its sites are still those of its scope.</summary>
@@ -475,7 +489,9 @@ public static class Bounds
     /// <summary>Shortest pause before a following site tries an operation again, in milliseconds; doubled each time.</summary>
     public const int FollowPauseMinMs = 100;
 
-    /// <summary>How long a following site's service may say "not allowed" or "not there" before that counts as a refusal, in milliseconds.</summary>
+    /// <summary>
+    /// How long a following site's service may say "not allowed" or "not there" before that counts as a refusal, in milliseconds.
+    /// </summary>
     public const int FollowRefusedMs = 30_000;
 
     /// <summary>The age beyond which a following site takes an operation for a part of a backlog, in milliseconds.</summary>
@@ -567,7 +583,8 @@ public static class Bounds
     public const int DisagreementsToldMax = 64;
 
     /// <summary>
-    /// Bytes of what is told of sites in one message, beyond one entry: all that a newcomer is told at once fits into one message of nats-server.
+    /// Bytes of what is told of sites in one message, beyond one entry: all that a newcomer is told at once fits into one message of
+    /// nats-server.
     /// </summary>
     public const int ToldSizeMax = 256 * 1024;
 
@@ -633,7 +650,9 @@ public static class Bounds
 
     // ---- links through other sites -------------------------------------------------------------------------------------
 
-    /// <summary>How long a site is not reached before a way through another one is looked for; then between two tries, twice as long each time.</summary>
+    /// <summary>
+    /// How long a site is not reached before a way through another one is looked for; then between two tries, twice as long each time.
+    /// </summary>
     public const int RelayPauseMinMs = 2 * HeartbeatMs;
 
     /// <summary>Longest pause between two tries.</summary>

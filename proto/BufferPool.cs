@@ -5,8 +5,8 @@ using System.Numerics;
 namespace Cheops.Proto;
 
 /// <summary>
-/// Buffers for connections and heads. The shared pool of the runtime keeps some dozens of each size: with a thousand requests under way, most
-/// would be made anew, and live long enough to be collected late. This one keeps a bounded number of bytes of each size.
+/// Buffers for connections and heads. The shared pool of the runtime keeps some dozens of each size: with a thousand requests under way,
+/// most would be made anew, and live long enough to be collected late. This one keeps a bounded number of bytes of each size.
 /// </summary>
 /// <remarks>
 /// A connection has a buffer only while there are bytes to pass, so a thread takes the same few again and again: the last
@@ -29,13 +29,15 @@ public static class BufferPool
     // The powers of two from the least size to the small one, then the large one.
     private const int LeastPower = 7, SmallKind = 5, LargeKind = 6;
 
-    private static readonly Shelf[] Shelves = [.. Enumerable.Range(0, LargeKind + 1).Select(static kind => new Shelf(SizeOf(kind), CountOf(kind, SmallBufferCountMax, LargeBufferCountMax)))];
+    private static readonly Shelf[] Shelves = [.. Enumerable.Range(0, LargeKind + 1).Select(static kind =>
+        new Shelf(SizeOf(kind), CountOf(kind, SmallBufferCountMax, LargeBufferCountMax)))];
 
     [ThreadStatic]
     private static Stack?[]? Own;
 
     /// <summary>A buffer of at least <paramref name="size"/> bytes, with room for what a connection may go on to pass.</summary>
-    public static byte[] Rent(int size) => size <= Bounds.LargeBufferSize ? Take(size <= Bounds.SmallBufferSize ? SmallKind : LargeKind) : ArrayPool<byte>.Shared.Rent(size);
+    public static byte[] Rent(int size) =>
+        size <= Bounds.LargeBufferSize ? Take(size <= Bounds.SmallBufferSize ? SmallKind : LargeKind) : ArrayPool<byte>.Shared.Rent(size);
 
     /// <summary>A buffer of at least <paramref name="size"/> bytes and not much more, for what is kept while a request waits.</summary>
     public static byte[] RentTight(int size) => size <= Bounds.SmallBufferSize ? Take(KindOf(size)) : ArrayPool<byte>.Shared.Rent(size);
@@ -51,7 +53,8 @@ public static class BufferPool
         }
 
         var kind = Math.Min(KindOf(buffer.Length), LargeKind);
-        var own = (Own ??= new Stack?[LargeKind + 1])[kind] ??= new Stack(CountOf(kind, ThreadSmallBufferCountMax, ThreadLargeBufferCountMax));
+        var own =
+            (Own ??= new Stack?[LargeKind + 1])[kind] ??= new Stack(CountOf(kind, ThreadSmallBufferCountMax, ThreadLargeBufferCountMax));
         if (!own.TryPut(buffer)) Shelves[kind].Put(buffer);
     }
 

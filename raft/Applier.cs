@@ -46,7 +46,9 @@ internal sealed class Applier
         (_replayUntil, _seenUntil) = (log.CommitIndex, log.LastIndex);
     }
 
-    /// <summary>Whether the machine holds only a part of what the sites' machines do, as a witness's does: it has no snapshot to give.</summary>
+    /// <summary>
+    /// Whether the machine holds only a part of what the sites' machines do, as a witness's does: it has no snapshot to give.
+    /// </summary>
     public bool IsPartial { get; init; }
 
     /// <summary>Told, in the order of the log, of changes of the members' incarnations.</summary>

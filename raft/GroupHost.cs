@@ -80,7 +80,8 @@ public sealed class GroupHost : IGroupHost
         _tick = time.CreateTimer(_ => Tick(), null, pause, pause);
         foreach (var group in _groups.Open) group.Replay();
         foreach (var group in _groups.Open) _ = group.WakeIfUndecidedAsync();
-        foreach (var site in _groups.Open.SelectMany(g => g.Record.Voters).Distinct().Where(s => !_site.IsHere(s))) _ = _meetings.MeetAsync(site);
+        foreach (var site in _groups.Open.SelectMany(g => g.Record.Voters).Distinct().Where(s => !_site.IsHere(s)))
+            _ = _meetings.MeetAsync(site);
     }
 
     /// <inheritdoc/>
@@ -111,7 +112,8 @@ public sealed class GroupHost : IGroupHost
     public IReplicaGroup? Find(GroupId id) => _groups.Find(id);
 
     /// <inheritdoc/>
-    public async ValueTask<IReplicaGroup> FoundAsync(ImmutableArray<string> sites, string? witness, CancellationToken cancellation = default)
+    public async ValueTask<IReplicaGroup> FoundAsync(
+        ImmutableArray<string> sites, string? witness, CancellationToken cancellation = default)
     {
         var founding = FoundingCheck.Of(_site.Name, sites, witness);
         if (_groups.Find(founding.Id) is { BelongsHere: true } known) return known;
@@ -130,7 +132,8 @@ public sealed class GroupHost : IGroupHost
         _witnesses.ChooseAsync(sites, candidates, cancellation);
 
     /// <inheritdoc/>
-    public async ValueTask<string?> AddWitnessAsync(GroupId id, ImmutableArray<string> candidates, CancellationToken cancellation = default) =>
+    public async ValueTask<string?> AddWitnessAsync(
+        GroupId id, ImmutableArray<string> candidates, CancellationToken cancellation = default) =>
         _groups.Find(id) is { } group ? await _witnesses.AddAsync(group, candidates, cancellation) : null;
 
     /// <inheritdoc/>

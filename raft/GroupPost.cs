@@ -181,7 +181,8 @@ internal sealed class GroupPost : IDisposable
             {
                 var piece = message.Slice(i * FragmentAssembly.PieceSize);
                 if (piece.Length > FragmentAssembly.PieceSize) piece = piece[..FragmentAssembly.PieceSize];
-                new GroupFrame { Kind = GroupFrameKind.Fragment, Incarnation = Incarnation, A = number, B = i, C = message.Length }.Write(buffer);
+                new GroupFrame { Kind = GroupFrameKind.Fragment, Incarnation = Incarnation, A = number, B = i, C = message.Length }
+                    .Write(buffer);
                 piece.Span.CopyTo(buffer.AsSpan(GroupFrame.HeaderSize));
                 await _transport.SendAsync(site, buffer.AsMemory(0, GroupFrame.HeaderSize + piece.Length), timeToLive);
             }

@@ -67,7 +67,8 @@ internal sealed class GroupSite : IDisposable
         : Incarnation.Of(Transport.Peer(site) is { IsUp: true } peer ? peer.Incarnation : "");
 
     /// <summary>The incarnation of a site, or the one with which it was met last; unknown for one that was never met.</summary>
-    public Incarnation LastIncarnationOf(string site) => IncarnationOf(site) is { IsUnknown: false } now ? now : Met.GetValueOrDefault(site);
+    public Incarnation LastIncarnationOf(string site) =>
+        IncarnationOf(site) is { IsUnknown: false } now ? now : Met.GetValueOrDefault(site);
 
     /// <summary>Asks a site whether it has met a third one with the same data, and reaches it. An older version reaches nobody.</summary>
     /// <returns>Null when it does not answer.</returns>

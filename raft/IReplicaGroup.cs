@@ -28,14 +28,18 @@ public interface IReplicaGroup
     /// <param name="entry">At most <see cref="Proto.Bounds.GroupEntrySizeMax"/> bytes; must not change until the call completes.</param>
     /// <param name="cancellation">Cancels the waiting, not the entry.</param>
     /// <returns>The entry's index.</returns>
-    /// <exception cref="GroupException">It was not committed, or may have been: <see cref="GroupException.SurelyNotCommitted"/> tells.</exception>
-    ValueTask<long> ProposeAsync(ReadOnlyMemory<byte> entry, CancellationToken cancellation = default) => ProposeAsync(entry, drawsLead: false, cancellation);
+    /// <exception cref="GroupException">
+    /// It was not committed, or may have been: <see cref="GroupException.SurelyNotCommitted"/> tells.
+    /// </exception>
+    ValueTask<long> ProposeAsync(ReadOnlyMemory<byte> entry, CancellationToken cancellation = default) =>
+        ProposeAsync(entry, drawsLead: false, cancellation);
 
     /// <summary>Proposes an entry as the other method does.</summary>
     /// <param name="entry">The entry.</param>
     /// <param name="drawsLead">
     /// Whether it is what a client asks for, and no record of what comes of that. The group's lead should be where such entries are
-    /// proposed: a site that clearly proposes most of them is given it. Where the log has no more room than it keeps for records, they are refused.
+    /// proposed: a site that clearly proposes most of them is given it. Where the log has no more room than it keeps for records, they are
+    /// refused.
     /// </param>
     /// <param name="cancellation">Cancels the waiting, not the entry.</param>
     /// <exception cref="GroupException">As of the other method.</exception>
@@ -58,7 +62,9 @@ public interface IReplicaGroup
     /// <inheritdoc cref="GroupStatus.Removed"/>
     ImmutableArray<string> Removed => Status.Removed;
 
-    /// <summary>Reads an entry again that the machine has applied and whose replay it still asks for (<see cref="IGroupMachine.ReplayFrom"/>).</summary>
+    /// <summary>
+    /// Reads an entry again that the machine has applied and whose replay it still asks for (<see cref="IGroupMachine.ReplayFrom"/>).
+    /// </summary>
     /// <param name="index">Its index.</param>
     /// <param name="cancellation">Cancels the reading.</param>
     /// <exception cref="GroupException">The log does not hold it any more, or cannot be read.</exception>
@@ -227,11 +233,12 @@ public interface IGroupHost : IAsyncDisposable
     /// <param name="candidates">The others, best first.</param>
     /// <param name="cancellation">Cancels the waiting.</param>
     /// <returns>The witness; null when none can.</returns>
-    ValueTask<string?> ChooseWitnessAsync(ImmutableArray<string> sites, ImmutableArray<string> candidates, CancellationToken cancellation = default);
+    ValueTask<string?> ChooseWitnessAsync(
+        ImmutableArray<string> sites, ImmutableArray<string> candidates, CancellationToken cancellation = default);
 
     /// <summary>
-    /// Gives two sites a witness that were founded without one, whose witness was removed, or is reached by neither: of other sites the first
-    /// that both reach. It votes from then on, and is given all that the group holds.
+    /// Gives two sites a witness that were founded without one, whose witness was removed, or is reached by neither: of other sites the
+    /// first that both reach. It votes from then on, and is given all that the group holds.
     /// </summary>
     /// <param name="id">The group.</param>
     /// <param name="candidates">The others, best first.</param>
@@ -252,7 +259,9 @@ public interface IGroupHost : IAsyncDisposable
     /// For a set of two: one of the mesh's other sites, which may be away if both have met it. Null for none. The two must both be there.
     /// </param>
     /// <param name="cancellation">Cancels the waiting.</param>
-    /// <exception cref="GroupException">It was not founded: a member was not reached, or has been wiped and is not yet let in again.</exception>
+    /// <exception cref="GroupException">
+    /// It was not founded: a member was not reached, or has been wiped and is not yet let in again.
+    /// </exception>
     ValueTask<IReplicaGroup> FoundAsync(ImmutableArray<string> sites, string? witness, CancellationToken cancellation = default);
 
     /// <summary>
@@ -285,7 +294,8 @@ public interface IGroupHost : IAsyncDisposable
     /// <param name="evenIfUp">Whether it is removed although the asked one hears it.</param>
     /// <param name="cancellation">Ends the waiting, not what the other site does.</param>
     /// <exception cref="GroupException">It refuses, was not reached, or has not answered in time and may be at it still.</exception>
-    ValueTask<ImmutableArray<SiteRemoval>> RemoveSiteAtAsync(string at, string site, bool evenIfUp, CancellationToken cancellation = default);
+    ValueTask<ImmutableArray<SiteRemoval>> RemoveSiteAtAsync(
+        string at, string site, bool evenIfUp, CancellationToken cancellation = default);
 }
 
 /// <summary>What became of a site's removal from one group.</summary>
@@ -306,7 +316,9 @@ public interface IGroupTransport
     /// <summary>The random name of this site's durable data.</summary>
     string Incarnation { get; }
 
-    /// <summary>Takes a message: the site it came from (proven), its bytes, valid during the call only. Set before anything is sent.</summary>
+    /// <summary>
+    /// Takes a message: the site it came from (proven), its bytes, valid during the call only. Set before anything is sent.
+    /// </summary>
     GroupMessageHandler? Handler { get; set; }
 
     /// <summary>Told when what <see cref="Peer"/> answers for a site has changed: it came, went, or has other data.</summary>

@@ -121,7 +121,8 @@ internal sealed class SiteGroups(GroupSite site, Func<GroupFounding, IGroupMachi
             if (_open.TryGetValue(founding.Id, out var group)) return group.Record;
             // Two sites must both be there. Their witness, or of more sites one, may be away: if it comes back with other data, the
             // others let these in.
-            var members = founding.Voters.Select(v => new RosterEntry(v, MayBeAway(founding, v) ? _site.LastIncarnationOf(v) : _site.IncarnationOf(v))).ToArray();
+            var members = founding.Voters.Select(
+                v => new RosterEntry(v, MayBeAway(founding, v) ? _site.LastIncarnationOf(v) : _site.IncarnationOf(v))).ToArray();
             if (members.FirstOrDefault(m => m.Incarnation.IsUnknown) is { Site: { } stranger })
             {
                 throw new GroupException(
@@ -200,7 +201,8 @@ internal sealed class SiteGroups(GroupSite site, Func<GroupFounding, IGroupMachi
                     return true;
                 case FoundingStep.Keep:
                     var own = Own(sent.Founding.Id)!;
-                    if (isFromSite && IsSite(sent, _site.Name) && FoundingRules.Opens(own, sent)) await AcceptAsync(own with { IsOpen = true });
+                    if (isFromSite && IsSite(sent, _site.Name) && FoundingRules.Opens(own, sent))
+                        await AcceptAsync(own with { IsOpen = true });
                     return true;
                 default:
                     return false;
@@ -220,7 +222,8 @@ internal sealed class SiteGroups(GroupSite site, Func<GroupFounding, IGroupMachi
         {
             // It may have become a group meanwhile.
             if (_accepted.TryGetValue(id, out var record))
-                _site.Retention.Keep(id, await new GroupLog(id, _site.Log, new RecoveredGroup(), _site.Budget, 0).RecordFoundingAsync(record, RoomFor.Reclaiming));
+                _site.Retention.Keep(id, await new GroupLog(id, _site.Log, new RecoveredGroup(), _site.Budget, 0)
+                    .RecordFoundingAsync(record, RoomFor.Reclaiming));
         }
         finally
         {
@@ -272,7 +275,8 @@ internal sealed class SiteGroups(GroupSite site, Func<GroupFounding, IGroupMachi
         var recovered = new RecoveredGroup { Founding = record, OldestPosition = _site.Log.Tail };
         _site.Retention.Keep(founding.Id, recovered.OldestPosition);
         // Where the next record was to be none may be: one that does not fit on the rest of a page is on the next.
-        _site.Retention.Keep(founding.Id, await new GroupLog(founding.Id, _site.Log, recovered, _site.Budget, 0).RecordFoundingAsync(record));
+        _site.Retention.Keep(
+            founding.Id, await new GroupLog(founding.Id, _site.Log, recovered, _site.Budget, 0).RecordFoundingAsync(record));
         if (!record.IsOpen)
         {
             _accepted[founding.Id] = record;

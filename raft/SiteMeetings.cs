@@ -186,7 +186,8 @@ internal sealed class SiteMeetings(GroupSite site, SiteGroups groups, GroupFound
         for (var i = 0; i < frames.Length; i++)
         {
             // The last one, which is empty, comes when all that was asked for has been told.
-            var question = new GroupFrame { Kind = GroupFrameKind.Compare, A = i, B = i == frames.Length - 1 ? 1 : 0, C = IsMet(site) ? 1 : 0 };
+            var question =
+                new GroupFrame { Kind = GroupFrameKind.Compare, A = i, B = i == frames.Length - 1 ? 1 : 0, C = IsMet(site) ? 1 : 0 };
             var body = ComparedGroup.ToBytes(frames[i].Select(g => Compare(g, site)).ToArray());
             var answer = await _site.Post.AskAsync(site, question, body, _site.Options.ElectionTimeMin * 2, _site.Closing);
             if (answer.Frame.Kind != GroupFrameKind.Reply || answer.Body.Length % GroupId.Size != 0) return;
@@ -211,7 +212,8 @@ internal sealed class SiteMeetings(GroupSite site, SiteGroups groups, GroupFound
     private bool WantsToKnow(ComparedGroup told, string from)
     {
         if (_groups.Unreadable.ContainsKey(told.Group)) return false;
-        if (_groups.Own(told.Group) is not { IsOpen: true } own || (told.Generation < own.Generation && own.IncarnationOf(from) is null)) return true;
+        if (_groups.Own(told.Group) is not { IsOpen: true } own || (told.Generation < own.Generation && own.IncarnationOf(from) is null))
+            return true;
         return told.Generation > own.Generation || (told.Generation == own.Generation && told.Yours != own.IncarnationOf(_site.Name));
     }
 

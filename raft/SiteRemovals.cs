@@ -61,7 +61,8 @@ internal sealed class SiteRemovals(GroupSite site, SiteGroups groups, GroupFound
         }
 
         if (answer.Refuses(GroupRefusal.IsUp)) throw new GroupException(GroupError.NotMember, $"{at} refuses: {site} is up there");
-        if (answer.Frame.Kind == GroupFrameKind.Refused) throw new GroupException(GroupError.NotMember, $"{at} refuses ({(GroupRefusal)answer.Frame.A})");
+        if (answer.Frame.Kind == GroupFrameKind.Refused)
+            throw new GroupException(GroupError.NotMember, $"{at} refuses ({(GroupRefusal)answer.Frame.A})");
         return RemovedGroups.Read(answer.Body.Span) ?? throw new GroupException(GroupError.Unknown, $"the response of {at} is not "
             + "understood", false);
     }
@@ -104,7 +105,8 @@ internal sealed class SiteRemovals(GroupSite site, SiteGroups groups, GroupFound
             using var bound = CancellationTokenSource.CreateLinkedTokenSource(_site.Closing, late.Token);
             // Should one message not take all, it takes what a person has to know.
             var removals = (await RemoveSiteAsync(site, from == site ? null : from, bound.Token)).OrderBy(one => one.IsDone);
-            await _site.Post.AnswerAsync(from, question.Frame, new GroupFrame { Kind = GroupFrameKind.Reply }, RemovedGroups.ToBytes(removals));
+            await _site.Post.AnswerAsync(
+                from, question.Frame, new GroupFrame { Kind = GroupFrameKind.Reply }, RemovedGroups.ToBytes(removals));
         }
     }
 

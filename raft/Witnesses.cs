@@ -21,7 +21,8 @@ internal sealed class Witnesses(GroupSite site)
     // ---- at the founding ------------------------------------------------------------------------------------------------
 
     /// <inheritdoc cref="IGroupHost.ChooseWitnessAsync"/>
-    public async ValueTask<string?> ChooseAsync(ImmutableArray<string> sites, ImmutableArray<string> candidates, CancellationToken cancellation)
+    public async ValueTask<string?> ChooseAsync(
+        ImmutableArray<string> sites, ImmutableArray<string> candidates, CancellationToken cancellation)
     {
         var other = OtherOf(sites);
         if (candidates.FirstOrDefault(one => site.Post.IsUp(one) && site.Transport.Links(other, one)) is { } there) return there;
@@ -66,7 +67,8 @@ internal sealed class Witnesses(GroupSite site)
     }
 
     // Whoever leads; where nobody does, as in a group that is asleep, the first of the two.
-    private bool IsForHere(ReplicaGroup group) => string.Equals(group.Status.Leader ?? group.Founding.Sites[0], site.Name, StringComparison.Ordinal);
+    private bool IsForHere(ReplicaGroup group) =>
+        string.Equals(group.Status.Leader ?? group.Founding.Sites[0], site.Name, StringComparison.Ordinal);
 
     // One change after the other: until the next one votes, the two need each other, as they did while neither reached the former one.
     private async Task<bool> IsLetGoAsync(ReplicaGroup group, string former, CancellationToken cancellation)
@@ -84,13 +86,15 @@ internal sealed class Witnesses(GroupSite site)
     /// <summary>Answers whether this site has met another one too, and knows of no other data of it; and whether it reaches it.</summary>
     public async Task AnswerHasMetAsync(string from, GroupMessage question)
     {
-        if (question.Frame.Incarnation != site.IncarnationOf(from) || MetSites.Read(question.Body.Span) is not [var (candidate, incarnation)])
+        if (question.Frame.Incarnation != site.IncarnationOf(from)
+            || MetSites.Read(question.Body.Span) is not [var (candidate, incarnation)])
         {
             await site.Post.RefuseAsync(from, question.Frame, GroupRefusal.Incarnation);
             return;
         }
 
-        var hasMet = !incarnation.IsUnknown && site.Met.GetValueOrDefault(candidate) == incarnation && site.LastIncarnationOf(candidate) == incarnation;
+        var hasMet = !incarnation.IsUnknown && site.Met.GetValueOrDefault(candidate) == incarnation
+            && site.LastIncarnationOf(candidate) == incarnation;
         var answer = new GroupFrame { Kind = GroupFrameKind.Reply, A = hasMet ? 1 : 0, B = site.Post.IsUp(candidate) ? 1 : 0 };
         await site.Post.AnswerAsync(from, question.Frame, answer);
     }

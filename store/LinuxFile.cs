@@ -3,11 +3,14 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Cheops.Store;
 
-/// <summary>The one way in which files and directories come to be on stable storage, and what else of files the framework does not offer.</summary>
+/// <summary>
+/// The one way in which files and directories come to be on stable storage, and what else of files the framework does not offer.
+/// </summary>
 /// <remarks>
-/// The framework's <c>FlushToDisk</c> and <c>Flush(true)</c> do not tell that a sync failed, and so does the kernel only once: it takes what could not be
-/// written for written, gives it to whoever reads from memory, and the next sync succeeds. Here a sync that fails throws, and what was not
-/// written is forgotten: from then on the file reads as the disk has it. Whoever calls must drop the file, or write it anew.
+/// The framework's <c>FlushToDisk</c> and <c>Flush(true)</c> do not tell that a sync failed, and so does the kernel only once: it takes
+/// what could not be written for written, gives it to whoever reads from memory, and the next sync succeeds. Here a sync that fails throws,
+/// and what was not written is forgotten: from then on the file reads as the disk has it. Whoever calls must drop the file, or write it
+/// anew.
 /// </remarks>
 public static partial class LinuxFile
 {
@@ -77,8 +80,8 @@ public static partial class LinuxFile
     }
 
     /// <summary>
-    /// Gives a small file its content, for its owner alone to read: written beside, made durable, renamed, and the name made durable. After a
-    /// crash there is all of it or what was there before.
+    /// Gives a small file its content, for its owner alone to read: written beside, made durable, renamed, and the name made durable. After
+    /// a crash there is all of it or what was there before.
     /// </summary>
     /// <exception cref="IOException">It is not durable.</exception>
     public static void Replace(string path, ReadOnlySpan<byte> content)

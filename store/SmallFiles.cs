@@ -19,7 +19,10 @@ public sealed class SmallFiles(string? path)
 
     /// <summary>The names of all.</summary>
     /// <exception cref="IOException">They cannot be read.</exception>
-    public IEnumerable<string> Names => path is null ? _inMemory.Keys : !Directory.Exists(path) ? [] : Directory.GetFiles(path).Select(file => Path.GetFileName(file)).Where(static name => !name.Contains('.', StringComparison.Ordinal));
+    public IEnumerable<string> Names => path is null ? _inMemory.Keys
+        : !Directory.Exists(path) ? []
+        : Directory.GetFiles(path).Select(file => Path.GetFileName(file))
+            .Where(static name => !name.Contains('.', StringComparison.Ordinal));
 
     /// <summary>What a file has; empty when there is none.</summary>
     /// <exception cref="IOException">It cannot be read.</exception>

@@ -44,12 +44,14 @@ public sealed class AgentApi(IAgentStatus status, TimeProvider time, TimeSpan si
     /// <param name="target">The target in origin form.</param>
     /// <param name="mayChange">Whether the client may change something: <see cref="ChangeGuard"/> decides.</param>
     /// <param name="body">The body.</param>
-    public ValueTask<ApiAnswer> AnswerAsync(HttpMethod method, ReadOnlySpan<byte> target, bool mayChange, ReadOnlyMemory<byte> body = default)
+    public ValueTask<ApiAnswer> AnswerAsync(
+        HttpMethod method, ReadOnlySpan<byte> target, bool mayChange, ReadOnlyMemory<byte> body = default)
     {
         var text = Encoding.ASCII.GetString(target);
         var mark = text.IndexOf('?', StringComparison.Ordinal);
         var path = mark < 0 ? text : text[..mark];
-        var section = sections.FirstOrDefault(one => one.Paths.Any(own => path == own || path.StartsWith(own + "/", StringComparison.Ordinal)));
+        var section = sections.FirstOrDefault(
+            one => one.Paths.Any(own => path == own || path.StartsWith(own + "/", StringComparison.Ordinal)));
         return section is null || OwnPaths.Contains(path)
             ? new(Answer(method, target))
             : section.AnswerAsync(new ApiRequest(method, path, QueryOf(mark < 0 ? "" : text[(mark + 1)..]), mayChange) { Body = body });

@@ -44,7 +44,9 @@ internal sealed class ApiHandler(AgentApi api, ChangeGuard changes) : IExchangeH
         if (exchange.Body.IsComplete) return default;
         var body = new ArrayBufferWriter<byte>();
         exchange.ArmBody();
-        for (ReadOnlyMemory<byte> piece; !(piece = await exchange.Body.ReadAsync()).IsEmpty && body.WrittenCount <= Bounds.JoinLineLengthMax; exchange.ArmBody()) body.Write(piece.Span);
+        for (ReadOnlyMemory<byte> piece;
+            !(piece = await exchange.Body.ReadAsync()).IsEmpty && body.WrittenCount <= Bounds.JoinLineLengthMax; exchange.ArmBody())
+            body.Write(piece.Span);
         exchange.Disarm();
         return body.WrittenMemory;
     }

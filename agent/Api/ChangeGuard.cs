@@ -37,7 +37,8 @@ internal sealed class ChangeGuard(string site, string? group)
         var host = HostOf(Encoding.ASCII.GetString(request.Authority));
         if (!IsOwn(host, own.Address))
             return Failure("not-this-host", $"the host '{Shown.Of(host)}' is not a name of this machine. Use an address, such as {own}");
-        if (request.TryGet("Sec-Fetch-Site"u8, out var fetch) && !(request.Value(fetch).SequenceEqual("same-origin"u8) || request.Value(fetch).SequenceEqual("none"u8)))
+        if (request.TryGet("Sec-Fetch-Site"u8, out var fetch)
+            && !(request.Value(fetch).SequenceEqual("same-origin"u8) || request.Value(fetch).SequenceEqual("none"u8)))
             return FromPage();
         if (request.TryGet("Origin"u8, out var page) && !IsSame(Encoding.ASCII.GetString(request.Value(page)), request)) return FromPage();
 
@@ -62,17 +63,20 @@ internal sealed class ChangeGuard(string site, string? group)
 
     private static string HostOf(string authority)
     {
-        var end = authority.StartsWith('[') ? authority.IndexOf(']', StringComparison.Ordinal) + 1 : authority.IndexOf(':', StringComparison.Ordinal);
+        var end = authority.StartsWith('[')
+            ? authority.IndexOf(']', StringComparison.Ordinal) + 1
+            : authority.IndexOf(':', StringComparison.Ordinal);
         return (end > 0 ? authority[..end] : authority).Trim('[', ']');
     }
 
-    // Who controls a name's addresses can have a page's own host become this machine; the names in its hosts file are under nobody's control.
-    // Only old clients, which are no browsers, name no host.
+    // Who controls a name's addresses can have a page's own host become this machine; the names in its hosts file are under nobody's
+    // control. Only old clients, which are no browsers, name no host.
     private bool IsOwn(string host, IPAddress own)
     {
         if (host.Length == 0) return true;
         if (IPAddress.TryParse(host, out var address))
-            return IPAddress.IsLoopback(address) || address.MapToIPv6().Equals(own.MapToIPv6()) || address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any);
+            return IPAddress.IsLoopback(address) || address.MapToIPv6().Equals(own.MapToIPv6()) || address.Equals(IPAddress.Any)
+                || address.Equals(IPAddress.IPv6Any);
         return OwnNames().Contains(host.TrimEnd('.'), StringComparer.OrdinalIgnoreCase);
     }
 
@@ -88,6 +92,7 @@ internal sealed class ChangeGuard(string site, string? group)
             // The machine's own name is known without it.
         }
 
-        return lines.SelectMany(line => line.Split('#')[0].Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries).Skip(1)).Append("localhost").Append(Environment.MachineName);
+        return lines.SelectMany(line => line.Split('#')[0].Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries).Skip(1))
+            .Append("localhost").Append(Environment.MachineName);
     }
 }

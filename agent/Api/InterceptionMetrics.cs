@@ -27,7 +27,8 @@ public static class InterceptionMetrics
         metrics.Metric("http_server_active_requests", MetricKind.Gauge, "Requests in progress.");
         foreach (var (service, counters) in all)
         {
-            foreach (var (method, scheme, active) in counters.ActiveByKind()) metrics.Sample(active, Of(service), Method(method), Scheme(scheme));
+            foreach (var (method, scheme, active) in counters.ActiveByKind())
+                metrics.Sample(active, Of(service), Method(method), Scheme(scheme));
         }
 
         metrics.Metric(
@@ -37,7 +38,8 @@ public static class InterceptionMetrics
         foreach (var (service, counters) in all)
         {
             for (var i = 0; i <= 5; i++)
-                metrics.Sample(counters.Answered(i), Of(service), new MetricLabel("class", i == 0 ? "none" : i.ToString(CultureInfo.InvariantCulture) + "xx"));
+                metrics.Sample(counters.Answered(i), Of(service),
+                    new MetricLabel("class", i == 0 ? "none" : i.ToString(CultureInfo.InvariantCulture) + "xx"));
             metrics.Sample(counters.Cut, Of(service), new MetricLabel("class", "cut"));
         }
 
@@ -48,7 +50,8 @@ public static class InterceptionMetrics
         {
             foreach (var refusal in Enum.GetValues<HttpRefusal>())
             {
-                if (counters.Refusals(refusal) is > 0 and var count) metrics.Sample(count, Of(service), new MetricLabel("reason", refusal.ToString()));
+                if (counters.Refusals(refusal) is > 0 and var count)
+                    metrics.Sample(count, Of(service), new MetricLabel("reason", refusal.ToString()));
             }
         }
 

@@ -15,7 +15,9 @@ internal static partial class LocalUsers
     /// <summary>The user that this process runs as.</summary>
     public static int Own => (int)EffectiveUser();
 
-    /// <summary>The user whose process holds the client's end of a connection; null when it is not on this machine, or closed already.</summary>
+    /// <summary>
+    /// The user whose process holds the client's end of a connection; null when it is not on this machine, or closed already.
+    /// </summary>
     /// <param name="client">The client's end.</param>
     /// <param name="own">The end that it is connected to.</param>
     public static int? Of(IPEndPoint client, IPEndPoint own)
@@ -26,7 +28,8 @@ internal static partial class LocalUsers
         return (found ?? SocketTable.FindConnected(Read("tcp6"), Mapped(client), Mapped(own)))?.UserId;
     }
 
-    private static IPEndPoint Plain(IPEndPoint end) => new(end.Address.IsIPv4MappedToIPv6 ? end.Address.MapToIPv4() : end.Address, end.Port);
+    private static IPEndPoint Plain(IPEndPoint end) =>
+        new(end.Address.IsIPv4MappedToIPv6 ? end.Address.MapToIPv4() : end.Address, end.Port);
 
     private static IPEndPoint Mapped(IPEndPoint end) => new(end.Address.MapToIPv6(), end.Port);
 

@@ -66,7 +66,8 @@ public sealed class MetricsWriter
     /// <param name="labels">The series' labels.</param>
     public MetricsWriter Series(ReadOnlySpan<double> bounds, ReadOnlySpan<long> counts, double sum, params ReadOnlySpan<MetricLabel> labels)
     {
-        if (_kind != MetricKind.Histogram || counts.Length != bounds.Length + 1) throw new InvalidOperationException($"{_name} is no such histogram.");
+        if (_kind != MetricKind.Histogram || counts.Length != bounds.Length + 1)
+            throw new InvalidOperationException($"{_name} is no such histogram.");
         long total = 0;
         for (var i = 0; i < counts.Length; i++)
         {
@@ -109,12 +110,16 @@ public sealed class MetricsWriter
 
     private void AppendLabel(char separator, MetricLabel label)
     {
-        var value = label.Value.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal).Replace("\n", "\\n", StringComparison.Ordinal);
+        var value = label.Value.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)
+            .Replace("\n", "\\n", StringComparison.Ordinal);
         Append($"{separator}{label.Name}=\"{value}\"");
     }
 
     private static string Print(double value) =>
-        double.IsNaN(value) ? "NaN" : double.IsPositiveInfinity(value) ? "+Inf" : double.IsNegativeInfinity(value) ? "-Inf" : value.ToString("R", CultureInfo.InvariantCulture);
+        double.IsNaN(value) ? "NaN"
+            : double.IsPositiveInfinity(value) ? "+Inf"
+            : double.IsNegativeInfinity(value) ? "-Inf"
+            : value.ToString("R", CultureInfo.InvariantCulture);
 
     private void Append(string text) => Encoding.UTF8.GetBytes(text, _buffer);
 }

@@ -39,7 +39,9 @@ internal sealed record OwnRequest(string Method, ReadOnlyMemory<byte> Target, Fi
         output.Write(" HTTP/1.1\r\n"u8);
         output.Write(Fields.Written);
         if (Body is { Framing: BodyFraming.Chunked }) output.Write("Transfer-Encoding: chunked\r\n"u8);
-        else if (Body is not null || !Content.IsEmpty) output.Write(Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"Content-Length: {(Body is null ? Content.Length : BodySize)}\r\n")));
+        else if (Body is not null || !Content.IsEmpty)
+            output.Write(Encoding.ASCII.GetBytes(
+                string.Create(CultureInfo.InvariantCulture, $"Content-Length: {(Body is null ? Content.Length : BodySize)}\r\n")));
         output.Write("\r\n"u8);
         output.Write(Content.Span);
     }

@@ -54,7 +54,10 @@ internal readonly struct PlannedRequest
     /// <summary>Whether the request is about a replicant: another site carries it out as one on that, and not at its site alone.</summary>
     public bool Replicate { get; init; }
 
-    /// <summary>Which of its scope's alternatives a change is carried out by, so that a site that it is handed to does not choose another; null where there is no choice.</summary>
+    /// <summary>
+    /// Which of its scope's alternatives a change is carried out by, so that a site that it is handed to does not choose another; null
+    /// where there is no choice.
+    /// </summary>
     public Plan? Chosen { get; init; }
 
     /// <summary>Whether its path names a replicant of <c>&amp;&amp;</c>, or its scope has that operator.</summary>
@@ -69,7 +72,9 @@ internal readonly struct PlannedRequest
     /// <summary>Whether another site joins the list that is asked for with others, and must know which elements are shared.</summary>
     public bool ForJoining { get; init; }
 
-    /// <summary>Whether the request runs here only because nothing says otherwise: what it names may be a replicant of other sites.</summary>
+    /// <summary>
+    /// Whether the request runs here only because nothing says otherwise: what it names may be a replicant of other sites.
+    /// </summary>
     public bool MayBeElsewhere { get; init; }
 
     /// <summary>Whether a client's own scope names the service's sites, so that it sees replicants as aggregates.</summary>

@@ -218,7 +218,9 @@ public sealed class UpstreamConnection : IAsyncDisposable, IInputOwner
             if (step == HeadStep.Refused) throw new IOException(Detail);
             if (step == HeadStep.End)
                 throw new IOException(
-                    HasAnswerBegun ? "the connection was closed in the middle of a response" : "the connection was closed before a response");
+                    HasAnswerBegun
+                        ? "the connection was closed in the middle of a response"
+                        : "the connection was closed before a response");
         }
 
         for (ReadOnlyMemory<byte> piece; !(piece = await Body.ReadAsync()).IsEmpty; Call.AwaitBody(timeMaxMs)) await take(piece);

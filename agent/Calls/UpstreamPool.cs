@@ -75,7 +75,8 @@ public sealed class UpstreamPool : IAsyncDisposable, IConnectionKeeper
     /// <param name="asFrontProxy">Which kind.</param>
     /// <param name="fresh">Whether to make one in any case.</param>
     /// <exception cref="IOException">The instance was not reached within <see cref="Bounds.ConnectTimeMaxMs"/>.</exception>
-    public ValueTask<UpstreamConnection> AcquireAsync(bool asFrontProxy, bool fresh = false) => AcquireAsync(asFrontProxy, fresh, onlyOnce: true);
+    public ValueTask<UpstreamConnection> AcquireAsync(bool asFrontProxy, bool fresh = false) =>
+        AcquireAsync(asFrontProxy, fresh, onlyOnce: true);
 
     /// <summary>Takes a connection that waits, or makes one, for a client's request.</summary>
     /// <param name="request">The request.</param>
@@ -87,7 +88,8 @@ public sealed class UpstreamPool : IAsyncDisposable, IConnectionKeeper
         var exchange = request.Exchange;
         var onlyOnce = request.Question is null && (!exchange.Request.IsIdempotent || exchange.Request.Framing != BodyFraming.None);
         return exchange.SignedIn is { } client
-            ? AcquireOwnAsync(OwnConnection.Of(client, this, asFrontProxy), asFrontProxy, fresh, mayWait: exchange.Origin.SignedIn is not null)
+            ? AcquireOwnAsync(
+                OwnConnection.Of(client, this, asFrontProxy), asFrontProxy, fresh, mayWait: exchange.Origin.SignedIn is not null)
             : AcquireAsync(asFrontProxy, fresh, onlyOnce);
     }
 

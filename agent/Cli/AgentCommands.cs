@@ -133,7 +133,10 @@ internal static class AgentCommands
         {
             service.Name, string.Join(", ", service.Listen) + (service.Tls is null ? "" : " (TLS)"), service.Upstream.ToString(),
         }).ToArray();
-        var named = settings with { Mesh = settings.Mesh with { Peers = settings.Mesh.Peers.RemoveAll(peer => found.Invited.Contains(peer.Site)) } };
+        var named = settings with
+        {
+            Mesh = settings.Mesh with { Peers = settings.Mesh.Peers.RemoveAll(peer => found.Invited.Contains(peer.Site)) },
+        };
         var links = $"{LinksOf(named.Mesh, found.Invited.Count)}\n{DialingOf(named)}{found.Server}";
         var own = string.Join(", ", settings.Services.Where(service => !service.TakesPathScopes).Select(service => service.Name));
         var paths = own.Length == 0 ? "" : $"a path that begins with /@ gives no scope, and reaches the service unchanged, at: {own}\n";
@@ -169,7 +172,8 @@ internal static class AgentCommands
     {
         var named = mesh.Peers.IsEmpty ? null
             : mesh.NeedsProof ? "only invited sites are linked"
-            : $"{Sites(mesh.Peers.Length, "other")}, {(mesh.NatsUrl is { } url ? $"over {url}" : mesh.Tls is null ? "unencrypted, on loopback only" : "with mutual TLS")}";
+            : $"{Sites(mesh.Peers.Length, "other")}, "
+                + (mesh.NatsUrl is { } url ? $"over {url}" : mesh.Tls is null ? "unencrypted, on loopback only" : "with mutual TLS");
         var members = invited == 0 ? null : $"{Sites(invited, "invited")}, with mutual TLS";
         return named is not null && members is not null ? $"{named}; {members}" : named ?? members ?? "no other sites";
 

@@ -86,10 +86,12 @@ internal sealed class ArgumentParser(ImmutableArray<Command> commands, CliContex
 
         return CheckPositionals(command, positionals) is { } mistake
             ? new(Mistake: $"cheops {command.Name}: {mistake}")
-            : new(new Invocation(command, context) { Options = options.ToImmutable(), Positionals = positionals.ToImmutable(), Rest = rest });
+            : new(
+                new Invocation(command, context) { Options = options.ToImmutable(), Positionals = positionals.ToImmutable(), Rest = rest });
     }
 
-    private static string? TakeOption(Command command, ImmutableDictionary<string, string>.Builder options, ReadOnlySpan<string> arguments, ref int i)
+    private static string? TakeOption(
+        Command command, ImmutableDictionary<string, string>.Builder options, ReadOnlySpan<string> arguments, ref int i)
     {
         var argument = arguments[i];
         var equals = argument.StartsWith("--", StringComparison.Ordinal) ? argument.IndexOf('=', StringComparison.Ordinal) : -1;

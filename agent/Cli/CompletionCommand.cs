@@ -33,10 +33,12 @@ internal static class CompletionCommand
         return Task.FromResult(ExitCode.Ok);
     }
 
-    private static IEnumerable<string> FirstWords(ImmutableArray<Command> commands) => commands.Select(one => one.Name.Split(' ')[0]).Append("help").Distinct();
+    private static IEnumerable<string> FirstWords(ImmutableArray<Command> commands) =>
+        commands.Select(one => one.Name.Split(' ')[0]).Append("help").Distinct();
 
     private static IEnumerable<IGrouping<string, string>> Groups(ImmutableArray<Command> commands) =>
-        commands.Where(one => one.Name.Contains(' ', StringComparison.Ordinal)).GroupBy(one => one.Name.Split(' ')[0], one => one.Name.Split(' ')[1]);
+        commands.Where(one => one.Name.Contains(' ', StringComparison.Ordinal))
+            .GroupBy(one => one.Name.Split(' ')[0], one => one.Name.Split(' ')[1]);
 
     private static IEnumerable<string> WordsOf(Command command) =>
         command.Positionals.SelectMany(one => one.Choices).Concat(SuggestionsOf(command))
@@ -61,7 +63,8 @@ internal static class CompletionCommand
             // What groups others may be a command itself, with options of its own.
             var own = commands.FirstOrDefault(one => one.Name == group.Key) is { } command ? group.Concat(WordsOf(command)) : group;
             text.Append("      ").Append(group.Key).Append(") if [ \"$COMP_CWORD\" -eq 2 ]; then words=\"").AppendJoin(' ', own)
-                .Append("\"; else case \"${COMP_WORDS[2]}\" in ").AppendJoin('|', group).Append(") command=\"$command ${COMP_WORDS[2]}\" ;; esac; fi ;;\n");
+                .Append("\"; else case \"${COMP_WORDS[2]}\" in ").AppendJoin('|', group)
+                .Append(") command=\"$command ${COMP_WORDS[2]}\" ;; esac; fi ;;\n");
         }
 
         text.Append("    esac\n  fi\n  case \"$previous\" in\n");
@@ -94,17 +97,20 @@ internal static class CompletionCommand
     {
         var text = new StringBuilder("complete -c cheops -f\n");
         foreach (var word in FirstWords(commands))
-            text.Append("complete -c cheops -n __fish_use_subcommand -a ").Append(word).Append(Described(commands.FirstOrDefault(one => one.Name == word)?.Summary)).Append('\n');
+            text.Append("complete -c cheops -n __fish_use_subcommand -a ").Append(word)
+                .Append(Described(commands.FirstOrDefault(one => one.Name == word)?.Summary)).Append('\n');
         foreach (var group in Groups(commands))
         {
             text.Append("complete -c cheops -n '__fish_seen_subcommand_from ").Append(group.Key)
-                .Append("; and not __fish_seen_subcommand_from ").AppendJoin(' ', group).Append("' -a '").AppendJoin(' ', group).Append("'\n");
+                .Append("; and not __fish_seen_subcommand_from ").AppendJoin(' ', group).Append("' -a '").AppendJoin(' ', group)
+                .Append("'\n");
         }
 
         foreach (var command in commands)
         {
             var seen = string.Join("; and ", command.Name.Split(' ').Select(word => $"__fish_seen_subcommand_from {word}"));
-            if (Groups(commands).FirstOrDefault(one => one.Key == command.Name) is { } below) seen += $"; and not __fish_seen_subcommand_from {string.Join(' ', below)}";
+            if (Groups(commands).FirstOrDefault(one => one.Key == command.Name) is { } below)
+                seen += $"; and not __fish_seen_subcommand_from {string.Join(' ', below)}";
 
             // A command's name may be the second word of another one, as in 'scope explain'.
             if (Groups(commands).FirstOrDefault(one => one.Contains(command.Name)) is { } above)
@@ -117,7 +123,8 @@ internal static class CompletionCommand
             {
                 text.Append("complete -c cheops -n '").Append(seen).Append("' -l ").Append(option.Name[2..]);
                 if (option.Short.Length > 0) text.Append(" -s ").Append(option.Short[1..]);
-                if (!option.IsFlag) text.Append(option.IsFile ? " -r -F" : option.Choices.IsEmpty ? " -x" : $" -x -a '{string.Join(' ', option.Choices)}'");
+                if (!option.IsFlag)
+                    text.Append(option.IsFile ? " -r -F" : option.Choices.IsEmpty ? " -x" : $" -x -a '{string.Join(' ', option.Choices)}'");
                 text.Append(Described(option.Help)).Append('\n');
             }
         }
@@ -125,5 +132,6 @@ internal static class CompletionCommand
         return text.ToString();
     }
 
-    private static string Described(string? help) => help is null ? "" : $" -d '{help.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("'", "\\'", StringComparison.Ordinal)}'";
+    private static string Described(string? help) =>
+        help is null ? "" : $" -d '{help.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("'", "\\'", StringComparison.Ordinal)}'";
 }

@@ -11,7 +11,9 @@ namespace Cheops.Agent.Cli;
 /// <summary><c>cheops scope explain</c>.</summary>
 internal static class ExplainCommand
 {
-    private static readonly Option Service = new("--service", "SERVICE", "the service that a client would address (default: the only service of this site)") { Short = "-s" };
+    private static readonly Option Service = new(
+        "--service", "SERVICE", "the service that a client would address (default: the only service of this site)")
+    { Short = "-s" };
 
     private static readonly Option Offline = new("--offline", "", "explain from the settings alone, without latencies; no agent is asked");
 
@@ -44,7 +46,8 @@ internal static class ExplainCommand
         if (ServiceOf(invocation, out var mistake) is not { } service) return invocation.Fail(ExitCode.Mistake, mistake);
         if (invocation.Has(Offline)) return RunOffline(invocation, scope, service);
         if (ApiClient.From(invocation, out mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
-        var query = $"?scope={Uri.EscapeDataString(scope)}&service={Uri.EscapeDataString(service)}{(invocation.WantsJson ? "" : "&format=text")}";
+        var query =
+            $"?scope={Uri.EscapeDataString(scope)}&service={Uri.EscapeDataString(service)}{(invocation.WantsJson ? "" : "&format=text")}";
         var reply = await client.GetAsync(AgentApi.ExplainPath + query);
         if (reply.Status is not (200 or 422)) return invocation.Fail(ExitCode.Failed, reply.Reason());
         await invocation.Out.WriteAsync(reply.Body);
@@ -68,8 +71,10 @@ internal static class ExplainCommand
             return invocation.Fail(ExitCode.Mistake, string.Join("; ", mistakes));
         var profiles = ProfileLoader.Load(settings.Profiles, out mistakes);
         if (!mistakes.IsEmpty) return invocation.Fail(ExitCode.Mistake, string.Join("; ", mistakes));
-        var planner = new Planner(settings.Site, settings.Services.Select(one => one.Name).Concat(profiles.ServiceNames), EmptyReplicantIndex.Instance);
-        var explained = ScopeExplanation.Explain(scope, service, planner, SitesOf(settings), invocation.Context.Time.GetUtcNow(), isLive: false, profiles.For(service), settings.DefaultScopesOf(service));
+        var planner = new Planner(
+            settings.Site, settings.Services.Select(one => one.Name).Concat(profiles.ServiceNames), EmptyReplicantIndex.Instance);
+        var explained = ScopeExplanation.Explain(scope, service, planner, SitesOf(settings), invocation.Context.Time.GetUtcNow(),
+            isLive: false, profiles.For(service), settings.DefaultScopesOf(service));
         invocation.Out.Write(invocation.WantsJson ? explained.Json + "\n" : explained.Text);
         return explained.IsPlanned ? ExitCode.Ok : ExitCode.Mistake;
     }

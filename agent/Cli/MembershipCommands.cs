@@ -101,7 +101,8 @@ internal static class MembershipCommands
 
     private static async Task<int> InviteAsync(Invocation invocation)
     {
-        if (SecondsOf(invocation.Value(For) ?? "24h") is not { } seconds) return invocation.Fail(ExitCode.Mistake, "--for: expected a number and s, m, h or d, such as 1h, at most 31d");
+        if (SecondsOf(invocation.Value(For) ?? "24h") is not { } seconds)
+            return invocation.Fail(ExitCode.Mistake, "--for: expected a number and s, m, h or d, such as 1h, at most 31d");
         if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
         var site = invocation.Positionals[0];
         var more = Parameter(invocation, Count, "count") + Parameter(invocation, Label, "labels") + AddressOf(invocation);
@@ -154,7 +155,9 @@ internal static class MembershipCommands
 
     internal static int? SecondsOf(string text)
     {
-        if (text.Length < 2 || !int.TryParse(text.AsSpan(0, text.Length - 1), NumberStyles.None, CultureInfo.InvariantCulture, out var number)) return null;
+        if (text.Length < 2
+            || !int.TryParse(text.AsSpan(0, text.Length - 1), NumberStyles.None, CultureInfo.InvariantCulture, out var number))
+            return null;
         var seconds = text[^1] switch { 's' => 1L, 'm' => 60, 'h' => 3600, 'd' => 86_400, _ => 0 } * number;
         return seconds is > 0 and <= 31 * 86_400 ? (int)seconds : null;
     }
@@ -200,7 +203,8 @@ internal static class MembershipCommands
     private static async Task<int> LeaveAsync(Invocation invocation)
     {
         if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
-        var reply = await client.PostAsync($"{MembersApi.LeftPath}{(invocation.Has(Force) ? "?force=1" : "")}", Bounds.SiteRemovalAnswerTimeMaxMs + Bounds.JoinTimeMaxMs);
+        var reply = await client.PostAsync(
+            $"{MembersApi.LeftPath}{(invocation.Has(Force) ? "?force=1" : "")}", Bounds.SiteRemovalAnswerTimeMaxMs + Bounds.JoinTimeMaxMs);
         if (reply.Status != 200) return Failed(invocation, reply);
         var away = string.Join(", ", reply.Read<LeaveResponse>().Away);
         await invocation.Out.WriteLineAsync("this site has left the mesh, and serves alone. To come back, it needs a new invitation");

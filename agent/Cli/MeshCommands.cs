@@ -77,7 +77,8 @@ internal static class MeshCommands
     private static int RunConfig(Invocation invocation)
     {
         if (SettingsLoader.Load(invocation, out var mistakes) is not { } settings) return AgentCommands.FailAll(invocation, mistakes);
-        if (!NatsMesh.TryConfigure(SiteMesh.OptionsOf(settings, directory: "", incarnation: ""), out var text)) return invocation.Fail(ExitCode.Mistake, text);
+        if (!NatsMesh.TryConfigure(SiteMesh.OptionsOf(settings, directory: "", incarnation: ""), out var text))
+            return invocation.Fail(ExitCode.Mistake, text);
         invocation.Out.Write(text);
         return ExitCode.Ok;
     }

@@ -14,7 +14,9 @@ namespace Cheops.Agent.Cli;
 internal static class ProfileCommands
 {
     private static readonly Option Name = new("--name", "NAME", "the profile's name (default: the service's, else the file's)");
-    private static readonly Option Service = new("--service", "SERVICE", "the service's name, as in CHEOPS_SERVICES (default: the profile's name)") { Short = "-s" };
+    private static readonly Option Service = new(
+        "--service", "SERVICE", "the service's name, as in CHEOPS_SERVICES (default: the profile's name)")
+    { Short = "-s" };
 
     private static readonly Option OpenApi =
         new("--openapi", "FILE", "list the paths of this OpenAPI document that the profile leaves out") { IsFile = true };
@@ -37,7 +39,9 @@ internal static class ProfileCommands
             """,
         Positionals = [new("OPENAPI", "the document; - for standard input") { IsFile = true }],
         Options = [Name, Service],
-        Examples = ["cheops profile infer shop-openapi.json --service shop > /etc/cheops/shop.json", "cheops profile infer - --service kube < kube-openapi.yaml"],
+        Examples =
+            ["cheops profile infer shop-openapi.json --service shop > /etc/cheops/shop.json",
+                "cheops profile infer - --service kube < kube-openapi.yaml"],
         Run = InferAsync,
     };
 
@@ -103,7 +107,8 @@ internal static class ProfileCommands
     }
 
     private static string NotDivisible(ServiceProfile service) => string.Join(", ", service.Resources.Values
-        .Where(static kind => kind is { Divisible.IsEmpty: true, HoldsOthers: false, ListsOf: null, Visibility: Visibility.Global }).Select(static kind => kind.Name).Order(StringComparer.Ordinal));
+        .Where(static kind => kind is { Divisible.IsEmpty: true, HoldsOthers: false, ListsOf: null, Visibility: Visibility.Global })
+        .Select(static kind => kind.Name).Order(StringComparer.Ordinal));
 
     private static int PrintCoverage(Invocation invocation, Profile profile, string file)
     {
@@ -136,7 +141,8 @@ internal static class ProfileCommands
         {
             invocation.Out.WriteLine($"{profile.Name}: the profile is valid; services: "
                 + $"{string.Join(", ", profile.Services.Keys.Order(StringComparer.Ordinal))}");
-            var whole = profile.Services.Values.Select(service => (service.Name, Kinds: NotDivisible(service))).Where(static one => one.Kinds.Length > 0).OrderBy(static one => one.Name, StringComparer.Ordinal).ToArray();
+            var whole = profile.Services.Values.Select(service => (service.Name, Kinds: NotDivisible(service)))
+                .Where(static one => one.Kinds.Length > 0).OrderBy(static one => one.Name, StringComparer.Ordinal).ToArray();
             if (whole.Length > 0)
                 invocation.Out.WriteLine(
                     "these kinds have no 'divisible' number, so 'Site1 % Site2' creates them at Site1 and does not divide them:");

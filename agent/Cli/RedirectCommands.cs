@@ -13,7 +13,8 @@ namespace Cheops.Agent.Cli;
 internal static class RedirectCommands
 {
     private static readonly Option ExceptUser = new("--except-user", "USER", "the agent's user, whose connections pass to the instances");
-    private static readonly Option ExceptControlGroup = new("--except-cgroup", "PATH", "the agent's control group (cgroup2), in place of its user");
+    private static readonly Option ExceptControlGroup = new(
+        "--except-cgroup", "PATH", "the agent's control group (cgroup2), in place of its user");
     private static readonly Option Services =
         new("--service", "NAMES", "only these services, separated by commas (default: all)") { Short = "-s" };
     private static readonly Option Print = new("--print", "", "print the rules and change nothing");
@@ -85,13 +86,15 @@ internal static class RedirectCommands
         if (!SettingsReader.TryRead(variables, out var settings, out var mistakes))
             return invocation.Fail(ExitCode.Mistake, string.Join("; ", mistakes));
         if (OwnTrafficOf(invocation, out mistake) is not { } own) return invocation.Fail(ExitCode.Mistake, mistake);
-        ImmutableArray<string> services = [.. (invocation.Value(Services) ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)];
+        ImmutableArray<string> services =
+            [.. (invocation.Value(Services) ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)];
         var redirects = RedirectPlan.Of(settings, services, Dns.GetHostAddresses, out var wrong);
         if (!wrong.IsEmpty) return invocation.Fail(ExitCode.Mistake, string.Join('\n', wrong));
 
         if (invocation.Has(Print))
         {
-            if (redirects.Any(one => one.CrossesToLoopback)) await invocation.Out.WriteLineAsync("# with sysctl net.ipv4.conf.all.route_localnet=1");
+            if (redirects.Any(one => one.CrossesToLoopback))
+                await invocation.Out.WriteLineAsync("# with sysctl net.ipv4.conf.all.route_localnet=1");
             await invocation.Out.WriteAsync(Ruleset.Install(settings.Site, redirects, own));
             return ExitCode.Ok;
         }
@@ -100,7 +103,8 @@ internal static class RedirectCommands
         Installation.Put(settings.Site, redirects, own);
         Mark(invocation, settings, own);
         foreach (var warning in RedirectGaps.Warnings(settings)) await invocation.Error.WriteLineAsync($"warning: {warning}");
-        foreach (var redirect in redirects) await invocation.Out.WriteLineAsync($"{redirect.Service}: {redirect.Instance} -> {redirect.Listener}");
+        foreach (var redirect in redirects)
+            await invocation.Out.WriteLineAsync($"{redirect.Service}: {redirect.Instance} -> {redirect.Listener}");
         if (signals is null) return ExitCode.Ok;
 
         await invocation.Out.FlushAsync();
@@ -168,7 +172,9 @@ internal static class RedirectCommands
             mistake = "give either --except-user USER or --except-cgroup PATH, so that the agent's own connections pass";
         else if (user is not null && (user.Length is 0 or > 32 || !user.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '-' or '.')))
             mistake = $"--except-user: '{Shown.Of(user)}' is not a user's name or number";
-        else if (group is not null && (group.Length is 0 or > 1024 || !group.All(c => char.IsAsciiLetterOrDigit(c) || "_-.@:/".Contains(c, StringComparison.Ordinal))))
+        else if (group is not null
+            && (group.Length is 0 or > 1024
+                || !group.All(c => char.IsAsciiLetterOrDigit(c) || "_-.@:/".Contains(c, StringComparison.Ordinal))))
             mistake = $"--except-cgroup: '{Shown.Of(group)}' is not a path below the root of cgroup2";
         return mistake.Length > 0 ? null : user is not null ? new OwnTraffic.OfUser(user) : new OwnTraffic.OfControlGroup(group!);
     }

@@ -48,7 +48,8 @@ internal static class RemoveSiteCommand
     private static async Task<int> RunAsync(Invocation invocation)
     {
         if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
-        var target = $"{ReplicationPaths.RemovedSites}/{Uri.EscapeDataString(invocation.Positionals[0])}?force={(invocation.Has(Force) ? 1 : 0)}{(invocation.Value(Key) is { } key ? $"&key={Uri.EscapeDataString(key)}" : "")}";
+        var target = $"{ReplicationPaths.RemovedSites}/{Uri.EscapeDataString(invocation.Positionals[0])}"
+            + $"?force={(invocation.Has(Force) ? 1 : 0)}{(invocation.Value(Key) is { } key ? $"&key={Uri.EscapeDataString(key)}" : "")}";
         var reply = await client.PostAsync(target, Bounds.SiteRemovalAnswerTimeMaxMs);
         if (reply.Status == 422) return invocation.Fail(ExitCode.Mistake, reply.Reason());
         if (reply.Status != 200) return invocation.Fail(ExitCode.Failed, reply.Reason());

@@ -16,7 +16,9 @@ using Cheops.Proto.Scopes;
 
 namespace Cheops.Agent.Hosting;
 
-/// <summary>Everything through which requests come in: the listeners in front of the services, the API's, and the streams of other sites.</summary>
+/// <summary>
+/// Everything through which requests come in: the listeners in front of the services, the API's, and the streams of other sites.
+/// </summary>
 /// <param name="context">What the agent is composed from.</param>
 /// <param name="settings">The settings as they are now.</param>
 /// <param name="deadlines">Where time is counted.</param>
@@ -25,16 +27,19 @@ namespace Cheops.Agent.Hosting;
 /// <param name="handler">Carries requests out.</param>
 /// <param name="warn">Told what a person should know of.</param>
 internal sealed class AgentListeners(
-    AgentContext context, Func<AgentSettings> settings, Deadlines deadlines, ProfileSet profiles, FrozenDictionary<string, LocalService> services, IExchangeHandler handler, Action<string> warn) : IDisposable
+    AgentContext context, Func<AgentSettings> settings, Deadlines deadlines, ProfileSet profiles,
+    FrozenDictionary<string, LocalService> services, IExchangeHandler handler, Action<string> warn) : IDisposable
 {
     /// <summary>How long requests under way may go on after SIGTERM.</summary>
     internal const int DrainTimeMaxMs = 25_000;
 
-    private readonly byte[] _siteLines = Encoding.ASCII.GetBytes($"Cheops-Site: {context.Settings.Site}\r\nVia: 1.1 {context.Settings.Site}\r\n");
+    private readonly byte[] _siteLines = Encoding.ASCII.GetBytes(
+        $"Cheops-Site: {context.Settings.Site}\r\nVia: 1.1 {context.Settings.Site}\r\n");
     private readonly LinkedClients _signedIn = new(deadlines);
     private readonly ConcurrentDictionary<ServerConnection, Task> _inbound = new();
     private readonly ServerContext?[] _ofLinks = new ServerContext?[2];
-    private FrozenDictionary<System.Net.IPEndPoint, ListenerService> _instances = FrozenDictionary<System.Net.IPEndPoint, ListenerService>.Empty;
+    private FrozenDictionary<System.Net.IPEndPoint, ListenerService> _instances =
+        FrozenDictionary<System.Net.IPEndPoint, ListenerService>.Empty;
     private ImmutableArray<Listener> _listeners = [];
     private Listener? _api;
     private volatile bool _isDraining;
@@ -136,7 +141,8 @@ internal sealed class AgentListeners(
         warn);
 
     private ServerContext Context(IExchangeHandler handler, InterceptionCounters counters, bool isTraced = true) =>
-        new(handler, deadlines, counters, context.Time, context.Settings.Site, _siteLines, new ExchangeLog(context.Log.CreateLogger("request")))
+        new(handler, deadlines, counters, context.Time, context.Settings.Site, _siteLines,
+            new ExchangeLog(context.Log.CreateLogger("request")))
         {
             IsDraining = () => _isDraining,
             Spans = isTraced ? Spans : null,

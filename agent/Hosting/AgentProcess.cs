@@ -18,7 +18,9 @@ public delegate AgentSettings? ReadSettings(out ImmutableArray<string> mistakes)
 /// <param name="time">The clock.</param>
 public sealed partial class AgentProcess(Func<AgentContext, IAgent> compose, TimeProvider time)
 {
-    /// <summary>Must run before the process makes its first socket: completions run on the thread that polls them (docs/internals/http.md).</summary>
+    /// <summary>
+    /// Must run before the process makes its first socket: completions run on the thread that polls them (docs/internals/http.md).
+    /// </summary>
     public static void PrepareSockets()
     {
         Environment.SetEnvironmentVariable("DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS", "1");
@@ -62,7 +64,8 @@ public sealed partial class AgentProcess(Func<AgentContext, IAgent> compose, Tim
             });
             await agent.StartAsync(CancellationToken.None);
             start.Dispose();
-            Started(log, settings.Site, string.Join(",", settings.Services.Select(service => service.Name)), settings.Mesh.Peers.Length, AgentVersion.Text, data.Incarnation);
+            Started(log, settings.Site, string.Join(",", settings.Services.Select(service => service.Name)), settings.Mesh.Peers.Length,
+                AgentVersion.Text, data.Incarnation);
             Warn(log, settings);
             return await ServeAsync(agent, settings.Site, signals, manager, logs, log, readAgain);
         }
@@ -146,7 +149,8 @@ public sealed partial class AgentProcess(Func<AgentContext, IAgent> compose, Tim
     [LoggerMessage(EventId = 4, EventName = "Ended", Level = LogLevel.Information, Message = "the agent ended")]
     private static partial void Ended(ILogger log);
 
-    [LoggerMessage(EventId = 5, EventName = "Reloaded", Level = LogLevel.Information, Message = "settings and certificates were read again")]
+    [LoggerMessage(
+        EventId = 5, EventName = "Reloaded", Level = LogLevel.Information, Message = "settings and certificates were read again")]
     private static partial void Reloaded(ILogger log);
 
     [LoggerMessage(EventId = 10, EventName = "NotReloaded", Level = LogLevel.Error,

@@ -30,8 +30,8 @@ using Microsoft.Extensions.Logging;
 namespace Cheops.Agent.Hosting;
 
 /// <summary>
-/// Replication, with what it keeps and its part of the API. With no other site there is nobody to replicate with, and nothing is opened until
-/// there is one.
+/// Replication, with what it keeps and its part of the API. With no other site there is nobody to replicate with, and nothing is opened
+/// until there is one.
 /// </summary>
 /// <param name="context">What the agent is composed from.</param>
 /// <param name="profiles">What is known of the services.</param>
@@ -43,7 +43,8 @@ namespace Cheops.Agent.Hosting;
 /// <param name="tell">Told what was recovered.</param>
 /// <remarks>Until then, former replicas have their service's own ids again, and meta-ids get 404.</remarks>
 internal sealed class AgentReplication(
-    AgentContext context, ProfileSet profiles, MeshNode mesh, FrozenDictionary<string, LocalService> services, ServiceCredentials credentials, Deadlines deadlines, Action<string> warn, Action<string> tell)
+    AgentContext context, ProfileSet profiles, MeshNode mesh, FrozenDictionary<string, LocalService> services,
+    ServiceCredentials credentials, Deadlines deadlines, Action<string> warn, Action<string> tell)
     : IApiSection, IAsyncDisposable
 {
     private readonly string _site = context.Settings.Site;
@@ -125,7 +126,8 @@ internal sealed class AgentReplication(
             Seal = seal,
             Keyring = keyring,
             SiteKeys = new SiteKeys(context.Data.Read("sites.keys"), text => context.Data.Keep("sites.keys", text), warn),
-            SiteVersions = new SiteKeys(context.Data.Read("sites.versions"), text => context.Data.Keep("sites.versions", text), warn, "what other sites' agents understand"),
+            SiteVersions = new SiteKeys(context.Data.Read("sites.versions"), text => context.Data.Keep("sites.versions", text), warn,
+                "what other sites' agents understand"),
             SiteUsers = new SiteKeys(
                 context.Data.Read("sites.users"), text => context.Data.Keep("sites.users", text), warn, "which sites have CHEOPS_USERS"),
             Deadlines = deadlines,

@@ -6,7 +6,8 @@ namespace Cheops.Agent.Hosting;
 public static class AgentVersion
 {
     private static readonly string[] Parts =
-        (typeof(AgentVersion).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion ?? "0.0.0").Split('+', 2);
+        (typeof(AgentVersion).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion ?? "0.0.0")
+            .Split('+', 2);
 
     /// <summary>Its version, <c>major.minor.patch</c>.</summary>
     public static string Text => Parts[0];

@@ -45,7 +45,8 @@ internal static class Certificates
         }
     }
 
-    private static string Read(string file) => WrittenFile.ReadText(file, Bounds.CertificateFileSizeMax) ?? throw new IOException($"{file} is too large");
+    private static string Read(string file) =>
+        WrittenFile.ReadText(file, Bounds.CertificateFileSizeMax) ?? throw new IOException($"{file} is too large");
 
     /// <summary>TLS options for the listeners of one service.</summary>
     public static SslServerAuthenticationOptions ForListener(ListenerTlsSettings settings) =>
@@ -82,7 +83,8 @@ internal sealed class ServiceConnector
     public async ValueTask<Channel> ConnectAsync(bool asFrontProxy, CancellationToken cancellation)
     {
         if (asFrontProxy && _asFrontProxy is null)
-            throw new IOException("the user can only be asserted with a front proxy's certificate: set CHEOPS_UPSTREAM_CERT and _KEY for this service, with https");
+            throw new IOException("the user can only be asserted with a front proxy's certificate: "
+                + "set CHEOPS_UPSTREAM_CERT and _KEY for this service, with https");
         var transport = await TcpDialer.ConnectAsync(_address.Host, _address.Port, cancellation);
         if (_plain is null) return new BufferedChannel(transport);
         return new BufferedChannel(await TlsTransport.DialAsync(transport, (asFrontProxy ? _asFrontProxy : _plain)!, cancellation));

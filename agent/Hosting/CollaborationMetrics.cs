@@ -6,7 +6,9 @@ using Cheops.Agent.Requests;
 
 namespace Cheops.Agent.Hosting;
 
-/// <summary>Metrics of plans, and of requests sent to instances here and at other sites, under OpenTelemetry's name for HTTP clients.</summary>
+/// <summary>
+/// Metrics of plans, and of requests sent to instances here and at other sites, under OpenTelemetry's name for HTTP clients.
+/// </summary>
 internal static class CollaborationMetrics
 {
     public static void Write(MetricsWriter metrics, PlanCounters plans, CallCounters calls, LocatorCounters? elsewhere)
@@ -29,7 +31,8 @@ internal static class CollaborationMetrics
             "http_client_request_duration_seconds", MetricKind.Histogram,
             "Time until the response's headers arrive from another site, or from the service at this site if cheops_peer is empty.");
         foreach (var (service, peer, sending) in sendings)
-            InterceptionMetrics.Durations(metrics, sending.Durations, new MetricLabel("cheops_service", service), new MetricLabel("cheops_peer", peer));
+            InterceptionMetrics.Durations(
+                metrics, sending.Durations, new MetricLabel("cheops_service", service), new MetricLabel("cheops_peer", peer));
 
         metrics.Metric(
             "cheops_attempts_total", MetricKind.Counter,
@@ -38,7 +41,8 @@ internal static class CollaborationMetrics
         foreach (var (service, peer, sending) in sendings)
         {
             foreach (var kind in Enum.GetValues<AttemptKind>())
-                metrics.Sample(sending.Outcomes(kind), new MetricLabel("cheops_service", service), new MetricLabel("cheops_peer", peer), new MetricLabel("outcome", NameOf(kind)));
+                metrics.Sample(sending.Outcomes(kind), new MetricLabel("cheops_service", service), new MetricLabel("cheops_peer", peer),
+                    new MetricLabel("outcome", NameOf(kind)));
         }
     }
 

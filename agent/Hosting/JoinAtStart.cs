@@ -5,7 +5,9 @@ using Microsoft.Extensions.Logging;
 
 namespace Cheops.Agent.Hosting;
 
-/// <summary>Joins the mesh with CHEOPS_JOIN, for images that carry their invitation: what needs no other site is served meanwhile.</summary>
+/// <summary>
+/// Joins the mesh with CHEOPS_JOIN, for images that carry their invitation: what needs no other site is served meanwhile.
+/// </summary>
 /// <remarks>Nobody is there to try again, so only a failure that <see cref="JoinException.IsFinal"/> ends the attempts.</remarks>
 internal sealed partial class JoinAtStart : IAsyncDisposable
 {

@@ -20,7 +20,8 @@ internal static class LinkTls
     /// <param name="calls">Whether this site made the link.</param>
     /// <param name="cancellation">Ends the handshake.</param>
     /// <exception cref="IOException">The other end did not prove who it is, or this site cannot.</exception>
-    public static async ValueTask<ByteTransport> SecureAsync(ByteTransport bytes, Func<ValueTask<LinkIdentity>> identify, bool calls, CancellationToken cancellation)
+    public static async ValueTask<ByteTransport> SecureAsync(
+        ByteTransport bytes, Func<ValueTask<LinkIdentity>> identify, bool calls, CancellationToken cancellation)
     {
         try
         {
@@ -32,7 +33,8 @@ internal static class LinkTls
             var options = TlsOptions.ForServer(own, authorities);
             var isBelieved = options.RemoteCertificateValidationCallback!;
             options.RemoteCertificateValidationCallback = (sender, certificate, chain, errors) =>
-                certificate is X509Certificate2 its && its.MatchesHostname(name, allowWildcards: false, allowCommonName: false) && isBelieved(sender, its, chain, errors);
+                certificate is X509Certificate2 its && its.MatchesHostname(name, allowWildcards: false, allowCommonName: false)
+                && isBelieved(sender, its, chain, errors);
             return await TlsTransport.ServeAsync(bytes, options, cancellation);
         }
         catch (IOException)

@@ -10,8 +10,8 @@ using Cheops.Agent.Support;
 namespace Cheops.Agent.Hosting;
 
 /// <summary>
-/// Which sites of CHEOPS_PEERS are linked as it says, which proves no name: none where the operator wants proof from all, and none whose name
-/// was ever proven. Who is refused stays known, as a site that is down for that reason.
+/// Which sites of CHEOPS_PEERS are linked as it says, which proves no name: none where the operator wants proof from all, and none whose
+/// name was ever proven. Who is refused stays known, as a site that is down for that reason.
 /// </summary>
 internal sealed class NamedPeers
 {
@@ -107,9 +107,11 @@ internal sealed class NamedPeers
             }
             else
             {
-                var reason = $"{(proven.Contains(site) ? "its name was proven once" : "CHEOPS_PROOF=required")} at {settings.Site}, and a link of CHEOPS_PEERS proves no name: "
+                var reason = $"{(proven.Contains(site) ? "its name was proven once" : "CHEOPS_PROOF=required")} at {settings.Site}, "
+                    + $"and a link of CHEOPS_PEERS proves no name: "
                     + $"link the two by invitation (cheops invite, cheops join), or remove {site} from CHEOPS_PEERS";
-                choice.Refused.Add(new OccasionalSite("", new SiteStatus { Name = site, State = SiteState.Down, IsOccasional = true, Reason = reason }));
+                choice.Refused.Add(
+                    new OccasionalSite("", new SiteStatus { Name = site, State = SiteState.Down, IsOccasional = true, Reason = reason }));
                 choice.Lines.Add($"{site} is not linked: {reason}");
             }
         }

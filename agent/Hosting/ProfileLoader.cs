@@ -14,8 +14,11 @@ public static class ProfileLoader
     /// <summary>Reads them all.</summary>
     /// <param name="references">What the settings name.</param>
     /// <param name="mistakes">Every mistake, each naming its profile and JSON path.</param>
-    /// <param name="services">The services of this site; a profile that describes none of them is a warning. None: nothing is said of that.</param>
-    public static ProfileSet Load(ImmutableArray<ProfileReference> references, out ImmutableArray<SettingMistake> mistakes, params ReadOnlySpan<string> services)
+    /// <param name="services">
+    /// The services of this site; a profile that describes none of them is a warning. None: nothing is said of that.
+    /// </param>
+    public static ProfileSet Load(
+        ImmutableArray<ProfileReference> references, out ImmutableArray<SettingMistake> mistakes, params ReadOnlySpan<string> services)
     {
         var found = ImmutableArray.CreateBuilder<SettingMistake>();
         var profiles = new List<Profile>();
@@ -23,7 +26,8 @@ public static class ProfileLoader
         {
             if (Read(reference, found) is not { } profile) continue;
             profiles.Add(profile);
-            if (services.Length > 0 && !profile.Services.ContainsKey(Profile.AnyService) && !services.ContainsAny([.. profile.Services.Keys]))
+            if (services.Length > 0 && !profile.Services.ContainsKey(Profile.AnyService)
+                && !services.ContainsAny([.. profile.Services.Keys]))
                 found.Add(Unused(reference, profile, [.. services]));
         }
 
@@ -54,14 +58,17 @@ public static class ProfileLoader
             if (profile.Resources.Values.All(static resource => resource.Collection.IsConvention))
                 yield return new SettingMistake(variable, $"no profile describes the creates of {service.Name}; start one with 'cheops "
                     + $"profile infer', or set {variable} to an empty value");
-            else if (named is not null && profile.Identity != IdentityRule.ServiceCredential && profile.Resources.Values.All(static resource => resource.Contains.Length == 0))
-                yield return new SettingMistake(variable, $"'{Shown.Of(named.Place)}': {service.Name} has neither namespaces nor projects; give a scope alone");
+            else if (named is not null && profile.Identity != IdentityRule.ServiceCredential
+                && profile.Resources.Values.All(static resource => resource.Contains.Length == 0))
+                yield return new SettingMistake(
+                    variable, $"'{Shown.Of(named.Place)}': {service.Name} has neither namespaces nor projects; give a scope alone");
             else if (named is not null && profile is { Identity: IdentityRule.ServiceCredential, Rules.Identity.Service: var issuer }
                 && settings.Services.All(one => one.Name != issuer))
                 yield return new SettingMistake(
                     variable,
                     $"'{Shown.Of(named.Place)}': a request's project is looked up in {issuer}, which is not in {Variables.Services}");
-            foreach (var site in service.DefaultScopes.SelectMany(static one => one.Sites).Distinct().Where(site => site != settings.Site && !settings.Mesh.Peers.IsEmpty && settings.Mesh.Peers.All(peer => peer.Site != site)))
+            foreach (var site in service.DefaultScopes.SelectMany(static one => one.Sites).Distinct()
+                .Where(site => site != settings.Site && !settings.Mesh.Peers.IsEmpty && settings.Mesh.Peers.All(peer => peer.Site != site)))
                 yield return new SettingMistake(
                     variable, $"'{site}' is not in {Variables.Peers}: creates with this default are refused until a site of that name is "
                     + $"linked{NearestName.Hint(site, settings.Mesh.Peers.Select(peer => peer.Site))}")
@@ -77,7 +84,8 @@ public static class ProfileLoader
         var remedy = reference.IsFile ? "call the service the same in both" : "give the services these names in CHEOPS_SERVICES";
         return new SettingMistake(
             "CHEOPS_PROFILES",
-            $"{reference.Name} applies to no service of this site: it describes {string.Join(", ", described)}, and CHEOPS_SERVICES names {string.Join(", ", services)}; {remedy}")
+            $"{reference.Name} applies to no service of this site: it describes {string.Join(", ", described)}, "
+                + $"and CHEOPS_SERVICES names {string.Join(", ", services)}; {remedy}")
         { IsWarning = true };
     }
 
@@ -90,7 +98,8 @@ public static class ProfileLoader
             {
                 mistakes.Add(new SettingMistake(
                     "CHEOPS_PROFILES",
-                    $"no profile '{reference.Name}' is built in; there are {string.Join(", ", BuiltInProfiles.Names)}{NearestName.Hint(reference.Name, BuiltInProfiles.Names)}, "
+                    $"no profile '{reference.Name}' is built in; there are {string.Join(", ", BuiltInProfiles.Names)}"
+                        + $"{NearestName.Hint(reference.Name, BuiltInProfiles.Names)}, "
                     + "and files, whose names end in .json"));
             }
 

@@ -17,7 +17,8 @@ internal sealed class ReplicationStores : IAsyncDisposable
     private readonly GroupLogRecovery _groups;
     private readonly LogRetention _retention = new();
 
-    private ReplicationStores(FasterOperationLog log, GroupLogRecovery groups, Journal.Recovery journal, FasterReplicantTable table, FileContentStore contents)
+    private ReplicationStores(
+        FasterOperationLog log, GroupLogRecovery groups, Journal.Recovery journal, FasterReplicantTable table, FileContentStore contents)
     {
         (_log, _groups, Table, Contents) = (log, groups, table, contents);
         Journal = journal.Open(log, _retention);
@@ -32,7 +33,9 @@ internal sealed class ReplicationStores : IAsyncDisposable
     /// <summary>This site's own notes.</summary>
     public Journal Journal { get; }
 
-    /// <summary>Opens everything; what a crash left is repaired. Data that have lost what others were told of get a new incarnation.</summary>
+    /// <summary>
+    /// Opens everything; what a crash left is repaired. Data that have lost what others were told of get a new incarnation.
+    /// </summary>
     /// <param name="data">The data directory.</param>
     /// <param name="time">The clock.</param>
     /// <param name="tell">Told what was recovered.</param>
@@ -69,7 +72,8 @@ internal sealed class ReplicationStores : IAsyncDisposable
         var stores = new ReplicationStores(log, groups, journal, table, contents);
         tell(
             $"recovered {log.Recovery.Records} records of the operation log ({log.DiskBytes >> 20} MiB), groups: {groups.GroupCount}, "
-            + $"and {table.Count} entries of the replicant table ({table.DiskBytes >> 20} MiB) in {time.GetElapsedTime(begun).TotalMilliseconds:F0} ms");
+            + $"and {table.Count} entries of the replicant table ({table.DiskBytes >> 20} MiB) in "
+            + $"{time.GetElapsedTime(begun).TotalMilliseconds:F0} ms");
         return stores;
 
         (FasterOperationLog Log, GroupLogRecovery Groups, Journal.Recovery Journal) OpenLog()

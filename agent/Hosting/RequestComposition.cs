@@ -97,7 +97,10 @@ internal static class RequestComposition
             OneSite = oneSite,
             Elsewhere = parts.Replication is { } from
                 ? new ShownHereRequests(
-                    parts.Site, siteClient, parts.Mesh, from.Index, parts.Bodies, users, [new PlacesShown(parts.Site, siteClient, from.Index), .. parts.Mirroring is { } shown ? [shown.Shown] : (IShownHere[])[]], spread,
+                    parts.Site, siteClient, parts.Mesh, from.Index, parts.Bodies, users,
+                    [new PlacesShown(parts.Site, siteClient, from.Index),
+                        .. parts.Mirroring is { } shown ? [shown.Shown] : (IShownHere[])[]],
+                    spread,
                     new DividedLists(
                         parts.Site, siteClient, parts.Mesh, from.Index, users,
                         from.CollectionRequests(

@@ -76,7 +76,8 @@ internal static class ServerCheck
                 var what = version is null
                     ? "does not identify itself as nats-server (--version)"
                     : $"is nats-server {version}, which is too old";
-                if (version is null || version < ConfigurationCheck.Oldest) mistakes.Add(new SettingMistake(Variables.NatsServer, $"{program} {what}; {Remedy}") { IsWarning = true });
+                if (version is null || version < ConfigurationCheck.Oldest)
+                    mistakes.Add(new SettingMistake(Variables.NatsServer, $"{program} {what}; {Remedy}") { IsWarning = true });
             }
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException or Win32Exception)

@@ -37,7 +37,8 @@ internal sealed class ServiceWatch : IAsyncDisposable
     /// <param name="time">The clock.</param>
     /// <param name="publish">Takes all services that do not answer, whenever that has changed.</param>
     public ServiceWatch(
-        IEnumerable<LocalService> services, Func<string, ConnectAsync> connect, IServiceClient client, TimeProvider time, Action<ImmutableDictionary<string, string>> publish)
+        IEnumerable<LocalService> services, Func<string, ConnectAsync> connect, IServiceClient client, TimeProvider time,
+        Action<ImmutableDictionary<string, string>> publish)
     {
         _services = [.. services.Select(service => new Watched(service, connect(service.Name)))];
         (_client, _time, _publish) = (client, time, publish);
@@ -74,8 +75,10 @@ internal sealed class ServiceWatch : IAsyncDisposable
             while (true)
             {
                 var found = await Task.WhenAll(_services.Select(async service => (service.Name, Reason: await LookAsync(service))));
-                var troubles = found.Where(one => one.Reason.Length > 0).ToImmutableDictionary(one => one.Name, one => one.Reason[..Math.Min(one.Reason.Length, ReasonLengthMax)]);
-                if (troubles.Count != _troubles.Count || troubles.Any(one => _troubles.GetValueOrDefault(one.Key) != one.Value)) _publish(_troubles = troubles);
+                var troubles = found.Where(one => one.Reason.Length > 0)
+                    .ToImmutableDictionary(one => one.Name, one => one.Reason[..Math.Min(one.Reason.Length, ReasonLengthMax)]);
+                if (troubles.Count != _troubles.Count || troubles.Any(one => _troubles.GetValueOrDefault(one.Key) != one.Value))
+                    _publish(_troubles = troubles);
                 await Task.Delay(TimeSpan.FromMilliseconds(ServiceLookMs), _time, _ending.Token);
             }
         }

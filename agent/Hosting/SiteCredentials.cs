@@ -19,7 +19,8 @@ internal static class SiteCredentials
 
         // An identity service is checked by the same authorities as the service whose tokens it gives.
         ValueTask<Channel> DialAsync(string service, UpstreamAddress address, CancellationToken cancellation) =>
-            new ServiceConnector(settings().Services.First(one => one.Name == service) with { Upstream = address }).ConnectAsync(asFrontProxy: false, cancellation);
+            new ServiceConnector(settings().Services.First(one => one.Name == service) with { Upstream = address })
+                .ConnectAsync(asFrontProxy: false, cancellation);
     }
 
     /// <summary>What is wrong with the file of a service credential; empty for nothing.</summary>
@@ -27,5 +28,6 @@ internal static class SiteCredentials
 
     /// <summary>The files, by service.</summary>
     public static ImmutableDictionary<string, string> FilesOf(AgentSettings settings) =>
-        settings.Services.Where(service => service.CredentialFile is not null).ToImmutableDictionary(service => service.Name, service => service.CredentialFile!);
+        settings.Services.Where(service => service.CredentialFile is not null)
+            .ToImmutableDictionary(service => service.Name, service => service.CredentialFile!);
 }

@@ -54,7 +54,9 @@ internal static class SiteMesh
     public static IPEndPoint MembersListen(AgentSettings settings, IPEndPoint? before)
     {
         var (listen, isTaken) = (settings.Mesh.Listen, !settings.Mesh.Peers.IsEmpty);
-        var beside = listen is null ? new IPEndPoint(IPAddress.Any, Joining.DefaultPort) : new IPEndPoint(listen.Address, listen.Port < IPEndPoint.MaxPort ? listen.Port + 1 : Joining.DefaultPort);
+        var beside = listen is null
+            ? new IPEndPoint(IPAddress.Any, Joining.DefaultPort)
+            : new IPEndPoint(listen.Address, listen.Port < IPEndPoint.MaxPort ? listen.Port + 1 : Joining.DefaultPort);
 
         // Also when the last site was taken out of CHEOPS_PEERS: who dials this one would not hear of another port.
         if (listen is not null && !isTaken) return before?.Port == beside.Port ? beside : listen;

@@ -64,7 +64,8 @@ internal sealed class VersionWatch : IAsyncDisposable
     private async Task AskAllAsync()
     {
         var found = await Task.WhenAll(_asked.Select(AskAsync));
-        var versions = _versions.SetItems(found.Where(one => one.Version.Length > 0).Select(one => KeyValuePair.Create(one.Service, one.Version)));
+        var versions = _versions.SetItems(
+            found.Where(one => one.Version.Length > 0).Select(one => KeyValuePair.Create(one.Service, one.Version)));
         if (versions == _versions) return;
         _versions = versions;
         _publish(versions);

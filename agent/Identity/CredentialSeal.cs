@@ -107,7 +107,8 @@ public sealed class CredentialSeal : IDisposable
             var sealedBytes = new byte[PointSize + TagSize + credential.Length];
             point.CopyTo(sealedBytes, 0);
             using var cipher = new AesGcm(KeyOf(ephemeral, site, point, Info), TagSize);
-            cipher.Encrypt(Nonce, credential, sealedBytes.AsSpan(PointSize + TagSize), sealedBytes.AsSpan(PointSize, TagSize), ContextOf(operation));
+            cipher.Encrypt(
+                Nonce, credential, sealedBytes.AsSpan(PointSize + TagSize), sealedBytes.AsSpan(PointSize, TagSize), ContextOf(operation));
             return sealedBytes;
         }
         catch (Exception e) when (e is CryptographicException or FormatException)

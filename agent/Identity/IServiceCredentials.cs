@@ -19,7 +19,9 @@ public interface IServiceCredentials
     /// <exception cref="IOException">None could be obtained; the message says why, and holds no secret.</exception>
     ValueTask<ReadOnlyMemory<byte>> GetAsync(string service, ReadOnlyMemory<byte> refused, CancellationToken cancellation);
 
-    /// <summary>Whether the credential is one of an identity service that tells whose tokens are, and what is made belongs to a project.</summary>
+    /// <summary>
+    /// Whether the credential is one of an identity service that tells whose tokens are, and what is made belongs to a project.
+    /// </summary>
     bool KnowsUsers(string service) => false;
 
     /// <summary>The field lines by which what is made belongs to a project, where the credential's user has a role in it.</summary>

@@ -145,7 +145,8 @@ internal sealed class ServiceCredentials(ImmutableArray<ICredentialFormat> forma
 internal static class CredentialFile
 {
     private const UnixFileMode Others =
-        UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.GroupExecute | UnixFileMode.OtherRead | UnixFileMode.OtherWrite | UnixFileMode.OtherExecute;
+        UnixFileMode.GroupRead | UnixFileMode.GroupWrite | UnixFileMode.GroupExecute | UnixFileMode.OtherRead | UnixFileMode.OtherWrite
+        | UnixFileMode.OtherExecute;
 
     /// <summary>Reads a file.</summary>
     /// <param name="file">Its path; whoever else may do something with it makes it unusable.</param>

@@ -19,10 +19,14 @@ public sealed class SiteKeys
     private bool _hasFailed;
 
     /// <summary>The keys that were kept.</summary>
-    /// <param name="kept">What <paramref name="keep"/> was given last; empty for nothing. Lines that are none are passed over: the keys are heard again.</param>
+    /// <param name="kept">
+    /// What <paramref name="keep"/> was given last; empty for nothing. Lines that are none are passed over: the keys are heard again.
+    /// </param>
     /// <param name="keep">Keeps text durably in place of the one before; throws <see cref="IOException"/> when it cannot.</param>
     /// <param name="warn">Told once when keys cannot be kept; that is tried again each time.</param>
-    /// <param name="what">What is kept, for a person: something else than keys that sites tell of themselves is kept in the same way.</param>
+    /// <param name="what">
+    /// What is kept, for a person: something else than keys that sites tell of themselves is kept in the same way.
+    /// </param>
     public SiteKeys(
         string kept, Action<string> keep, Action<string> warn, string what = "the keys that encrypt credentials for other sites")
     {
@@ -49,7 +53,8 @@ public sealed class SiteKeys
         }
 
         var text = new StringBuilder();
-        foreach (var (site, key) in _keys.OrderBy(pair => pair.Key, StringComparer.Ordinal)) text.Append(site).Append(' ').Append(key).Append('\n');
+        foreach (var (site, key) in _keys.OrderBy(pair => pair.Key, StringComparer.Ordinal))
+            text.Append(site).Append(' ').Append(key).Append('\n');
         if (text.Equals(_kept.AsSpan())) return;
         try
         {

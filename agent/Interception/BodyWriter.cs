@@ -14,7 +14,8 @@ internal static class BodyWriter
     public static bool TryGather(PipeWriter output, BodyFraming framing, ReadOnlyMemory<byte> piece)
     {
         if (output.UnflushedBytes + piece.Length > Bounds.JoinedSendSizeMax) return false;
-        if (framing == BodyFraming.Chunked) output.Advance(HeadWriter.WriteChunkHead(output.GetSpan(HeadWriter.ChunkHeadSizeMax), piece.Length));
+        if (framing == BodyFraming.Chunked)
+            output.Advance(HeadWriter.WriteChunkHead(output.GetSpan(HeadWriter.ChunkHeadSizeMax), piece.Length));
         output.Write(piece.Span);
         if (framing == BodyFraming.Chunked) output.Write("\r\n"u8);
         return true;

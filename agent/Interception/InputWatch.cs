@@ -85,7 +85,8 @@ internal sealed class InputWatch : IValueTaskSource<ReadResult>
 
         // Before the claim: whoever completes the read uses it at once.
         _source.Reset();
-        if (Interlocked.CompareExchange(ref _state, State.Claimed, State.Posted) == State.Posted) return new ValueTask<ReadResult>(this, _source.Version);
+        if (Interlocked.CompareExchange(ref _state, State.Claimed, State.Posted) == State.Posted)
+            return new ValueTask<ReadResult>(this, _source.Version);
 
         _state = State.Idle;
         return _error is { } error ? ValueTask.FromException<ReadResult>(error) : new ValueTask<ReadResult>(_result);

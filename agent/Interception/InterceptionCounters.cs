@@ -50,7 +50,8 @@ public sealed class InterceptionCounters
     public RequestDurations Durations { get; } = new();
 
     /// <summary>Requests answered to the end, by the class of the status (1 to 5); 0 counts those never answered.</summary>
-    public long Answered(int statusClass) => Durations.All.Where(series => series.Status / 100 == statusClass).Sum(series => series.Count) - Interlocked.Read(ref _cut[statusClass]);
+    public long Answered(int statusClass) => Durations.All.Where(series => series.Status / 100 == statusClass).Sum(series => series.Count)
+        - Interlocked.Read(ref _cut[statusClass]);
 
     /// <summary>Requests whose answer began and broke off.</summary>
     public long Cut => _cut.Sum();
@@ -62,11 +63,13 @@ public sealed class InterceptionCounters
     public IEnumerable<(string Method, string Scheme, long Active)> ActiveByKind()
     {
         // What is over is counted first: it had begun by then.
-        var over = Durations.All.GroupBy(series => (series.MethodName, series.Scheme)).ToDictionary(kind => kind.Key, kind => kind.Sum(series => series.Count));
+        var over = Durations.All.GroupBy(series => (series.MethodName, series.Scheme))
+            .ToDictionary(kind => kind.Key, kind => kind.Sum(series => series.Count));
         for (var i = 0; i < _begun.Length; i++)
         {
             var kind = (MethodName: DurationSeries.NameOf((HttpMethod)(i / 2)), Scheme: i % 2 == 1 ? "https" : "http");
-            if (Interlocked.Read(ref _begun[i]) is > 0 and var begun) yield return (kind.MethodName, kind.Scheme, begun - over.GetValueOrDefault(kind));
+            if (Interlocked.Read(ref _begun[i]) is > 0 and var begun)
+                yield return (kind.MethodName, kind.Scheme, begun - over.GetValueOrDefault(kind));
         }
     }
 

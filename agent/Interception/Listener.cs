@@ -212,7 +212,9 @@ public sealed class Listener : IAsyncDisposable
         _handshakes.TryRemove(socket, out _);
     }
 
-    /// <summary>Takes no more connections, and ends those that wait for a request or still shake hands. The context says that it drains.</summary>
+    /// <summary>
+    /// Takes no more connections, and ends those that wait for a request or still shake hands. The context says that it drains.
+    /// </summary>
     public void StopAccepting()
     {
         EndHandshakes();

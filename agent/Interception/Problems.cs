@@ -5,7 +5,10 @@ using Cheops.Store;
 
 namespace Cheops.Agent.Interception;
 
-/// <summary>The failures that interception itself answers, or ends a connection for: one place turns errors into answers. The exchange adds site and service.</summary>
+/// <summary>
+/// The failures that interception itself answers, or ends a connection for: one place turns errors into answers. The exchange adds site and
+/// service.
+/// </summary>
 internal static class Problems
 {
     public static Problem Refused(HttpRefusal refusal) => new()

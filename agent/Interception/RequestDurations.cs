@@ -3,7 +3,10 @@ using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Agent.Interception;
 
-/// <summary>How long requests took, by what OpenTelemetry tells requests apart by: method, scheme and status. Counting allocates with the first of each only.</summary>
+/// <summary>
+/// How long requests took, by what OpenTelemetry tells requests apart by: method, scheme and status. Counting allocates with the first of
+/// each only.
+/// </summary>
 public sealed class RequestDurations
 {
     /// <summary>
@@ -12,7 +15,8 @@ public sealed class RequestDurations
     internal const int DurationSeriesMax = 256;
 
     /// <summary>Upper bounds of the buckets in seconds, as OpenTelemetry advises for HTTP.</summary>
-    public static readonly ImmutableArray<double> BucketBounds = [0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2.5, 5, 7.5, 10];
+    public static readonly ImmutableArray<double> BucketBounds =
+        [0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2.5, 5, 7.5, 10];
 
     private const int StatusMin = 100, StatusMax = 599;
 
@@ -23,7 +27,8 @@ public sealed class RequestDurations
     private int _count;
 
     /// <summary>All series, in the order of method, scheme and status.</summary>
-    public IEnumerable<DurationSeries> All => _kinds.Where(kind => kind is not null).SelectMany(kind => kind!).Where(series => series is not null)!;
+    public IEnumerable<DurationSeries> All =>
+        _kinds.Where(kind => kind is not null).SelectMany(kind => kind!).Where(series => series is not null)!;
 
     /// <summary>Counts one request.</summary>
     /// <param name="method">Its method.</param>

@@ -43,7 +43,10 @@ public sealed record ServerContext(
 /// <summary>Told of every request that Cheops itself refused or failed, once.</summary>
 public interface IRequestLog
 {
-    /// <summary>A request was answered by Cheops, or through no doing of its client's not at all or not to the end: <see cref="Exchange.Failure"/> tells why.</summary>
+    /// <summary>
+    /// A request was answered by Cheops, or through no doing of its client's not at all or not to the end: <see cref="Exchange.Failure"/>
+    /// tells why.
+    /// </summary>
     void Failed(Exchange exchange);
 
     /// <summary>An error that nobody expected.</summary>
@@ -254,7 +257,8 @@ public sealed class ServerConnection
 
     private void ThrowIfUnanswered()
     {
-        if (!_exchange.AnswerStarted && !_exchange.ClientGone) throw new InvalidOperationException("the handler returned without an answer");
+        if (!_exchange.AnswerStarted && !_exchange.ClientGone)
+            throw new InvalidOperationException("the handler returned without an answer");
     }
 
     private void Ended(long started)

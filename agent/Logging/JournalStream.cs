@@ -4,8 +4,8 @@ using System.Runtime.InteropServices;
 namespace Cheops.Agent.Logging;
 
 /// <summary>
-/// Tells whether a stream goes to systemd's journal: <c>JOURNAL_STREAM</c> names the device and inode of the one that does (systemd.exec(5)). The
-/// variable alone says nothing: whoever is started from a service has it too, wherever its output goes.
+/// Tells whether a stream goes to systemd's journal: <c>JOURNAL_STREAM</c> names the device and inode of the one that does
+/// (systemd.exec(5)). The variable alone says nothing: whoever is started from a service has it too, wherever its output goes.
 /// </summary>
 internal static unsafe partial class JournalStream
 {

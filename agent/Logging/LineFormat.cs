@@ -30,7 +30,8 @@ public sealed class LineFormat(bool forJournal)
     /// <param name="values">Its values by name.</param>
     /// <param name="error">The exception behind it.</param>
     public string Format(
-        DateTimeOffset at, LogLevel level, string part, string name, string message, IEnumerable<KeyValuePair<string, object?>>? values, Exception? error)
+        DateTimeOffset at, LogLevel level, string part, string name, string message, IEnumerable<KeyValuePair<string, object?>>? values,
+        Exception? error)
     {
         var line = new StringBuilder(256);
         if (forJournal)
@@ -45,7 +46,8 @@ public sealed class LineFormat(bool forJournal)
         foreach (var (key, value) in values ?? [])
         {
             // What the message says already is not said twice.
-            if (key != OriginalFormat && !template.Contains($"{{{key}}}", StringComparison.Ordinal)) Append(line, KeyOf(key), IsSecret(key) ? "[not logged]" : Print(value));
+            if (key != OriginalFormat && !template.Contains($"{{{key}}}", StringComparison.Ordinal))
+                Append(line, KeyOf(key), IsSecret(key) ? "[not logged]" : Print(value));
         }
 
         if (error is not null) Append(line, "error", level >= LogLevel.Error ? error.ToString() : error.Message);
@@ -74,7 +76,8 @@ public sealed class LineFormat(bool forJournal)
     private static bool IsSecret(string key) => Array.Exists(SecretNames, name => key.Contains(name, StringComparison.OrdinalIgnoreCase));
 
     // "RetrySafe" in a message's template is written retrySafe.
-    private static string KeyOf(string key) => key.Length > 0 && char.IsAsciiLetterUpper(key[0]) ? char.ToLowerInvariant(key[0]) + key[1..] : key;
+    private static string KeyOf(string key) =>
+        key.Length > 0 && char.IsAsciiLetterUpper(key[0]) ? char.ToLowerInvariant(key[0]) + key[1..] : key;
 
     private static string Print(object? value) => value switch
     {

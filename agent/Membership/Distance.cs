@@ -3,7 +3,9 @@ using Cheops.Agent.Transport;
 
 namespace Cheops.Agent.Membership;
 
-/// <summary>How far another site is, without a link: the kernel times the handshake of a connection, however busy either agent is.</summary>
+/// <summary>
+/// How far another site is, without a link: the kernel times the handshake of a connection, however busy either agent is.
+/// </summary>
 internal static class Distance
 {
     /// <summary>How long a site may take to answer when its distance is measured.</summary>

@@ -146,7 +146,8 @@ internal static class Joining
         progress?.Enter(Phase.Connecting, [line.Inviter]);
         await using var call = await ConnectAsync(line, certificate, time, cancellation);
         progress?.Enter(Phase.Joining, [line.Inviter]);
-        var greeting = JoinTalk.ReadGreeting(await call.AskAsync(JoinTalk.Greet, default, cancellation), out var refusal) ?? throw Refused(refusal, line);
+        var greeting = JoinTalk.ReadGreeting(await call.AskAsync(JoinTalk.Greet, default, cancellation), out var refusal)
+            ?? throw Refused(refusal, line);
         CheckClock(greeting.Time, line, time, warn);
         using var authority = SiteAuthority.Open(state);
         var own = SiteEntry.Make(
@@ -209,7 +210,8 @@ internal static class Joining
         }
     }
 
-    private static async Task<LeafCall> ConnectAsync(JoinLine line, X509Certificate2 certificate, TimeProvider time, CancellationToken cancellation)
+    private static async Task<LeafCall> ConnectAsync(
+        JoinLine line, X509Certificate2 certificate, TimeProvider time, CancellationToken cancellation)
     {
         // The server there may not listen yet, or be started again just now since another site comes or goes.
         var failures = new ConcurrentDictionary<string, LeafException>();

@@ -10,7 +10,10 @@ using Cheops.Store;
 
 namespace Cheops.Agent.Membership;
 
-/// <summary>This site's membership as it is kept, with the key that it has for it, and which of the others are up. All that a site does as a member begins here.</summary>
+/// <summary>
+/// This site's membership as it is kept, with the key that it has for it, and which of the others are up. All that a site does as a member
+/// begins here.
+/// </summary>
 /// <param name="parts">What membership is made from.</param>
 internal sealed class KeptMembership(MembersParts parts) : IDisposable
 {
@@ -152,8 +155,8 @@ internal sealed class KeptMembership(MembersParts parts) : IDisposable
     }
 
     /// <summary>
-    /// Takes in what others tell of sites. While much is new it is kept every few seconds only: what is lost in a crash is told again. That a
-    /// site was removed, or has to prove its name from now on, is kept at once.
+    /// Takes in what others tell of sites. While much is new it is kept every few seconds only: what is lost in a crash is told again. That
+    /// a site was removed, or has to prove its name from now on, is kept at once.
     /// </summary>
     /// <exception cref="IOException">It cannot be kept, or there is no membership any more.</exception>
     public MemberState Learn(Catalog news)
@@ -244,7 +247,8 @@ internal sealed class KeptMembership(MembersParts parts) : IDisposable
     /// <summary>The invited sites with lasting links that are up.</summary>
     public IEnumerable<SiteEntry> UpNow(MemberState state)
     {
-        var up = parts.Mesh.Sites.Where(site => site is { IsSelf: false, IsOccasional: false, State: SiteState.Up or SiteState.Draining }).Select(site => site.Name).ToHashSet();
+        var up = parts.Mesh.Sites.Where(site => site is { IsSelf: false, IsOccasional: false, State: SiteState.Up or SiteState.Draining })
+            .Select(site => site.Name).ToHashSet();
         return state.Others.Where(other => up.Contains(other.Site) && IsLinked(state, other));
     }
 
@@ -306,7 +310,8 @@ internal sealed class KeptMembership(MembersParts parts) : IDisposable
     }
 
     /// <summary>The addresses at which this machine may be reached.</summary>
-    public ImmutableArray<string> AddressesOf(MemberState state) => OwnAddresses.Of(parts.Listen(IPEndPoint.Parse(state.Listen)), state.GivenAddresses);
+    public ImmutableArray<string> AddressesOf(MemberState state) =>
+        OwnAddresses.Of(parts.Listen(IPEndPoint.Parse(state.Listen)), state.GivenAddresses);
 
     /// <summary>Has the links looked at anew at once.</summary>
     public void Wake()

@@ -58,7 +58,8 @@ internal sealed class LinkIdentities(MembersParts parts, KeptMembership kept, Me
 
     private async Task<ReadOnlyMemory<byte>> GivenByAsync(MemberState state, SiteEntry other)
     {
-        if ((state.Certificates.TryGetValue(other.Key, out var given) || _given.TryGetValue(other.Key, out given)) && IsGood(given)) return given.Control;
+        if ((state.Certificates.TryGetValue(other.Key, out var given) || _given.TryGetValue(other.Key, out given)) && IsGood(given))
+            return given.Control;
         var between = RelayChoice.Next(other.Site, parts.Mesh.Sites, 0).ToArray();
         foreach (var asked in state.Others.Where(one => between.Contains(one.Site)))
         {

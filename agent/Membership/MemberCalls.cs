@@ -11,7 +11,9 @@ internal static class MemberCalls
     /// <summary>The service name under which members talk; no application's can be called so.</summary>
     public const string LinkService = "cheops.members";
 
-    /// <summary>Tells what is new of all sites, and compares what both know (<see cref="State.Telling"/>). The version before answers 403.</summary>
+    /// <summary>
+    /// Tells what is new of all sites, and compares what both know (<see cref="State.Telling"/>). The version before answers 403.
+    /// </summary>
     public const string NewsPath = "/news";
 
     /// <summary>Gives all that one knows of all sites for all that the other does, as the version before asks.</summary>

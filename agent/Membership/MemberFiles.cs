@@ -27,7 +27,9 @@ internal sealed class MemberFiles(string directory)
     /// <param name="hasMoved">Whether this site has moved, and not told it yet: it dials whom it can.</param>
     /// <param name="now">The time, in milliseconds since 1970.</param>
     /// <exception cref="IOException">A file cannot be written.</exception>
-    public MeshOptions Make(MemberState state, ReadOnlyMemory<byte> shown, IEnumerable<SiteEntry> neighbours, Func<SiteEntry, bool> isBarred, bool hasMoved, long now)
+    public MeshOptions Make(
+        MemberState state, ReadOnlyMemory<byte> shown, IEnumerable<SiteEntry> neighbours, Func<SiteEntry, bool> isBarred,
+        bool hasMoved, long now)
     {
         var folder = _folder.Now;
         var own = state.Own;
@@ -37,7 +39,10 @@ internal sealed class MemberFiles(string directory)
             IsOfMembers = true,
             Site = own.Site,
             Directory = directory,
-            Peers = [.. neighbours.Select(other => new MeshPeer(other.Site, null, 0) { Member = LinkTo(state, other, key, isBarred(other), hasMoved ? other.IsReached : own.Dials(other)) })],
+            Peers = [.. neighbours.Select(other => new MeshPeer(other.Site, null, 0)
+            {
+                Member = LinkTo(state, other, key, isBarred(other), hasMoved ? other.IsReached : own.Dials(other)),
+            })],
             Listen = IPEndPoint.Parse(state.Listen),
             Advertise = own.Facts.Addresses.FirstOrDefault(),
             Tls = new MeshTls(

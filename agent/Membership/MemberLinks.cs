@@ -9,7 +9,9 @@ using Cheops.Proto;
 
 namespace Cheops.Agent.Membership;
 
-/// <summary>Makes the links between invited sites as they are to be: from what is known of the sites, this machine's addresses, and its certificate.</summary>
+/// <summary>
+/// Makes the links between invited sites as they are to be: from what is known of the sites, this machine's addresses, and its certificate.
+/// </summary>
 /// <param name="parts">What membership is made from.</param>
 /// <param name="kept">The membership.</param>
 internal sealed class MemberLinks(MembersParts parts, KeptMembership kept) : IDisposable
@@ -80,12 +82,15 @@ internal sealed class MemberLinks(MembersParts parts, KeptMembership kept) : IDi
             await parts.EndUnproven();
             var neighbourhood = kept.NeighbourhoodOf(state);
             var hasMoved = state.HasMoved(kept.AddressesOf(state));
-            var options = _files.Make(state, _shown, others.Where(other => neighbourhood.AreLinked(state.Own, other)), other => kept.Bar(state, other) is not null, hasMoved, kept.NowMs);
+            var options = _files.Make(state, _shown, others.Where(other => neighbourhood.AreLinked(state.Own, other)),
+                other => kept.Bar(state, other) is not null, hasMoved, kept.NowMs);
 
             // To advertise nothing any more would cost a restart, seconds after a site behind NAT has joined.
             _advertised = options.Advertise ?? _advertised;
             options = options with { Former = FormerOf(state, options.Peers), Advertise = _advertised };
-            var wanted = string.Join('\n', [.. options.Peers.Select(peer => peer.ToString()), .. options.Former.Select(peer => peer.Site), .. options.Doors.Select(door => door.Id), $"{options.Listen} {options.Advertise}"]);
+            var wanted = string.Join('\n',
+                [.. options.Peers.Select(peer => peer.ToString()), .. options.Former.Select(peer => peer.Site),
+                    .. options.Doors.Select(door => door.Id), $"{options.Listen} {options.Advertise}"]);
             if (wanted == _applied && !_files.HaveChanged) return;
             _done = null;
             await parts.Apply(options);
@@ -112,18 +117,21 @@ internal sealed class MemberLinks(MembersParts parts, KeptMembership kept) : IDi
             : $"this site was removed by {removal.By} before it was restored, and is alone now. Run {invite}");
     }
 
-    // Taking an account away costs a restart, and with it all links for a moment. That is not done to a member that only has other neighbours now.
+    // Taking an account away costs a restart, and with it all links for a moment. That is not done to a member that only has other
+    // neighbours now.
     private ImmutableArray<MeshPeer> FormerOf(MemberState state, ImmutableArray<MeshPeer> peers)
     {
         var former = _accounts.RemoveAll(one => peers.Any(peer => peer.Site == one.Site)
-            || one.Member is not { IsTaken: true, Tls: null } link || state.Catalog.Of(link.Key) is not { } other || !kept.MayLink(state, other));
+            || one.Member is not { IsTaken: true, Tls: null } link || state.Catalog.Of(link.Key) is not { } other
+            || !kept.MayLink(state, other));
         return former.Length <= peers.Length ? former : [];
     }
 
     // Who is not listed any more hears it while its link is still there.
     private Task TellStruckOffAsync(MemberState state)
     {
-        var up = parts.Mesh.Sites.Where(site => site is { IsSelf: false, IsOccasional: false, State: SiteState.Up or SiteState.Draining }).Select(site => site.Name).ToHashSet();
+        var up = parts.Mesh.Sites.Where(site => site is { IsSelf: false, IsOccasional: false, State: SiteState.Up or SiteState.Draining })
+            .Select(site => site.Name).ToHashSet();
         return TellAsync(state, state.Others.Where(other => up.Contains(other.Site) && !kept.MayLink(state, other)));
     }
 
@@ -206,12 +214,26 @@ internal sealed class MemberLinks(MembersParts parts, KeptMembership kept) : IDi
             if (!goesAbove) return state;
         }
 
-        facts = facts with { Number = newest.Number + 1, Addresses = addresses, Start = start, Admits = admits, Services = services, At = kept.NowMs, Place = place, Near = near };
+        facts = facts with
+        {
+            Number = newest.Number + 1,
+            Addresses = addresses,
+            Start = start,
+            Admits = admits,
+            Services = services,
+            At = kept.NowMs,
+            Place = place,
+            Near = near,
+        };
         facts = facts with { Admins = admins, Strangers = strangers, ForGroups = forGroups };
 
         // Those who dialed it look at the old address, and cannot be told without a link. So it dials them from now on, as a newcomer does.
         if (isKnown && state.HasMoved(all))
-            facts = facts with { Joined = state.Catalog.Members.Max(one => one.Joined) + 1, Place = place > 0 ? place : (int)Math.Min(own.Joined, int.MaxValue) };
+            facts = facts with
+            {
+                Joined = state.Catalog.Members.Max(one => one.Joined) + 1,
+                Place = place > 0 ? place : (int)Math.Min(own.Joined, int.MaxValue),
+            };
         return state.WithOwn(SiteEntry.Make(facts, kept.Authority.Sign)) with { Listen = listen.ToString() };
     }
 
@@ -243,7 +265,9 @@ internal sealed class MemberLinks(MembersParts parts, KeptMembership kept) : IDi
     {
         var now = parts.Time.GetUtcNow();
         var names = string.Join(',', state.Own.Facts.Addresses);
-        if (_shown.Length > 0 && names == _shownFor && now - _shownAt < TimeSpan.FromDays(Bounds.SiteCertificateDays / 2) && now >= _shownAt.AddDays(-1)) return;
+        if (_shown.Length > 0 && names == _shownFor && now - _shownAt < TimeSpan.FromDays(Bounds.SiteCertificateDays / 2)
+            && now >= _shownAt.AddDays(-1))
+            return;
         _shown = kept.Authority.IssueForItself(state.Own.Facts.LinkKey.Span, state.Own.Facts.Addresses, now);
         (_shownFor, _shownAt) = (names, now);
     }

@@ -6,7 +6,9 @@ using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Membership;
 
-/// <summary>Tells other members what is new of all sites, and learns it from them (<see cref="Spreading"/>, <see cref="Telling"/>).</summary>
+/// <summary>
+/// Tells other members what is new of all sites, and learns it from them (<see cref="Spreading"/>, <see cref="Telling"/>).
+/// </summary>
 /// <remarks>
 /// A site lets one member at a time compare with it, else all neighbours would tell a newcomer the same. An agent that cannot compare is
 /// given the whole catalog at each change. It reads at most 1,024 sites.
@@ -50,7 +52,8 @@ internal sealed class MemberNews(MembersParts parts, KeptMembership kept)
         var names = up.Select(other => other.Site).ToHashSet();
         foreach (var gone in _older.Keys.Where(site => !names.Contains(site))) _older.TryRemove(gone, out _);
         var near = names.Where(site => !_telling.ContainsKey(site)).ToArray();
-        foreach (var site in near.Where(site => _older.TryGetValue(site, out var has) && has != state.Heard.Plain.Digest)) _telling[site] = TellAsync(site, Catalog.Empty, compares: true);
+        foreach (var site in near.Where(site => _older.TryGetValue(site, out var has) && has != state.Heard.Plain.Digest))
+            _telling[site] = TellAsync(site, Catalog.Empty, compares: true);
         parts.Mesh.Announce(digests => digests with { Catalog = state.Heard.Digest });
         kept.Clocks.Tick(kept.NowMs, parts.Time.GetElapsedTime(0));
         foreach (var one in _spreading.Next(state.Heard, [.. near.Where(site => !_older.ContainsKey(site))], names, kept.NowMs, IsAlike))
@@ -129,7 +132,8 @@ internal sealed class MemberNews(MembersParts parts, KeptMembership kept)
         var now = kept.Learn(news);
         if (ReferenceEquals(now, state)) return;
         var (before, after) = (state.Catalog, now.Catalog);
-        foreach (var other in news.Members.Where(other => before.Of(other.Key) is null && after.ContestFor(other.Site) is not null)) parts.Warn(after.ContestFor(other.Site)!);
+        foreach (var other in news.Members.Where(other => before.Of(other.Key) is null && after.ContestFor(other.Site) is not null))
+            parts.Warn(after.ContestFor(other.Site)!);
         kept.Wake();
     }
 
@@ -145,7 +149,9 @@ internal sealed class MemberNews(MembersParts parts, KeptMembership kept)
         return question.Answer(now.Heard, !isSame && question.Compares && _spreading.TakesPart(from, kept.NowMs)).Write(kept.NowMs);
     }
 
-    /// <summary>Answers a member of the version before, which gives all that it knows for all that is known here; null for what is no question.</summary>
+    /// <summary>
+    /// Answers a member of the version before, which gives all that it knows for all that is known here; null for what is no question.
+    /// </summary>
     public ReadOnlyMemory<byte>? AnswerWhole(string from, ReadOnlyMemory<byte> written)
     {
         var reader = new EntryReader(written);

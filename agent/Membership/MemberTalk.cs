@@ -77,8 +77,8 @@ internal sealed class MemberTalk(MembersParts parts, KeptMembership kept, Cancel
         }
     }
 
-    // Who was removed or struck off a list while it was away, or whose certificates have ended, is linked with nobody, and would never know why;
-    // nor that it is listed again.
+    // Who was removed or struck off a list while it was away, or whose certificates have ended, is linked with nobody, and would never know
+    // why; nor that it is listed again.
     private async Task AskWhyAsync(SiteEntry[] silent)
     {
         if (silent.Length == 0) _askWhyAt = 0;
@@ -92,13 +92,16 @@ internal sealed class MemberTalk(MembersParts parts, KeptMembership kept, Cancel
 
     private async Task<bool> AskWhyAsync(SiteEntry other)
     {
-        if (kept.State is not { } state || !state.Certificates.TryGetValue(other.Key, out var given) || HostPort.TryParse(other.Facts.Addresses.FirstOrDefault(""), out var at) is not null) return true;
+        if (kept.State is not { } state || !state.Certificates.TryGetValue(other.Key, out var given)
+            || HostPort.TryParse(other.Facts.Addresses.FirstOrDefault(""), out var at) is not null)
+            return true;
         using var bound = new CancellationTokenSource(TimeSpan.FromMilliseconds(2 * Bounds.JoinAnswerTimeMaxMs), parts.Time);
         using var both = CancellationTokenSource.CreateLinkedTokenSource(bound.Token, closing);
         try
         {
             using var certificate = SiteAuthority.Pair(given.Control, state.LinkKey);
-            await using var call = await LeafCall.ConnectAsync(at.Host, at.Port, certificate, authority => SiteEntry.KeyOf(authority) == other.Key, both.Token);
+            await using var call = await LeafCall.ConnectAsync(
+                at.Host, at.Port, certificate, authority => SiteEntry.KeyOf(authority) == other.Key, both.Token);
             var answer = await call.AskAsync(JoinTalk.Sites, state.Own.Written, both.Token);
             if (JoinTalk.ReadWelcome(answer, out _) is not { } told) return true;
             News.Learn(told.Catalog);
@@ -172,7 +175,8 @@ internal sealed class MemberTalk(MembersParts parts, KeptMembership kept, Cancel
     // Those that it dials, and some that it would dial if it moved: then it is too late to ask.
     private IEnumerable<SiteEntry> Needed(MemberState state) =>
         state.Others.Where(other => kept.IsLinked(state, other) && state.Own.Dials(other))
-            .Concat(kept.UpNow(state).Where(other => other.IsReached && !state.Own.Dials(other)).OrderBy(other => other.Joined).Take(SpareCertificatesMax));
+            .Concat(kept.UpNow(state).Where(other => other.IsReached && !state.Own.Dials(other)).OrderBy(other => other.Joined)
+                .Take(SpareCertificatesMax));
 
     private async Task<bool> RenewAsync(MemberState state, SiteEntry other)
     {
@@ -194,12 +198,15 @@ internal sealed class MemberTalk(MembersParts parts, KeptMembership kept, Cancel
         return all.OrderBy(one => one.Key == other.Key ? 0 : neighbourhood.AreLinked(one, other) ? 1 : 2);
     }
 
-    /// <summary>Certificates for a newcomer, of those of its neighbours that answer now. Any that it gets later interrupts its links.</summary>
+    /// <summary>
+    /// Certificates for a newcomer, of those of its neighbours that answer now. Any that it gets later interrupts its links.
+    /// </summary>
     public Task<GivenCertificates?[]> CertificatesForAsync(MemberState state, SiteEntry newcomer)
     {
         var (neighbourhood, up) = (kept.NeighbourhoodOf(state), kept.UpNow(state).Where(one => one.Key != newcomer.Key).ToArray());
         return Task.WhenAll(state.Others
-            .Where(other => up.Length > 0 && neighbourhood.AreLinked(newcomer, other) && (up.Contains(other) || (other.IsReached && !kept.IsLinked(state, other))))
+            .Where(other => up.Length > 0 && neighbourhood.AreLinked(newcomer, other)
+                && (up.Contains(other) || (other.IsReached && !kept.IsLinked(state, other))))
             .Select(other => CertificatesAsync(WaysTo(state, other, up).First(), newcomer, other.Key)));
     }
 
@@ -239,7 +246,8 @@ internal sealed class MemberTalk(MembersParts parts, KeptMembership kept, Cancel
     }
 
     /// <summary>Asks another site for certificates for the keys that this one is going to have; null when it gives none now.</summary>
-    public Task<GivenCertificates?> SucceedAsync(SiteEntry other, SiteEntry own) => CertificatesAsync(other, MemberCalls.SuccessionPath, own.Written, other.Key);
+    public Task<GivenCertificates?> SucceedAsync(SiteEntry other, SiteEntry own) =>
+        CertificatesAsync(other, MemberCalls.SuccessionPath, own.Written, other.Key);
 
     private async Task<GivenCertificates?> CertificatesAsync(SiteEntry asked, string path, ReadOnlyMemory<byte> question, string by)
     {

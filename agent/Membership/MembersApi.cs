@@ -92,7 +92,9 @@ internal sealed class MembersApi(string site, Members members, LongCommands comm
     private async Task<ApiAnswer> InviteAsync(ImmutableDictionary<string, string> query)
     {
         var name = query.GetValueOrDefault("site", "");
-        if (!int.TryParse(query.GetValueOrDefault("seconds", $"{InvitationTimeMs / 1000}"), NumberStyles.None, CultureInfo.InvariantCulture, out var seconds) || seconds is 0 or > 31 * 86_400)
+        if (!int.TryParse(query.GetValueOrDefault("seconds", $"{InvitationTimeMs / 1000}"), NumberStyles.None, CultureInfo.InvariantCulture,
+            out var seconds)
+            || seconds is 0 or > 31 * 86_400)
             return Failure(422, "bad-query", "Invalid duration", "seconds must be a number from 1 to 2678400 (31 days)");
         if (Addresses(query, out var addresses) is { } wrong) return wrong;
         var line = await InviteAsync(name, TimeSpan.FromSeconds(seconds), addresses, query);
@@ -136,7 +138,8 @@ internal sealed class MembersApi(string site, Members members, LongCommands comm
 
     private ApiAnswer? Addresses(ImmutableDictionary<string, string> query, out ImmutableArray<string> addresses)
     {
-        addresses = [.. query.GetValueOrDefault("address", "").Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)];
+        addresses =
+            [.. query.GetValueOrDefault("address", "").Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)];
         return addresses.Select(address => HostPort.TryParse(address, out _)).FirstOrDefault(wrong => wrong is not null) is { } mistake
             ? Failure(422, "bad-query", "Invalid address", mistake)
             : null;

@@ -2,7 +2,9 @@ using Cheops.Agent.Membership.State;
 
 namespace Cheops.Agent.Membership;
 
-/// <summary>Where not all sites are linked, measures the way to one after the other, so that this site keeps links with the nearest.</summary>
+/// <summary>
+/// Where not all sites are linked, measures the way to one after the other, so that this site keeps links with the nearest.
+/// </summary>
 /// <param name="parts">What membership is made from.</param>
 /// <param name="kept">The membership.</param>
 /// <param name="closing">Ends everything.</param>
@@ -44,5 +46,6 @@ internal sealed class NearSearch(MembersParts parts, KeptMembership kept, Cancel
         && (_chosenAt is not { } at || _joined != state.Own.Joined || parts.Time.GetElapsedTime(at).TotalMilliseconds >= NearLookMs)
         && (state.Own.HasNear || Candidates(state).Any(other => !kept.IsLinked(state, other)));
 
-    private IEnumerable<SiteEntry> Candidates(MemberState state) => state.Others.Where(other => other.IsReached && kept.MayLink(state, other));
+    private IEnumerable<SiteEntry> Candidates(MemberState state) =>
+        state.Others.Where(other => other.IsReached && kept.MayLink(state, other));
 }

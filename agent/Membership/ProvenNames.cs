@@ -3,7 +3,10 @@ using Cheops.Agent.Support;
 
 namespace Cheops.Agent.Membership;
 
-/// <summary>The names that have ever had a key, as far as this site has heard. The catalog forgets none; a file has those of meshes that it has left.</summary>
+/// <summary>
+/// The names that have ever had a key, as far as this site has heard. The catalog forgets none; a file has those of meshes that it has
+/// left.
+/// </summary>
 internal static class ProvenNames
 {
     /// <summary>The file in the data directory: a name on each line.</summary>
@@ -13,7 +16,9 @@ internal static class ProvenNames
     /// <exception cref="IOException">The file cannot be read.</exception>
     public static HashSet<string> Of(DataDirectory data, MemberState? state)
     {
-        var names = new HashSet<string>(data.Read(FileName).Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries), StringComparer.OrdinalIgnoreCase);
+        var names = new HashSet<string>(
+            data.Read(FileName).Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries),
+            StringComparer.OrdinalIgnoreCase);
         if (state is not null) names.UnionWith(state.Others.Select(one => one.Site).Concat(state.Catalog.Removed.Select(one => one.Site)));
         return names;
     }

@@ -11,8 +11,8 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Membership;
 
 /// <summary>
-/// Finds out where machines are reached. Behind NAT, or a firewall, one has addresses at which nobody reaches it. Others must not be told to dial
-/// them: it dials them.
+/// Finds out where machines are reached. Behind NAT, or a firewall, one has addresses at which nobody reaches it. Others must not be told
+/// to dial them: it dials them.
 /// </summary>
 /// <remarks>
 /// An address at which no member reaches the site is removed from its entry. The site asks again after 1 s, then after four times as long
@@ -136,7 +136,8 @@ internal sealed class Reach(MembersParts parts, KeptMembership kept, Cancellatio
         var reader = new EntryReader(question);
         var given = GivenCertificates.Read(ref reader);
         var addresses = reader.Texts(Bounds.SiteAddressesMax, SiteEntry.AddressLengthMax);
-        if (!reader.IsWhole || kept.State is not { } state || state.Others.FirstOrDefault(other => other.Site == from) is not { } asker) return null;
+        if (!reader.IsWhole || kept.State is not { } state || state.Others.FirstOrDefault(other => other.Site == from) is not { } asker)
+            return null;
         var reached = await Task.WhenAll(addresses.Select(address => IsAtAsync(address, asker.Key, given, state.LinkKey)));
         return new EntryWriter().Texts([.. addresses.Where((_, at) => reached[at])]).Written;
     }
@@ -147,7 +148,8 @@ internal sealed class Reach(MembersParts parts, KeptMembership kept, Cancellatio
         try
         {
             using var certificate = SiteAuthority.Pair(given.Control, linkKey);
-            await using var call = await LeafCall.ConnectAsync(at.Host, at.Port, certificate, authority => SiteEntry.KeyOf(authority) == key, closing);
+            await using var call = await LeafCall.ConnectAsync(
+                at.Host, at.Port, certificate, authority => SiteEntry.KeyOf(authority) == key, closing);
             return true;
         }
         catch (LeafException e)

@@ -105,7 +105,8 @@ internal sealed class SiteAuthority : IDisposable
         // Authorities are told apart by their names where a chain is built.
         var id = Convert.ToHexStringLower(SHA256.HashData(key.ExportSubjectPublicKeyInfo()).AsSpan(0, 8));
         var request = new CertificateRequest($"CN=cheops {id}", key, HashAlgorithmName.SHA256);
-        request.CertificateExtensions.Add(new X509BasicConstraintsExtension(certificateAuthority: true, hasPathLengthConstraint: true, 0, critical: true));
+        request.CertificateExtensions.Add(
+            new X509BasicConstraintsExtension(certificateAuthority: true, hasPathLengthConstraint: true, 0, critical: true));
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign, critical: true));
         using var certificate = request.CreateSelfSigned(Always, Never);
         return new SiteAuthority(key, certificate);
@@ -143,7 +144,8 @@ internal sealed class SiteAuthority : IDisposable
     {
         return new GivenCertificates(Key, One(bulk: false), One(bulk: true));
 
-        byte[] One(bool bulk) => IssueForClient(other.Facts.LinkKey.Span, MemberLink.NameOf(other.Key, bulk), now, now.AddDays(Bounds.SiteCertificateDays));
+        byte[] One(bool bulk) =>
+            IssueForClient(other.Facts.LinkKey.Span, MemberLink.NameOf(other.Key, bulk), now, now.AddDays(Bounds.SiteCertificateDays));
     }
 
     /// <summary>A certificate for whoever has a key, to enter an account by its name.</summary>
@@ -154,10 +156,14 @@ internal sealed class SiteAuthority : IDisposable
         return Issue(publicKey, name, names, ClientUse, now, until);
     }
 
-    private byte[] Issue(ReadOnlySpan<byte> publicKey, string subject, SubjectAlternativeNameBuilder names, string use, DateTimeOffset now, DateTimeOffset until)
+    private byte[] Issue(
+        ReadOnlySpan<byte> publicKey, string subject, SubjectAlternativeNameBuilder names, string use, DateTimeOffset now,
+        DateTimeOffset until)
     {
-        // nats-server maps nobody whose certificate has no subject, whatever other names it has. And it tells by the subject whom it refuses.
-        var request = new CertificateRequest(new X500DistinguishedName($"CN={subject}"), PublicKey.CreateFromSubjectPublicKeyInfo(publicKey, out _), HashAlgorithmName.SHA256);
+        // nats-server maps nobody whose certificate has no subject, whatever other names it has. And it tells by the subject whom it
+        // refuses.
+        var request = new CertificateRequest(new X500DistinguishedName($"CN={subject}"),
+            PublicKey.CreateFromSubjectPublicKeyInfo(publicKey, out _), HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.DigitalSignature, critical: true));
         request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension([new Oid(use)], critical: false));
         request.CertificateExtensions.Add(names.Build());

@@ -237,7 +237,9 @@ public sealed record SiteStatus
     /// <summary>The same, also where the link is not metered, if it has called <see cref="IMesh.TellUnlinked"/>.</summary>
     public ImmutableArray<string> UnlinkedFromThere { get; init; } = [];
 
-    /// <summary>Whether links to it are made when they are needed, each through another site. Until a try shows otherwise, it is taken for up.</summary>
+    /// <summary>
+    /// Whether links to it are made when they are needed, each through another site. Until a try shows otherwise, it is taken for up.
+    /// </summary>
     public bool IsOccasional { get; init; }
 
     /// <summary>Whether it is taken for up, and has no link now.</summary>
@@ -250,9 +252,12 @@ public sealed record SiteStatus
     public bool HasDirectLinkWith(string site) => HasLinkWith(site) && !UnlinkedFromThere.Contains(site);
 
     /// <summary>Whether it may offer a service: one that was not heard from may offer anything.</summary>
-    public bool MayOffer(string service) => Services.ContainsKey(service) || State is not (SiteState.Up or SiteState.Draining) || (IsIdle && Services.IsEmpty);
+    public bool MayOffer(string service) =>
+        Services.ContainsKey(service) || State is not (SiteState.Up or SiteState.Draining) || (IsIdle && Services.IsEmpty);
 
-    /// <summary>Whether its links prove its name, as those of invited sites do. Known only in what is shown to people, and of other sites.</summary>
+    /// <summary>
+    /// Whether its links prove its name, as those of invited sites do. Known only in what is shown to people, and of other sites.
+    /// </summary>
     public bool? IsProven { get; init; }
 
     /// <summary>The site that invited it; empty for none. Known only in what is shown to people.</summary>

@@ -29,7 +29,10 @@ public sealed record MeshDoor(string Id, string Name)
     /// <param name="id">The invitation's id.</param>
     public static MeshDoor OfInvitation(string id) => new(id, $"{id}.cheops.internal");
 
-    /// <summary>Those of a site that is not linked any more, and is told why: one for each of its links, since an account takes a server but once.</summary>
+    /// <summary>
+    /// Those of a site that is not linked any more, and is told why: one for each of its links, since an account takes a server but once.
+    /// </summary>
     /// <param name="key">Its key.</param>
-    public static MeshDoor[] OfRefused(string key) => [new(key, MemberLink.NameOf(key, bulk: false)), new(key + "-bulk", MemberLink.NameOf(key, bulk: true))];
+    public static MeshDoor[] OfRefused(string key) =>
+        [new(key, MemberLink.NameOf(key, bulk: false)), new(key + "-bulk", MemberLink.NameOf(key, bulk: true))];
 }

@@ -49,7 +49,8 @@ public sealed record MeshOptions
     public required ImmutableArray<MeshPeer> Peers { get; init; }
 
     /// <summary>What host names of peers stand for; one that is missing is dialed as it is.</summary>
-    public ImmutableDictionary<string, ImmutableArray<IPAddress>> Addresses { get; init; } = ImmutableDictionary<string, ImmutableArray<IPAddress>>.Empty;
+    public ImmutableDictionary<string, ImmutableArray<IPAddress>> Addresses { get; init; } =
+        ImmutableDictionary<string, ImmutableArray<IPAddress>>.Empty;
 
     /// <summary>Where other sites' links arrive; null at a site that only dials.</summary>
     public IPEndPoint? Listen { get; init; }

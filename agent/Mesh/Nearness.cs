@@ -32,7 +32,8 @@ internal static class Nearness
     public static IEnumerable<string> NearestFirst(this ImmutableArray<SiteStatus> known, IEnumerable<string> names)
     {
         var sites = known.ToDictionary(site => site.Name, StringComparer.Ordinal);
-        return names.Select(name => sites.GetValueOrDefault(name) ?? new SiteStatus { Name = name, State = SiteState.Unknown }).NearestFirst().Select(site => site.Name);
+        return names.Select(name => sites.GetValueOrDefault(name) ?? new SiteStatus { Name = name, State = SiteState.Unknown })
+            .NearestFirst().Select(site => site.Name);
     }
 
     /// <summary>The nearest of some sites.</summary>
@@ -49,7 +50,10 @@ internal static class Nearness
         return null;
     }
 
-    /// <summary>Has links made to those of some sites that have none until they are needed, and finds out whether the others are there still. Whoever is away stays away.</summary>
+    /// <summary>
+    /// Has links made to those of some sites that have none until they are needed, and finds out whether the others are there still.
+    /// Whoever is away stays away.
+    /// </summary>
     public static ValueTask ReachAllAsync(this IMesh mesh, IEnumerable<string> names) => ReachAllAsync(mesh, names, waitsForRest: true);
 
     /// <summary>The same before a group's messages, which need not wait for a metered link (<see cref="IMesh.WakeAsync"/>).</summary>
@@ -72,7 +76,9 @@ internal static class Nearness
         }));
     }
 
-    /// <summary>Which of some sites does what any of them could, and one has to: the first by name that is there; null when none is.</summary>
+    /// <summary>
+    /// Which of some sites does what any of them could, and one has to: the first by name that is there; null when none is.
+    /// </summary>
     public static string? FirstThere(this IEnumerable<SiteStatus> known, IEnumerable<string> names) =>
         known.Where(IsThere).Select(site => site.Name).Intersect(names).Order(StringComparer.Ordinal).FirstOrDefault();
 
@@ -83,10 +89,14 @@ internal static class Nearness
     public static IEnumerable<SiteStatus> WitnessesFor(this ImmutableArray<SiteStatus> known, ImmutableArray<string> pair)
     {
         var between = known.FirstOrDefault(site => pair.Contains(site.Name) && site.Through.Length > 0)?.Through;
-        return known.Where(site => !site.IsSelf && !pair.Contains(site.Name)).NearestFirst().OrderBy(site => !IsThere(site) ? 2 : site.Name == between || site.IsOccasional ? 1 : 0);
+        return known.Where(site => !site.IsSelf && !pair.Contains(site.Name)).NearestFirst()
+            .OrderBy(site => !IsThere(site) ? 2 : site.Name == between || site.IsOccasional ? 1 : 0);
     }
 
-    /// <summary>Whether this site and another one are linked through a site for which there is no other now, or would be as soon as they need a link.</summary>
+    /// <summary>
+    /// Whether this site and another one are linked through a site for which there is no other now, or would be as soon as they need a
+    /// link.
+    /// </summary>
     public static bool IsOnlyBetween(this ImmutableArray<SiteStatus> known, string site, string other) =>
         known.FirstOrDefault(one => one.Name == other) is { } there && (there.Through == site || there.IsIdle)
         && RelayChoice.Next(other, known, 0).DefaultIfEmpty(there.Through).All(one => one == site);

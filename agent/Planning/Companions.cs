@@ -34,7 +34,9 @@ internal sealed class Companions(Planner planner)
         {
             // Sites that replicate have each its own. What the scope does not name is where it is called from.
             if (plan is not (SitePlan or FirstPlan) || scope.LocationOf(kind.Service, addressed: false) is null) continue;
-            if (planner.Plan(new PlanRequest { Service = kind.Service, Scope = scope, Origin = RequestOrigin.Workflow }, sites).Plan is not { } there) continue;
+            if (planner.Plan(new PlanRequest { Service = kind.Service, Scope = scope, Origin = RequestOrigin.Workflow }, sites).Plan
+                is not { } there)
+                continue;
             var fitting = Alternatives(plan).Where(one => one is not SitePlan at || Has(there, at.Site)).ToArray();
             if (fitting.Length == 0) return new Fitted(null, scope, Refuse(service, kind, plan, there));
             plan = PlanShape.First([.. fitting]);
@@ -50,14 +52,16 @@ internal sealed class Companions(Planner planner)
     {
         foreach (var resource in profile.Resources.Values)
         {
-            if (Fit(service, resource.Makes, plan, scope, sites).Refusal is { } refusal) yield return $"new {resource.Name} are refused: {refusal.Detail}";
+            if (Fit(service, resource.Makes, plan, scope, sites).Refusal is { } refusal)
+                yield return $"new {resource.Name} are refused: {refusal.Detail}";
         }
     }
 
     private static ImmutableArray<Plan> Alternatives(Plan plan) => plan is FirstPlan first ? first.Alternatives : [plan];
 
     /// <summary>Whether a plan has a site.</summary>
-    public static bool Has(Plan plan, string site) => plan is SitePlan one ? one.Site == site : TreeText.PartsOf(plan).Any(part => Has(part, site));
+    public static bool Has(Plan plan, string site) =>
+        plan is SitePlan one ? one.Site == site : TreeText.PartsOf(plan).Any(part => Has(part, site));
 
     private static PlanRefusal Refuse(string service, MadeKind kind, Plan plan, Plan there) => new(
         PlanRefusalKind.Apart,

@@ -19,7 +19,8 @@ internal static class Composition
     /// <summary>A plan without <c>;</c>: of alternatives the first of which a site is there, else the first.</summary>
     public static Plan Chosen(Plan plan, ImmutableArray<SiteStatus> sites) => plan switch
     {
-        FirstPlan first => Chosen(first.Alternatives.FirstOrDefault(one => sites.FirstThere(Named(one)) is not null) ?? first.Alternatives[0], sites),
+        FirstPlan first =>
+            Chosen(first.Alternatives.FirstOrDefault(one => sites.FirstThere(Named(one)) is not null) ?? first.Alternatives[0], sites),
         AllPlan all when IsComposed(all) => PlanShape.All(all.Operator, all.Replicas.Select(one => Chosen(one, sites))),
         SpreadPlan spread when IsComposed(spread) => PlanShape.Spread(spread.Parts.Select(one => Chosen(one, sites))),
         _ => plan,
@@ -36,7 +37,8 @@ internal static class Composition
 
     /// <summary>The plan by which all sites make something of which each has a share.</summary>
     /// <param name="plan">A plan without <c>;</c>.</param>
-    public static AllPlan Divided(Plan plan) => new(ReplicationOperator.Divided, [.. Leaves(plan).Distinct()]) { Layout = IsComposed(plan) ? LocationOf(plan) : null };
+    public static AllPlan Divided(Plan plan) =>
+        new(ReplicationOperator.Divided, [.. Leaves(plan).Distinct()]) { Layout = IsComposed(plan) ? LocationOf(plan) : null };
 
     /// <summary>Why no number can be divided by a plan without <c>;</c>; null when one can.</summary>
     public static PlanRefusal? WhyNotDivided(Plan plan)
@@ -48,7 +50,9 @@ internal static class Composition
             : null;
     }
 
-    /// <summary>Whether a change with this plan means a replicant of these sites: it leaves none of them out, and asks for no further replica.</summary>
+    /// <summary>
+    /// Whether a change with this plan means a replicant of these sites: it leaves none of them out, and asks for no further replica.
+    /// </summary>
     /// <param name="plan">The plan.</param>
     /// <param name="sites">The replicant's sites.</param>
     /// <param name="mayNameMore">Whether the scope is one for whole applications, whose parts may be at fewer sites.</param>

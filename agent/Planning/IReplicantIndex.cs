@@ -35,16 +35,24 @@ public interface IReplicantIndex
     /// <summary>Whether a service may have a resource of which several sites have shares; false is certain. Never blocks.</summary>
     bool HasDivided(string service) => false;
 
-    /// <summary>Whether a service may have something that only holds others and is one place at several sites; false is certain. Never blocks, allocates nothing.</summary>
+    /// <summary>
+    /// Whether a service may have something that only holds others and is one place at several sites; false is certain. Never blocks,
+    /// allocates nothing.
+    /// </summary>
     bool HasPlaces(string service) => false;
 
     /// <summary>The paths of a service's such places. May read the disk: not for threads that serve sockets.</summary>
     IReadOnlyCollection<string> PlacesOf(string service) => [];
 
-    /// <summary>The sites that have, or had, shares of a service's resources here. May read the disk: not for threads that serve sockets.</summary>
+    /// <summary>
+    /// The sites that have, or had, shares of a service's resources here. May read the disk: not for threads that serve sockets.
+    /// </summary>
     IReadOnlyCollection<string> SitesWithShares(string service) => [];
 
-    /// <summary>Whether a site that is there has still to carry out a change of the replicant that a path names. May read the disk: not for threads that serve sockets.</summary>
+    /// <summary>
+    /// Whether a site that is there has still to carry out a change of the replicant that a path names. May read the disk: not for threads
+    /// that serve sockets.
+    /// </summary>
     bool IsUnderWay(string service, ReadOnlySpan<byte> path) => false;
 }
 

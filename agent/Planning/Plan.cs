@@ -54,7 +54,9 @@ public sealed record FirstPlan(ImmutableArray<Plan> Alternatives) : Plan
 
 /// <summary>Replication: all carry it out.</summary>
 /// <param name="Operator">How the replicas are kept the same.</param>
-/// <param name="Replicas">Two or more, none twice, none itself an <see cref="AllPlan"/> of the same operator; one is allowed for a <see cref="Replicant"/>.</param>
+/// <param name="Replicas">
+/// Two or more, none twice, none itself an <see cref="AllPlan"/> of the same operator; one is allowed for a <see cref="Replicant"/>.
+/// </param>
 /// <param name="Replicant">The replicant that the path names; null for a scope that would make one.</param>
 public sealed record AllPlan(ReplicationOperator Operator, ImmutableArray<Plan> Replicas, Replicant? Replicant = null) : Plan
 {

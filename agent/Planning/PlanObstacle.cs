@@ -13,7 +13,9 @@ internal static class PlanObstacle
     public static string? Of(Plan plan, string service, ImmutableArray<SiteStatus> sites) => plan switch
     {
         SitePlan one => OfSite(one.Site, service, sites),
-        FirstPlan first => AllOf(first.Alternatives, service, sites) is var found && found.Length == first.Alternatives.Length ? string.Join("; ", found) : null,
+        FirstPlan first => AllOf(first.Alternatives, service, sites) is var found && found.Length == first.Alternatives.Length
+            ? string.Join("; ", found)
+            : null,
         AllPlan all => OfReplicas(all, service, sites),
         SpreadPlan spread => AllOf(spread.Parts, service, sites) is { Length: > 0 } found ? string.Join("; ", found) : null,
         _ => null,
@@ -47,12 +49,13 @@ internal static class PlanObstacle
     private static string? Away(SiteStatus site)
     {
         if (site is { IsSelf: false, State: not SiteState.Up })
-            return $"{site.Name} is {(site.State == SiteState.Unknown ? "not known to be up" : site.State.ToString().ToLowerInvariant())}{(site.Reason.Length > 0 ? $" ({site.Reason})" : "")}";
+            return $"{site.Name} is {(site.State == SiteState.Unknown ? "not known to be up" : site.State.ToString().ToLowerInvariant())}"
+                + $"{(site.Reason.Length > 0 ? $" ({site.Reason})" : "")}";
         return null;
     }
 
-    // More than half of the sites must agree on a change, whatever their services do; two sites take a third one as witness, if there is any.
-    // The service of the site where the request comes in decides, if that site is one of them.
+    // More than half of the sites must agree on a change, whatever their services do; two sites take a third one as witness, if there is
+    // any. The service of the site where the request comes in decides, if that site is one of them.
     private static string? OfReplicas(AllPlan all, string service, ImmutableArray<SiteStatus> sites)
     {
         var named = ReplicaSites.Of(all, sites).ToHashSet();

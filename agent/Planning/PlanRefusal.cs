@@ -30,5 +30,7 @@ public enum PlanRefusalKind
 /// <summary>Why a scope cannot be carried out. Answered before anything is executed, stage <c>plan</c>, safe to retry.</summary>
 /// <param name="Kind">The reason.</param>
 /// <param name="Detail">A sentence for the user: what, where, and what to do.</param>
-/// <param name="Status">The status that tells it: 422, since the scope was understood and cannot be carried out; 409 where it does not fit a replicant.</param>
+/// <param name="Status">
+/// The status that tells it: 422, since the scope was understood and cannot be carried out; 409 where it does not fit a replicant.
+/// </param>
 public sealed record PlanRefusal(PlanRefusalKind Kind, string Detail, int Status = 422);

@@ -33,7 +33,9 @@ public readonly ref struct PlanRequest
     /// <summary>Whether the method only reads.</summary>
     public bool IsRead { get; init; }
 
-    /// <summary>Whether the scope is one alternative of the client's: it then says nothing of a replicant that none of its sites has.</summary>
+    /// <summary>
+    /// Whether the scope is one alternative of the client's: it then says nothing of a replicant that none of its sites has.
+    /// </summary>
     public bool IsAlternative { get; init; }
 
     /// <summary>Whether it makes sure that a container exists. Applications at different sites may share one, such as a kind.</summary>

@@ -157,17 +157,24 @@ public sealed class Planner
     // A change goes to all replicas; a read to the one here, else to the nearest.
     private PlanResult PlanReplicant(Replicant replicant, bool isRead, SiteTable table, Plan? asked = null)
     {
-        if (isRead) return new PlanResult(new SitePlan(NearestOf(replicant, table), replicant.Sites.Contains(Site)), null, []) { Replicant = replicant, Asked = asked };
+        if (isRead)
+            return new PlanResult(new SitePlan(NearestOf(replicant, table), replicant.Sites.Contains(Site)), null,
+                [])
+            { Replicant = replicant, Asked = asked };
         var replicas = ImmutableArray.CreateRange(replicant.Sites, Plan (site) => new SitePlan(site, site == Site));
         return new PlanResult(new AllPlan(replicant.Operator, replicas, replicant), null, []) { Replicant = replicant, Asked = asked };
     }
 
-    private string NearestOf(Replicant replicant, SiteTable table) => replicant.Sites.Contains(Site) ? Site : table.Sites.Nearest(replicant.Sites);
+    private string NearestOf(Replicant replicant, SiteTable table) =>
+        replicant.Sites.Contains(Site) ? Site : table.Sites.Nearest(replicant.Sites);
 
     // A read may name a site; a change must name all of them, since none of them may be left behind.
     private PlanResult PlanReplicantAsScoped(Replicant replicant, Plan plan, bool isRead, SiteTable table, bool mayNameMore)
     {
-        if (isRead) return plan is AllPlan ? PlanReplicant(replicant, isRead, table, plan) : new PlanResult(plan, null, []) { Replicant = replicant, Asked = plan };
+        if (isRead)
+            return plan is AllPlan
+                ? PlanReplicant(replicant, isRead, table, plan)
+                : new PlanResult(plan, null, []) { Replicant = replicant, Asked = plan };
         if (Composition.Means(plan, replicant.Sites, mayNameMore)) return PlanReplicant(replicant, isRead, table, plan);
         var refusal = new PlanRefusal(
             PlanRefusalKind.OtherSites,

@@ -33,7 +33,8 @@ public sealed class ScopeCache
             return ScopeParser.TryParse(text, out scope, out error);
         if (_young.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(text, out scope))
             return true;
-        if (!_old.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(text, out scope) && !ScopeParser.TryParse(text, out scope, out error))
+        if (!_old.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(text, out scope)
+            && !ScopeParser.TryParse(text, out scope, out error))
             return false;
         Remember(text.ToString(), scope);
         return true;

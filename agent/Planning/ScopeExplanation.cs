@@ -26,7 +26,8 @@ public sealed record ScopeExplanation(bool IsPlanned, string Text, string Json)
     /// <param name="profile">What is known of the service: it is then told which of its requests are refused.</param>
     /// <param name="defaults">The scopes of its creates that come without one.</param>
     public static ScopeExplanation Explain(
-        string text, string service, Planner planner, ImmutableArray<SiteStatus> sites, DateTimeOffset now, bool isLive = true, ServiceProfile? profile = null, ImmutableArray<DefaultScope> defaults = default)
+        string text, string service, Planner planner, ImmutableArray<SiteStatus> sites, DateTimeOffset now, bool isLive = true,
+        ServiceProfile? profile = null, ImmutableArray<DefaultScope> defaults = default)
     {
         if (!ScopeParser.TryParse(text, out var scope, out var error))
             return Mistaken(text, error);
@@ -37,7 +38,8 @@ public sealed record ScopeExplanation(bool IsPlanned, string Text, string Json)
             notes = notes.Add($"new resources that would be divided are refused: {why.Detail}");
         if (result.Plan is AllPlan all && GroupSize.WhyTooLarge(Composition.SitesOf(Composition.Chosen(all, sites)).Length) is { } limit)
             notes = notes.Add($"creates are refused: {limit}");
-        if (result.Plan is { } plan && profile is not null) notes = [.. notes, .. new Companions(planner).Explain(profile, service, plan, scope, sites)];
+        if (result.Plan is { } plan && profile is not null)
+            notes = [.. notes, .. new Companions(planner).Explain(profile, service, plan, scope, sites)];
         if (!defaults.IsDefaultOrEmpty) notes = notes.Add($"creates in {service} without a scope use {string.Join(", ", defaults)}");
         var obstacle = isLive && result.Plan is not null ? PlanObstacle.Of(result.Plan, service, sites) : null;
         if (result.Plan is { } limited && obstacle is null) notes = [.. notes, .. PlanObstacle.Limits(limited, service, sites)];
@@ -62,7 +64,8 @@ public sealed record ScopeExplanation(bool IsPlanned, string Text, string Json)
             Found = error.Found,
             Expected = error.Expected,
         });
-        return new ScopeExplanation(false, $"{error.Message}\n  {error.Caret(text).Replace("\n", "\n  ", StringComparison.Ordinal)}\n", json);
+        return new ScopeExplanation(
+            false, $"{error.Message}\n  {error.Caret(text).Replace("\n", "\n  ", StringComparison.Ordinal)}\n", json);
     }
 
     private static string TextOf(
@@ -75,7 +78,8 @@ public sealed record ScopeExplanation(bool IsPlanned, string Text, string Json)
         text.Append("tree\n");
         foreach (var binding in scope.Bindings)
         {
-            var name = binding.Service switch { Binding.Addressed => service, Binding.AnyOther => "* (every other service)", var other => other };
+            var name =
+                binding.Service switch { Binding.Addressed => service, Binding.AnyOther => "* (every other service)", var other => other };
             text.Append("  ").Append(name).Append(TreeText.MeaningOf(binding.Mode)).Append('\n');
             TreeText.Append(text, binding.Location, "  ");
         }
@@ -152,7 +156,8 @@ public sealed record ScopeExplanation(bool IsPlanned, string Text, string Json)
         foreach (var center in sites.Where(site => site.Name != here && centers.Contains(site.Name)))
         {
             var age = center.HeardAt is { } heard ? now - heard : (TimeSpan?)null;
-            foreach (var (to, roundTrip) in center.RoundTripsFromThere.OrderBy(pair => pair.Value).ThenBy(pair => pair.Key, StringComparer.Ordinal))
+            foreach (var (to, roundTrip) in center.RoundTripsFromThere.OrderBy(pair => pair.Value)
+                .ThenBy(pair => pair.Key, StringComparer.Ordinal))
             {
                 if (planned.Contains(to))
                     measured.Add(new Measurement(center.Name, to, roundTrip, age, SiteState.Up));

@@ -6,8 +6,8 @@ using Cheops.Proto.Http;
 namespace Cheops.Agent.Profiles;
 
 /// <summary>
-/// A client that brings a resource to what a manifest says reads it first, and changes only in what it differs. At several sites that is not
-/// enough: it is shown hardly more than which resource it is, so that its change says all.
+/// A client that brings a resource to what a manifest says reads it first, and changes only in what it differs. At several sites that is
+/// not enough: it is shown hardly more than which resource it is, so that its change says all.
 /// </summary>
 /// <param name="Field">The field by which such a client is known.</param>
 /// <param name="Value">The value of that field.</param>
@@ -37,7 +37,8 @@ public sealed record ApplyProfile(string Field, string Value, ImmutableArray<Fie
         if (document.Object("apply") is not { } apply) return null;
         var text = apply.Text("read", required: true) ?? "";
         var colon = text.IndexOf(": ", StringComparison.Ordinal);
-        var isField = colon > 0 && colon + 2 < text.Length && text[..colon].All(static c => char.IsAsciiLetterOrDigit(c) || c == '-') && text.All(static c => c is >= ' ' and <= '~');
+        var isField = colon > 0 && colon + 2 < text.Length && text[..colon].All(static c => char.IsAsciiLetterOrDigit(c) || c == '-')
+            && text.All(static c => c is >= ' ' and <= '~');
         if (text.Length > 0 && !isField)
             apply.Mistake(apply.PathOf("read"), $"'{text}' is not a header with a value, such as Kubectl-Command: kubectl apply");
         var keeps = apply.Has("keeps") ? apply.Each("keeps", FieldPath.Parse, ResourceReader.AField) : [];

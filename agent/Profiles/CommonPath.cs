@@ -13,7 +13,8 @@ public static class CommonPath
     /// <summary>Makes it of one of the paths; null where there is only one.</summary>
     public static byte[]? Of(in PathMatch match)
     {
-        if (match.Kind is not (PathKind.Item or PathKind.Collection) || match.Resource is not { HasSeveralPaths: true } resource) return null;
+        if (match.Kind is not (PathKind.Item or PathKind.Collection) || match.Resource is not { HasSeveralPaths: true } resource)
+            return null;
         var path = new ArrayBufferWriter<byte>(128);
         path.Write(match.Prefix);
         var variable = 0;

@@ -57,7 +57,10 @@ internal static class CorrelationReader
     }
 
     private static ImmutableArray<string> ReadNames(ProfileObject document, string member) =>
-        [.. document.Texts(member).Where(name => CheckName(document, document.PathOf(member), name)).Select(name => name.ToLowerInvariant()).Distinct()];
+        [
+            .. document.Texts(member).Where(name => CheckName(document, document.PathOf(member), name))
+                .Select(name => name.ToLowerInvariant()).Distinct(),
+        ];
 
     private static bool CheckName(ProfileObject document, string path, string name)
     {
@@ -76,7 +79,8 @@ internal static class CorrelationReader
         if (document.Text("keep") is not { } text)
             return otherwise;
         if (WrittenTime.Read(text) is { Ticks: > 0 } keep && keep.TotalMilliseconds <= WorkflowKeepMaxMs) return keep;
-        document.Mistake(document.PathOf("keep"), $"'{text}' is not a time from 1s to {WorkflowKeepMaxMs / 3_600_000}h, such as 90s, 30m or 2h");
+        document.Mistake(
+            document.PathOf("keep"), $"'{text}' is not a time from 1s to {WorkflowKeepMaxMs / 3_600_000}h, such as 90s, 30m or 2h");
         return otherwise;
     }
 }

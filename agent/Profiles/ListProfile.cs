@@ -26,7 +26,9 @@ public sealed record ListProfile
     /// <summary>Paths below a collection that list it as well, such as <c>/detail</c>, where else an item has its id.</summary>
     public ImmutableArray<string> Below { get; init; } = [];
 
-    /// <summary>The parameter that says how many elements a page may have, the first that a request has; the first is used where it has none.</summary>
+    /// <summary>
+    /// The parameter that says how many elements a page may have, the first that a request has; the first is used where it has none.
+    /// </summary>
     public ImmutableArray<string> Limit { get; init; } =
         ["limit", "per_page", "page_size", "perPage", "pageSize", "$top", "page[limit]", "page[size]", "_limit", "_per_page"];
 
@@ -48,7 +50,9 @@ public sealed record ListProfile
     /// <summary>How a list goes on after a page; null for the conventions: links, offsets and page numbers.</summary>
     public ListContinuation? Next { get; init; }
 
-    /// <summary>The fields by which a site itself orders the elements, joined by <c>/</c> and compared by their bytes; empty when that is not known.</summary>
+    /// <summary>
+    /// The fields by which a site itself orders the elements, joined by <c>/</c> and compared by their bytes; empty when that is not known.
+    /// </summary>
     public ImmutableArray<FieldPath> Order { get; init; } = [];
 
     /// <summary>How a request says in which order the elements are to come; null when it cannot.</summary>
@@ -83,9 +87,16 @@ public sealed record ListProfile
 
 /// <summary>How a list goes on after a page.</summary>
 /// <param name="Parameter">The parameter that says where.</param>
-/// <param name="IsMarker">Whether its value is the id of the last element, so that a client may go on after any; else a word of the service's own.</param>
-/// <param name="Field">The field of the answer that has the value, or with <paramref name="IsMarker"/> the URL of the next page; null for <paramref name="Links"/>.</param>
-/// <param name="Links">What follows the elements' name in that of the member with links, such as <c>_links</c>; empty for <paramref name="Field"/>.</param>
+/// <param name="IsMarker">
+/// Whether its value is the id of the last element, so that a client may go on after any; else a word of the service's own.
+/// </param>
+/// <param name="Field">
+/// The field of the answer that has the value, or with <paramref name="IsMarker"/> the URL of the next page; null for
+/// <paramref name="Links"/>.
+/// </param>
+/// <param name="Links">
+/// What follows the elements' name in that of the member with links, such as <c>_links</c>; empty for <paramref name="Field"/>.
+/// </param>
 /// <param name="IsPath">Whether such a URL is a path alone.</param>
 public sealed record ListContinuation(string Parameter, bool IsMarker, FieldPath? Field, string Links, bool IsPath);
 
@@ -93,6 +104,9 @@ public sealed record ListContinuation(string Parameter, bool IsMarker, FieldPath
 /// <param name="Key">The parameter that names a key; it may come several times.</param>
 /// <param name="Direction">The parameter that says <c>asc</c> or <c>desc</c> for the key at the same place.</param>
 /// <param name="Both">The parameter with all keys, such as <c>name:asc,size:desc</c>; empty for none.</param>
-/// <param name="Default">The keys where the request says none, and those that decide between equal ones; with <c>-</c> before them they fall.</param>
+/// <param name="Default">
+/// The keys where the request says none, and those that decide between equal ones; with <c>-</c> before them they fall.
+/// </param>
 /// <param name="Fields">The fields of the elements that keys stand for; other keys are fields themselves.</param>
-public sealed record ListSort(string Key, string Direction, string Both, ImmutableArray<string> Default, ImmutableDictionary<string, FieldPath> Fields);
+public sealed record ListSort(
+    string Key, string Direction, string Both, ImmutableArray<string> Default, ImmutableDictionary<string, FieldPath> Fields);

@@ -8,11 +8,12 @@ namespace Cheops.Agent.Profiles;
 /// <summary>Reads what a profile says of a service's lists.</summary>
 /// <remarks>
 /// <code>
-/// lists = { "elements"?: [name], "below"?: [path], "limit"?: [parameter], "next"?: { "parameter": name, "value": "marker" | "token", "field"?: field,
-///           "links"?: ending, "url"?: "absolute" | "path" }, "order"?: [field], "sort"?: { "key"?, "direction"?, "both"?, "default"?: [key],
-///           "fields"?: { key: field } }, "counts"?: [field], "ofOneSite"?: [field], "without"?: [parameter], "watch"?: [parameter], "events"?: "kubernetes",
-///           "table"?: { "rows", "columns", "cells", "object", "siteColumn": { … } },
-///           "offset"?: [parameter], "page"?: [parameter], "firstPage"?: 0 | 1, "after"?: parameter, "listAs"?: mark }
+/// lists = { "elements"?: [name], "below"?: [path], "limit"?: [parameter], "next"?: { "parameter": name, "value": "marker" | "token",
+/// "field"?: field,
+///           "links"?: ending, "url"?: "absolute" | "path" }, "order"?: [field], "sort"?: { "key"?, "direction"?, "both"?, "default"?:
+///           [key], "fields"?: { key: field } }, "counts"?: [field], "ofOneSite"?: [field], "without"?: [parameter], "watch"?: [parameter],
+///           "events"?: "kubernetes", "table"?: { "rows", "columns", "cells", "object", "siteColumn": { … } }, "offset"?: [parameter],
+///           "page"?: [parameter], "firstPage"?: 0 | 1, "after"?: parameter, "listAs"?: mark }
 /// </code>
 /// </remarks>
 internal static class ListReader
@@ -65,7 +66,8 @@ internal static class ListReader
         return null;
     }
 
-    private static ImmutableArray<FieldPath> Fields(ProfileObject document, string member) => document.Each(member, FieldPath.Parse, ResourceReader.AField);
+    private static ImmutableArray<FieldPath> Fields(ProfileObject document, string member) =>
+        document.Each(member, FieldPath.Parse, ResourceReader.AField);
 
     private static ListContinuation? ReadNext(ProfileObject document)
     {
@@ -91,7 +93,8 @@ internal static class ListReader
             else sort.Mistake(path, $"'{text}' is not {ResourceReader.AField}");
         }
 
-        var read = new ListSort(sort.Text("key") ?? "sort_key", sort.Text("direction") ?? "sort_dir", sort.Text("both") ?? "", sort.Texts("default"), fields.ToImmutable());
+        var read = new ListSort(sort.Text("key") ?? "sort_key", sort.Text("direction") ?? "sort_dir", sort.Text("both") ?? "",
+            sort.Texts("default"), fields.ToImmutable());
         sort.Done();
         return read;
     }
@@ -102,7 +105,8 @@ internal static class ListReader
         var column = table.Object("siteColumn");
         if (column is null) table.Mistake(table.Path, "'siteColumn' is missing");
         var read = new ListTable(
-            table.Text("rows", required: true) ?? "", table.Text("columns", required: true) ?? "", table.Text("cells", required: true) ?? "",
+            table.Text("rows", required: true) ?? "", table.Text("columns", required: true) ?? "",
+            table.Text("cells", required: true) ?? "",
             table.Text("object", required: true) ?? "", column is null ? "" : JsonOf(column));
         table.Done();
         return read;

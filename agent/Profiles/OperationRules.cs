@@ -92,7 +92,8 @@ public static class OperationRules
         if (match.Kind != PathKind.Item) return match.Kind == PathKind.Collection && IsPost(match, method);
         foreach (var operation in match.Resource!.Operations)
         {
-            if (operation is { Creates: true, Action: "" } && Ascii.Equals(method, operation.Method) && IsOf(operation, contentType)) return true;
+            if (operation is { Creates: true, Action: "" } && Ascii.Equals(method, operation.Method) && IsOf(operation, contentType))
+                return true;
         }
 
         return false;
@@ -117,7 +118,8 @@ public static class OperationRules
     // Where clients choose names, one may look like a UUID, and be the same at sites that know nothing of each other.
     private static bool IsUnique(ResourceProfile resource, ReadOnlySpan<byte> id)
     {
-        if (resource.IdChosenBy == IdChooser.Client && !resource.HasUuids && resource.Id?.Segments[^1] is not ("id" or "uuid")) return false;
+        if (resource.IdChosenBy == IdChooser.Client && !resource.HasUuids && resource.Id?.Segments[^1] is not ("id" or "uuid"))
+            return false;
         var text = Encoding.ASCII.GetString(id);
         return IdShape.Of(text) is IdKind.Uuid or IdKind.CompactUuid || (!resource.HasUuids && IdShape.IsMadeNumber(text));
     }
@@ -137,7 +139,8 @@ public static class OperationRules
         method.SequenceEqual("GET"u8) || method.SequenceEqual("HEAD"u8) || method.SequenceEqual("OPTIONS"u8)
             || method.SequenceEqual("TRACE"u8) || method.SequenceEqual("CONNECT"u8) || method.SequenceEqual("LIST"u8);
 
-    private static RequestOperation? Marked(ResourceProfile resource, ReadOnlySpan<byte> method, string action, ReadOnlySpan<byte> contentType)
+    private static RequestOperation? Marked(
+        ResourceProfile resource, ReadOnlySpan<byte> method, string action, ReadOnlySpan<byte> contentType)
     {
         foreach (var operation in resource.Operations)
         {

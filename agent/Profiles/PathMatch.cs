@@ -31,7 +31,8 @@ public readonly ref struct PathMatch
     private readonly Ranges _variables;
 
     internal PathMatch(
-        ReadOnlySpan<byte> path, PathKind kind, ResourceProfile resource, PathTemplate template, scoped in Ranges variables, int actionStart, int start = 0)
+        ReadOnlySpan<byte> path, PathKind kind, ResourceProfile resource, PathTemplate template, scoped in Ranges variables,
+        int actionStart, int start = 0)
     {
         _path = path;
         _start = start;

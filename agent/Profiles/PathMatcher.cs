@@ -6,8 +6,8 @@ namespace Cheops.Agent.Profiles;
 /// <summary>
 /// Finds the resource that a request's path names. A tree by segments; of several templates that fit, the one with a
 /// literal where the others have a variable wins, from left to right. A path that continues below an item is an action
-/// of the item that reaches deepest. Where no template fits, the service may be mounted below a prefix, such as <c>/compute</c>: a few segments
-/// are passed over before one that begins with a literal. Allocates nothing; immutable once built; safe from any thread.
+/// of the item that reaches deepest. Where no template fits, the service may be mounted below a prefix, such as <c>/compute</c>: a few
+/// segments are passed over before one that begins with a literal. Allocates nothing; immutable once built; safe from any thread.
 /// </summary>
 /// <remarks>
 /// The path is compared byte for byte as it came; one trailing slash is disregarded. Who must not be evaded by
@@ -225,7 +225,8 @@ public sealed class PathMatcher
         public readonly bool HasItem => _item is not null;
 
         public readonly PathMatch Found() =>
-            new(_path, _found!.Kind, _found.Resource, _found.Template, _variables, _found.Kind == PathKind.Action ? _foundEnd : _path.Length, from);
+            new(_path, _found!.Kind, _found.Resource, _found.Template, _variables,
+                _found.Kind == PathKind.Action ? _foundEnd : _path.Length, from);
 
         public readonly PathMatch FoundBelow() =>
             new(_path, PathKind.Action, _item!.Resource, _item.Template, _itemVariables, _itemEnd, from);

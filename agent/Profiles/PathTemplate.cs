@@ -93,5 +93,6 @@ public sealed record PathTemplate
     }
 
     // pchar of RFC 3986 section 3.3 without percent-encoding.
-    private static bool IsPathCharacter(char c) => char.IsAsciiLetterOrDigit(c) || "-._~!$&'()*+,;=:@".Contains(c, StringComparison.Ordinal);
+    private static bool IsPathCharacter(char c) =>
+        char.IsAsciiLetterOrDigit(c) || "-._~!$&'()*+,;=:@".Contains(c, StringComparison.Ordinal);
 }

@@ -62,11 +62,14 @@ public sealed record ServiceProfile
     /// <summary>What the names of the users begin with that are the application's own, such as its controllers and nodes.</summary>
     public ImmutableArray<string> OwnUsers { get; init; } = [];
 
-    /// <summary>Users that belong to a site, such as its controllers, as far as their names tell: they see and change what is there alone.</summary>
+    /// <summary>
+    /// Users that belong to a site, such as its controllers, as far as their names tell: they see and change what is there alone.
+    /// </summary>
     public ImmutableArray<string> OfSite { get; init; } = [];
 
     /// <summary>Whether a user belongs to its site.</summary>
-    public bool IsOfSite(string? user) => user is not null && OfSite.Any(name => name[^1] == '*' ? user.StartsWith(name[..^1], StringComparison.Ordinal) : user == name);
+    public bool IsOfSite(string? user) =>
+        user is not null && OfSite.Any(name => name[^1] == '*' ? user.StartsWith(name[..^1], StringComparison.Ordinal) : user == name);
 
     /// <summary>Where it tells its version; null when it is not known.</summary>
     public VersionSource? Version { get; init; }

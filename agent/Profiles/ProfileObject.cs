@@ -37,7 +37,8 @@ internal sealed class ProfileObject
     public string Path { get; }
 
     /// <summary>All members, each with its path: for objects whose member names are data.</summary>
-    public IEnumerable<(string Name, JsonElement Value, string Path)> Members => _members.Select(pair => (pair.Key, pair.Value, PathOf(pair.Key)));
+    public IEnumerable<(string Name, JsonElement Value, string Path)> Members =>
+        _members.Select(pair => (pair.Key, pair.Value, PathOf(pair.Key)));
 
     public string PathOf(string member) => member.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '-')
         ? $"{Path}.{member}"

@@ -18,7 +18,8 @@ namespace Cheops.Agent.Profiles;
 /// service  = { "description"?, "propagate"?: [field], "correlate"?: { "send"?: { field: format }, "match"?: [field],
 ///              "learn"?: [field], "keep"?: duration }, "ambiguous"?: refuse | local,
 ///              "identity"?: passCredential | frontProxy | serviceCredential, "errors"?: problem | application, "siteTokens"?: [scheme],
-///              "trial"?: { "query": mark, "openApi": path, "unless"?: [text] }, "operators"?: [group], "ownUsers"?: [text], "version"?: { "path": path, "field": field }, "lists"?: lists, "siteField"?: field, "ofEverySite"?: [path], "governs"?: [path],
+///              "trial"?: { "query": mark, "openApi": path, "unless"?: [text] }, "operators"?: [group], "ownUsers"?: [text], "version"?: {
+///              "path": path, "field": field }, "lists"?: lists, "siteField"?: field, "ofEverySite"?: [path], "governs"?: [path],
 ///              "credentials"?: [path], "cascades"?: anywhere | references, "defaults"?: resource, "resources"?: { name: resource, … } }
 /// </code>
 /// What a <c>defaults</c> says holds for every service (or resource) beside it that does not say otherwise.
@@ -33,7 +34,9 @@ public sealed class ProfileReader
     private ProfileReader(ApplicationCatalog applications) => _applications = applications;
 
     /// <summary>Reads a document. Exactly one of the two results is set.</summary>
-    /// <param name="json">The document's bytes, in any encoding that <see cref="WrittenText"/> knows; comments and trailing commas are passed over.</param>
+    /// <param name="json">
+    /// The document's bytes, in any encoding that <see cref="WrittenText"/> knows; comments and trailing commas are passed over.
+    /// </param>
     /// <param name="applications">The applications from which the profile chooses its code.</param>
     /// <param name="profile">The profile; null when there is any mistake.</param>
     /// <param name="mistakes">Every mistake, at most <c>ProfileObject.ProfileMistakeCountMax</c>; empty when there is none.</param>
@@ -66,7 +69,8 @@ public sealed class ProfileReader
 
         try
         {
-            using var document = JsonDocument.Parse(json, new JsonDocumentOptions { MaxDepth = 16, CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true });
+            using var document = JsonDocument.Parse(
+                json, new JsonDocumentOptions { MaxDepth = 16, CommentHandling = JsonCommentHandling.Skip, AllowTrailingCommas = true });
             return ReadProfile(new ProfileObject(document.RootElement, "$", _mistakes));
         }
         catch (JsonException e)
@@ -87,7 +91,8 @@ public sealed class ProfileReader
     {
         var name = document.Text("profile", required: true) ?? "";
         if (name.Length > 0 && !ScopeParser.IsName(name))
-            document.Mistake("$.profile", $"'{name}' is not a name (a letter, then letters, digits, '_', '.' or '-', at most {Bounds.SiteNameLengthMax})");
+            document.Mistake("$.profile",
+                $"'{name}' is not a name (a letter, then letters, digits, '_', '.' or '-', at most {Bounds.SiteNameLengthMax})");
         document.Text("description");
         var defaults = new ServiceProfile { Name = "", Rules = _applications.RulesFor(name) };
         if (document.Object("defaults") is { } given) defaults = ReadService("defaults", given, defaults, isDefaults: true);
@@ -131,12 +136,15 @@ public sealed class ProfileReader
             Discovery = DiscoveryProfile.Read(document) ?? defaults.Discovery,
             Lists = ListReader.Read(document, defaults.Lists, _applications) with { Ids = defaults.Rules.Fields.Ids },
             SiteField = document.Each("siteField", FieldPath.Parse, ResourceReader.AField).FirstOrDefault() ?? defaults.SiteField,
-            Governs = document.Has("governs") ? document.Each("governs", SitePath.Parse, "a path such as /apis/{group}, or /apis/example.org/* with all below it") : defaults.Governs,
+            Governs = document.Has("governs")
+                ? document.Each("governs", SitePath.Parse, "a path such as /apis/{group}, or /apis/example.org/* with all below it")
+                : defaults.Governs,
             Credentials = document.Has("credentials")
                 ? document.Each("credentials", SitePath.Parse, "a path such as /v1/users/{user}/key, or /v1/tokens/* with all below it")
                 : defaults.Credentials,
             OfEverySite = document.Has("ofEverySite")
-                ? document.Each("ofEverySite", SitePath.Parse, "a path such as /apis/{group}, or /openapi/* with all below it") : defaults.OfEverySite,
+                ? document.Each("ofEverySite", SitePath.Parse, "a path such as /apis/{group}, or /openapi/* with all below it")
+                : defaults.OfEverySite,
         };
         service = WithStandIns(service, document, defaults);
         if (!isDefaults && service is { Identity: IdentityRule.FrontProxy, FrontProxy: null })
@@ -218,7 +226,8 @@ public sealed class ProfileReader
 
     internal static IdentityRule ReadIdentity(ProfileObject document, IdentityRule otherwise) => document.Choice(
         "identity", otherwise,
-        ("passCredential", IdentityRule.PassCredential), ("frontProxy", IdentityRule.FrontProxy), ("serviceCredential", IdentityRule.ServiceCredential));
+        ("passCredential", IdentityRule.PassCredential), ("frontProxy", IdentityRule.FrontProxy),
+        ("serviceCredential", IdentityRule.ServiceCredential));
 
     private void CheckReferences(Dictionary<string, ServiceProfile> services)
     {
@@ -228,7 +237,8 @@ public sealed class ProfileReader
             {
                 foreach (var made in resource.Makes)
                 {
-                    if (!services.TryGetValue(made.Service, out var other) || other.Resources.GetValueOrDefault(made.Resource)?.Visibility != Visibility.Local)
+                    if (!services.TryGetValue(made.Service, out var other)
+                        || other.Resources.GetValueOrDefault(made.Resource)?.Visibility != Visibility.Local)
                         _mistakes.Add(new ProfileMistake($"$.services.{service.Name}.resources.{resource.Name}.makes",
                             $"'{made.Service}/{made.Resource}' is not a kind of this profile with visibility: local"));
                 }
@@ -237,7 +247,8 @@ public sealed class ProfileReader
                 {
                     if (services.TryGetValue(reference.Service, out var other) && other.Resources.ContainsKey(reference.Resource))
                         continue;
-                    var known = services.Values.SelectMany(one => one.Resources.Keys.Select(key => one == service ? key : $"{one.Name}/{key}")).ToArray();
+                    var known = services.Values.SelectMany(
+                        one => one.Resources.Keys.Select(key => one == service ? key : $"{one.Name}/{key}")).ToArray();
                     var written = reference.Service == service.Name ? reference.Resource : $"{reference.Service}/{reference.Resource}";
                     _mistakes.Add(new ProfileMistake(
                         $"$.services.{service.Name}.resources.{resource.Name}.references['{reference.Field}'].resource",

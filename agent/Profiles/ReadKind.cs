@@ -32,7 +32,8 @@ public static class Reading
         // A collection may be listed by a path that else names one of its resources.
         foreach (var below in service.Lists.Below)
         {
-            if (path.EndsWith(Encoding.UTF8.GetBytes(below)) && service.Paths.Match(path[..^below.Length]).Kind == PathKind.Collection) return ReadKind.List;
+            if (path.EndsWith(Encoding.UTF8.GetBytes(below)) && service.Paths.Match(path[..^below.Length]).Kind == PathKind.Collection)
+                return ReadKind.List;
         }
 
         var match = service.Paths.Match(path);

@@ -14,7 +14,9 @@ public sealed record ResourceProfile
     /// <summary>The rules of its service.</summary>
     public required ApplicationRules Rules { get; init; }
 
-    /// <summary>The name under which its operations are recorded: that of a kind which agents with an older profile know too; empty for its own.</summary>
+    /// <summary>
+    /// The name under which its operations are recorded: that of a kind which agents with an older profile know too; empty for its own.
+    /// </summary>
     public string RecordedAs { get; init; } = "";
 
     /// <summary>The name that its operations and replicants have for it.</summary>
@@ -26,7 +28,9 @@ public sealed record ResourceProfile
     /// <summary>The path of one resource; it ends in <c>{id}</c>.</summary>
     public required PathTemplate Item { get; init; }
 
-    /// <summary>Variables of its paths that do not tell one resource from another: the same is at each of their values, such as an API version.</summary>
+    /// <summary>
+    /// Variables of its paths that do not tell one resource from another: the same is at each of their values, such as an API version.
+    /// </summary>
     public ImmutableArray<string> Interchangeable { get; init; } = [];
 
     /// <summary>The values of <see cref="Interchangeable"/> variables with which a resource that another refers to is read.</summary>
@@ -132,7 +136,9 @@ public sealed record ResourceProfile
     /// <summary>Who chooses the id.</summary>
     public IdChooser IdChosenBy { get; init; }
 
-    /// <summary>Whether ids are UUIDs, with or without dashes: another word in an item's path is a name that a client tries, and no id.</summary>
+    /// <summary>
+    /// Whether ids are UUIDs, with or without dashes: another word in an item's path is a name that a client tries, and no id.
+    /// </summary>
     public bool HasUuids { get; init; }
 
     /// <summary>Whether the service takes other spellings of an id, such as another case.</summary>
@@ -147,10 +153,15 @@ public sealed record ResourceProfile
     /// </summary>
     public LookupTemplate? Lookup { get; init; }
 
-    /// <summary>Whether several resources may have the same natural key: one that has it is then no proof that a create was carried out.</summary>
+    /// <summary>
+    /// Whether several resources may have the same natural key: one that has it is then no proof that a create was carried out.
+    /// </summary>
     public bool SharesNames { get; init; }
 
-    /// <summary>Whether the profile says that no two resources can have the same natural key, so that one that has it at another site is in the way of a create.</summary>
+    /// <summary>
+    /// Whether the profile says that no two resources can have the same natural key, so that one that has it at another site is in the way
+    /// of a create.
+    /// </summary>
     public bool HasUniqueNames { get; init; }
 
     /// <summary>
@@ -162,7 +173,10 @@ public sealed record ResourceProfile
     /// <summary>Where a resource tells when it was made; null for the conventions.</summary>
     public FieldPath? CreatedAt { get; init; }
 
-    /// <summary>The field of a change by which the service itself refuses it for another resource than the one with that <see cref="Sameness"/>; null for none.</summary>
+    /// <summary>
+    /// The field of a change by which the service itself refuses it for another resource than the one with that <see cref="Sameness"/>;
+    /// null for none.
+    /// </summary>
     public FieldPath? Guard { get; init; }
 
     /// <summary>The same field of the body of a DELETE.</summary>
@@ -195,7 +209,9 @@ public sealed record ResourceProfile
     /// <summary>Whether resources of the kind may run to an end, for which their users wait.</summary>
     public bool Runs => !SucceededIf.IsEmpty;
 
-    /// <summary>How it tells that its service has finished what it only accepted; null where a service is done when it has answered.</summary>
+    /// <summary>
+    /// How it tells that its service has finished what it only accepted; null where a service is done when it has answered.
+    /// </summary>
     public RestProfile? Rest { get; init; }
 
     /// <summary>
@@ -207,13 +223,18 @@ public sealed record ResourceProfile
     /// <summary>Why none is made at several sites by one request, and what to do instead; empty where that works.</summary>
     public string Instead { get; init; } = "";
 
-    /// <summary>The field that names the project to which one belongs, where the service takes that from the client's token; null where a request may say it.</summary>
+    /// <summary>
+    /// The field that names the project to which one belongs, where the service takes that from the client's token; null where a request
+    /// may say it.
+    /// </summary>
     public FieldPath? Project { get; init; }
 
     /// <summary>Fields that refer to other resources.</summary>
     public ImmutableArray<ResourceReference> References { get; init; } = [];
 
-    /// <summary>Paths below an item that are followed by the id of another resource, such as <c>/os-volume_attachments</c>, and whose it is.</summary>
+    /// <summary>
+    /// Paths below an item that are followed by the id of another resource, such as <c>/os-volume_attachments</c>, and whose it is.
+    /// </summary>
     public ImmutableArray<IdBelow> IdsBelow { get; init; } = [];
 
     /// <summary>What its service makes in other services, for their own site alone, to answer requests.</summary>
@@ -234,7 +255,9 @@ public sealed record ResourceProfile
     /// <summary>Marks by which a create says that what it makes belongs to its site: it is not replicated.</summary>
     public ImmutableArray<RequestMark> StaysHere { get; init; } = [];
 
-    /// <summary>Of <see cref="Sameness"/>, what the service makes up where a create does not say it: other sites are told what the first has made.</summary>
+    /// <summary>
+    /// Of <see cref="Sameness"/>, what the service makes up where a create does not say it: other sites are told what the first has made.
+    /// </summary>
     public ImmutableArray<FieldPath> HandedOn { get; init; } = [];
 
     /// <summary>Passwords that the service makes up where a request does not say them: the agent makes one for all sites.</summary>
@@ -292,19 +315,26 @@ public sealed record ResourceProfile
     /// <summary>Of <see cref="SiteSpecific"/>, what a client may wish for at all sites: one that cannot give it chooses itself.</summary>
     public ImmutableArray<FieldPath> Preferred { get; init; } = [];
 
-    /// <summary>Fields that say how a resource has come to be what it is, and not what it is: two that differ in these alone are equal.</summary>
+    /// <summary>
+    /// Fields that say how a resource has come to be what it is, and not what it is: two that differ in these alone are equal.
+    /// </summary>
     public ImmutableArray<FieldPath> Bookkeeping { get; init; } = [];
 
     /// <summary>The members by which the elements of a list merge. The first that is distinct in all elements counts.</summary>
     public ImmutableArray<string> Keys { get; init; } = ["name", "id"];
 
-    /// <summary>Fields by which two of different ids are the same thing, if no third has the natural key; empty where an id alone tells.</summary>
+    /// <summary>
+    /// Fields by which two of different ids are the same thing, if no third has the natural key; empty where an id alone tells.
+    /// </summary>
     public ImmutableArray<FieldPath> EqualBy { get; init; } = [];
 
     /// <summary>How an existing one is copied and compared.</summary>
     public CopyProfile Copy { get; init; } = CopyProfile.Plain;
 
-    /// <summary>The variables, with dots between them, by which the paths of others have its name: it makes their kind known, and they go with it. Empty for none.</summary>
+    /// <summary>
+    /// The variables, with dots between them, by which the paths of others have its name: it makes their kind known, and they go with it.
+    /// Empty for none.
+    /// </summary>
     public string Defines { get; init; } = "";
 
     /// <summary>Whether other resources are in it, or are of a kind that it defines.</summary>
@@ -319,7 +349,9 @@ public sealed record ResourceProfile
     /// <summary>Marks by which a create says that what it makes cannot be divided, though others of its kind can.</summary>
     public ImmutableArray<RequestMark> Indivisible { get; init; } = [];
 
-    /// <summary>Of a resource that is divided, the numbers that are shown as the sum of its sites', beside <see cref="Divisible"/>.</summary>
+    /// <summary>
+    /// Of a resource that is divided, the numbers that are shown as the sum of its sites', beside <see cref="Divisible"/>.
+    /// </summary>
     public ImmutableArray<FieldPath> Summed { get; init; } = [];
 
     /// <summary>Paths below an item, each with its leading slash, and what becomes of requests to them.</summary>
@@ -376,7 +408,9 @@ public enum Visibility
     Global,
     /// <summary>It belongs to its site; a scope that would share it is refused before anything happens.</summary>
     Local,
-    /// <summary>Nothing is made that could be shared, such as by asking whether something is allowed: a request is carried out where it is.</summary>
+    /// <summary>
+    /// Nothing is made that could be shared, such as by asking whether something is allowed: a request is carried out where it is.
+    /// </summary>
     None,
 }
 
@@ -393,7 +427,10 @@ public enum ActionRule
     AsItem,
 }
 
-/// <summary>A mark by which a request says that it changes nothing, such as <c>?dryRun=All</c>, or a member of the body that only reading actions have.</summary>
+/// <summary>
+/// A mark by which a request says that it changes nothing, such as <c>?dryRun=All</c>, or a member of the body that only reading actions
+/// have.
+/// </summary>
 /// <param name="Name">The parameter of the query; empty for a field of the body.</param>
 /// <param name="Field">The field of the body; null for a parameter of the query.</param>
 /// <param name="Value">The value that it has; null for any that a field of the body may have.</param>
@@ -471,7 +508,9 @@ public sealed record OperationProfile(string Kind, string Method, string Action,
     /// <summary>The name of the value that it sets, shared by actions that replace each other; empty for none.</summary>
     public string Sets { get; init; } = "";
 
-    /// <summary>A parameter of the query with which other sites carry out what one site has accepted, such as <c>force=true</c>; empty for none.</summary>
+    /// <summary>
+    /// A parameter of the query with which other sites carry out what one site has accepted, such as <c>force=true</c>; empty for none.
+    /// </summary>
     public string Elsewhere { get; init; } = "";
 
     /// <summary>The kinds that every resource has.</summary>

@@ -106,9 +106,13 @@ internal sealed class ResourceReader
                 "placed", otherwise.Placement, ("once", Placement.Once), ("each", Placement.Each), ("refused", Placement.Refused)),
             IsFoundAnywhere = document.Choice("found", otherwise.IsFoundAnywhere, ("here", false), ("anywhere", true)),
             PerSite = ReadFields(document, "perSite", otherwise.PerSite),
-            Visibility = document.Choice("visibility", otherwise.Visibility, ("global", Visibility.Global), ("local", Visibility.Local), ("none", Visibility.None)),
-            SiteSpecific = [.. ReadFields(document, "siteSpecific", otherwise.SiteSpecific), .. ReadFields(document, "alsoSiteSpecific", [])],
-            SiteSpecificExcept = document.Has("siteSpecificExcept") ? document.Each("siteSpecificExcept", FieldValue.Parse, "a field with a value, such as spec.clusterIP=None") : otherwise.SiteSpecificExcept,
+            Visibility = document.Choice(
+                "visibility", otherwise.Visibility, ("global", Visibility.Global), ("local", Visibility.Local), ("none", Visibility.None)),
+            SiteSpecific =
+                [.. ReadFields(document, "siteSpecific", otherwise.SiteSpecific), .. ReadFields(document, "alsoSiteSpecific", [])],
+            SiteSpecificExcept = document.Has("siteSpecificExcept")
+                ? document.Each("siteSpecificExcept", FieldValue.Parse, "a field with a value, such as spec.clusterIP=None")
+                : otherwise.SiteSpecificExcept,
             Fixed = ReadFields(document, "fixed", otherwise.Fixed),
             Choosable = ReadFields(document, "choosable", otherwise.Choosable),
             Preferred = ReadFields(document, "preferred", otherwise.Preferred),
@@ -118,19 +122,33 @@ internal sealed class ResourceReader
             UsualValues = interchangeable?.Where(static one => one.Length == 2).DistinctBy(static one => one[0])
                 .ToDictionary(static one => one[0], static one => one[1]) ?? otherwise.UsualValues,
             RecordedAs = document.Text("recordedAs") ?? "",
-            AlsoAt = document.Each("alsoAt", static text => PathTemplate.Parse(text, out _) is { IsConvention: false } path && !path.Variables.Contains("id") ? path : null, "a path of a collection, such as /v3/volumes"),
+            AlsoAt = document.Each("alsoAt", static text =>
+                PathTemplate.Parse(text, out _) is { IsConvention: false } path && !path.Variables.Contains("id") ? path : null,
+                "a path of a collection, such as /v3/volumes"),
             Variables = VariableSource.ReadAll(document, _mistakes) ?? otherwise.Variables,
             Bookkeeping = ReadFields(document, "bookkeeping", otherwise.Bookkeeping),
             Keys = document.Has("keys") ? [.. document.Texts("keys")] : otherwise.Keys,
             EqualBy = ReadFields(document, "equalBy", otherwise.EqualBy),
             Copy = CopyReader.Read(document, otherwise.Copy, _mistakes) ?? otherwise.Copy,
             HoldsOthers = document.Choice("spreads", otherwise.HoldsOthers, ("whole", false), ("contents", true)),
-            Divisible = document.Has("divisible") ? document.Each("divisible", ReadNumber, "a field by names alone, such as spec.replicas") : otherwise.Divisible,
-            Indivisible = document.Has("indivisible") ? document.Each("indivisible", static text => ReadBodyMark(text) is { Value: not null } mark ? mark : null, "a field with a value, such as spec.completionMode=Indexed") : otherwise.Indivisible,
-            Summed = document.Has("summed") ? document.Each("summed", ReadNumber, "a field by names alone, such as status.replicas") : otherwise.Summed,
+            Divisible = document.Has("divisible")
+                ? document.Each("divisible", ReadNumber, "a field by names alone, such as spec.replicas")
+                : otherwise.Divisible,
+            Indivisible = document.Has("indivisible")
+                ? document.Each("indivisible", static text => ReadBodyMark(text) is { Value: not null } mark ? mark : null,
+                    "a field with a value, such as spec.completionMode=Indexed")
+                : otherwise.Indivisible,
+            Summed = document.Has("summed")
+                ? document.Each("summed", ReadNumber, "a field by names alone, such as status.replicas")
+                : otherwise.Summed,
             Actions = actions ?? otherwise.Actions,
-            Never = document.Has("never") ? document.Each("never", RequestMark.Parse, "a mark such as ?dryRun=All for the query, dryRun[]=All for the body, or the name of a member of the body") : otherwise.Never,
-            StaysHere = document.Has("staysHere") ? document.Each("staysHere", ReadBodyMark, "a mark in the body, such as type=private") : otherwise.StaysHere,
+            Never = document.Has("never")
+                ? document.Each("never", RequestMark.Parse,
+                    "a mark such as ?dryRun=All for the query, dryRun[]=All for the body, or the name of a member of the body")
+                : otherwise.Never,
+            StaysHere = document.Has("staysHere")
+                ? document.Each("staysHere", ReadBodyMark, "a mark in the body, such as type=private")
+                : otherwise.StaysHere,
             IdsBelow = ReadIdsBelow(document) ?? otherwise.IdsBelow,
             Makes = ReadMakes(document) ?? otherwise.Makes,
             Verbatim = document.Has("verbatim")
@@ -145,7 +163,9 @@ internal sealed class ResourceReader
             ReleasedBy = ReadFields(document, "releasedBy", []),
             HookIf = ReadMarks(document, "hookIf", []),
             HandedOn = ReadFields(document, "handedOn", otherwise.HandedOn),
-            Passwords = document.Has("passwords") ? document.Each("passwords", ReadInnerField, "a field in an object, such as server.adminPass") : otherwise.Passwords,
+            Passwords = document.Has("passwords")
+                ? document.Each("passwords", ReadInnerField, "a field in an object, such as server.adminPass")
+                : otherwise.Passwords,
             Identity = ProfileReader.ReadIdentity(document, otherwise.Identity),
             Operations = operations ?? otherwise.Operations,
         };
@@ -245,7 +265,8 @@ internal sealed class ResourceReader
     {
         var needed = item.Variables.Intersect(collection.Variables).Except(resource.Interchangeable).Except(resource.Variables.Keys);
         foreach (var variable in resource.AlsoAt.SelectMany(path => needed.Except(path.Variables)).Distinct())
-            document.Mistake(document.PathOf("alsoAt"), $"it lacks the variable '{variable}' of the collection '{collection}', which is not interchangeable");
+            document.Mistake(document.PathOf("alsoAt"),
+                $"it lacks the variable '{variable}' of the collection '{collection}', which is not interchangeable");
         foreach (var below in resource.IdsBelow)
         {
             if (resource.References.Any(reference => reference.Service == below.Service && reference.Resource == below.Resource)) continue;
@@ -280,7 +301,9 @@ internal sealed class ResourceReader
     }
 
     private (string Service, string Resource) ReadTarget(string target) =>
-        target.IndexOf('/', StringComparison.Ordinal) is > 0 and var slash ? (target[..slash], target[(slash + 1)..]) : (_service.Name, target);
+        target.IndexOf('/', StringComparison.Ordinal) is > 0 and var slash
+            ? (target[..slash], target[(slash + 1)..])
+            : (_service.Name, target);
 
     private static string[]? ReadVariable(string text) =>
         text.Split('=') is { Length: <= 2 } parts && parts.All(static part => part.Length > 0 && part.All(char.IsAsciiLetterOrDigit))
@@ -297,9 +320,11 @@ internal sealed class ResourceReader
 
     private static RequestMark? ReadBodyMark(string text) => RequestMark.Parse(text) is { Field: not null } mark ? mark : null;
 
-    private static FieldPath? ReadNumber(string text) => FieldPath.Parse(text) is { } field && text.All(static c => c is '.' or '_' or '-' || char.IsAsciiLetterOrDigit(c)) ? field : null;
+    private static FieldPath? ReadNumber(string text) =>
+        FieldPath.Parse(text) is { } field && text.All(static c => c is '.' or '_' or '-' || char.IsAsciiLetterOrDigit(c)) ? field : null;
 
-    private static FieldPath? ReadInnerField(string text) => FieldPath.Parse(text) is { Segments.Length: > 1 } field && !field.Segments.Contains(FieldPath.Each) ? field : null;
+    private static FieldPath? ReadInnerField(string text) =>
+        FieldPath.Parse(text) is { Segments.Length: > 1 } field && !field.Segments.Contains(FieldPath.Each) ? field : null;
 
     private ImmutableArray<IdBelow>? ReadIdsBelow(ProfileObject document)
     {
@@ -351,7 +376,8 @@ internal sealed class ResourceReader
             if (PathTemplate.Parse(name, out _) is not { Variables.IsEmpty: true })
                 all.Mistake(path, $"'{name}' is not a path below an item, such as /file");
             else if (all.TextOf(element, path) is { } rule)
-                actions[name.TrimEnd('/')] = all.ChoiceOf(rule, path, ActionRule.Never, ("operation", ActionRule.Operation), ("never", ActionRule.Never), ("local", ActionRule.Local), ("asItem", ActionRule.AsItem));
+                actions[name.TrimEnd('/')] = all.ChoiceOf(rule, path, ActionRule.Never, ("operation", ActionRule.Operation),
+                    ("never", ActionRule.Never), ("local", ActionRule.Local), ("asItem", ActionRule.AsItem));
         }
 
         return actions;
@@ -410,6 +436,7 @@ internal sealed class ResourceReader
     private static void CheckKind(ProfileObject document, string kind, string path, string[] kinds)
     {
         if (!kinds.Contains(kind))
-            document.Mistake(path, $"'{kind}' is not a kind of operation; known are {string.Join(", ", kinds)}{Proto.NearestName.Hint(kind, kinds)}");
+            document.Mistake(
+                path, $"'{kind}' is not a kind of operation; known are {string.Join(", ", kinds)}{Proto.NearestName.Hint(kind, kinds)}");
     }
 }

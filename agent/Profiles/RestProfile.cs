@@ -10,7 +10,9 @@ namespace Cheops.Agent.Profiles;
 /// <param name="Begun">What it says until the service has done something with it: a failure after what it had accepted.</param>
 /// <param name="Task">The field that says what is under way, and nothing at rest; null for none.</param>
 /// <param name="Reason">The field that tells a person why it failed; null for none.</param>
-public sealed record RestProfile(FieldPath Status, ImmutableArray<string> Values, ImmutableArray<string> Failed, ImmutableArray<string> Begun, FieldPath? Task, FieldPath? Reason)
+public sealed record RestProfile(
+    FieldPath Status, ImmutableArray<string> Values, ImmutableArray<string> Failed, ImmutableArray<string> Begun, FieldPath? Task,
+    FieldPath? Reason)
 {
     /// <summary>What the status is shown to say while another site has yet to execute a change; empty to leave it as it is.</summary>
     public string Busy { get; init; } = "";
@@ -34,7 +36,8 @@ public sealed record RestProfile(FieldPath Status, ImmutableArray<string> Values
         {
             if (rest.Text(member, required) is not { Length: > 0 } text) return null;
             var field = FieldPath.Parse(text);
-            if (field is null || field.Segments.Contains(FieldPath.Each)) rest.Mistake(rest.PathOf(member), $"'{text}' is not a field of one resource, such as server.status");
+            if (field is null || field.Segments.Contains(FieldPath.Each))
+                rest.Mistake(rest.PathOf(member), $"'{text}' is not a field of one resource, such as server.status");
             return field;
         }
     }

@@ -67,7 +67,12 @@ public static class ServiceVersion
     {
         if (path.IsEmpty)
         {
-            var text = element.ValueKind switch { JsonValueKind.String => element.GetRawText()[1..^1], JsonValueKind.Number => element.GetRawText(), _ => "" };
+            var text = element.ValueKind switch
+            {
+                JsonValueKind.String => element.GetRawText()[1..^1],
+                JsonValueKind.Number => element.GetRawText(),
+                _ => "",
+            };
             var version = Parse(text);
             if (version.CompareTo(highest) > 0) highest = version;
         }

@@ -2,7 +2,9 @@ using System.Text;
 
 namespace Cheops.Agent.Profiles;
 
-/// <summary>A path under which every site has something of its own, such as its version: what several sites have there is never joined.</summary>
+/// <summary>
+/// A path under which every site has something of its own, such as its version: what several sites have there is never joined.
+/// </summary>
 /// <param name="Template">The path, or the one above it.</param>
 /// <param name="IsTree">Whether all below it is meant, too.</param>
 public sealed record SitePath(PathTemplate Template, bool IsTree)
@@ -34,5 +36,6 @@ public sealed record SitePath(PathTemplate Template, bool IsTree)
         return path.IsEmpty || IsTree;
     }
 
-    private static bool IsSame(ReadOnlySpan<byte> bytes, string text) => bytes.Length == text.Length && Encoding.ASCII.GetString(bytes) == text;
+    private static bool IsSame(ReadOnlySpan<byte> bytes, string text) =>
+        bytes.Length == text.Length && Encoding.ASCII.GetString(bytes) == text;
 }

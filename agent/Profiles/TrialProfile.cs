@@ -5,7 +5,9 @@ namespace Cheops.Agent.Profiles;
 
 /// <summary>How a service is asked whether it would take a request, without carrying it out.</summary>
 /// <param name="Mark">The parameter of the query that makes a request a trial.</param>
-/// <param name="OpenApi">Where the service lists the requests that take the parameter: one that does not know it would carry the trial out.</param>
+/// <param name="OpenApi">
+/// Where the service lists the requests that take the parameter: one that does not know it would carry the trial out.
+/// </param>
 /// <param name="Unless">Texts in an answer by which it is no refusal: it may pass, or speaks of the trial alone.</param>
 public sealed record TrialProfile(RequestMark Mark, string OpenApi, ImmutableArray<string> Unless)
 {
@@ -26,7 +28,8 @@ public sealed record TrialProfile(RequestMark Mark, string OpenApi, ImmutableArr
         if (document.Object("trial") is not { } trial) return null;
         var text = trial.Text("query", required: true) ?? "";
         var mark = RequestMark.Parse(text);
-        if (text.Length > 0 && (mark is not { Field: null } || !text[1..].All(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.' or '=')))
+        if (text.Length > 0
+            && (mark is not { Field: null } || !text[1..].All(static c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.' or '=')))
             trial.Mistake(trial.PathOf("query"), $"'{text}' is not a parameter with a value, such as ?dryRun=All");
         var openApi = trial.Text("openApi", required: true) ?? "";
         if (openApi.Length > 0 && (openApi[0] != '/' || openApi.Any(static c => c is <= ' ' or > '~' or '#')))

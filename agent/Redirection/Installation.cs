@@ -7,8 +7,8 @@ namespace Cheops.Agent.Redirection;
 /// listener on a loopback address only while <c>route_localnet</c> is on.
 /// </summary>
 /// <remarks>
-/// The table itself notes that the setting was off before, so that both go together, also when the machine starts anew. Where several sites have tables,
-/// the last one that needs the setting puts it back.
+/// The table itself notes that the setting was off before, so that both go together, also when the machine starts anew. Where several sites
+/// have tables, the last one that needs the setting puts it back.
 /// </remarks>
 internal static class Installation
 {
@@ -27,7 +27,8 @@ internal static class Installation
             return;
         }
 
-        // Tried before anything is changed. The rules come first: without them the setting lets neighbours reach what listens on loopback addresses.
+        // Tried before anything is changed. The rules come first: without them the setting lets neighbours reach what listens on loopback
+        // addresses.
         using var setting = OpenSetting();
         var isOff = setting.ReadByte() == '0';
         Nft.Apply(Ruleset.Install(site, redirects, own) + (wasOff || isOff ? Ruleset.NotePutOn(site) : ""));
@@ -70,7 +71,8 @@ internal static class Installation
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
             throw new IOException(
-                "the agent listens on a loopback address, which connections of other hosts reach only with net.ipv4.conf.all.route_localnet=1, "
+                "the agent listens on a loopback address, which connections of other hosts reach only with "
+                    + "net.ipv4.conf.all.route_localnet=1, "
                 + $"and that cannot be set here ({e.Message}); have the agent listen on an address of this host", e);
         }
     }

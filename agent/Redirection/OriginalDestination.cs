@@ -25,7 +25,10 @@ public static partial class OriginalDestination
 
         // ENOENT, connection tracking knows nothing of it, and ENOPROTOOPT, there is none, are what most connections answer:
         // the framework's own call would throw for each.
-        if (GetOption(socket.SafeHandle, isIpv6 ? LevelIpv6 : LevelIp, OriginalDestinationOption, ref MemoryMarshal.GetReference(address), ref length) != 0) return null;
+        if (GetOption(
+            socket.SafeHandle, isIpv6 ? LevelIpv6 : LevelIp, OriginalDestinationOption, ref MemoryMarshal.GetReference(address), ref length)
+            != 0)
+            return null;
         var original = isIpv6 ? ReadIpv6(address[..length]) : ReadIpv4(address[..length]);
         return original.Equals(local) ? null : original;
     }

@@ -19,7 +19,8 @@ public static class RedirectPlan
         var redirects = ImmutableArray.CreateBuilder<Redirect>();
         var wrong = ImmutableArray.CreateBuilder<string>();
         foreach (var unknown in services.Where(name => settings.Services.All(service => service.Name != name)))
-            wrong.Add($"there is no service '{unknown}' in CHEOPS_SERVICES{Proto.NearestName.Hint(unknown, settings.Services.Select(service => service.Name))}");
+            wrong.Add($"there is no service '{unknown}' in CHEOPS_SERVICES"
+                + Proto.NearestName.Hint(unknown, settings.Services.Select(service => service.Name)));
         foreach (var service in settings.Services.Where(one => services.IsEmpty || services.Contains(one.Name)))
         {
             if (service.Upstream.Tls != service.Tls is not null)
@@ -52,10 +53,12 @@ public static class RedirectPlan
 
     // One that other hosts can be sent to, where there is one; all IPv6 addresses stand for those of IPv4 too.
     private static IPEndPoint? ListenerFor(ServiceSettings service, IPAddress instance) =>
-        service.Listen.Where(one => one.AddressFamily == instance.AddressFamily).OrderBy(one => IPAddress.IsLoopback(one.Address)).FirstOrDefault()
+        service.Listen.Where(one => one.AddressFamily == instance.AddressFamily).OrderBy(one => IPAddress.IsLoopback(one.Address))
+            .FirstOrDefault()
         ?? service.Listen.FirstOrDefault(one => one.Address.Equals(IPAddress.IPv6Any));
 
-    private static IPAddress[] AddressesOf(UpstreamAddress upstream, Func<string, IPAddress[]> resolve, ImmutableArray<string>.Builder wrong)
+    private static IPAddress[] AddressesOf(
+        UpstreamAddress upstream, Func<string, IPAddress[]> resolve, ImmutableArray<string>.Builder wrong)
     {
         if (IPAddress.TryParse(upstream.Host, out var address)) return [address];
         try

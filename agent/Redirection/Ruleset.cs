@@ -71,10 +71,12 @@ public static class Ruleset
         foreach (var redirect in redirects.Where(one => !IPAddress.IsLoopback(one.Instance.Address))) AppendRule(text, redirect);
         text.Append("  }\n");
 
-        // What is sent to a loopback address from outside was not redirected: the kernel drops it by itself, as long as nothing of ours crosses.
+        // What is sent to a loopback address from outside was not redirected: the kernel drops it by itself, as long as nothing of ours
+        // crosses.
         if (redirects.Any(one => one.CrossesToLoopback))
         {
-            text.Append(CultureInfo.InvariantCulture, $"  chain {Guard} {{\n    type filter hook prerouting priority -150; policy accept;\n");
+            text.Append(
+                CultureInfo.InvariantCulture, $"  chain {Guard} {{\n    type filter hook prerouting priority -150; policy accept;\n");
             text.Append("    iifname != \"lo\" ip daddr 127.0.0.0/8 drop\n    iifname != \"lo\" ip saddr 127.0.0.0/8 drop\n  }\n");
         }
 
@@ -95,7 +97,8 @@ public static class Ruleset
         string? site = null;
         foreach (var line in chains.Split('\n', StringSplitOptions.TrimEntries))
         {
-            if (line.StartsWith("table ", StringComparison.Ordinal)) site = line.StartsWith(table, StringComparison.Ordinal) ? line[table.Length..].Split(' ')[0] : null;
+            if (line.StartsWith("table ", StringComparison.Ordinal))
+                site = line.StartsWith(table, StringComparison.Ordinal) ? line[table.Length..].Split(' ')[0] : null;
             else if (site is not null && line.StartsWith($"chain {Guard} ", StringComparison.Ordinal)) return site;
         }
 
@@ -119,6 +122,7 @@ public static class Ruleset
         var listener = redirect.Listener;
         var isAny = listener.Address.Equals(IPAddress.Any) || listener.Address.Equals(IPAddress.IPv6Any);
         var to = isAny ? $"redirect to :{listener.Port}" : $"dnat {family} to {listener}";
-        text.Append(CultureInfo.InvariantCulture, $"    {family} daddr {redirect.Instance.Address} tcp dport {redirect.Instance.Port} counter {to} comment \"{redirect.Service}\"\n");
+        text.Append(CultureInfo.InvariantCulture, $"    {family} daddr {redirect.Instance.Address} tcp dport {redirect.Instance.Port} "
+            + $"counter {to} comment \"{redirect.Service}\"\n");
     }
 }

@@ -41,10 +41,15 @@ internal sealed class Collaborations
     /// <summary><c>fleet(…)</c>: <c>Replication/Fleets/FleetRequests</c>. Null at an agent that does not replicate.</summary>
     public ICollaboration? Fleets { get; init; }
 
-    /// <summary>Several as one place, <c>%</c>, and whatever else names several where something is read: <c>Spread/SpreadRequests</c>.</summary>
+    /// <summary>
+    /// Several as one place, <c>%</c>, and whatever else names several where something is read: <c>Spread/SpreadRequests</c>.
+    /// </summary>
     public required ICollaboration Spread { get; init; }
 
-    /// <summary>What is deleted here of a collection that is deleted at several sites: <c>Replication/Writes/CollectionRequests</c>. Null at an agent that does not replicate.</summary>
+    /// <summary>
+    /// What is deleted here of a collection that is deleted at several sites: <c>Replication/Writes/CollectionRequests</c>. Null at an
+    /// agent that does not replicate.
+    /// </summary>
     public ICollaboration? Deletions { get; init; }
 
     /// <summary>Examines writes before any collaboration gets them. Null at an agent that does not replicate.</summary>
@@ -79,7 +84,8 @@ internal sealed class Collaborations
         SitePlan when request.MayBeElsewhere && Elsewhere is not null => Elsewhere,
         SitePlan when request.Profile.NamesSeveral(request.Exchange.Target) => Spread,
         SitePlan => OneSite,
-        FirstPlan first when RequestPlanner.IsRead(request.Exchange.Request) && (Composition.IsComposed(first) || request.Profile.LooksUp(request.Exchange.Target)) => Spread,
+        FirstPlan first when RequestPlanner.IsRead(request.Exchange.Request)
+            && (Composition.IsComposed(first) || request.Profile.LooksUp(request.Exchange.Target)) => Spread,
         FleetPlan when Fleets is not null => Fleets,
         FirstPlan => First,
         _ when Composition.Spreads(plan) => Spread,

@@ -88,7 +88,9 @@ internal static class ReplicantsOfRequests
             return false;
         }
 
-        if (await replicants.WhyUnknownAsync(service, exchange.ResourcePath.ToArray(), RequestPlanner.IsRead(exchange.Request)) is not { } why) return true;
+        if (await replicants.WhyUnknownAsync(service, exchange.ResourcePath.ToArray(), RequestPlanner.IsRead(exchange.Request))
+            is not { } why)
+            return true;
         await exchange.RespondAsync(RequestProblems.NotKnownYet(why));
         return false;
     }

@@ -42,10 +42,13 @@ internal sealed class RequestSteps
 /// <summary>
 /// The life of a client's request, once its head is read:
 /// <list type="table">
-/// <item><term>1. may it go on?</term><description><see cref="FinalRecipient"/>, <see cref="Passages"/>; what another site sent: <see cref="SiteRequests"/></description></item>
+/// <item><term>1. may it go on?</term><description><see cref="FinalRecipient"/>, <see cref="Passages"/>; what another site sent:
+/// <see cref="SiteRequests"/></description></item>
 /// <item><term>2. which scope has it?</term><description><see cref="ScopeFinder"/></description></item>
-/// <item><term>3. where is it carried out?</term><description><see cref="RequestPlanner"/>; first <see cref="IReplicants"/>, where it may name one</description></item>
-/// <item><term>4. what belongs to it?</term><description><see cref="WorkflowEntry"/>, for requests with a scope, or that change what was made with one</description></item>
+/// <item><term>3. where is it carried out?</term><description><see cref="RequestPlanner"/>; first <see cref="IReplicants"/>, where it may
+/// name one</description></item>
+/// <item><term>4. what belongs to it?</term><description><see cref="WorkflowEntry"/>, for requests with a scope, or that change what was
+/// made with one</description></item>
 /// <item><term>5. who asks?</term><description><see cref="UserFinder"/>, where another site may act</description></item>
 /// <item><term>6. carry it out</term><description><see cref="Collaborations"/>: the table of plans</description></item>
 /// </list>
@@ -65,7 +68,8 @@ internal sealed class RequestHandler(RequestSteps steps) : IExchangeHandler
         // 1.
         if (exchange.Request.MaxForwards == 0) return FinalRecipient.AnswerAsync(exchange);
         if (exchange.Origin.Link is { } link) return steps.OfSites.HandleAsync(exchange, link);
-        if (steps.Passages.IsLoop(exchange.Request, exchange.Origin.Service)) return exchange.RespondAsync(RequestProblems.Loop(exchange.Origin.Service));
+        if (steps.Passages.IsLoop(exchange.Request, exchange.Origin.Service))
+            return exchange.RespondAsync(RequestProblems.Loop(exchange.Origin.Service));
 
         // 2.
         var service = exchange.Origin.Service;

@@ -122,7 +122,12 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
             // A list of what several sites have is theirs together; one resource is read at one of them, unless that may have only a part.
             var isJoined = planned.Replicant is null && (profile.KindOf(exchange.ResourcePath) is ReadKind.List or ReadKind.Unknown
                 || IsQuery(exchange.Request) || profile.IsDiscovery(exchange.Path) || Composition.Spreads(all));
-            planned = planned with { Plan = isJoined ? new SpreadPlan(all.Replicas) : ReplicaSites.ForReading(all, planner.Site, mesh.Sites, mayNameReplicant ? planner.SitesInstead(service, path) : []) };
+            planned = planned with
+            {
+                Plan = isJoined
+                    ? new SpreadPlan(all.Replicas)
+                    : ReplicaSites.ForReading(all, planner.Site, mesh.Sites, mayNameReplicant ? planner.SitesInstead(service, path) : []),
+            };
         }
 
         counters.Planned(PlanCounters.FateOf(planned.Plan!));
@@ -167,7 +172,8 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
     private Planned FitToOthers(Exchange exchange, ServiceProfile profile, in Planned planned, Plan plan, Scope scope, bool isOfService)
     {
         var match = exchange.MatchIn(profile);
-        if (isOfService && match.Resource is { Visibility: Visibility.Local } && Companions.Has(plan, planner.Site)) return planned with { Plan = new SitePlan(planner.Site, IsLocal: true) };
+        if (isOfService && match.Resource is { Visibility: Visibility.Local } && Companions.Has(plan, planner.Site))
+            return planned with { Plan = new SitePlan(planner.Site, IsLocal: true) };
         var made = OperationRules.MadeBy(match, exchange.Request.MethodBytes);
         if (made.IsEmpty) return planned;
         var fitted = _companions.Fit(exchange.Origin.Service, made, plan, scope, mesh.Sites);
@@ -257,7 +263,9 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
     // Within '&' and '%' an alternative is chosen now, by who is there. Of a '%' within '&', what nothing divides is at the first part.
     private Planned Narrowed(in Planned planned, Exchange exchange, ServiceProfile profile)
     {
-        if (planned is not { Replicant: null, Asked: { } asked, Plan: { } plan and not FirstPlan } || IsRead(exchange.Request) || !Composition.IsComposed(asked)) return planned;
+        if (planned is not { Replicant: null, Asked: { } asked, Plan: { } plan and not FirstPlan } || IsRead(exchange.Request)
+            || !Composition.IsComposed(asked))
+            return planned;
         var chosen = Composition.Chosen(plan, mesh.Sites);
         var isUndivided = chosen is AllPlan && exchange.Request.Method != HttpMethod.Delete
             && exchange.MatchIn(profile).Resource is not ({ Divisible.IsEmpty: false } or { HoldsOthers: true });
@@ -267,11 +275,14 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
     // What is divided, or only holds others, is made by all of its sites, and people see all of it, unless they name one site.
     private Planned AsDivided(in Planned planned, Exchange exchange, ServiceProfile profile) => planned switch
     {
-        { Plan: { } plan and (SpreadPlan or AllPlan), Replicant: null } when mayReplicate && Composition.Spreads(plan) && IsMadeByAll(exchange, profile) =>
+        { Plan: { } plan and (SpreadPlan or AllPlan), Replicant: null } when mayReplicate && Composition.Spreads(plan)
+            && IsMadeByAll(exchange, profile) =>
             AskedOfAll(planned, Composition.Chosen(plan, mesh.Sites), exchange, profile),
-        { Replicant: { Operator: ReplicationOperator.Divided } replicant, Asked: null or AllPlan } when IsRead(exchange.Request) && Division.Parse(replicant.Record?.Shares ?? "") is { Weights.Length: > 1 } division =>
+        { Replicant: { Operator: ReplicationOperator.Divided } replicant, Asked: null or AllPlan } when IsRead(exchange.Request)
+            && Division.Parse(replicant.Record?.Shares ?? "") is { Weights.Length: > 1 } division =>
             OfAllShares(planned, division),
-        { Replicant: { Operator: ReplicationOperator.Divided } replicant, Plan: AllPlan } when IsTrialOfChange(exchange, profile) && Division.Parse(replicant.Record?.Shares ?? "") is { Weights.Length: > 1 } division
+        { Replicant: { Operator: ReplicationOperator.Divided } replicant, Plan: AllPlan } when IsTrialOfChange(exchange, profile)
+            && Division.Parse(replicant.Record?.Shares ?? "") is { Weights.Length: > 1 } division
             && division.Sites.Contains(planner.Site) => OfAllShares(planned, division),
         _ => planned,
     };
@@ -301,7 +312,8 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
 
     /// <summary>Whether a request makes its resource where that is not there, as server-side apply does.</summary>
     public static bool MayCreate(Exchange exchange, in PathMatch match) => OperationRules.MayCreate(
-        match, exchange.Request.MethodBytes, exchange.Request.TryGet(KnownField.ContentType, out var type) ? exchange.Request.Value(type) : default);
+        match, exchange.Request.MethodBytes,
+        exchange.Request.TryGet(KnownField.ContentType, out var type) ? exchange.Request.Value(type) : default);
 
     /// <summary>Whether a client of this site asks what a change would make of a resource, without making it.</summary>
     public static bool IsTrialOfChange(Exchange exchange, ServiceProfile profile) =>
@@ -316,11 +328,13 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
     {
         var result = planner.Plan(request, mesh.Sites);
         if (result.Plan is FleetPlan && !mayReplicate) return new Planned(null, null, RequestProblems.NoFleets());
-        if ((result.Asked ?? result.Plan) is { } asked && PlanOperators.NotBuilt(asked, request.IsRead, mayReplicate) is { Length: > 0 } operators)
+        if ((result.Asked ?? result.Plan) is { } asked
+            && PlanOperators.NotBuilt(asked, request.IsRead, mayReplicate) is { Length: > 0 } operators)
             return new Planned(null, null, RequestProblems.NotBuilt(asked, operators));
         if (result.IsPlanned) return new Planned(result.Plan, result.Replicant, null) { Asked = result.Asked };
         var sites = mesh.Sites.Select(site => site.Name).ToArray();
-        var refused = RequestProblems.Refused(result.Refusal, sites, result.Refusal.Kind == PlanRefusalKind.UnknownSite ? Serving(request.Service, sites) : null);
+        var refused = RequestProblems.Refused(
+            result.Refusal, sites, result.Refusal.Kind == PlanRefusalKind.UnknownSite ? Serving(request.Service, sites) : null);
         var mayBePath = isInPath && result.Refusal.Kind is (PlanRefusalKind.UnknownSite or PlanRefusalKind.UnknownService);
         return new Planned(null, null, mayBePath ? PathScopes.Explain(refused, request.Service) : refused)
         {
@@ -332,7 +346,11 @@ internal sealed class RequestPlanner(Planner planner, IMesh mesh, bool mayReplic
     private string[] Serving(string service, string[] sites) =>
     [
         .. sites.Where(site => planner.Plan(
-            new PlanRequest { Service = service, Scope = new Scope([new Binding(Binding.Addressed, new SiteLocation(site))]), Origin = RequestOrigin.Client, IsRead = true },
+            new PlanRequest
+            {
+                Service = service, Scope = new Scope([new Binding(Binding.Addressed, new SiteLocation(site))]),
+                Origin = RequestOrigin.Client, IsRead = true,
+            },
             mesh.Sites).IsPlanned),
     ];
 }

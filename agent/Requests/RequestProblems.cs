@@ -13,10 +13,13 @@ namespace Cheops.Agent.Requests;
 internal static class RequestProblems
 {
     public static Problem InvalidPrefix() =>
-        InvalidScope($"the path begins with '/@', but no scope of 1 to {Bounds.ScopeLengthMax} correctly percent-encoded ASCII characters follows");
+        InvalidScope(
+            $"the path begins with '/@', but no scope of 1 to {Bounds.ScopeLengthMax} correctly percent-encoded ASCII characters follows");
 
     public static Problem InvalidScope(ScopeError error) =>
-        InvalidScope(error.Message) with { Members = [("column", error.ColumnFromOne), ("found", error.Found), ("expected", error.Expected)] };
+        InvalidScope(
+            error.Message) with
+        { Members = [("column", error.ColumnFromOne), ("found", error.Found), ("expected", error.Expected)] };
 
     public static Problem TwoScopes() =>
         InvalidScope("the request has more than one Scope header. Combine them into one, such as '{glance: Site2, nova: Site1}'");

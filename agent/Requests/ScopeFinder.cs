@@ -46,7 +46,8 @@ internal sealed class ScopeFinder(
         var request = exchange.Request;
         var service = exchange.Origin.Service;
         var prefix = ScopePrefix.Split(request.Target, out var inPath, out var restStart);
-        if (prefix != ScopePrefixResult.Absent && services.TryGetValue(service, out var local) && !local.TakesPathScopes) prefix = ScopePrefixResult.Absent;
+        if (prefix != ScopePrefixResult.Absent && services.TryGetValue(service, out var local) && !local.TakesPathScopes)
+            prefix = ScopePrefixResult.Absent;
         if (prefix == ScopePrefixResult.Invalid) return NotFound(PathScopes.Explain(RequestProblems.InvalidPrefix(), service));
         string? prefixText = null;
         if (prefix == ScopePrefixResult.Found)
@@ -83,7 +84,9 @@ internal sealed class ScopeFinder(
     }
 
     private FoundScope Parse(string text, string? prefix) =>
-        scopes.TryParse(text, out var scope, out var error) ? new FoundScope(scope, null, prefix, null) : NotFound(RequestProblems.InvalidScope(error));
+        scopes.TryParse(text, out var scope, out var error)
+            ? new FoundScope(scope, null, prefix, null)
+            : NotFound(RequestProblems.InvalidScope(error));
 
     private FoundScope FindWorkflow(Exchange exchange, ServiceProfile profile)
     {

@@ -121,7 +121,8 @@ internal sealed class SiteRequests(
             NeededAccess.WhyNot(access => mesh.WhyNot(access, service, link.Via, site), whyNoRead ?? profile.WhyNoRead(target));
     }
 
-    // A collection is deleted at several sites, by a scope or since it is one at them: what they share of it goes everywhere, as when clients delete it here.
+    // A collection is deleted at several sites, by a scope or since it is one at them: what they share of it goes everywhere, as when
+    // clients delete it here.
     private bool IsPartOfDeletion(in PlannedRequest request) =>
         request.Exchange.Request.Method == HttpMethod.Delete && request.Match.Kind == PathKind.Collection
         && (request.Workflow is null || (Plan(request).Plan is { } plan && Composition.Spreads(plan)));
@@ -130,8 +131,10 @@ internal sealed class SiteRequests(
     private Planned Plan(in PlannedRequest request)
     {
         var head = request.Exchange.Request;
-        if (!head.TryGet(SiteClient.ChosenField, out var line)) return planner.PlanForSite(request.Exchange, request.Service, request.Profile, request.Workflow?.Scope);
-        if (!scopes.TryParse(Encoding.ASCII.GetString(head.Value(line)), out var chosen, out var error)) return new Planned(null, null, RequestProblems.InvalidScope(error));
+        if (!head.TryGet(SiteClient.ChosenField, out var line))
+            return planner.PlanForSite(request.Exchange, request.Service, request.Profile, request.Workflow?.Scope);
+        if (!scopes.TryParse(Encoding.ASCII.GetString(head.Value(line)), out var chosen, out var error))
+            return new Planned(null, null, RequestProblems.InvalidScope(error));
         var scope = chosen.Resolve(request.Service, site);
         if (request.Mode != ScopeMode.Plain) scope = new Scope([scope.Bindings[0] with { Mode = request.Mode }]);
         var planned = planner.PlanForSite(request.Exchange, request.Service, request.Profile, scope);
@@ -146,8 +149,8 @@ internal sealed class SiteRequests(
         return replicants.Index.Find(service, exchange.ResourcePath) is { Operator: ReplicationOperator.Fleet };
     }
 
-    // Whoever reads at several sites is to know that theirs are one resource, and whoever changes one replica that the others stay as they are.
-    // True for a replicant of '&&', of which no replica is changed alone.
+    // Whoever reads at several sites is to know that theirs are one resource, and whoever changes one replica that the others stay as they
+    // are. True for a replicant of '&&', of which no replica is changed alone.
     private async ValueTask<bool> TellReplicasAsync(Exchange exchange, string service, ServiceProfile profile)
     {
         var isRead = RequestPlanner.IsRead(exchange, profile);
@@ -205,7 +208,8 @@ internal sealed class SiteRequests(
             // Something divided, which is read where this site has a share of it; or a fleet, whose author this site is.
             await collaborations.RunAsync(request, plan);
         }
-        else if (request.Workflow?.Scope.LocationOf(request.Service, addressed: false) is null && (replicant is null || plan is not SitePlan { IsLocal: true }))
+        else if (request.Workflow?.Scope.LocationOf(request.Service, addressed: false) is null
+            && (replicant is null || plan is not SitePlan { IsLocal: true }))
         {
             await exchange.RespondAsync(RequestProblems.NoReplicant(site));
         }

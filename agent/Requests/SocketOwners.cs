@@ -40,7 +40,9 @@ internal sealed class SocketOwners(IEnumerable<ServiceSocket> services, TimeProv
     /// <param name="reached">Where it has connected to, as it knows it; null when that is not known.</param>
     public string? Find(string address, int port, IPEndPoint? reached)
     {
-        if (reached is null || !IPAddress.TryParse(address, out var client) || FindSocket(new IPEndPoint(client, port), reached) is not { } socket) return null;
+        if (reached is null || !IPAddress.TryParse(address, out var client)
+            || FindSocket(new IPEndPoint(client, port), reached) is not { } socket)
+            return null;
         var candidates = Holders().Where(holder => holder.UserIds.Contains(socket.UserId)).ToArray();
         var link = LinkOf(socket.Inode);
         var seen = candidates.Where(holder => holder.ProcessIds.Any(process => Sockets(process).Contains(link))).ToArray();
@@ -60,8 +62,11 @@ internal sealed class SocketOwners(IEnumerable<ServiceSocket> services, TimeProv
     private static SocketEntry? FindSocket(IPEndPoint client, IPEndPoint reached)
     {
         if ((client.Address.AddressFamily == AddressFamily.InterNetwork || client.Address.IsIPv4MappedToIPv6)
-            && SocketTable.FindConnected(Read("tcp"), In(client, address => address.MapToIPv4()), In(reached, address => address.MapToIPv4())) is { } found) return found;
-        return SocketTable.FindConnected(Read("tcp6"), In(client, address => address.MapToIPv6()), In(reached, address => address.MapToIPv6()));
+            && SocketTable.FindConnected(
+                Read("tcp"), In(client, address => address.MapToIPv4()), In(reached, address => address.MapToIPv4())) is { } found)
+            return found;
+        return SocketTable.FindConnected(
+            Read("tcp6"), In(client, address => address.MapToIPv6()), In(reached, address => address.MapToIPv6()));
     }
 
     private static IPEndPoint In(IPEndPoint end, Func<IPAddress, IPAddress> family) => new(family(end.Address), end.Port);
@@ -86,7 +91,8 @@ internal sealed class SocketOwners(IEnumerable<ServiceSocket> services, TimeProv
             .Select(group => (Service: group.Key, Sockets: group.SelectMany(sockets => sockets).ToArray()))
             .Where(service => service.Sockets.Length > 0)
             .ToArray();
-        var links = listening.ToDictionary(service => service.Service, service => service.Sockets.Select(socket => LinkOf(socket.Inode)).ToArray());
+        var links = listening.ToDictionary(
+            service => service.Service, service => service.Sockets.Select(socket => LinkOf(socket.Inode)).ToArray());
         var processes = listening.ToDictionary(service => service.Service, _ => new List<int>());
         foreach (var process in Processes())
         {
@@ -108,7 +114,9 @@ internal sealed class SocketOwners(IEnumerable<ServiceSocket> services, TimeProv
 
     private static IEnumerable<int> Processes() =>
         from directory in Directory.EnumerateDirectories("/proc")
-        let process = int.TryParse(Path.GetFileName(directory.AsSpan()), NumberStyles.None, CultureInfo.InvariantCulture, out var id) ? id : 0
+        let process = int.TryParse(Path.GetFileName(directory.AsSpan()), NumberStyles.None, CultureInfo.InvariantCulture, out var id)
+            ? id
+            : 0
         where process > 0
         select process;
 
@@ -118,7 +126,8 @@ internal sealed class SocketOwners(IEnumerable<ServiceSocket> services, TimeProv
         var links = new HashSet<string>();
         try
         {
-            foreach (var descriptor in new DirectoryInfo(string.Create(CultureInfo.InvariantCulture, $"/proc/{process}/fd")).EnumerateFileSystemInfos())
+            foreach (var descriptor in new DirectoryInfo(string.Create(CultureInfo.InvariantCulture, $"/proc/{process}/fd"))
+                .EnumerateFileSystemInfos())
             {
                 if (descriptor.LinkTarget is { } target && target.StartsWith("socket:", StringComparison.Ordinal)) links.Add(target);
             }

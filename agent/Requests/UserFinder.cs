@@ -41,7 +41,10 @@ internal sealed class UserFinder(string site, TokenUsers tokens)
         }
     }
 
-    /// <summary>The user of a client certificate that the agent has verified: asserted here, too, since the service sees the agent's connection only.</summary>
+    /// <summary>
+    /// The user of a client certificate that the agent has verified: asserted here, too, since the service sees the agent's connection
+    /// only.
+    /// </summary>
     public static UserIdentity? OfCertificate(Exchange exchange, ServiceProfile profile) =>
         profile.Identity == IdentityRule.FrontProxy ? exchange.Origin.CertificateUser : null;
 
@@ -49,6 +52,8 @@ internal sealed class UserFinder(string site, TokenUsers tokens)
     {
         if (!head.TryGet(KnownField.Authorization, out var line)) return null;
         var value = head.Value(line);
-        return value.Length > 7 && Ascii.EqualsIgnoreCase(value[..7], "Bearer "u8) ? Encoding.ASCII.GetString(value[7..].Trim((byte)' ')) : null;
+        return value.Length > 7 && Ascii.EqualsIgnoreCase(value[..7], "Bearer "u8)
+            ? Encoding.ASCII.GetString(value[7..].Trim((byte)' '))
+            : null;
     }
 }

@@ -32,7 +32,10 @@ public sealed record AgentSettings
     /// <summary>Where the API listens (<c>CHEOPS_API_LISTEN</c>); null for nowhere.</summary>
     public IPEndPoint? ApiListen { get; init; }
 
-    /// <summary>The group of users who may change something through the API beside root and the agent's own user (<c>CHEOPS_API_GROUP</c>); null for none.</summary>
+    /// <summary>
+    /// The group of users who may change something through the API beside root and the agent's own user (<c>CHEOPS_API_GROUP</c>); null for
+    /// none.
+    /// </summary>
     public string? ApiGroup { get; init; }
 
     /// <summary>The directory of durable state (<c>CHEOPS_DATA</c>).</summary>
@@ -41,7 +44,10 @@ public sealed record AgentSettings
     /// <summary>What is known of the application (<c>CHEOPS_PROFILES</c>), in order.</summary>
     public ImmutableArray<ProfileReference> Profiles { get; init; } = [];
 
-    /// <summary>After how long a silence the other sites take over a site's share of what is divided (<c>CHEOPS_TAKE_OVER_AFTER</c>); null for never.</summary>
+    /// <summary>
+    /// After how long a silence the other sites take over a site's share of what is divided (<c>CHEOPS_TAKE_OVER_AFTER</c>); null for
+    /// never.
+    /// </summary>
     public TimeSpan? TakeOverAfter { get; init; }
 
     /// <summary>How rare heartbeats may be, so that a silent site is missed in time for that; null for no bound.</summary>
@@ -95,7 +101,9 @@ public sealed record ServiceSettings
     /// <summary>How its instance is checked, and what the agent shows it.</summary>
     public UpstreamTlsSettings UpstreamTls { get; init; } = new();
 
-    /// <summary>Whether a path that begins with <c>/@</c> gives a scope (<c>CHEOPS_PATH_SCOPES</c>); else it is the service's own.</summary>
+    /// <summary>
+    /// Whether a path that begins with <c>/@</c> gives a scope (<c>CHEOPS_PATH_SCOPES</c>); else it is the service's own.
+    /// </summary>
     public bool TakesPathScopes { get; init; } = true;
 
     /// <summary>What this site does about its replicas that drift (<c>CHEOPS_DRIFT</c>).</summary>

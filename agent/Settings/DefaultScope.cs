@@ -5,7 +5,9 @@ using Cheops.Proto.Scopes;
 namespace Cheops.Agent.Settings;
 
 /// <summary>The scope of creates that come without one, as an administrator sets it.</summary>
-/// <param name="Place">The namespaces or projects for which it holds: a name, or what names begin with and <c>*</c>; empty for everything.</param>
+/// <param name="Place">
+/// The namespaces or projects for which it holds: a name, or what names begin with and <c>*</c>; empty for everything.
+/// </param>
 /// <param name="Scope">This site alone, or this site and others joined by one operator that replicates.</param>
 public sealed record DefaultScope(string Place, Scope Scope)
 {
@@ -13,16 +15,21 @@ public sealed record DefaultScope(string Place, Scope Scope)
     public bool IsHere => Scope.Bindings[0].Location is SiteLocation;
 
     /// <summary>The sites that it names; none for here.</summary>
-    public IEnumerable<string> Sites => Scope.Bindings[0].Location is AllLocation all ? all.Replicas.OfType<SiteLocation>().Where(static part => !part.MentionsHere).Select(static part => part.Name) : [];
+    public IEnumerable<string> Sites => Scope.Bindings[0].Location is AllLocation all
+        ? all.Replicas.OfType<SiteLocation>().Where(static part => !part.MentionsHere).Select(static part => part.Name)
+        : [];
 
     /// <summary>As it is told to people.</summary>
     public override string ToString() => Place.Length == 0 ? $"{Scope}" : $"{Scope} in {Place}";
 
-    /// <summary>The one that holds in a place: a name comes before a pattern, a longer pattern before a shorter one. Null for none.</summary>
+    /// <summary>
+    /// The one that holds in a place: a name comes before a pattern, a longer pattern before a shorter one. Null for none.
+    /// </summary>
     /// <param name="all">Those of a service.</param>
     /// <param name="names">The names of the place, such as a project's id and name; none for what is in no place.</param>
     public static DefaultScope? For(ImmutableArray<DefaultScope> all, string[] names) => all
-        .Where(one => one.Place.Length == 0 || names.Any(name => one.Place[^1] == '*' ? name.StartsWith(one.Place[..^1], StringComparison.Ordinal) : name == one.Place))
+        .Where(one => one.Place.Length == 0
+            || names.Any(name => one.Place[^1] == '*' ? name.StartsWith(one.Place[..^1], StringComparison.Ordinal) : name == one.Place))
         .MaxBy(one => one.Place.Length == 0 ? -1 : one.Place[^1] == '*' ? one.Place.Length : int.MaxValue);
 
     /// <summary>Reads <c>PLACE=SCOPE</c> or <c>SCOPE</c>, by commas.</summary>

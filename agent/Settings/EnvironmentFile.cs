@@ -88,7 +88,8 @@ public static class EnvironmentFile
             var end = rest.IndexOf('\n') is >= 0 and var found ? found : rest.Length;
             var equals = rest[..end].IndexOf('=');
             var name = equals < 0 ? "" : rest[..equals].Trim().ToString();
-            if (name.StartsWith("export", StringComparison.Ordinal) && name.Length > 7 && char.IsWhiteSpace(name[6])) name = name[7..].TrimStart();
+            if (name.StartsWith("export", StringComparison.Ordinal) && name.Length > 7 && char.IsWhiteSpace(name[6]))
+                name = name[7..].TrimStart();
             if (!IsName(name)) return isScript ? null : $"expected NAME=value{HintFor(rest[..end])}";
             _at += equals + 1;
             SkipSpace();
@@ -147,7 +148,8 @@ public static class EnvironmentFile
             }
 
             value = result.ToString().Trim();
-            if (isScript && value.Contains("; ", StringComparison.Ordinal)) return $"more than {name} is set in one line; write one variable a line, or put the value in quotes";
+            if (isScript && value.Contains("; ", StringComparison.Ordinal))
+                return $"more than {name} is set in one line; write one variable a line, or put the value in quotes";
             return Next == '#' && quotes % 2 == 1 ? $"the # in {name} may or may not begin a comment; put the whole value in quotes" : null;
         }
 

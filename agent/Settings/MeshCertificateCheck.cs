@@ -41,27 +41,32 @@ internal static class MeshCertificateCheck
         chain.ChainPolicy.VerificationTime = at;
         var found = TrustAnchors.Verify(chain, certificate, own, out var length);
         var links = chain.ChainElements.Take(length).Select(element => element.Certificate).ToArray();
-        if ((found & (X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.UntrustedRoot | X509ChainStatusFlags.NotSignatureValid)) != 0)
+        if ((found & (X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.UntrustedRoot | X509ChainStatusFlags.NotSignatureValid))
+            != 0)
             yield return $"other sites refuse the certificate in {file}: no CA in {authoritiesFile} has issued it. "
                 + "Use a certificate from a trusted CA, and append any intermediate certificates to the file";
         else if ((found & X509ChainStatusFlags.NotTimeValid) != 0)
             yield return $"other sites refuse the certificate in {file}: its CA's certificate has expired, or is not valid yet";
         else if (found != X509ChainStatusFlags.NoError)
-            yield return $"other sites refuse the certificate in {file}: {string.Join("; ", chain.ChainStatus.Select(status => status.StatusInformation.Trim()).Distinct())}";
+            yield return $"other sites refuse the certificate in {file}: "
+                + string.Join("; ", chain.ChainStatus.Select(status => status.StatusInformation.Trim()).Distinct());
 
         if (links.SkipLast(1).Any(link => WeakSignatures.Contains(link.SignatureAlgorithm.Value)))
             yield return $"other sites refuse the certificate in {file}: it is signed with SHA-1; issue one with SHA-256";
         if (dials && !MayBeUsed(certificate, ForClients))
-            yield return $"sites that this one dials refuse the certificate in {file}: its extended key usage has no clientAuth; issue one with serverAuth and clientAuth";
+            yield return $"sites that this one dials refuse the certificate in {file}: its extended key usage has no clientAuth; "
+                + $"issue one with serverAuth and clientAuth";
         if (isDialed && !MayBeUsed(certificate, ForServers))
-            yield return $"sites that dial this one refuse the certificate in {file}: its extended key usage has no serverAuth; issue one with serverAuth and clientAuth";
+            yield return $"sites that dial this one refuse the certificate in {file}: its extended key usage has no serverAuth; "
+                + $"issue one with serverAuth and clientAuth";
     }
 
     // Without the extension it may be used for everything.
     private static bool MayBeUsed(X509Certificate2 certificate, string purpose)
     {
         const string Any = "2.5.29.37.0";
-        var usages = certificate.Extensions.OfType<X509EnhancedKeyUsageExtension>().SelectMany(extension => extension.EnhancedKeyUsages.Cast<Oid>()).ToArray();
+        var usages = certificate.Extensions.OfType<X509EnhancedKeyUsageExtension>()
+            .SelectMany(extension => extension.EnhancedKeyUsages.Cast<Oid>()).ToArray();
         return usages.Length == 0 || usages.Any(usage => usage.Value == purpose || usage.Value == Any);
     }
 }

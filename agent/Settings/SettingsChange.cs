@@ -32,7 +32,8 @@ public static class SettingsChange
     {
         var mesh = settings.Mesh;
         yield return (Variables.Site, settings.Site);
-        yield return (Variables.Services, string.Join(',', settings.Services.Select(service => $"{service.Name}@{string.Join('+', service.Listen)}={service.Upstream}")));
+        yield return (Variables.Services,
+            string.Join(',', settings.Services.Select(service => $"{service.Name}@{string.Join('+', service.Listen)}={service.Upstream}")));
         yield return (Variables.ScopedListeners, string.Join(
             ',', settings.Services.SelectMany(service => service.ScopedListeners.Select(listener => $"{service.Name}@{listener}"))));
         yield return (Variables.MeshListen, $"{mesh.Listen}");

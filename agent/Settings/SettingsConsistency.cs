@@ -32,14 +32,17 @@ internal static class SettingsConsistency
         {
             var other = all.FindIndex(0, i, one => Overlap(one.Address, all[i].Address));
             if (other >= 0)
-                yield return new SettingMistake(all[i].Variable, $"{all[i].What} would listen at {all[i].Address}, where {all[other].What} does ({all[other].Address}); {(AreBothAny(all[other].Address, all[i].Address) ? "[::] alone serves IPv4 too" : "give it another port")}");
+                yield return new SettingMistake(all[i].Variable,
+                    $"{all[i].What} would listen at {all[i].Address}, where {all[other].What} does ({all[other].Address}); "
+                        + $"{(AreBothAny(all[other].Address, all[i].Address) ? "[::] alone serves IPv4 too" : "give it another port")}");
         }
     }
 
     private static bool Overlap(IPEndPoint a, IPEndPoint b) =>
         a.Port == b.Port && (a.Address.Equals(b.Address) || IsAny(a.Address) || IsAny(b.Address));
 
-    private static bool AreBothAny(IPEndPoint a, IPEndPoint b) => IsAny(a.Address) && IsAny(b.Address) && a.AddressFamily != b.AddressFamily;
+    private static bool AreBothAny(IPEndPoint a, IPEndPoint b) =>
+        IsAny(a.Address) && IsAny(b.Address) && a.AddressFamily != b.AddressFamily;
 
     private static bool IsAny(IPAddress address) => address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any);
 
@@ -51,9 +54,11 @@ internal static class SettingsConsistency
         {
             if (AddressOf(service.Upstream.Host) is not { } address) continue;
             var at = new IPEndPoint(address, service.Upstream.Port);
-            var loop = all.Find(one => one.Address.Equals(at) || (IsAny(one.Address.Address) && one.Address.Port == at.Port && IPAddress.IsLoopback(address)));
+            var loop = all.Find(one =>
+                one.Address.Equals(at) || (IsAny(one.Address.Address) && one.Address.Port == at.Port && IPAddress.IsLoopback(address)));
             if (loop.Address is not null)
-                yield return new SettingMistake(Variables.Services, $"the instance of '{service.Name}' is at {at}, where {loop.What} is: the agent would send requests to itself");
+                yield return new SettingMistake(Variables.Services,
+                    $"the instance of '{service.Name}' is at {at}, where {loop.What} is: the agent would send requests to itself");
         }
     }
 
@@ -65,15 +70,20 @@ internal static class SettingsConsistency
         var mesh = settings.Mesh;
         if (mesh.Peers.Any(peer => peer.Site == settings.Site && settings.Site.Length > 0))
             yield return new SettingMistake(Variables.Peers, $"'{settings.Site}' is this site; name the others only");
-        foreach (var peer in mesh.Peers.Where(peer => peer.Address is not null && mesh.Listen is not null && AddressOf(peer.Address.Host) is { } ip && new IPEndPoint(ip, peer.Address.Port).Equals(mesh.Listen)))
+        foreach (var peer in mesh.Peers.Where(peer => peer.Address is not null && mesh.Listen is not null
+            && AddressOf(peer.Address.Host) is { } ip && new IPEndPoint(ip, peer.Address.Port).Equals(mesh.Listen)))
             yield return new SettingMistake(Variables.Peers, $"{peer.Site}: {peer.Address} is where this site's own mesh listens");
 
         // Where neither of two sites is reached, they are linked through another one that this site dials.
         var isLinkedThroughOthers = mesh.Tls is not null && mesh.Peers.Any(peer => peer.Address is not null);
-        if (mesh.Listen is null && mesh.NatsUrl is null && !isLinkedThroughOthers && mesh.Peers.FirstOrDefault(peer => peer.Address is null) is { } dialing)
-            yield return new SettingMistake(Variables.Peers, $"'{dialing.Site}' has no address, so it dials this site; set CHEOPS_MESH_LISTEN, or give its address");
-        foreach (var twice in mesh.Peers.Where(peer => peer.Address is not null).GroupBy(peer => peer.Address).Where(group => group.Count() > 1))
-            yield return new SettingMistake(Variables.Peers, $"{string.Join(" and ", twice.Select(peer => $"'{peer.Site}'"))} have the same address {twice.Key}");
+        if (mesh.Listen is null && mesh.NatsUrl is null && !isLinkedThroughOthers
+            && mesh.Peers.FirstOrDefault(peer => peer.Address is null) is { } dialing)
+            yield return new SettingMistake(
+                Variables.Peers, $"'{dialing.Site}' has no address, so it dials this site; set CHEOPS_MESH_LISTEN, or give its address");
+        foreach (var twice in mesh.Peers.Where(peer => peer.Address is not null).GroupBy(peer => peer.Address)
+            .Where(group => group.Count() > 1))
+            yield return new SettingMistake(
+                Variables.Peers, $"{string.Join(" and ", twice.Select(peer => $"'{peer.Site}'"))} have the same address {twice.Key}");
     }
 
     private static IEnumerable<SettingMistake> Mesh(MeshSettings mesh)

@@ -123,7 +123,8 @@ public sealed class SettingsReader
         return null;
     }
 
-    private static string NameRule => $"expected a letter, then letters, digits, '_', '.' or '-', at most {Bounds.SiteNameLengthMax} in all";
+    private static string NameRule =>
+        $"expected a letter, then letters, digits, '_', '.' or '-', at most {Bounds.SiteNameLengthMax} in all";
 
     private string ReadSite()
     {
@@ -156,7 +157,8 @@ public sealed class SettingsReader
             if (profiles.Any(one => one.Name == name))
                 Mistake(Variables.Profiles, $"'{Shown.Of(name)}' is named twice");
             else
-                profiles.Add(new ProfileReference(name, name.Contains('/', StringComparison.Ordinal) || name.EndsWith(".json", StringComparison.Ordinal)));
+                profiles.Add(new ProfileReference(
+                    name, name.Contains('/', StringComparison.Ordinal) || name.EndsWith(".json", StringComparison.Ordinal)));
         }
 
         return profiles.ToImmutable();
@@ -166,7 +168,8 @@ public sealed class SettingsReader
     {
         if (OptionalText(Variables.TakeOverAfter) is not { } text || text == "off") return null;
         if (WrittenTime.Read(text) is { } after && after.TotalMilliseconds is >= TakeOverAfterMinMs and <= TakeOverAfterMaxMs) return after;
-        Mistake(Variables.TakeOverAfter, $"'{Shown.Of(text)}' is neither off nor a time from {TakeOverAfterMinMs / 1000}s to {TakeOverAfterMaxMs / 86_400_000}d, such as 10m");
+        Mistake(Variables.TakeOverAfter, $"'{Shown.Of(text)}' is neither off nor a time from {TakeOverAfterMinMs / 1000}s to "
+            + $"{TakeOverAfterMaxMs / 86_400_000}d, such as 10m");
         return null;
     }
 
@@ -209,13 +212,15 @@ public sealed class SettingsReader
             if (known < 0)
                 services.Add(service);
             else if (services[known].Upstream != service.Upstream)
-                Mistake(Variables.Services, $"'{service.Name}' has two instances, {services[known].Upstream} and {service.Upstream}; a service has one at each site");
+                Mistake(Variables.Services, $"'{service.Name}' has two instances, {services[known].Upstream} and {service.Upstream}; "
+                    + $"a service has one at each site");
             else
                 services[known] = services[known] with { Listen = [.. services[known].Listen, .. service.Listen] };
         }
 
         foreach (var twice in services.GroupBy(service => Variables.SuffixOf(service.Name)).Where(group => group.Count() > 1))
-            Mistake(Variables.Services, $"{string.Join(" and ", twice.Select(one => $"'{one.Name}'"))} have the same suffix {twice.Key} for their variables; rename one");
+            Mistake(Variables.Services, $"{string.Join(" and ", twice.Select(one => $"'{one.Name}'"))} have the same suffix {twice.Key} "
+                + $"for their variables; rename one");
         return [.. services.Select(service => WithTls(service) with { ScopedListeners = ReadScopedListeners(service.Name, services) })];
     }
 
@@ -249,7 +254,9 @@ public sealed class SettingsReader
         if (HostPort.TryParseListen(entry[(at + 1)..equals].Trim(), out var listen) is { } wrong)
             Mistake(Variables.Services, $"{Shown.Of(name)}: {wrong}");
         var upstream = ReadUpstream(name, entry[(equals + 1)..].Trim());
-        return _mistakes.Count > before || upstream is null ? null : new ServiceSettings { Name = name, Listen = [listen], Upstream = upstream };
+        return _mistakes.Count > before || upstream is null
+            ? null
+            : new ServiceSettings { Name = name, Listen = [listen], Upstream = upstream };
     }
 
     private UpstreamAddress? ReadUpstream(string service, string text)
@@ -267,7 +274,8 @@ public sealed class SettingsReader
         if (rest.Contains('@', StringComparison.Ordinal))
             Mistake(Variables.Services, $"{service}: the instance's URL must not carry a user or password");
         else if (rest.IndexOfAny(['/', '?', '#']) >= 0)
-            Mistake(Variables.Services, $"{service}: '{Shown.Of(text)}' has a path; only the host and port of an instance can be given, since paths pass unchanged");
+            Mistake(Variables.Services, $"{service}: '{Shown.Of(text)}' has a path; only the host and port of an instance can be given, "
+                + $"since paths pass unchanged");
         else if (HostPort.TryParse(WithPort(rest, tls), out var address) is { } wrong)
             Mistake(Variables.Services, $"{service}: {wrong}");
         else
@@ -277,7 +285,9 @@ public sealed class SettingsReader
 
     private static string WithPort(string authority, bool tls)
     {
-        var hasPort = authority.StartsWith('[') ? authority.Contains("]:", StringComparison.Ordinal) : authority.Contains(':', StringComparison.Ordinal);
+        var hasPort = authority.StartsWith('[')
+            ? authority.Contains("]:", StringComparison.Ordinal)
+            : authority.Contains(':', StringComparison.Ordinal);
         return hasPort || authority.Length == 0 ? authority : $"{authority}:{(tls ? 443 : 80)}";
     }
 
@@ -296,7 +306,8 @@ public sealed class SettingsReader
         RequireBoth(upstreamCert, upstreamKey);
         foreach (var (name, value) in new[] { ca, upstreamCert, upstreamKey })
         {
-            if (!service.Upstream.Tls && value is not null && name.EndsWith("_" + Variables.SuffixOf(service.Name), StringComparison.Ordinal))
+            if (!service.Upstream.Tls && value is not null
+                && name.EndsWith("_" + Variables.SuffixOf(service.Name), StringComparison.Ordinal))
                 Mistake(name, $"{service.Name}'s instance is reached without TLS ({service.Upstream}); use https://, or remove this");
         }
 
@@ -334,7 +345,8 @@ public sealed class SettingsReader
         var (name, value) = ForService(Variables.PathScopes, service);
         if (value is null || value.Equals("on", StringComparison.OrdinalIgnoreCase)) return true;
         if (!value.Equals("off", StringComparison.OrdinalIgnoreCase))
-            MistakeOnce(name, $"'{Shown.Of(value)}' is neither on nor off; with off, paths that begin with /@ are the service's own and give no scope");
+            MistakeOnce(name,
+                $"'{Shown.Of(value)}' is neither on nor off; with off, paths that begin with /@ are the service's own and give no scope");
         return false;
     }
 
@@ -393,7 +405,9 @@ public sealed class SettingsReader
         const string Listed = "listed";
         if (OptionalText(Variables.Admit) is not { } text || text == "invited") return null;
         if (text == Listed) return [];
-        string[] sites = text.StartsWith(Listed + ":", StringComparison.Ordinal) ? text[(Listed.Length + 1)..].Split(',', StringSplitOptions.TrimEntries) : [];
+        string[] sites = text.StartsWith(Listed + ":", StringComparison.Ordinal)
+            ? text[(Listed.Length + 1)..].Split(',', StringSplitOptions.TrimEntries)
+            : [];
         if (sites.Length is 0 or >= Bounds.SiteCountMax)
             Mistake(Variables.Admit, $"'{Shown.Of(text)}' is not valid; expected invited, listed, or a list such as listed:Site2,Site3");
         else if (sites.FirstOrDefault(site => !ScopeParser.IsName(site) || IsReserved(site)) is { } wrong)
@@ -423,7 +437,8 @@ public sealed class SettingsReader
     private int ReadLinks()
     {
         if (OptionalText(Variables.Links) is not { } text) return Bounds.SitesAllLinkedMax;
-        if (int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number is > 0 and <= Bounds.SiteCountMax) return number;
+        if (int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) && number is > 0 and <= Bounds.SiteCountMax)
+            return number;
         Mistake(Variables.Links, $"'{Shown.Of(text)}' is not a number from 1 to {Bounds.SiteCountMax}, such as {Bounds.SitesAllLinkedMax}");
         return Bounds.SitesAllLinkedMax;
     }
@@ -480,7 +495,8 @@ public sealed class SettingsReader
     {
         // It may carry a password: a wrong one is never shown.
         if (OptionalText(Variables.NatsUrl) is not { } text) return null;
-        if (!text.Any(char.IsWhiteSpace) && Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Scheme is "nats" or "tls" && url.Host.Length > 0 && url.PathAndQuery is "/" or "")
+        if (!text.Any(char.IsWhiteSpace) && Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Scheme is "nats" or "tls"
+            && url.Host.Length > 0 && url.PathAndQuery is "/" or "")
             return new NatsUrl(url);
         Mistake(Variables.NatsUrl, "expected the URL of a NATS server: nats://host:port or tls://host:port, "
             + "with user:password@ before the host if the server requires them");

@@ -36,7 +36,8 @@ public sealed class TrustedProxies : IEquatable<TrustedProxies>
         proxies = Loopback;
         foreach (var entry in entries)
         {
-            if (TryParse(entry) is not { } network) return $"'{Shown.Of(entry)}' is neither an address nor a network, such as 192.0.2.7, 10.0.0.0/8 or 2001:db8::/32";
+            if (TryParse(entry) is not { } network)
+                return $"'{Shown.Of(entry)}' is neither an address nor a network, such as 192.0.2.7, 10.0.0.0/8 or 2001:db8::/32";
             networks.Add(network);
         }
 

@@ -19,7 +19,8 @@ internal static class WrittenFile
     {
         using var all = new MemoryStream();
         var buffer = new byte[Math.Min(sizeMax + 1, 64 * 1024)];
-        while (all.Length <= sizeMax && input.Read(buffer, 0, (int)Math.Min(buffer.Length, sizeMax + 1 - all.Length)) is > 0 and var read) all.Write(buffer, 0, read);
+        while (all.Length <= sizeMax && input.Read(buffer, 0, (int)Math.Min(buffer.Length, sizeMax + 1 - all.Length)) is > 0 and var read)
+            all.Write(buffer, 0, read);
         return all.GetBuffer().AsMemory(0, (int)all.Length);
     }
 

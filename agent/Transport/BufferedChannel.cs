@@ -36,7 +36,8 @@ public sealed class BufferedChannel : Channel
     /// <inheritdoc/>
     public override EndPoint? LocalEndPoint => _transport.LocalEndPoint;
 
-    internal override ReactorSocket? BareSocket => _transport is ReactorSocket socket && _reader.IsEmpty && _writer.UnflushedBytes == 0 ? socket : null;
+    internal override ReactorSocket? BareSocket =>
+        _transport is ReactorSocket socket && _reader.IsEmpty && _writer.UnflushedBytes == 0 ? socket : null;
 
     /// <inheritdoc/>
     public override UserIdentity? PeerUser => _transport.PeerUser;

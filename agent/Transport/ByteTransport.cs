@@ -18,7 +18,10 @@ public abstract class ByteTransport : IDisposable
     /// <summary>The user that the peer's verified certificate names; null without one.</summary>
     public virtual UserIdentity? PeerUser => null;
 
-    /// <summary>Whether nothing is there to be received, as far as is known: whoever wants to receive then does better to wait with an empty buffer first.</summary>
+    /// <summary>
+    /// Whether nothing is there to be received, as far as is known: whoever wants to receive then does better to wait with an empty buffer
+    /// first.
+    /// </summary>
     public virtual bool IsQuiet => false;
 
     /// <summary>Receives at least one byte; 0 at the peer's orderly end. With an empty buffer: waits until there is something.</summary>

@@ -29,7 +29,10 @@ public abstract class Channel : IDuplexPipe, IAsyncDisposable
     /// <summary>The address the peer reached, while the channel is open; null where there is none.</summary>
     public virtual EndPoint? LocalEndPoint => null;
 
-    /// <summary>The socket under it, where all that was read is consumed and all that was written is sent: bytes may then pass without being read. Null for any other channel.</summary>
+    /// <summary>
+    /// The socket under it, where all that was read is consumed and all that was written is sent: bytes may then pass without being read.
+    /// Null for any other channel.
+    /// </summary>
     internal virtual ReactorSocket? BareSocket => null;
 
     /// <summary>The way to another site that it takes; null for none.</summary>

@@ -70,7 +70,9 @@ internal sealed class TcpAcceptor : IDisposable
     /// <summary>Whether the address stands for all of this machine, and those of IPv4 are another program's.</summary>
     public bool LacksIpv4 { get; }
 
-    /// <summary>Binds and listens. <c>[::]</c> is for both address families, as servers have it, or for IPv6 alone where IPv4 is taken.</summary>
+    /// <summary>
+    /// Binds and listens. <c>[::]</c> is for both address families, as servers have it, or for IPv6 alone where IPv4 is taken.
+    /// </summary>
     /// <remarks>An address that the machine does not have yet is bound too: connections arrive from the moment that it has it.</remarks>
     /// <exception cref="IOException">The address cannot be bound.</exception>
     public static TcpAcceptor Listen(IPEndPoint address)

@@ -16,7 +16,8 @@ internal sealed unsafe class Reactor
     private static readonly int DataOffset = EventSize - 8;
 
     // After the sizes, which the making of a reactor needs.
-    private static readonly Reactor[] All = [.. Enumerable.Range(0, Math.Clamp(Environment.ProcessorCount / 2, 1, 4)).Select(i => new Reactor(i))];
+    private static readonly Reactor[] All =
+        [.. Enumerable.Range(0, Math.Clamp(Environment.ProcessorCount / 2, 1, 4)).Select(i => new Reactor(i))];
     private static uint Turn;
 
     // What no socket's events say of themselves: their generations begin at 1.
@@ -124,7 +125,8 @@ internal static unsafe partial class Native
     public const int SetFlags = 4, SetPipeSize = 1031;
     public const uint SpliceMove = 1, SpliceDoNotWait = 2;
     public const uint In = 1, Out = 4, Error = 8, HangUp = 16, HangUpOfPeer = 0x2000, EdgeTriggered = 0x80000000;
-    public const int NotPermitted = 1, Interrupted = 4, TryAgain = 11, NotValid = 22, NotKnown = 38, NoNetwork = 101, Refused = 111, NoRoute = 113, InProgress = 115;
+    public const int NotPermitted = 1, Interrupted = 4, TryAgain = 11, NotValid = 22, NotKnown = 38, NoNetwork = 101, Refused =
+        111, NoRoute = 113, InProgress = 115;
 
     [LibraryImport("libc", EntryPoint = "epoll_create1", SetLastError = true)]
     public static partial int EpollCreate(int flags);

@@ -57,7 +57,9 @@ internal static class SocketCalls
             // Held, so that the descriptor cannot become another socket's while the call runs.
             socket.DangerousAddRef(ref held);
             var handle = socket.DangerousGetHandle();
-            var count = (int)(sends ? Native.Send(handle, start, size, Native.DoNotWait | Native.NoSignal) : Native.Receive(handle, start, size, Native.DoNotWait));
+            var count = (int)(sends
+                ? Native.Send(handle, start, size, Native.DoNotWait | Native.NoSignal)
+                : Native.Receive(handle, start, size, Native.DoNotWait));
             if (count < 0) code = Marshal.GetLastSystemError();
             return count;
         }

@@ -12,31 +12,34 @@ internal static class TlsOptions
     private const string ClientUsage = "1.3.6.1.5.5.7.3.2";
 
     /// <summary>For a listener: <paramref name="certificate"/>, and clients believed if <paramref name="clientCa"/> signed them.</summary>
-    public static SslServerAuthenticationOptions ForServer(SslStreamCertificateContext certificate, X509Certificate2Collection? clientCa) => new()
-    {
-        ServerCertificateContext = certificate,
-        ApplicationProtocols = [SslApplicationProtocol.Http11],
-        ClientCertificateRequired = clientCa is not null,
+    public static SslServerAuthenticationOptions ForServer(
+        SslStreamCertificateContext certificate, X509Certificate2Collection? clientCa) => new()
+        {
+            ServerCertificateContext = certificate,
+            ApplicationProtocols = [SslApplicationProtocol.Http11],
+            ClientCertificateRequired = clientCa is not null,
 
-        // A client may come without a certificate, with a token perhaps; with one that is not believed, it may not come.
-        RemoteCertificateValidationCallback = (_, presented, sent, _) =>
-            presented is null || (clientCa is not null && presented is X509Certificate2 its && Verify(its, sent, clientCa, ClientUsage) == 0),
-        AllowRenegotiation = false,
-    };
+            // A client may come without a certificate, with a token perhaps; with one that is not believed, it may not come.
+            RemoteCertificateValidationCallback = (_, presented, sent, _) =>
+                presented is null
+                || (clientCa is not null && presented is X509Certificate2 its && Verify(its, sent, clientCa, ClientUsage) == 0),
+            AllowRenegotiation = false,
+        };
 
     /// <summary>For a connection to a service instance at <paramref name="host"/>.</summary>
     /// <param name="host">The host that the instance's certificate must name.</param>
     /// <param name="ca">Who must have signed it; null for the system's authorities.</param>
     /// <param name="own">What the agent shows of itself; null for nothing.</param>
-    public static SslClientAuthenticationOptions ForClient(string host, X509Certificate2Collection? ca, SslStreamCertificateContext? own) => new()
-    {
-        TargetHost = host,
-        ClientCertificateContext = own,
-        ApplicationProtocols = [SslApplicationProtocol.Http11],
-        AllowRenegotiation = false,
-        CertificateChainPolicy = Policy(ca, ServerUsage),
-        RemoteCertificateValidationCallback = ca is null ? null : (_, presented, sent, errors) => IsServerOf(presented, sent, errors, ca),
-    };
+    public static SslClientAuthenticationOptions ForClient(
+        string host, X509Certificate2Collection? ca, SslStreamCertificateContext? own) => new()
+        {
+            TargetHost = host,
+            ClientCertificateContext = own,
+            ApplicationProtocols = [SslApplicationProtocol.Http11],
+            AllowRenegotiation = false,
+            CertificateChainPolicy = Policy(ca, ServerUsage),
+            RemoteCertificateValidationCallback = ca is null ? null : (_, presented, sent, errors) => IsServerOf(presented, sent, errors, ca),
+        };
 
     // It throws, since SslStream would say of a refusal only that a callback has made it.
     private static bool IsServerOf(X509Certificate? presented, X509Chain? sent, SslPolicyErrors errors, X509Certificate2Collection ca)

@@ -69,7 +69,8 @@ internal sealed class TlsTransport : ByteTransport
             // Not a reset: the alert that tells the peer why must still reach it.
             await stream.DisposeAsync();
             transport.Dispose();
-            if (cancellation.IsCancellationRequested) throw new OperationCanceledException("the TLS handshake took too long", e, cancellation);
+            if (cancellation.IsCancellationRequested)
+                throw new OperationCanceledException("the TLS handshake took too long", e, cancellation);
             throw Failed(e);
         }
     }

@@ -157,7 +157,9 @@ public sealed class LoanBook(int capacity = LoanBook.LoanCountMax)
         (_any, _all, _byLoan) = (_loans.Count > 0, null, null);
     }
 
-    /// <summary>All of it as text: a line for each thing, its service, kind and id, then the same with the site for each loan; between tabs.</summary>
+    /// <summary>
+    /// All of it as text: a line for each thing, its service, kind and id, then the same with the site for each loan; between tabs.
+    /// </summary>
     public string Write() => Write(All());
 
     /// <summary>The same for some of <see cref="All"/>, in their order.</summary>
@@ -186,7 +188,8 @@ public sealed class LoanBook(int capacity = LoanBook.LoanCountMax)
         {
             var words = line.Split('\t');
             if (words.Length < 3 + Fields || (words.Length - 3) % Fields != 0) continue;
-            book.Put((words[0], words[1], words[2]), [.. words.Skip(3).Chunk(Fields).Select(loan => new Loan(loan[0], loan[1], loan[2], loan[3]))]);
+            book.Put((words[0], words[1], words[2]),
+                [.. words.Skip(3).Chunk(Fields).Select(loan => new Loan(loan[0], loan[1], loan[2], loan[3]))]);
         }
 
         return book;

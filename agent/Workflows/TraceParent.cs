@@ -40,7 +40,8 @@ public readonly record struct TraceParent(UInt128 TraceId, ulong ParentId, byte 
             return false;
         if (text.Length > Length && (version.SequenceEqual("00"u8) || text[Length] != '-'))
             return false;
-        if (!TryHex<UInt128>(text[3..35], out var trace) || !TryHex<ulong>(text[36..52], out var span) || !TryHex<byte>(text[53..55], out var flags))
+        if (!TryHex<UInt128>(text[3..35], out var trace) || !TryHex<ulong>(text[36..52], out var span)
+            || !TryHex<byte>(text[53..55], out var flags))
             return false;
         if (trace == 0 || span == 0)
             return false;

@@ -33,13 +33,15 @@ internal static class WorkflowFields
     private const int BaggageLengthMax = 8192;
 
     /// <summary>What to set in the first request of a workflow, so that services carry its id on however they do.</summary>
-    public static ImmutableArray<OutgoingField> ToSend<T>(Workflow workflow, Correlation correlation, in T fields) where T : IFieldSource, allows ref struct
+    public static ImmutableArray<OutgoingField> ToSend<T>(Workflow workflow, Correlation correlation, in T fields)
+        where T : IFieldSource, allows ref struct
     {
         var id = workflow.Id.ToString();
         var sent = ImmutableArray.CreateBuilder<OutgoingField>(5 + correlation.Send.Length);
         sent.Add(new OutgoingField(Scope, workflow.Scope.ToString()));
         AddTrace(sent, workflow, id, fields);
-        sent.Add(new OutgoingField(BaggageName, MemberList.Put(fields.Find(BaggageName), BaggageKey, id, BaggageCountMax, BaggageLengthMax)));
+        sent.Add(
+            new OutgoingField(BaggageName, MemberList.Put(fields.Find(BaggageName), BaggageKey, id, BaggageCountMax, BaggageLengthMax)));
         if (!IsAlias(fields.Find(RequestIdName)) && !correlation.Send.Any(static field => field.Name == RequestIdName))
             sent.Add(new OutgoingField(RequestIdName, UuidFormat.Write(id)));
         foreach (var field in correlation.Send)
@@ -93,7 +95,8 @@ internal static class WorkflowFields
 
     // A trace that the client began is kept. Without a valid traceparent a tracestate has no meaning (section 4.3), so ours alone takes
     // its place.
-    private static void AddTrace<T>(ImmutableArray<OutgoingField>.Builder sent, Workflow workflow, string id, in T fields) where T : IFieldSource, allows ref struct
+    private static void AddTrace<T>(ImmutableArray<OutgoingField>.Builder sent, Workflow workflow, string id, in T fields)
+        where T : IFieldSource, allows ref struct
     {
         var hasParent = TraceParent.TryParse(fields.Find(TraceParentName), out var parent);
         sent.Add(new OutgoingField(TraceParentName, ParentIn(workflow, hasParent ? parent : workflow.Trace).ToString()));

@@ -28,7 +28,8 @@ public readonly record struct WorkflowId(UInt128 Value)
     public static bool TryParse(ReadOnlySpan<byte> text, out WorkflowId id)
     {
         id = default;
-        if (text.Length != HexLength || !Hex.IsLower(text) || !UInt128.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var value) || value == 0)
+        if (text.Length != HexLength || !Hex.IsLower(text)
+            || !UInt128.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var value) || value == 0)
             return false;
         id = new WorkflowId(value);
         return true;

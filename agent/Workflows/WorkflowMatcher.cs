@@ -32,7 +32,11 @@ internal sealed class WorkflowMatcher
         _index = index;
         _isGone = isGone;
         _carried = [.. profiles.Services.SelectMany(service => service.Correlation.Match).Distinct()];
-        _formats = [.. profiles.Services.SelectMany(service => service.Correlation.Send).Select(field => field.Format).Where(format => format.Prefix.Length + format.Suffix.Length > 0).Distinct()];
+        _formats =
+        [
+            .. profiles.Services.SelectMany(service => service.Correlation.Send).Select(field => field.Format)
+                .Where(format => format.Prefix.Length + format.Suffix.Length > 0).Distinct(),
+        ];
     }
 
     /// <summary>Asks whether an id, or else an alias, was known once.</summary>
@@ -171,7 +175,8 @@ internal sealed class WorkflowMatcher
 
             return SocketOwnerDecision.Unanimous(_workflows) is { } workflow
                 ? new WorkflowMatch(MatchKind.Matched, workflow)
-                : new WorkflowMatch(MatchKind.Ambiguous, Detail: $"the request carries ids of workflows with different scopes: {SocketOwnerDecision.Scopes(_workflows)}");
+                : new WorkflowMatch(MatchKind.Ambiguous,
+                    Detail: $"the request carries ids of workflows with different scopes: {SocketOwnerDecision.Scopes(_workflows)}");
         }
     }
 }

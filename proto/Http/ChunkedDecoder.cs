@@ -15,7 +15,9 @@ public enum ChunkedStep : byte
     Refused,
 }
 
-/// <summary>Decodes the chunked transfer coding (RFC 9112 7.1) piece by piece, without copying the data. Once refused, it stays so.</summary>
+/// <summary>
+/// Decodes the chunked transfer coding (RFC 9112 7.1) piece by piece, without copying the data. Once refused, it stays so.
+/// </summary>
 /// <param name="takesPadding">
 /// Whether white space may stand before the end of a size's line: some servers pad sizes, and every reader in use finds the same end.
 /// Of a client it is refused.

@@ -14,7 +14,8 @@ public static class ConnectionSignIn
         if (authorization.IsEmpty || (authorization[0] | 0x20) != 'n') return false;
         var end = authorization.IndexOfAny((byte)' ', (byte)'\t');
         var scheme = end < 0 ? authorization : authorization[..end];
-        return Ascii.EqualsIgnoreCase(scheme, "NTLM"u8) || Ascii.EqualsIgnoreCase(scheme, "Negotiate"u8) || Ascii.EqualsIgnoreCase(scheme, "Nego2"u8);
+        return Ascii.EqualsIgnoreCase(scheme, "NTLM"u8) || Ascii.EqualsIgnoreCase(scheme, "Negotiate"u8)
+            || Ascii.EqualsIgnoreCase(scheme, "Nego2"u8);
     }
 
     /// <summary>Whether a head that was written as text, its lines ending in CR LF, has such a field.</summary>

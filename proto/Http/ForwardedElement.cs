@@ -2,7 +2,9 @@ using System.Text;
 
 namespace Cheops.Proto.Http;
 
-/// <summary>What one proxy says in <c>Forwarded</c> of who sent it the request, and how (RFC 7239 4); empty where it does not say.</summary>
+/// <summary>
+/// What one proxy says in <c>Forwarded</c> of who sent it the request, and how (RFC 7239 4); empty where it does not say.
+/// </summary>
 /// <param name="For">Who sent it: an address with or without a port, or a name that tells nothing.</param>
 /// <param name="Proto">The scheme by which the proxy was asked.</param>
 /// <param name="Host">The host for which it was asked.</param>

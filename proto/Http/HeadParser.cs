@@ -71,7 +71,9 @@ public struct HeadParser
         if (input.Length > head.SizeMax + WindowMargin) input = input[..(head.SizeMax + WindowMargin)];
         var start = Math.Max(0, _searched - Overlap);
         var status = Find(input[start..], start, head, out var end, out refusal);
-        return status == ParseStatus.Done ? Conclude(head.Parse(input[_skipped..end]), input[_skipped..end], end, out consumed, out refusal) : status;
+        return status == ParseStatus.Done
+            ? Conclude(head.Parse(input[_skipped..end]), input[_skipped..end], end, out consumed, out refusal)
+            : status;
     }
 
     // A wrong end of a line is the reason before any other, as it is when the head comes in pieces.

@@ -10,7 +10,8 @@ public static class HeadWriter
     // Connection-specific fields (RFC 9110 7.6.1) and what the agent decides anew on each hop.
     private static readonly ulong HopByHop =
         KnownField.Connection.Bit() | KnownField.KeepAlive.Bit() | KnownField.ProxyConnection.Bit() | KnownField.TE.Bit()
-        | KnownField.TransferEncoding.Bit() | KnownField.Upgrade.Bit() | KnownField.Http2Settings.Bit() | KnownField.ProxyAuthorization.Bit();
+        | KnownField.TransferEncoding.Bit() | KnownField.Upgrade.Bit() | KnownField.Http2Settings.Bit()
+        | KnownField.ProxyAuthorization.Bit();
 
     /// <summary>
     /// Writes a request as it goes to the next hop: our version, its target, its own and the added fields. One that may
@@ -21,7 +22,9 @@ public static class HeadWriter
     /// <param name="target">The target, byte for byte.</param>
     /// <param name="edits">What is taken out and put in.</param>
     /// <param name="defaultHost">What Host says when the client, being an old one, names none.</param>
-    public static void WriteRequest(IBufferWriter<byte> output, RequestHead head, ReadOnlySpan<byte> target, HeadEdits edits, ReadOnlySpan<byte> defaultHost = default) =>
+    public static void WriteRequest(
+        IBufferWriter<byte> output, RequestHead head, ReadOnlySpan<byte> target, HeadEdits edits,
+        ReadOnlySpan<byte> defaultHost = default) =>
         WriteRequest(output, head, target, edits, head.Framing, head.ContentLength, defaultHost);
 
     /// <summary>Writes a request as it goes to the next hop, with another body than the client's.</summary>
@@ -33,7 +36,8 @@ public static class HeadWriter
     /// <param name="length">Its length in bytes, where it is delimited by that.</param>
     /// <param name="defaultHost">What Host says when the client, being an old one, names none.</param>
     public static void WriteRequest(
-        IBufferWriter<byte> output, RequestHead head, ReadOnlySpan<byte> target, HeadEdits edits, BodyFraming framing, long length, ReadOnlySpan<byte> defaultHost = default)
+        IBufferWriter<byte> output, RequestHead head, ReadOnlySpan<byte> target, HeadEdits edits, BodyFraming framing, long length,
+        ReadOnlySpan<byte> defaultHost = default)
     {
         var to = new SpanWriter(output.GetSpan(head.Length + target.Length + defaultHost.Length + edits.Added.Written.Length + 160));
         to.Write(head.MethodBytes);
@@ -46,13 +50,15 @@ public static class HeadWriter
         to.Write(head.Authority.IsEmpty ? defaultHost : head.Authority);
         to.Write("\r\n"u8);
         var counted = head.MaxForwards is null ? 0 : KnownField.MaxForwards.Bit();
-        WriteFields(ref to, head, HopByHop | KnownField.Host.Bit() | KnownField.ContentLength.Bit() | counted | edits.Removed, edits.RemovedNames);
+        WriteFields(
+            ref to, head, HopByHop | KnownField.Host.Bit() | KnownField.ContentLength.Bit() | counted | edits.Removed, edits.RemovedNames);
         if (head.MaxForwards is { } hops) to.WriteNumberField("Max-Forwards: "u8, hops - 1);
 
         // The length is written anew: however oddly it was spelt, the next hop reads the same number.
         if (framing == BodyFraming.Chunked) to.Write("Transfer-Encoding: chunked\r\n"u8);
         else if (framing == BodyFraming.Length) to.WriteNumberField("Content-Length: "u8, length);
-        if (head.TakesTrailers) to.Write(head.IsUpgrade ? "TE: trailers\r\nConnection: TE, upgrade\r\n"u8 : "TE: trailers\r\nConnection: TE\r\n"u8);
+        if (head.TakesTrailers)
+            to.Write(head.IsUpgrade ? "TE: trailers\r\nConnection: TE, upgrade\r\n"u8 : "TE: trailers\r\nConnection: TE\r\n"u8);
         else if (head.IsUpgrade) to.Write("Connection: upgrade\r\n"u8);
         if (head.IsUpgrade && head.TryGet(KnownField.Upgrade, out var upgrade)) WriteUpgrade(ref to, head.Value(upgrade));
 
@@ -82,7 +88,9 @@ public static class HeadWriter
         to.Write(" HTTP/1.1\r\nHost: "u8);
         to.Write(head.Authority.IsEmpty ? defaultHost : head.Authority);
         to.Write("\r\n"u8);
-        WriteFields(ref to, head, HopByHop | KnownField.Host.Bit() | KnownField.ContentLength.Bit() | KnownField.MaxForwards.Bit() | edits.Removed, edits.RemovedNames);
+        WriteFields(
+            ref to, head, HopByHop | KnownField.Host.Bit() | KnownField.ContentLength.Bit() | KnownField.MaxForwards.Bit() | edits.Removed,
+            edits.RemovedNames);
         to.Write(edits.Added.Written);
         to.Write("\r\n"u8);
         output.Advance(to.Written);

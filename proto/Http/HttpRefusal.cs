@@ -105,7 +105,8 @@ public static class HttpRefusals
         HttpRefusal.InvalidRequestLine => "the request line is not 'METHOD target HTTP/1.1', with one space between them",
         HttpRefusal.InvalidMethod => "the method is not a token of at most 32 characters",
         HttpRefusal.ConnectRefused => "CONNECT is not supported: the agent is not a tunnel",
-        HttpRefusal.InvalidTarget => "the request target is not a path, an absolute http(s) URL, or '*' with OPTIONS, or has characters that must be percent-encoded",
+        HttpRefusal.InvalidTarget => "the request target is not a path, an absolute http(s) URL, or '*' with OPTIONS, "
+            + "or has characters that must be percent-encoded",
         HttpRefusal.TargetTooLong => $"the request target is longer than {Bounds.TargetSizeMax} bytes",
         HttpRefusal.UnsupportedVersion => "the version is not HTTP/1.0 or HTTP/1.1",
         HttpRefusal.HeadTooLarge => $"the headers are larger than {Bounds.HeadSizeMax} bytes",

@@ -111,11 +111,13 @@ public static class KnownFields
             11 => Is(name, "traceparent"u8, KnownField.TraceParent),
             12 when (name[0] | 0x20) == 'm' => Is(name, "max-forwards"u8, KnownField.MaxForwards),
             12 => Is(
-                name, "content-type"u8, KnownField.ContentType, "x-request-id"u8, KnownField.XRequestId, "x-auth-token"u8, KnownField.XAuthToken),
+                name, "content-type"u8, KnownField.ContentType, "x-request-id"u8, KnownField.XRequestId, "x-auth-token"u8,
+                KnownField.XAuthToken),
             13 => Is(name, "authorization"u8, KnownField.Authorization),
             14 => Is(name, "content-length"u8, KnownField.ContentLength, "http2-settings"u8, KnownField.Http2Settings),
             15 => Is(name, "x-forwarded-for"u8, KnownField.XForwardedFor),
-            16 => Is(name, "proxy-connection"u8, KnownField.ProxyConnection, "x-forwarded-host"u8, KnownField.XForwardedHost, "x-forwarded-port"u8, KnownField.XForwardedPort),
+            16 => Is(name, "proxy-connection"u8, KnownField.ProxyConnection, "x-forwarded-host"u8, KnownField.XForwardedHost,
+                "x-forwarded-port"u8, KnownField.XForwardedPort),
             17 => Is(name, "transfer-encoding"u8, KnownField.TransferEncoding, "x-forwarded-proto"u8, KnownField.XForwardedProto),
             18 => Is(name, "x-forwarded-prefix"u8, KnownField.XForwardedPrefix),
             19 => Is(name, "proxy-authorization"u8, KnownField.ProxyAuthorization),
@@ -127,8 +129,10 @@ public static class KnownFields
 
     // Fields that, read under another name, would change how long a message is or who it is for.
     private static readonly ulong NeverUnderscored =
-        KnownField.ContentLength.Bit() | KnownField.TransferEncoding.Bit() | KnownField.XForwardedFor.Bit() | KnownField.XForwardedProto.Bit()
-        | KnownField.XForwardedHost.Bit() | KnownField.XForwardedPort.Bit() | KnownField.XForwardedPrefix.Bit() | KnownField.ProxyAuthorization.Bit() | KnownField.XAuthToken.Bit()
+        KnownField.ContentLength.Bit() | KnownField.TransferEncoding.Bit() | KnownField.XForwardedFor.Bit()
+        | KnownField.XForwardedProto.Bit()
+        | KnownField.XForwardedHost.Bit() | KnownField.XForwardedPort.Bit() | KnownField.XForwardedPrefix.Bit()
+        | KnownField.ProxyAuthorization.Bit() | KnownField.XAuthToken.Bit()
         | KnownField.XRemote.Bit() | KnownField.Cheops.Bit();
 
     /// <summary>

@@ -387,6 +387,7 @@ public abstract class MessageHead
     // large content networks do name it in answers.
     private static bool IsProtected(KnownField field) =>
         field is not (KnownField.Other or KnownField.KeepAlive or KnownField.ProxyConnection or KnownField.TE or KnownField.Trailer
-            or KnownField.TransferEncoding or KnownField.Upgrade or KnownField.Http2Settings or KnownField.ProxyAuthorization or KnownField.Baggage or KnownField.TraceState
+            or KnownField.TransferEncoding or KnownField.Upgrade or KnownField.Http2Settings or KnownField.ProxyAuthorization
+            or KnownField.Baggage or KnownField.TraceState
             or KnownField.Date);
 }

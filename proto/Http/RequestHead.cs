@@ -84,7 +84,8 @@ public sealed class RequestHead : MessageHead
     public int? MaxForwards { get; private set; }
 
     /// <summary>Whether repeating the request has no further effect (RFC 9110 9.2.2).</summary>
-    public bool IsIdempotent => Method is HttpMethod.Get or HttpMethod.Head or HttpMethod.Put or HttpMethod.Delete or HttpMethod.Options or HttpMethod.Trace;
+    public bool IsIdempotent =>
+        Method is HttpMethod.Get or HttpMethod.Head or HttpMethod.Put or HttpMethod.Delete or HttpMethod.Options or HttpMethod.Trace;
 
     internal override bool IsRequest => true;
 
@@ -112,7 +113,8 @@ public sealed class RequestHead : MessageHead
         var versionSpace = rest.LastIndexOf((byte)' ');
         if (versionSpace <= 0) return HttpRefusal.InvalidRequestLine;
         var version = rest[(versionSpace + 1)..];
-        if (version.Length != 8 || !version.StartsWith("HTTP/"u8) || version[6] != '.' || !char.IsAsciiDigit((char)version[5]) || !char.IsAsciiDigit((char)version[7]))
+        if (version.Length != 8 || !version.StartsWith("HTTP/"u8) || version[6] != '.' || !char.IsAsciiDigit((char)version[5])
+            || !char.IsAsciiDigit((char)version[7]))
             return HttpRefusal.InvalidRequestLine;
         if (version[5] != '1') return HttpRefusal.UnsupportedVersion;
         MinorVersion = version[7] == '0' ? 0 : 1;

@@ -65,7 +65,8 @@ public sealed class ResponseHead : MessageHead
         // A service that announces a body where there can be none may send it: what follows would be taken for the
         // next answer.
         var announcesBody = IsBodiless && (coded || ContentLength > 0);
-        KeepAlive = !SaysClose && !announcesBody && !RepeatsChunked && (MinorVersion >= 1 || SaysKeepAlive) && Framing != BodyFraming.UntilClose && Status != 101;
+        KeepAlive = !SaysClose && !announcesBody && !RepeatsChunked && (MinorVersion >= 1 || SaysKeepAlive)
+            && Framing != BodyFraming.UntilClose && Status != 101;
         return HttpRefusal.None;
     }
 

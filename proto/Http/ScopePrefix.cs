@@ -74,7 +74,8 @@ public static class ScopePrefix
     {
         for (var at = text.IndexOf('%', from); at >= 0 && at + 2 < text.Length; at = text.IndexOf('%', at + 1))
         {
-            if (text[at + 1] is >= '2' and <= '7' && char.IsAsciiHexDigit(text[at + 2]) && text[(at + 1)..(at + 3)] is not ("7f" or "7F")) return at;
+            if (text[at + 1] is >= '2' and <= '7' && char.IsAsciiHexDigit(text[at + 2]) && text[(at + 1)..(at + 3)] is not ("7f" or "7F"))
+                return at;
         }
 
         return -1;

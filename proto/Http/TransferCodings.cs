@@ -43,6 +43,7 @@ internal static class TransferCodings
     }
 
     private static bool IsRegistered(ReadOnlySpan<byte> coding) =>
-        Ascii.EqualsIgnoreCase(coding, "gzip"u8) || Ascii.EqualsIgnoreCase(coding, "x-gzip"u8) || Ascii.EqualsIgnoreCase(coding, "deflate"u8)
+        Ascii.EqualsIgnoreCase(coding, "gzip"u8) || Ascii.EqualsIgnoreCase(coding, "x-gzip"u8)
+        || Ascii.EqualsIgnoreCase(coding, "deflate"u8)
         || Ascii.EqualsIgnoreCase(coding, "compress"u8) || Ascii.EqualsIgnoreCase(coding, "x-compress"u8);
 }

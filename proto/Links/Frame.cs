@@ -102,7 +102,9 @@ public readonly record struct Frame
     /// <summary>An offset in the stream or on the link, as the kind says.</summary>
     public ulong Offset { get; init; }
 
-    /// <summary>Counts the frames of a lane from 1 in each epoch: a gap tells that frames were lost. A heartbeat repeats the last.</summary>
+    /// <summary>
+    /// Counts the frames of a lane from 1 in each epoch: a gap tells that frames were lost. A heartbeat repeats the last.
+    /// </summary>
     public ulong Sequence { get; init; }
 
     /// <summary>Writes the header to the start of <paramref name="to"/>.</summary>

@@ -50,13 +50,18 @@ public sealed record HeartbeatStatus
     /// <summary>Whether the site passes links between others that have no direct one.</summary>
     public bool Relays { get; init; }
 
-    /// <summary>Whether the sender hears two agents that have the receiver's name. It keeps the link with the one that was there first.</summary>
+    /// <summary>
+    /// Whether the sender hears two agents that have the receiver's name. It keeps the link with the one that was there first.
+    /// </summary>
     public bool HearsTwo { get; init; }
 
     /// <summary>Whether another agent that has the sender's name was there first: this one does not take the link from it.</summary>
     public bool IsSecond { get; init; }
 
-    /// <summary>Most milliseconds between two of the sender's heartbeats while nothing needs the link; 0 where it does not say, and beats every second.</summary>
+    /// <summary>
+    /// Most milliseconds between two of the sender's heartbeats while nothing needs the link; 0 where it does not say, and beats every
+    /// second.
+    /// </summary>
     public int RestMs { get; init; }
 
     /// <summary>The sender's <c>CHEOPS_HEARTBEAT</c> in milliseconds; 0 for the default.</summary>
@@ -229,7 +234,9 @@ public sealed record HeartbeatStatus
                 Away = Names(root, "away"),
                 Unlinked = Names(root, "unlinked"),
                 Asks = root.TryGetProperty("asks", out var asks) && asks.GetBoolean(),
-                EntriesRead = root.TryGetProperty("entries", out var entries) && entries.TryGetByte(out var version) && version > 0 ? version : (byte)1,
+                EntriesRead = root.TryGetProperty("entries", out var entries) && entries.TryGetByte(out var version) && version > 0
+                    ? version
+                    : (byte)1,
                 Services = Members(root, "services", Bounds.HeartbeatServicesMax, value => Limited(value.GetString())),
                 Troubles = Members(root, "troubles", Bounds.HeartbeatServicesMax, value => Printable(Limited(value.GetString()))),
                 Allows = Members(root, "allows", Bounds.HeartbeatServicesMax + 1, value => Limited(value.GetString())),

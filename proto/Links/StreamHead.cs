@@ -159,7 +159,8 @@ public sealed record StreamHead
     private static ImmutableArray<KeyValuePair<string, string>> ExtraIn(JsonElement list)
     {
         string[] words = [.. list.EnumerateArray().Take((2 * Bounds.UserExtraCountMax) + 1).Select(word => word.GetString() ?? "")];
-        if (words.Length % 2 != 0 || words.Length > 2 * Bounds.UserExtraCountMax || words.Sum(word => word.Length) > Bounds.UserExtraSizeMax || words.Any(word => word.Any(char.IsControl)))
+        if (words.Length % 2 != 0 || words.Length > 2 * Bounds.UserExtraCountMax || words.Sum(word => word.Length) > Bounds.UserExtraSizeMax
+            || words.Any(word => word.Any(char.IsControl)))
             throw new FormatException("the user's extra attributes are malformed or too long");
         return [.. words.Chunk(2).Select(pair => KeyValuePair.Create(pair[0], pair[1]))];
     }

@@ -8,7 +8,9 @@ namespace Cheops.Proto.Operations;
 /// with <see cref="SiteResult.Applied"/>.
 /// </summary>
 /// <param name="Site">The site.</param>
-/// <param name="Applied">The operations with what its service answered, whose excerpts are not kept; 1 to <see cref="Bounds.AppliedManyMax"/>.</param>
+/// <param name="Applied">
+/// The operations with what its service answered, whose excerpts are not kept; 1 to <see cref="Bounds.AppliedManyMax"/>.
+/// </param>
 public sealed record AppliedManyEntry(string Site, ImmutableArray<(OperationId Id, ServiceResult Answer)> Applied) : GroupEntry
 {
     private protected override byte Tag => 16;
@@ -31,7 +33,10 @@ public sealed record AppliedManyEntry(string Site, ImmutableArray<(OperationId I
         var site = reader.Text(Bounds.SiteNameLengthMax);
         var applied = new (OperationId, ServiceResult)[reader.Count(Bounds.AppliedManyMax)];
         for (var i = 0; i < applied.Length; i++)
-            applied[i] = (reader.Id(), new ServiceResult(reader.Small(), reader.Text(Bounds.LocalIdSizeMax), "") { Identity = reader.Version >= 2 ? reader.Text(Bounds.IdentitySizeMax) : "" });
+            applied[i] = (reader.Id(), new ServiceResult(reader.Small(), reader.Text(Bounds.LocalIdSizeMax), "")
+            {
+                Identity = reader.Version >= 2 ? reader.Text(Bounds.IdentitySizeMax) : "",
+            });
         return new AppliedManyEntry(site, ImmutableCollectionsMarshal.AsImmutableArray(applied));
     }
 

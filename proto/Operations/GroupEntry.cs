@@ -140,7 +140,9 @@ public abstract record GroupEntry
     private protected static byte NeededFor(ServiceResult answer) => answer.Identity.Length > 0 ? (byte)2 : (byte)1;
 
     private protected static ServiceResult ReadAnswer(ref EntryReader reader) =>
-        new(reader.Small(), reader.Text(Bounds.LocalIdSizeMax), reader.Text(Bounds.ResponseExcerptSizeMax)) { Identity = reader.Version >= 2 ? reader.Text(Bounds.IdentitySizeMax) : "" };
+        new(reader.Small(), reader.Text(Bounds.LocalIdSizeMax),
+            reader.Text(Bounds.ResponseExcerptSizeMax))
+        { Identity = reader.Version >= 2 ? reader.Text(Bounds.IdentitySizeMax) : "" };
 }
 
 /// <summary>What a service instance answered, as far as the group remembers it.</summary>
@@ -155,7 +157,9 @@ public sealed record ServiceResult(int Status, string LocalId, string Excerpt)
     /// </summary>
     public const int NoReplica = 410;
 
-    /// <summary>As <see cref="Identity"/>: a person has said what the replica is. What tells it from others is read when it is looked at first.</summary>
+    /// <summary>
+    /// As <see cref="Identity"/>: a person has said what the replica is. What tells it from others is read when it is looked at first.
+    /// </summary>
     public const string Given = "?";
 
     /// <summary>As <see cref="Identity"/>: a create has made its resource outside the default tenant, so that is no replica.</summary>
@@ -198,7 +202,8 @@ public sealed record ProposedEntry(Operation Operation) : GroupEntry
 /// Index of the entry by which the site last became the deciding one, 0 for the proposal itself: what an agent recorded
 /// before it crashed, and what arrives late, does not count any more once it has claimed the operation anew.
 /// </param>
-public sealed record OutcomeEntry(OperationId Id, string Site, Decision Decision, string MetaId, ServiceResult Answer, long Claim = 0) : GroupEntry
+public sealed record OutcomeEntry(OperationId Id, string Site, Decision Decision, string MetaId, ServiceResult Answer, long Claim = 0)
+    : GroupEntry
 {
     /// <summary>Most bytes of an effect.</summary>
     public const int EffectSizeMax = 4_096;
@@ -232,7 +237,8 @@ public sealed record OutcomeEntry(OperationId Id, string Site, Decision Decision
         return new OutcomeEntry(id, site, decision, metaId, answer, claim);
     }
 
-    private protected override bool IsValid => Site.Length > 0 && Decision is (Decision.Accepted or Decision.Refused or Decision.NotExecuted) && Claim >= 0;
+    private protected override bool IsValid =>
+        Site.Length > 0 && Decision is (Decision.Accepted or Decision.Refused or Decision.NotExecuted) && Claim >= 0;
 }
 
 /// <summary>What became of an operation at a following site.</summary>
@@ -312,7 +318,8 @@ public sealed record ResolvedEntry(OperationId Id, string Site, Resolve How, str
     private protected override void Write(EntryWriter writer) => writer.Id(Id).Text(Site).Byte((byte)How).Text(LocalId).Text(MetaId);
 
     internal static ResolvedEntry Read(ref EntryReader reader) => new(
-        reader.Id(), reader.Text(Bounds.SiteNameLengthMax), (Resolve)reader.Byte(), reader.Text(Bounds.LocalIdSizeMax), reader.Text(Bounds.LocalIdSizeMax));
+        reader.Id(), reader.Text(Bounds.SiteNameLengthMax), (Resolve)reader.Byte(), reader.Text(Bounds.LocalIdSizeMax),
+        reader.Text(Bounds.LocalIdSizeMax));
 
     private protected override bool IsValid => Site.Length > 0 && Enum.IsDefined(How);
 }

@@ -11,7 +11,9 @@ public readonly record struct GroupId(UInt128 Value) : IComparable<GroupId>
     /// <summary>Bytes of a written id.</summary>
     public const int Size = 16;
 
-    /// <summary>The id of the group of a set of sites: the first half of the SHA-256 of their names, each followed by a zero byte.</summary>
+    /// <summary>
+    /// The id of the group of a set of sites: the first half of the SHA-256 of their names, each followed by a zero byte.
+    /// </summary>
     /// <param name="sites">Names in ordinal order, each once.</param>
     public static GroupId Of(ReadOnlySpan<string> sites)
     {

@@ -8,7 +8,9 @@ namespace Cheops.Proto.Operations;
 /// </summary>
 /// <param name="Move">The move: its id, the replicant, where it was asked for, and for whom what it takes is done.</param>
 /// <param name="Sites">The replicant's sites from now on, in ordinal order.</param>
-/// <param name="DeletesReplica">Whether a site that is none of them any more deletes its replica; else it keeps it as a resource of its own.</param>
+/// <param name="DeletesReplica">
+/// Whether a site that is none of them any more deletes its replica; else it keeps it as a resource of its own.
+/// </param>
 public sealed record ClosingEntry(Operation Move, ImmutableArray<string> Sites, bool DeletesReplica) : GroupEntry
 {
     private protected override byte Tag => 6;
@@ -33,7 +35,8 @@ public sealed record ClosingEntry(Operation Move, ImmutableArray<string> Sites, 
         new(Operation.Read(ref reader), [.. reader.Texts(Bounds.GroupSitesMax, Bounds.SiteNameLengthMax)], reader.Byte() != 0);
 
     private protected override bool IsValid =>
-        Move is { IsValid: true, Kind: OperationKind.Move, Replicant.MetaId.Length: > 0 } && !Sites.IsEmpty && Sites.All(site => site.Length > 0);
+        Move is { IsValid: true, Kind: OperationKind.Move, Replicant.MetaId.Length: > 0 } && !Sites.IsEmpty
+        && Sites.All(site => site.Length > 0);
 }
 
 /// <summary>
@@ -49,7 +52,8 @@ public sealed record ClosingEntry(Operation Move, ImmutableArray<string> Sites, 
 /// <param name="Reason">Why it is called off, for a person; else empty.</param>
 /// <param name="Copies">What makes the replica at the sites that are new, in order; each is accepted.</param>
 public sealed record OpeningEntry(
-    OperationId Move, ReplicantKey Key, GroupId From, ImmutableArray<string> FromSites, long ClosedAt, ReplicantRecord? Record, string Reason,
+    OperationId Move, ReplicantKey Key, GroupId From, ImmutableArray<string> FromSites, long ClosedAt, ReplicantRecord? Record,
+    string Reason,
     ImmutableArray<Operation> Copies) : GroupEntry
 {
     private protected override byte Tag => 7;
@@ -61,7 +65,10 @@ public sealed record OpeningEntry(
     public override byte Needs => ClosedAt == 0 ? Operators
         : Record is not { Needs: > ReplicantRecord.First } ? (byte)1 : Record.Shares.Length == 0 ? (byte)2 : (byte)3;
 
-    /// <summary>The sites that had it before and are none of <see cref="FromSites"/>, the one that was left out last at the end; at most <see cref="Bounds.FormerSitesMax"/>.</summary>
+    /// <summary>
+    /// The sites that had it before and are none of <see cref="FromSites"/>, the one that was left out last at the end; at most
+    /// <see cref="Bounds.FormerSitesMax"/>.
+    /// </summary>
     public ImmutableArray<FormerSite> Former { get; init; } = [];
 
     /// <inheritdoc/>
@@ -74,7 +81,8 @@ public sealed record OpeningEntry(
         From.Write(from);
         writer.Id(Move);
         Key.Write(writer);
-        writer.Bytes(from).Texts(FromSites).Number(ClosedAt).Bytes(Record is null ? default : Record.Encode(ReplicantRecord.ReadWith(writer.Version)).Span).Text(Reason);
+        writer.Bytes(from).Texts(FromSites).Number(ClosedAt)
+            .Bytes(Record is null ? default : Record.Encode(ReplicantRecord.ReadWith(writer.Version)).Span).Text(Reason);
         Operation.WriteCopies(writer, Record, Copies);
         FormerSite.Write(writer, Former);
     }
@@ -107,7 +115,9 @@ public sealed record OpeningEntry(
 /// <summary>In the log of the group that a replicant leaves: its move is over.</summary>
 /// <param name="Move">The move.</param>
 /// <param name="Key">The replicant.</param>
-/// <param name="OpenedAt">Index of the opening entry in the other log; 0 when the move was called off there, and the replicant stays.</param>
+/// <param name="OpenedAt">
+/// Index of the opening entry in the other log; 0 when the move was called off there, and the replicant stays.
+/// </param>
 public sealed record MovedEntry(OperationId Move, ReplicantKey Key, long OpenedAt) : GroupEntry
 {
     private protected override byte Tag => 8;

@@ -126,14 +126,16 @@ public record Operation
     public string? ExceededLimit() =>
         TooLong(Replicant.MetaId, Bounds.LocalIdSizeMax) ? $"the id in its path has more than {Bounds.LocalIdSizeMax} bytes"
         : TooLong(Method, MethodSizeMax) ? $"its method has more than {MethodSizeMax} bytes"
-        : TooLong(Target, Bounds.TargetSizeMax) || TooLong(Replicant.Collection, Bounds.TargetSizeMax) ? $"its target has more than {Bounds.TargetSizeMax} bytes"
+        : TooLong(Target, Bounds.TargetSizeMax)
+            || TooLong(Replicant.Collection, Bounds.TargetSizeMax) ? $"its target has more than {Bounds.TargetSizeMax} bytes"
         : Kind != OperationKind.Delete && Replicant.ExceededLimit() is { } ofKey ? ofKey
         : TooLong(Resource, ResourceSizeMax) ? $"the name of its kind in the profile has more than {ResourceSizeMax} bytes"
         : Headers.Length > Bounds.HeadSizeMax ? $"its headers have more than {Bounds.HeadSizeMax} bytes"
         : Body.Length > Bounds.BodyMemorySizeMax ? $"its body, with ids translated, has more than {Bounds.BodyMemorySizeMax} bytes"
         : UserNames.SizeOf(User, UserGroups) > Bounds.RecordedUserSizeMax
             ? $"the names of its user and of the user's {UserGroups.Length} groups have more than {Bounds.RecordedUserSizeMax} bytes"
-        : Credentials.Any(static one => one.Sealed.Length > SealedSizeMax) ? $"its credential, sealed for a site, has more than {SealedSizeMax} bytes"
+        : Credentials.Any(
+            static one => one.Sealed.Length > SealedSizeMax) ? $"its credential, sealed for a site, has more than {SealedSizeMax} bytes"
         : SizeAtMost > Bounds.GroupEntrySizeMax && new ProposedEntry(this).Encode().Length > Bounds.GroupEntrySizeMax ? "with its "
             + $"credential for {Credentials.Length} sites, the change has more than {Bounds.GroupEntrySizeMax} bytes"
         : null;
@@ -141,13 +143,15 @@ public record Operation
     // Told without writing the entry: a text has at most three bytes a character.
     private long SizeAtMost =>
         1024 + Headers.Length + Body.Length + Credentials.Sum(static one => Bounds.SiteNameLengthMax + 8L + one.Sealed.Length)
-        + (3L * (Target.Length + Replicant.Collection.Length + Replicant.MetaId.Length + Resource.Length + User.Length + UserGroups.Sum(static group => group.Length + 4L)));
+        + (3L * (Target.Length + Replicant.Collection.Length + Replicant.MetaId.Length + Resource.Length + User.Length
+            + UserGroups.Sum(static group => group.Length + 4L)));
 
     private static bool TooLong(string text, int sizeMax) => text.Length > sizeMax || Encoding.UTF8.GetByteCount(text) > sizeMax;
 
     internal void Write(EntryWriter writer)
     {
-        writer.Id(Id).Byte((byte)Kind).Byte(Operator).Byte((byte)RetrySafety).Byte(HasBody ? (byte)1 : (byte)0).Number(AtUnixMs).Text(Origin);
+        writer.Id(Id).Byte((byte)Kind).Byte(Operator).Byte((byte)RetrySafety).Byte(HasBody ? (byte)1 : (byte)0).Number(AtUnixMs)
+            .Text(Origin);
         Replicant.Write(writer);
         writer.Text(Resource).Text(Method).Text(Target).Bytes(Headers.Span).Bytes(Body.Span).Bytes(BodyHash.Span).Number(BodySize);
         WriteCredentials(writer.Text(User).Texts(UserGroups));

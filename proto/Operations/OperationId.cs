@@ -3,7 +3,9 @@ using System.Globalization;
 
 namespace Cheops.Proto.Operations;
 
-/// <summary>Names an operation: 128 random bits, drawn where the request came in, so that a repeated proposal is known as the same.</summary>
+/// <summary>
+/// Names an operation: 128 random bits, drawn where the request came in, so that a repeated proposal is known as the same.
+/// </summary>
 /// <param name="Value">The bits; zero names none.</param>
 public readonly record struct OperationId(UInt128 Value)
 {
@@ -19,7 +21,8 @@ public readonly record struct OperationId(UInt128 Value)
     /// <summary>Reads thirty-two hexadecimal digits.</summary>
     public static bool TryParse(string text, out OperationId id)
     {
-        var parsed = text.Length == 32 && UInt128.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var value)
+        var parsed = text.Length == 32
+            && UInt128.TryParse(text, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var value)
             ? value
             : UInt128.Zero;
         id = new OperationId(parsed);

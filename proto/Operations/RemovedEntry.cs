@@ -31,7 +31,8 @@ public static class RemovedSites
         var reader = new EntryReader(bytes);
         if (reader.Byte() != Version) return null;
         var sites = new Dictionary<string, long>(StringComparer.Ordinal);
-        for (var left = reader.Count(Bounds.GroupSitesMax); left > 0; left--) sites[reader.Text(Bounds.SiteNameLengthMax)] = reader.Number();
+        for (var left = reader.Count(Bounds.GroupSitesMax); left > 0; left--)
+            sites[reader.Text(Bounds.SiteNameLengthMax)] = reader.Number();
         return reader.IsWhole ? sites : null;
     }
 

@@ -5,7 +5,9 @@ namespace Cheops.Proto.Operations;
 /// <summary>Names a replicant: the same at every site.</summary>
 /// <param name="Service">The service.</param>
 /// <param name="Collection">The path of its collection, normalized, with all variables filled in.</param>
-/// <param name="MetaId">Its meta-id, as text and not percent-encoded; empty while the create that makes it is not decided and the service chooses the id.</param>
+/// <param name="MetaId">
+/// Its meta-id, as text and not percent-encoded; empty while the create that makes it is not decided and the service chooses the id.
+/// </param>
 public sealed record ReplicantKey(string Service, string Collection, string MetaId)
 {
     /// <summary>Bytes of a replicant's path. A key of the table has it after the service, and with the id of a replica.</summary>

@@ -11,7 +11,9 @@ public enum MoveMarkKind : byte
     Opened = 2,
     /// <summary>It was to come, and does not.</summary>
     CalledOff = 3,
-    /// <summary>It had left, and what is proposed on it is this group's again: it was deleted where it had gone, or its move was called off.</summary>
+    /// <summary>
+    /// It had left, and what is proposed on it is this group's again: it was deleted where it had gone, or its move was called off.
+    /// </summary>
     Returned = 4,
 }
 
@@ -22,7 +24,8 @@ public enum MoveMarkKind : byte
 /// <param name="Other">The group at the other end of the move.</param>
 /// <param name="OtherSites">Its sites.</param>
 /// <param name="ClosedAt">Of an opening: index of the closing entry in the other group's log.</param>
-public sealed record MoveMark(long Index, MoveMarkKind Kind, OperationId Move, GroupId Other, ImmutableArray<string> OtherSites, long ClosedAt)
+public sealed record MoveMark(
+    long Index, MoveMarkKind Kind, OperationId Move, GroupId Other, ImmutableArray<string> OtherSites, long ClosedAt)
 {
     /// <summary>Of an opening: the sites that had it before and are none of <see cref="OtherSites"/>; else empty.</summary>
     public ImmutableArray<FormerSite> Former { get; init; } = [];
@@ -54,7 +57,8 @@ public sealed record FormerSite(string Site, ImmutableArray<string> Sites, long 
     {
         var former = ImmutableArray.CreateBuilder<FormerSite>();
         for (var left = reader.Count(Bounds.FormerSitesMax); left > 0; left--)
-            former.Add(new FormerSite(reader.Text(Bounds.SiteNameLengthMax), [.. reader.Texts(Bounds.GroupSitesMax, Bounds.SiteNameLengthMax)], reader.Number()));
+            former.Add(new FormerSite(
+                reader.Text(Bounds.SiteNameLengthMax), [.. reader.Texts(Bounds.GroupSitesMax, Bounds.SiteNameLengthMax)], reader.Number()));
         return former.ToImmutable();
     }
 }

@@ -54,7 +54,9 @@ public sealed record ReplicantRecord
     /// <summary>Local ids of its replicas, by site; a site whose replica is not made yet is not there.</summary>
     public ImmutableSortedDictionary<string, string> LocalIds { get; init; } = ImmutableSortedDictionary<string, string>.Empty;
 
-    /// <summary>What tells a site's replica from another thing of its name, by site; a site of which it is not known is not there.</summary>
+    /// <summary>
+    /// What tells a site's replica from another thing of its name, by site; a site of which it is not known is not there.
+    /// </summary>
     public ImmutableSortedDictionary<string, string> Identities { get; init; } = ImmutableSortedDictionary<string, string>.Empty;
 
     /// <summary>Whether the replica of the site that keeps this record was deleted, and is not gone yet. No other site is told.</summary>
@@ -91,7 +93,8 @@ public sealed record ReplicantRecord
         Key.Write(writer);
         Span<byte> group = stackalloc byte[GroupId.Size];
         Group.Write(group);
-        writer.Text(Resource).Bytes(group).Id(CreatedBy).Number(CreatedUnixMs).Small(Moves).Text(Method).Text(User).Texts(UserGroups).Small(LocalIds.Count);
+        writer.Text(Resource).Bytes(group).Id(CreatedBy).Number(CreatedUnixMs).Small(Moves).Text(Method).Text(User).Texts(UserGroups)
+            .Small(LocalIds.Count);
         foreach (var (site, id) in LocalIds) writer.Text(site).Text(id);
         if (version == First) return writer.Written;
         WithSameness(writer);
@@ -131,7 +134,9 @@ public sealed record ReplicantRecord
         for (var left = version == First ? 0 : reader.Count(Bounds.GroupSitesReadMax); left > 0; left--)
             sameness[reader.Text(Bounds.SiteNameLengthMax)] = reader.Text(Bounds.IdentitySizeMax);
         var flags = version == First ? (byte)0 : reader.Byte();
-        var earlier = (flags & Before) == 0 ? null : new EarlierReplica(reader.Id(), reader.Text(Bounds.LocalIdSizeMax), reader.Text(Bounds.IdentitySizeMax));
+        var earlier = (flags & Before) == 0
+            ? null
+            : new EarlierReplica(reader.Id(), reader.Text(Bounds.LocalIdSizeMax), reader.Text(Bounds.IdentitySizeMax));
         if (earlier is not null && (flags & BeforeEnding) != 0) earlier = earlier with { IsTerminating = true };
         var shares = version >= WithShares ? reader.Text(Bounds.SharesSizeMax) : "";
         var changed = version > WideUsers ? reader.Number() : 0;
@@ -157,7 +162,9 @@ public sealed record ReplicantRecord
         };
     }
 
-    /// <summary>The key under which the table has it: <c>R</c>, the group, then the parts of the name, each followed by a zero byte.</summary>
+    /// <summary>
+    /// The key under which the table has it: <c>R</c>, the group, then the parts of the name, each followed by a zero byte.
+    /// </summary>
     public static byte[] TableKey(GroupId group, ReplicantKey key)
     {
         var size = Encoding.UTF8.GetByteCount(key.Service) + Encoding.UTF8.GetByteCount(key.Collection)

@@ -37,7 +37,8 @@ internal sealed class ShareTree
         var taken = new List<ShareTree>();
         foreach (var part in PartsOf(layout))
         {
-            if (part is SiteLocation named && left.Find(one => one.Name == named.Name) is { } site && left.Remove(site)) taken.Add(new ShareTree(site));
+            if (part is SiteLocation named && left.Find(one => one.Name == named.Name) is { } site && left.Remove(site))
+                taken.Add(new ShareTree(site));
             else if (Take(part, left) is { Length: > 0 } inner) taken.Add(new ShareTree(part is AllLocation, inner));
         }
 
@@ -59,12 +60,16 @@ internal sealed class ShareTree
         return at < 0 ? 0 : _parts[at].ShareOf(site, _isRepeated ? total : ShareAt(at, total));
     }
 
-    /// <summary>The sites whose shares make up the whole once. Of parts that repeat each other one counts: that of a given site, else the first that answers.</summary>
+    /// <summary>
+    /// The sites whose shares make up the whole once. Of parts that repeat each other one counts: that of a given site, else the first that
+    /// answers.
+    /// </summary>
     public IEnumerable<string> Whole(string site, Func<string, bool> answers)
     {
         if (_site is not null) return [_site];
         if (!_isRepeated || _parts.Length == 0) return _parts.SelectMany(part => part.Whole(site, answers));
-        var counted = Array.Find(_parts, part => part.Has(site)) ?? Array.Find(_parts, part => part.Whole(site, answers).All(answers)) ?? _parts[0];
+        var counted = Array.Find(_parts, part => part.Has(site))
+            ?? Array.Find(_parts, part => part.Whole(site, answers).All(answers)) ?? _parts[0];
         return counted.Whole(site, answers);
     }
 
@@ -84,7 +89,8 @@ internal sealed class ShareTree
             var least = -1;
             for (var i = 0; i < given.Length; i++)
             {
-                if (WeightAt(i) > 0 && (least < 0 || ((2 * given[i]) + 1) * WeightAt(least) < ((2 * given[least]) + 1) * WeightAt(i))) least = i;
+                if (WeightAt(i) > 0 && (least < 0 || ((2 * given[i]) + 1) * WeightAt(least) < ((2 * given[least]) + 1) * WeightAt(i)))
+                    least = i;
             }
 
             given[least]++;

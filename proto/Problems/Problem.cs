@@ -23,7 +23,9 @@ public enum Stage : byte
     Respond,
 }
 
-/// <summary>A failure that Cheops itself answers: <c>application/problem+json</c> (RFC 9457), or what the application's clients read.</summary>
+/// <summary>
+/// A failure that Cheops itself answers: <c>application/problem+json</c> (RFC 9457), or what the application's clients read.
+/// </summary>
 public sealed record Problem
 {
     /// <summary>The media type.</summary>
@@ -56,7 +58,10 @@ public sealed record Problem
     /// <summary>Whether the request surely was not executed, so that sending it again is safe.</summary>
     public required bool RetrySafe { get; init; }
 
-    /// <summary>After how many seconds a repetition is likely to pass; 0 where only waiting cures nothing. Said only of what is <see cref="RetrySafe"/>, since clients repeat by themselves.</summary>
+    /// <summary>
+    /// After how many seconds a repetition is likely to pass; 0 where only waiting cures nothing. Said only of what is
+    /// <see cref="RetrySafe"/>, since clients repeat by themselves.
+    /// </summary>
     public int RetryAfter { get; init; }
 
     /// <summary>Whether what the request would make is there already: programs tell that from other refusals.</summary>

@@ -17,7 +17,8 @@ internal static class FoundingCheck
             throw new GroupException(GroupError.NotFounded, "a witness must be a third site beside a group of two");
         for (var i = 1; i < sites.Length; i++)
         {
-            if (string.CompareOrdinal(sites[i - 1], sites[i]) >= 0) throw new GroupException(GroupError.NotFounded, "the sites are not in order");
+            if (string.CompareOrdinal(sites[i - 1], sites[i]) >= 0)
+                throw new GroupException(GroupError.NotFounded, "the sites are not in order");
         }
 
         return new GroupFounding { Sites = sites, Witness = witness };

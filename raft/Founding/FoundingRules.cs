@@ -7,7 +7,9 @@ internal enum FoundingStep : byte
 {
     /// <summary>It accepts the record in place of what it had; durably, before it answers.</summary>
     Accept,
-    /// <summary>It notes durably that there is such a group, to which its data do not belong (any more): it was wiped, or removed.</summary>
+    /// <summary>
+    /// It notes durably that there is such a group, to which its data do not belong (any more): it was wiped, or removed.
+    /// </summary>
     Note,
     /// <summary>It stays with its own, and answers with that.</summary>
     Keep,
@@ -70,7 +72,9 @@ internal static class FoundingRules
     public static bool Opens(FoundingRecord own, FoundingRecord answered) =>
         !own.IsOpen && (answered.IsOpen || string.Equals(own.Founder, answered.Founder, StringComparison.Ordinal)) && own.Agrees(answered);
 
-    /// <summary>Whether a record that this site has accepted can never be opened by the other: it names data of a member that are no more.</summary>
+    /// <summary>
+    /// Whether a record that this site has accepted can never be opened by the other: it names data of a member that are no more.
+    /// </summary>
     /// <param name="own">What this site has accepted.</param>
     /// <param name="known">The incarnation that this site knows of a member; unknown when it is not there.</param>
     public static bool IsOutdated(FoundingRecord own, Func<string, Incarnation> known) => !IsKnown(own, known);

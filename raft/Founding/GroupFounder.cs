@@ -114,12 +114,15 @@ internal sealed class GroupFounder(GroupSite site, SiteGroups groups, Witnesses 
         var own = _groups.Own(sent.Founding.Id)!;
         var answer = new GroupFrame { Kind = GroupFrameKind.Reply, Group = sent.Founding.Id, Generation = (uint)own.Generation };
         await _site.Post.AnswerAsync(from, question.Frame, answer, own.ToBytes());
-        if (SiteGroups.IsSite(own, _site.Name) && FoundingRules.IsOutdated(own, _site.IncarnationOf)) _ = RenewForAsync(from, own.Founding.Id);
+        if (SiteGroups.IsSite(own, _site.Name) && FoundingRules.IsOutdated(own, _site.IncarnationOf))
+            _ = RenewForAsync(from, own.Founding.Id);
     }
 
     // ---- begun again ----------------------------------------------------------------------------------------------------
 
-    /// <summary>Begins a founding again that can never come to its end; why that cannot be done yet, null when there is nothing to do any more.</summary>
+    /// <summary>
+    /// Begins a founding again that can never come to its end; why that cannot be done yet, null when there is nothing to do any more.
+    /// </summary>
     private async Task<string?> RenewAsync(GroupId id, CancellationToken cancellation)
     {
         if (_groups.Accepted(id) is not { } own || !FoundingRules.IsOutdated(own, _site.IncarnationOf)) return null;

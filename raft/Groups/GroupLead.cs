@@ -146,11 +146,14 @@ internal sealed class GroupLead(
 
     // A witness asks either site: one that lacks more than the log holds gets it only from the other.
     private string[] BetterLeaders() =>
-        _members.IsWitness ? [.. _members.Others.Where(MayBeGiven)] : _choice.Better(_site.Name, _site.Now) is { } site && MayBeGiven(site) ? [site] : [];
+        _members.IsWitness ? [.. _members.Others.Where(MayBeGiven)]
+            : _choice.Better(_site.Name, _site.Now) is { } site && MayBeGiven(site) ? [site]
+            : [];
 
     // Not while the members change: a site that is let in, or left out, first.
     private bool MayBeGiven(string site) =>
-        _members.Founding.Sites.Contains(site) && _members.Record.Voters.Contains(site) && _members.IsReachable(site) && !_members.HasStrangers() && _members.ReachesMajority
+        _members.Founding.Sites.Contains(site) && _members.Record.Voters.Contains(site) && _members.IsReachable(site)
+        && !_members.HasStrangers() && _members.ReachesMajority
         && !_changes.IsUnderWay;
 
     // A site that lags would first have to be given all: until then nobody would lead.
@@ -173,7 +176,8 @@ internal sealed class GroupLead(
     private async Task<bool> HandOverAsync(RaftNode node, string site, bool isAsked, CancellationToken cancellation)
     {
         if (await FirstCaughtUpAsync(node, [site], cancellation) is null || !_members.IsReachable(site)) return false;
-        await Task.WhenAll(_members.Others.Where(v => !string.Equals(v, site, StringComparison.Ordinal)).Select(v => GrantsAsync(v, GrantHandOver)));
+        await Task.WhenAll(
+            _members.Others.Where(v => !string.Equals(v, site, StringComparison.Ordinal)).Select(v => GrantsAsync(v, GrantHandOver)));
         if (!await ResignAsync(node, site, cancellation)) return false;
         Vacate();
         if (!await GrantsAsync(site, GrantCampaign, isAsked)) return false;
@@ -249,7 +253,8 @@ internal sealed class GroupLead(
     {
         try
         {
-            var turn = TurnTime * _members.Founding.Sites.Where(s => _site.IsHere(s) || _members.IsReachable(s)).ToList().IndexOf(_site.Name);
+            var turn =
+                TurnTime * _members.Founding.Sites.Where(s => _site.IsHere(s) || _members.IsReachable(s)).ToList().IndexOf(_site.Name);
             await Task.Delay(turn, _site.Time, _site.Closing);
             for (var attempt = 0; attempt < 10 && _node.Current == node && (node.Leader is null || node.Leader == lost); attempt++)
             {
@@ -286,7 +291,8 @@ internal sealed class GroupLead(
     private async Task<bool> IsLostAsync(string leader)
     {
         var answer = AnswersAsync(leader);
-        for (var deadline = new Deadline(_site.Time, GrantTime / 2); !answer.IsCompleted && _members.IsReachable(leader) && !deadline.IsPast;)
+        for (var deadline = new Deadline(_site.Time, GrantTime / 2);
+            !answer.IsCompleted && _members.IsReachable(leader) && !deadline.IsPast;)
             await answer.WaitAsync(TimeSpan.FromMilliseconds(5), _site.Time).Ended();
         return !_members.IsReachable(leader);
     }
@@ -295,7 +301,8 @@ internal sealed class GroupLead(
     {
         try
         {
-            await _members.AskAsync(site, new GroupFrame { Kind = GroupFrameKind.Barrier, A = _log.CommitIndex }, default, GrantTime / 2, _site.Closing);
+            await _members.AskAsync(
+                site, new GroupFrame { Kind = GroupFrameKind.Barrier, A = _log.CommitIndex }, default, GrantTime / 2, _site.Closing);
             return true;
         }
         catch (Exception e) when (e is IOException or TimeoutException or OperationCanceledException)
@@ -305,5 +312,6 @@ internal sealed class GroupLead(
     }
 
     // Of two that ask each other at the same moment one has to stand: the one whose turn comes first.
-    private bool GoesBefore(string other) => Volatile.Read(ref _isReplacing) != 0 && _members.Founding.Sites.IndexOf(_site.Name) < _members.Founding.Sites.IndexOf(other);
+    private bool GoesBefore(string other) =>
+        Volatile.Read(ref _isReplacing) != 0 && _members.Founding.Sites.IndexOf(_site.Name) < _members.Founding.Sites.IndexOf(other);
 }

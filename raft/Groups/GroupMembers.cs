@@ -56,7 +56,9 @@ internal sealed class GroupMembers
     /// <summary>The members with another history.</summary>
     public ForkWatch Forks { get; }
 
-    /// <summary>Whether this site decides alone, for the moment in which it changes who counts: of two it is the one that is left.</summary>
+    /// <summary>
+    /// Whether this site decides alone, for the moment in which it changes who counts: of two it is the one that is left.
+    /// </summary>
     public bool IsAlone
     {
         get => Volatile.Read(ref _isAlone);
@@ -109,7 +111,10 @@ internal sealed class GroupMembers
         ? $"{_site.Name} was removed from group {Id}"
         : $"{_site.Name} has lost its data of group {Id}, and the other sites have not let it rejoin yet";
 
-    /// <summary>Whether a question has to wait. Until it has met all, a site's acknowledgements are no better than its votes: except where the others have let it in.</summary>
+    /// <summary>
+    /// Whether a question has to wait. Until it has met all, a site's acknowledgements are no better than its votes: except where the
+    /// others have let it in.
+    /// </summary>
     public bool MustMeetFirst(GroupFrameKind kind) => kind switch
     {
         GroupFrameKind.PreVote or GroupFrameKind.Vote => !MayVote,
@@ -273,7 +278,8 @@ internal sealed class GroupMembers
         var frame = question with { Group = Id, Generation = (uint)Record.Generation };
         var answer = await _site.Post.AskAsync(site, frame, body, timeout, token);
         // Who says that this site is no member knows less of the members than this site, or more.
-        if (!Counts(site, answer.Frame.Incarnation) || answer.Refuses(GroupRefusal.UnknownGroup) || answer.Refuses(GroupRefusal.Incarnation) || answer.Refuses(GroupRefusal.NotMember))
+        if (!Counts(site, answer.Frame.Incarnation) || answer.Refuses(GroupRefusal.UnknownGroup) || answer.Refuses(GroupRefusal.Incarnation)
+            || answer.Refuses(GroupRefusal.NotMember))
         {
             StrangerMet?.Invoke(site);
             var reason = $"{site} does not belong to group {Id} now";

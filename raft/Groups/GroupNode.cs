@@ -43,7 +43,9 @@ internal sealed class GroupNode(GroupSite site, GroupMembers members, GroupLog l
     public bool HasLeader =>
         Current is { } node && (node.IsLeader || (node.RemoteLeader is { } leader && _members.IsReachable(leader)));
 
-    /// <summary>Whether another member lacks what this one has, and nobody has led since: until then whoever falls asleep leaves it behind.</summary>
+    /// <summary>
+    /// Whether another member lacks what this one has, and nobody has led since: until then whoever falls asleep leaves it behind.
+    /// </summary>
     public bool Owes
     {
         get => _owes;

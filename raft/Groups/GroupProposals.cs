@@ -285,7 +285,9 @@ internal sealed class GroupProposals(GroupSite site, GroupMembers members, Group
         }
         catch (IOException e) when (e is not GroupException)
         {
-            return _site.IsClosing ? throw new GroupException(GroupError.Unknown, e.Message, false, e) : await _node.PauseAsync(cancellation);
+            return _site.IsClosing
+                ? throw new GroupException(GroupError.Unknown, e.Message, false, e)
+                : await _node.PauseAsync(cancellation);
         }
 
         var (index, term, isCommitted) = (answer.Frame.A, answer.Frame.B, answer.Frame.C == 1);

@@ -6,7 +6,9 @@ using Cheops.Store.Log;
 
 namespace Cheops.Raft.Groups;
 
-/// <summary>Decides when a group that nobody uses falls asleep, together with the others, and when it wakes since another one lacks something.</summary>
+/// <summary>
+/// Decides when a group that nobody uses falls asleep, together with the others, and when it wakes since another one lacks something.
+/// </summary>
 /// <remarks>
 /// Members that fell asleep together, and those of a new group, need no pre-vote: no vote could disturb a leader. The proposal follows the
 /// term's first entry at once. A change of the roster waits until that entry is committed.

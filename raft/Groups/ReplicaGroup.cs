@@ -264,7 +264,8 @@ internal sealed class ReplicaGroup : IReplicaGroup
         }
 
         // Whoever asks how far is committed has to know with whom.
-        if (question.Frame.Kind == GroupFrameKind.Barrier && question.Frame.Generation < _members.Record.Generation) _members.StrangerMet?.Invoke(from);
+        if (question.Frame.Kind == GroupFrameKind.Barrier && question.Frame.Generation < _members.Record.Generation)
+            _members.StrangerMet?.Invoke(from);
         if (_members.MustMeetFirst(question.Frame.Kind) || !_members.Guard.Allows(question.Frame, _members.Others))
         {
             await _members.RefuseAsync(from, question.Frame, GroupRefusal.NotMet);
@@ -275,7 +276,8 @@ internal sealed class ReplicaGroup : IReplicaGroup
         {
             await AnswerMemberAsync(from, question);
         }
-        catch (Exception e) when (e is OperationLogException or GroupException or ObjectDisposedException or OperationCanceledException or InvalidOperationException or TimeoutException or IOException)
+        catch (Exception e) when (e is OperationLogException or GroupException or ObjectDisposedException or OperationCanceledException
+            or InvalidOperationException or TimeoutException or IOException)
         {
             await _members.RefuseAsync(from, question.Frame, RefusalOf(e));
         }

@@ -11,7 +11,8 @@ namespace Cheops.Raft.Groups;
 /// Changes whose data count as the members': lets in a member that has lost its data, removes one, takes it back, adds a witness.
 /// Each change is an entry of the log, one after the other.
 /// </summary>
-internal sealed class RosterChanges(GroupSite site, GroupMembers members, GroupNode node, GroupProposals proposals, GroupLog log, Applier applier)
+internal sealed class RosterChanges(
+    GroupSite site, GroupMembers members, GroupNode node, GroupProposals proposals, GroupLog log, Applier applier)
 {
     private readonly GroupSite _site = site;
     private readonly GroupMembers _members = members;
@@ -40,7 +41,8 @@ internal sealed class RosterChanges(GroupSite site, GroupMembers members, GroupN
         if (record.Generation <= _members.Record.Generation) return;
         var next = record with { Index = index, Since = _members.Record.Since, IsOpen = true };
         await _log.RecordFoundingAsync(next);
-        var changed = _members.Record.Voters.Union(next.Voters).FirstOrDefault(v => _members.Record.IncarnationOf(v) != next.IncarnationOf(v));
+        var changed =
+            _members.Record.Voters.Union(next.Voters).FirstOrDefault(v => _members.Record.IncarnationOf(v) != next.IncarnationOf(v));
         Adopt(next);
         if (changed is not null && next.Voters.Contains(changed)) _members.StrangerMet?.Invoke(changed);
     }
@@ -217,7 +219,8 @@ internal sealed class RosterChanges(GroupSite site, GroupMembers members, GroupN
     }
 
     private ValueTask<long> ChangeAsync(RaftNode node, string site, Incarnation incarnation, CancellationToken cancellation) =>
-        ChangeAsync(node, record => (record.IncarnationOf(site) ?? default) == incarnation ? null : record.Next(site, incarnation), cancellation);
+        ChangeAsync(
+            node, record => (record.IncarnationOf(site) ?? default) == incarnation ? null : record.Next(site, incarnation), cancellation);
 
     // 1 when the change is applied here, or is none; 0 when it has to be tried again.
     private async ValueTask<long> ChangeAsync(RaftNode node, Func<FoundingRecord, FoundingRecord?> change, CancellationToken cancellation)

@@ -125,7 +125,8 @@ public sealed class GroupLogRecovery
 
     private static bool NoteRoster(RecoveredGroup group, long index, ReadOnlySpan<byte> payload)
     {
-        while (group.Rosters.Count > 0 && group.Rosters.GetKeyAtIndex(group.Rosters.Count - 1) >= index) group.Rosters.RemoveAt(group.Rosters.Count - 1);
+        while (group.Rosters.Count > 0 && group.Rosters.GetKeyAtIndex(group.Rosters.Count - 1) >= index)
+            group.Rosters.RemoveAt(group.Rosters.Count - 1);
         if ((EntryKind)payload[0] != EntryKind.Roster) return true;
         if (FoundingRecord.Read(payload[LoggedEntry.HeaderSize..]) is not { } roster) return false;
         group.Rosters.Add(index, roster);

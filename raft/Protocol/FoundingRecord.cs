@@ -71,7 +71,8 @@ internal sealed record FoundingRecord
     {
         Generation = Generation + 1,
         Since = 0,
-        Members = [.. Members.Select(m => string.Equals(m.Site, site, StringComparison.Ordinal) ? m with { Incarnation = incarnation } : m)],
+        Members =
+            [.. Members.Select(m => string.Equals(m.Site, site, StringComparison.Ordinal) ? m with { Incarnation = incarnation } : m)],
     };
 
     /// <summary>
@@ -83,7 +84,13 @@ internal sealed record FoundingRecord
         var sites = HasWitness ? Members[..^1] : Members;
         var isWanted = sites.Length == 2 && sites.All(m => !m.Incarnation.IsUnknown) && (!HasWitness || Members[^1].Incarnation.IsUnknown);
         if (!isWanted || sites.Any(m => string.Equals(m.Site, site, StringComparison.Ordinal))) return null;
-        return this with { Generation = Generation + 1, Since = 0, HasWitness = true, Members = sites.Add(new RosterEntry(site, incarnation)) };
+        return this with
+        {
+            Generation = Generation + 1,
+            Since = 0,
+            HasWitness = true,
+            Members = sites.Add(new RosterEntry(site, incarnation)),
+        };
     }
 
     /// <summary>Whether two records say the same of the members.</summary>

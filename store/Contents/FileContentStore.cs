@@ -90,12 +90,14 @@ public sealed class FileContentStore : IContentStore
     }
 
     /// <inheritdoc/>
-    public ContentWriter Create() => new FileContentWriter(this, Path.Combine(_directory, Path.GetRandomFileName() + NewEnding), null, Bounds.ContentSizeMax, 0, isWhole: false);
+    public ContentWriter Create() => new FileContentWriter(
+        this, Path.Combine(_directory, Path.GetRandomFileName() + NewEnding), null, Bounds.ContentSizeMax, 0, isWhole: false);
 
     /// <inheritdoc/>
     public ContentWriter Resume(ContentHash hash, long size)
     {
-        if (size is < 0 or > Bounds.ContentSizeMax) throw new ContentException(ContentError.TooLarge, $"a body has at most {Bounds.ContentSizeMax} bytes, not {size}");
+        if (size is < 0 or > Bounds.ContentSizeMax)
+            throw new ContentException(ContentError.TooLarge, $"a body has at most {Bounds.ContentSizeMax} bytes, not {size}");
         lock (_gate)
         {
             if (_busy.Contains(hash)) throw new ContentException(ContentError.Busy, $"the body {hash} is being received already");
@@ -116,7 +118,8 @@ public sealed class FileContentStore : IContentStore
             if (!_whole.TryGetValue(hash, out var info)) return null;
             try
             {
-                var file = File.OpenHandle(PathOf(hash), FileMode.Open, FileAccess.Read, FileShare.Read | FileShare.Delete, FileOptions.Asynchronous);
+                var file = File.OpenHandle(
+                    PathOf(hash), FileMode.Open, FileAccess.Read, FileShare.Read | FileShare.Delete, FileOptions.Asynchronous);
                 Touch(info);
                 return new FileContentReader(new ContentFile(file, KeyOf(PathOf(hash))), info.Size);
             }

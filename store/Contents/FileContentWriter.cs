@@ -51,8 +51,8 @@ internal sealed class FileContentWriter(FileContentStore store, string path, Con
     }
 
     /// <summary>
-    /// 1. The bytes are made durable. 2. Their hash is compared. 3. They get their name, durably. When that fails nothing is left of them: what
-    /// is in the file may not be what was written, and would look whole to who goes on with it.
+    /// 1. The bytes are made durable. 2. Their hash is compared. 3. They get their name, durably. When that fails nothing is left of them:
+    /// what is in the file may not be what was written, and would look whole to who goes on with it.
     /// </summary>
     public override async ValueTask<ContentHash> CompleteAsync(CancellationToken cancellation = default)
     {
@@ -69,7 +69,8 @@ internal sealed class FileContentWriter(FileContentStore store, string path, Con
             if (promised is { } expected && (hash != expected || _length != sizeMax))
             {
                 Drop();
-                throw new ContentException(ContentError.WrongHash, $"the {_length} bytes received for the body {expected} have the hash {hash}");
+                throw new ContentException(
+                    ContentError.WrongHash, $"the {_length} bytes received for the body {expected} have the hash {hash}");
             }
 
             // :: Step 3

@@ -4,7 +4,9 @@ namespace Cheops.Store.Contents;
 /// <remarks>What is kept stays until <see cref="Remove"/>; what was only partly received survives a crash and is gone on with.</remarks>
 public interface IContentStore : IAsyncDisposable
 {
-    /// <summary>Begins to keep a body whose hash is not known yet. Disposed without <see cref="ContentWriter.CompleteAsync"/>, nothing of it stays.</summary>
+    /// <summary>
+    /// Begins to keep a body whose hash is not known yet. Disposed without <see cref="ContentWriter.CompleteAsync"/>, nothing of it stays.
+    /// </summary>
     ContentWriter Create();
 
     /// <summary>
@@ -17,10 +19,14 @@ public interface IContentStore : IAsyncDisposable
     /// <exception cref="ContentException">Another writer is at it, or the disk failed.</exception>
     ContentWriter Resume(ContentHash hash, long size);
 
-    /// <summary>Opens a kept body for reading; null when it is not kept whole here. It stays readable while open, also after its removal.</summary>
+    /// <summary>
+    /// Opens a kept body for reading; null when it is not kept whole here. It stays readable while open, also after its removal.
+    /// </summary>
     ContentReader? Open(ContentHash hash);
 
-    /// <summary>Forgets a body, whole or partial; nothing happens when there is none. A partial one with a writer at it stays the writer's.</summary>
+    /// <summary>
+    /// Forgets a body, whole or partial; nothing happens when there is none. A partial one with a writer at it stays the writer's.
+    /// </summary>
     /// <exception cref="ContentException">The disk failed.</exception>
     void Remove(ContentHash hash);
 
@@ -48,7 +54,9 @@ public abstract class ContentWriter : IAsyncDisposable
     public abstract ValueTask AppendAsync(ReadOnlyMemory<byte> data, CancellationToken cancellation = default);
 
     /// <summary>Makes the body durable and returns its hash.</summary>
-    /// <exception cref="ContentException">The hash is not the one promised (what was received is then removed), or the disk failed.</exception>
+    /// <exception cref="ContentException">
+    /// The hash is not the one promised (what was received is then removed), or the disk failed.
+    /// </exception>
     public abstract ValueTask<ContentHash> CompleteAsync(CancellationToken cancellation = default);
 
     /// <inheritdoc/>

@@ -54,7 +54,8 @@ public sealed class FasterOperationLog : IOperationLog
     private FasterOperationLog(ISegmentFiles files, OperationLogOptions options, OpenedLog opened, TimeProvider time)
     {
         (_files, _options) = (files, options);
-        _slotTimer = time.CreateTimer(static log => ((FasterOperationLog)log!).KeepExtent(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _slotTimer = time.CreateTimer(
+            static log => ((FasterOperationLog)log!).KeepExtent(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         (_log, _device, _slots, Recovery) = (opened.Log, opened.Device, opened.Slots, opened.Recovery);
         (_begin, _durableBegin, _durableUntil) = (opened.At.Begin, opened.At.Begin, opened.At.Until);
         (_beginSequence, _nextSequence) = (opened.At.BeginSequence, opened.At.UntilSequence);
@@ -75,13 +76,16 @@ public sealed class FasterOperationLog : IOperationLog
     /// </param>
     /// <param name="time">When the slots are told how far the log goes; the system's when null.</param>
     /// <exception cref="OperationLogException">The log cannot be read, or not by this version.</exception>
-    public static FasterOperationLog Open(ISegmentFiles files, LogRecordVisitor? visit = null, OperationLogOptions? options = null, Action<LogDamage?>? beforeRepair = null, TimeProvider? time = null)
+    public static FasterOperationLog Open(
+        ISegmentFiles files, LogRecordVisitor? visit = null, OperationLogOptions? options = null, Action<LogDamage?>? beforeRepair = null,
+        TimeProvider? time = null)
     {
         options ??= new OperationLogOptions();
         options.Check();
         try
         {
-            return new FasterOperationLog(files, options, LogOpening.Open(files, options, visit, beforeRepair), time ?? TimeProvider.System);
+            return new FasterOperationLog(
+                files, options, LogOpening.Open(files, options, visit, beforeRepair), time ?? TimeProvider.System);
         }
         catch
         {
@@ -100,7 +104,9 @@ public sealed class FasterOperationLog : IOperationLog
     /// </param>
     /// <param name="time">When the slots are told how far the log goes; the system's when null.</param>
     /// <exception cref="OperationLogException">The log is in use, cannot be read, or not by this version.</exception>
-    public static FasterOperationLog Open(string directory, LogRecordVisitor? visit = null, OperationLogOptions? options = null, Action<LogDamage?>? beforeRepair = null, TimeProvider? time = null)
+    public static FasterOperationLog Open(
+        string directory, LogRecordVisitor? visit = null, OperationLogOptions? options = null, Action<LogDamage?>? beforeRepair = null,
+        TimeProvider? time = null)
     {
         options ??= new OperationLogOptions();
         ISegmentFiles files;
@@ -151,7 +157,8 @@ public sealed class FasterOperationLog : IOperationLog
     public long DiskBytes => (long)_files.List().Count << _options.SegmentSizeBits;
 
     /// <inheritdoc/>
-    public ValueTask<long> AppendAsync(LogRecord record, CancellationToken cancellation = default) => AppendAsync(record, RoomFor.Record, cancellation);
+    public ValueTask<long> AppendAsync(LogRecord record, CancellationToken cancellation = default) =>
+        AppendAsync(record, RoomFor.Record, cancellation);
 
     /// <inheritdoc/>
     public ValueTask<long> AppendAsync(LogRecord record, RoomFor room, CancellationToken cancellation = default) =>

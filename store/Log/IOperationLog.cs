@@ -79,7 +79,9 @@ public interface IOperationLog : IAsyncDisposable
 /// <summary>What a record is for, and so what of the last room on a disk it may take.</summary>
 public enum RoomFor
 {
-    /// <summary>It records what goes on: room for two pages (<see cref="Bounds.LogPageSizeBits"/>) is left for what gives disk back.</summary>
+    /// <summary>
+    /// It records what goes on: room for two pages (<see cref="Bounds.LogPageSizeBits"/>) is left for what gives disk back.
+    /// </summary>
     Record,
     /// <summary>It begins something of which more is to be recorded: <see cref="Bounds.LogReserveSize"/> more are left for that.</summary>
     Beginning,

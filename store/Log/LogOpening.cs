@@ -16,7 +16,8 @@ internal static class LogOpening
     // Where FASTER puts the first record of a log.
     private const long FirstPosition = 64;
 
-    public static OpenedLog Open(ISegmentFiles files, OperationLogOptions options, LogRecordVisitor? visit, Action<LogDamage?>? beforeRepair)
+    public static OpenedLog Open(
+        ISegmentFiles files, OperationLogOptions options, LogRecordVisitor? visit, Action<LogDamage?>? beforeRepair)
     {
         // :: Step 1
         var slots = new CommitSlots(files);

@@ -196,7 +196,8 @@ internal sealed unsafe class LogTail : IDisposable
         }
     }
 
-    private void Write(long position, ReadOnlySpan<byte> bytes) => _files.Write((int)(position >> _options.SegmentSizeBits), position & (_options.SegmentSize - 1), bytes);
+    private void Write(long position, ReadOnlySpan<byte> bytes) =>
+        _files.Write((int)(position >> _options.SegmentSizeBits), position & (_options.SegmentSize - 1), bytes);
 
     public void Dispose() => NativeMemory.Free(_page);
 }

@@ -53,7 +53,8 @@ public sealed record OperationLogOptions
     internal void Check()
     {
         if (PageSizeBits is < 12 or > 24 || SegmentSizeBits < PageSizeBits || SegmentSizeBits > 30 ||
-            MemorySizeBits < PageSizeBits + 2 || MemorySizeBits > 30 || InFlightSizeMax > 1 << (MemorySizeBits - 1) || ReserveSize <= PageSize)
+            MemorySizeBits < PageSizeBits + 2 || MemorySizeBits > 30 || InFlightSizeMax > 1 << (MemorySizeBits - 1)
+            || ReserveSize <= PageSize)
         {
             throw new ArgumentException($"these sizes of an operation log do not go together: {this}");
         }

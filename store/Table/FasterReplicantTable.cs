@@ -33,12 +33,17 @@ public sealed class FasterReplicantTable : IReplicantTable
 
     /// <summary>Opens a table, reading and checking all of it; one that does not exist begins empty. Blocks while it reads.</summary>
     /// <param name="log">The files of its log, in segments of the options' size; closed with the table.</param>
-    /// <param name="checkpoints">The files of its checkpoints, in segments of <see cref="CheckpointSegmentSize"/>; closed with the table.</param>
+    /// <param name="checkpoints">
+    /// The files of its checkpoints, in segments of <see cref="CheckpointSegmentSize"/>; closed with the table.
+    /// </param>
     /// <param name="options">Sizes; the defaults when null.</param>
-    /// <param name="secret">For a table that begins empty, from a random source: who does not know it cannot choose keys whose hashes collide.</param>
+    /// <param name="secret">
+    /// For a table that begins empty, from a random source: who does not know it cannot choose keys whose hashes collide.
+    /// </param>
     /// <param name="step">Called for each page that was read, on another thread.</param>
     /// <exception cref="TableException">The disk failed.</exception>
-    public static FasterReplicantTable Open(ISegmentFiles log, ISegmentFiles checkpoints, ReplicantTableOptions? options = null, ulong secret = 0, Action? step = null)
+    public static FasterReplicantTable Open(
+        ISegmentFiles log, ISegmentFiles checkpoints, ReplicantTableOptions? options = null, ulong secret = 0, Action? step = null)
     {
         options ??= new ReplicantTableOptions();
         options.Check();
@@ -52,7 +57,8 @@ public sealed class FasterReplicantTable : IReplicantTable
             checkpoints.Dispose();
             if (e is SegmentsFullException)
                 throw new TableException(TableError.Full, $"the replicant table cannot be created: {e.Message}. Free some disk space", e);
-            if (e is IOException and not TableException) throw new TableException(TableError.Failed, $"the replicant table cannot be opened: {e.Message}", e);
+            if (e is IOException and not TableException)
+                throw new TableException(TableError.Failed, $"the replicant table cannot be opened: {e.Message}", e);
             throw;
         }
     }

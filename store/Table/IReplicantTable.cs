@@ -49,7 +49,9 @@ public interface IReplicantTable : IAsyncDisposable
     /// <summary>Reads a value; false when the key is not there.</summary>
     /// <param name="key">1 to <see cref="Proto.Bounds.TableKeySizeMax"/> bytes.</param>
     /// <param name="value">Where the value is appended.</param>
-    /// <exception cref="TableException">The disk failed, or what is on it has changed: the next start then begins with an empty table.</exception>
+    /// <exception cref="TableException">
+    /// The disk failed, or what is on it has changed: the next start then begins with an empty table.
+    /// </exception>
     bool TryGet(ReadOnlySpan<byte> key, IBufferWriter<byte> value);
 
     /// <summary>Writes a value, in place of one that is there.</summary>
@@ -75,7 +77,9 @@ public interface IReplicantTable : IAsyncDisposable
     /// Makes all that was written before the call durable, with a mark; after a crash the table is as of a checkpoint or
     /// newer. Gives disk back that what was overwritten and removed took.
     /// </summary>
-    /// <param name="mark">What the next start finds as <see cref="Mark"/>; at most <see cref="Proto.Bounds.TableMarkSizeMax"/> bytes.</param>
+    /// <param name="mark">
+    /// What the next start finds as <see cref="Mark"/>; at most <see cref="Proto.Bounds.TableMarkSizeMax"/> bytes.
+    /// </param>
     /// <param name="cancellation">Ends the waiting; what was begun goes on.</param>
     /// <exception cref="TableException">The disk failed; the checkpoint before this one still stands.</exception>
     ValueTask CheckpointAsync(ReadOnlyMemory<byte> mark, CancellationToken cancellation = default);

@@ -8,7 +8,9 @@ internal sealed class KeyNumbers
 {
     private readonly Stack<uint> _free = new();
 
-    /// <summary>No number ever given is higher or equal: it never shrinks, since records of keys that are gone stay in the log for a while.</summary>
+    /// <summary>
+    /// No number ever given is higher or equal: it never shrinks, since records of keys that are gone stay in the log for a while.
+    /// </summary>
     public uint Bound { get; private set; }
 
     /// <summary>The numbers as they are when these are in use.</summary>

@@ -18,7 +18,8 @@ internal sealed class TableCheck
     /// <param name="options">Sizes of the table.</param>
     /// <param name="step">Called for each page.</param>
     public TableCheck(TableScan scan, CheckedSegmentFiles files, TableExtent at, ReplicantTableOptions options, Action? step) =>
-        _all = Task.Factory.StartNew(() => Run(scan, files, at, options, step), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        _all = Task.Factory.StartNew(
+            () => Run(scan, files, at, options, step), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
     /// <summary>Waits until the log was checked up to a position; false when it will not be: what is wrong was found before it.</summary>
     public bool Reaches(long position)

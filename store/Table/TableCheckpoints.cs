@@ -11,8 +11,8 @@ namespace Cheops.Store.Table;
 /// </summary>
 /// <remarks>
 /// A segment: CRC-32C of what follows (4 bytes), <c>CHT1</c> (4), number (8), begin (8), until (8), count (8), sum (8), live
-/// size (8), secret (8), buckets (8), bound of numbers (4), length of the mark (4), the mark; little-endian. A slot: CRC-32C of the rest (4 bytes),
-/// <c>CHT1</c> (4), number (8), zeros.
+/// size (8), secret (8), buckets (8), bound of numbers (4), length of the mark (4), the mark; little-endian. A slot: CRC-32C of the rest (4
+/// bytes), <c>CHT1</c> (4), number (8), zeros.
 /// </remarks>
 internal sealed class TableCheckpoints : IDisposable
 {
@@ -122,7 +122,8 @@ internal sealed class TableCheckpoints : IDisposable
     {
         Span<byte> slot = stackalloc byte[ISegmentFiles.SlotSize];
         _files.ReadSlot(turn, slot);
-        var isWhole = BinaryPrimitives.ReadUInt32LittleEndian(slot[4..]) == Magic && BinaryPrimitives.ReadUInt32LittleEndian(slot) == Crc32C.Of(slot[4..]);
+        var isWhole = BinaryPrimitives.ReadUInt32LittleEndian(slot[4..]) == Magic
+            && BinaryPrimitives.ReadUInt32LittleEndian(slot) == Crc32C.Of(slot[4..]);
         isBroken = !isWhole && slot.ContainsAnyExcept((byte)0);
         return isWhole ? BinaryPrimitives.ReadInt64LittleEndian(slot[8..]) : 0;
     }

@@ -13,7 +13,9 @@ internal sealed class TableDevice : StorageDeviceBase
     private int _readFailures;
 
     /// <param name="files">The table's segments.</param>
-    /// <param name="first">The first of them: FASTER lets go of segments one by one from there on, not from the first that there ever was.</param>
+    /// <param name="first">
+    /// The first of them: FASTER lets go of segments one by one from there on, not from the first that there ever was.
+    /// </param>
     public TableDevice(CheckedSegmentFiles files, int first)
         : base("table", sectorSize: CheckedSegmentFiles.BlockSize, Devices.CAPACITY_UNSPECIFIED) =>
         (_files, startSegment) = (files, first);
@@ -31,11 +33,13 @@ internal sealed class TableDevice : StorageDeviceBase
     public int ReadFailures => Volatile.Read(ref _readFailures);
 
     public override unsafe void WriteAsync(
-        IntPtr sourceAddress, int segmentId, ulong destinationAddress, uint numBytesToWrite, DeviceIOCompletionCallback callback, object context)
+        IntPtr sourceAddress, int segmentId, ulong destinationAddress, uint numBytesToWrite, DeviceIOCompletionCallback callback,
+        object context)
     {
         try
         {
-            if (WriteFailure is null) _files.Write(segmentId, (long)destinationAddress, new ReadOnlySpan<byte>((void*)sourceAddress, (int)numBytesToWrite));
+            if (WriteFailure is null)
+                _files.Write(segmentId, (long)destinationAddress, new ReadOnlySpan<byte>((void*)sourceAddress, (int)numBytesToWrite));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ObjectDisposedException)
         {

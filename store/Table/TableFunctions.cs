@@ -14,11 +14,13 @@ internal sealed class TableFunctions : FunctionsBase<SpanByte, SpanByte, Empty, 
         return true;
     }
 
-    public override bool ConcurrentReader(ref SpanByte key, ref Empty input, ref SpanByte value, ref TableReading dst, ref ReadInfo readInfo) =>
+    public override bool ConcurrentReader(
+        ref SpanByte key, ref Empty input, ref SpanByte value, ref TableReading dst, ref ReadInfo readInfo) =>
         SingleReader(ref key, ref input, ref value, ref dst, ref readInfo);
 
     public override bool SingleWriter(
-        ref SpanByte key, ref Empty input, ref SpanByte src, ref SpanByte dst, ref TableReading output, ref UpsertInfo upsertInfo, WriteReason reason)
+        ref SpanByte key, ref Empty input, ref SpanByte src, ref SpanByte dst, ref TableReading output, ref UpsertInfo upsertInfo,
+        WriteReason reason)
     {
         src.CopyTo(ref dst);
         TableRecord.Link(key.AsReadOnlySpan(), dst.AsSpan(), upsertInfo.RecordInfo.PreviousAddress);

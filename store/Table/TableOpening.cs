@@ -28,14 +28,16 @@ internal static class TableOpening
         var checkpoints = new TableCheckpoints(marks);
         var files = new CheckedSegmentFiles(log, options.SegmentSize);
         var damage = checkpoints.Damage;
-        if (damage is null && checkpoints.Latest.Number > 0 && Recover(files, checkpoints, options, step, out damage) is { } opened) return opened;
+        if (damage is null && checkpoints.Latest.Number > 0 && Recover(files, checkpoints, options, step, out damage) is { } opened)
+            return opened;
 
         // :: Step 4
         BeginEmpty(files, checkpoints, secret, options);
         return Recover(files, checkpoints, options, step, out _)! with { Damage = damage };
     }
 
-    private static OpenedTable? Recover(CheckedSegmentFiles files, TableCheckpoints checkpoints, ReplicantTableOptions options, Action? step, out string? damage)
+    private static OpenedTable? Recover(
+        CheckedSegmentFiles files, TableCheckpoints checkpoints, ReplicantTableOptions options, Action? step, out string? damage)
     {
         var at = checkpoints.Latest;
         files.RemoveOutside(at.Begin >> options.SegmentSizeBits, int.MaxValue);

@@ -103,9 +103,12 @@ internal readonly ref struct TableRecord
     /// <summary>The kind of a record, from what is stored in it.</summary>
     public static TableRecordKind KindOf(ReadOnlySpan<byte> stored) => (TableRecordKind)stored[KindAt];
 
-    /// <summary>Whether one may be written over the other: then neither gives nor takes a number, and the order of records stays that of events.</summary>
+    /// <summary>
+    /// Whether one may be written over the other: then neither gives nor takes a number, and the order of records stays that of events.
+    /// </summary>
     public static bool MayReplace(ReadOnlySpan<byte> stored, ReadOnlySpan<byte> by) =>
-        stored.Length == by.Length && NumberOf(stored) == NumberOf(by) && KindOf(stored) == TableRecordKind.There && KindOf(by) == TableRecordKind.There;
+        stored.Length == by.Length && NumberOf(stored) == NumberOf(by) && KindOf(stored) == TableRecordKind.There
+        && KindOf(by) == TableRecordKind.There;
 
     /// <summary>Reads the record at the beginning of some bytes of a page.</summary>
     /// <param name="bytes">From the record to the page's end.</param>

@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
 using FASTER.core;
-using Session = FASTER.core.ClientSession<FASTER.core.SpanByte, FASTER.core.SpanByte, FASTER.core.Empty, Cheops.Store.Table.TableReading, FASTER.core.Empty, Cheops.Store.Table.TableFunctions>;
+using Session = FASTER.core.ClientSession<
+    FASTER.core.SpanByte, FASTER.core.SpanByte, FASTER.core.Empty, Cheops.Store.Table.TableReading,
+    FASTER.core.Empty, Cheops.Store.Table.TableFunctions>;
 
 namespace Cheops.Store.Table;
 

@@ -115,7 +115,8 @@ internal sealed class TableWriter(OpenedTable opened, ReplicantTableOptions opti
         if (opened.Device.WriteFailure is not null) return Damaged();
         var cause = opened.Device.ReadFailure!;
         return new TableException(
-            cause is SegmentDamagedException ? TableError.Damaged : TableError.Failed, $"the replicant table cannot be read: {cause.Message}", cause);
+            cause is SegmentDamagedException ? TableError.Damaged : TableError.Failed,
+            $"the replicant table cannot be read: {cause.Message}", cause);
     }
 
     /// <summary>The exception for a record that is not what was written.</summary>
@@ -145,7 +146,8 @@ internal sealed class TableWriter(OpenedTable opened, ReplicantTableOptions opti
         {
             TableRecord.Write(stored, number, kind, value);
             using (Readers.Change()) _session.Write(key, stored);
-            Account(before, kind == TableRecordKind.There ? (TableRecord.Checksum(key, stored), TableRecord.SizeOf(key.Length, size)) : default);
+            Account(before,
+                kind == TableRecordKind.There ? (TableRecord.Checksum(key, stored), TableRecord.SizeOf(key.Length, size)) : default);
         }
         catch (FasterException e)
         {
@@ -205,7 +207,8 @@ internal sealed class TableWriter(OpenedTable opened, ReplicantTableOptions opti
         try
         {
             for (var page = begin & -options.PageSize; page < until; page += options.PageSize)
-                opened.Files.Read((int)(page >> options.SegmentSizeBits), page & (options.SegmentSize - 1), bytes.AsSpan(0, options.PageSize));
+                opened.Files.Read(
+                    (int)(page >> options.SegmentSizeBits), page & (options.SegmentSize - 1), bytes.AsSpan(0, options.PageSize));
         }
         catch (SegmentDamagedException e)
         {
@@ -248,7 +251,8 @@ internal sealed class TableWriter(OpenedTable opened, ReplicantTableOptions opti
         if (TableExtent.BucketsFor(_count) <= _store.IndexSize) return;
         using (Readers.Change()) _store.GrowIndex();
         // The index that it had is half as large as the new one, and nothing else would make room of it for a long time.
-        if (_store.IndexSize >= LargeIndexBuckets) GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+        if (_store.IndexSize >= LargeIndexBuckets)
+            GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
     }
 
     private void ThrowIfFailed()

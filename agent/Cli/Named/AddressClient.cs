@@ -48,14 +48,17 @@ internal sealed class AddressClient(TimeProvider time) : IDisposable
     /// <exception cref="IOException">There was no answer.</exception>
     public async Task<ReadOnlyMemory<byte>> AskAsync(string url, ServerTrust trust)
     {
-        if (!Uri.TryCreate(url, UriKind.Absolute, out var uri) || uri.Scheme is not ("http" or "https") || uri.Host.Length == 0 || uri.UserInfo.Length > 0)
+        if (!Uri.TryCreate(url, UriKind.Absolute, out var uri) || uri.Scheme is not ("http" or "https") || uri.Host.Length == 0
+            || uri.UserInfo.Length > 0)
             throw new IOException($"'{Shown.Of(url)}' is not a URL such as https://site1:16443");
         var host = uri.IdnHost.Trim('[', ']');
         using var limit = new CancellationTokenSource(TimeSpan.FromMilliseconds(Timeouts.ApiMs), time);
         try
         {
-            await using var connection = new UpstreamConnection(await DialAsync(host, uri.Port, uri.Scheme == "https" ? trust : null, limit.Token), _deadlines);
-            var fields = new FieldLines().Add("Host"u8, HostPort.Print(host, uri.Port)).Add("Accept"u8, "application/json"u8).Add("User-Agent"u8, "cheops"u8).Add("Connection"u8, "close"u8);
+            await using var connection = new UpstreamConnection(
+                await DialAsync(host, uri.Port, uri.Scheme == "https" ? trust : null, limit.Token), _deadlines);
+            var fields = new FieldLines().Add("Host"u8, HostPort.Print(host, uri.Port)).Add("Accept"u8, "application/json"u8)
+                .Add("User-Agent"u8, "cheops"u8).Add("Connection"u8, "close"u8);
             return (await connection.AskAsync(new OwnRequest("GET", uri.PathAndQuery, fields), Limits)).Body;
         }
         catch (OperationCanceledException e)
@@ -75,6 +78,8 @@ internal sealed class AddressClient(TimeProvider time) : IDisposable
         return new BufferedChannel(await TlsTransport.DialAsync(transport, options, cancellation));
     }
 
-    [System.Diagnostics.CodeAnalysis.SuppressMessage("Security", "CA5359", Justification = "The user's own settings say so, for all clients that read them.")]
-    private static void Blind(SslClientAuthenticationOptions options) => options.RemoteCertificateValidationCallback = static (_, _, _, _) => true;
+    [System.Diagnostics.CodeAnalysis.SuppressMessage(
+        "Security", "CA5359", Justification = "The user's own settings say so, for all clients that read them.")]
+    private static void Blind(SslClientAuthenticationOptions options) =>
+        options.RemoteCertificateValidationCallback = static (_, _, _, _) => true;
 }

@@ -25,7 +25,8 @@ internal sealed record ClientFile(string Path, YamlText Yaml)
         var bytes = WrittenFile.Read(real, Bounds.OpenApiSizeMax);
         if (bytes.Length > Bounds.OpenApiSizeMax) throw new IOException($"{path} is larger than {Bounds.OpenApiSizeMax} bytes");
         var utf8 = WrittenText.ToUtf8(bytes);
-        if (WrittenText.FirstUnreadableLine(utf8.Span) is > 0 and var line) throw new IOException($"{path}, line {line}, is not UTF-8; save the file as UTF-8");
+        if (WrittenText.FirstUnreadableLine(utf8.Span) is > 0 and var line)
+            throw new IOException($"{path}, line {line}, is not UTF-8; save the file as UTF-8");
         try
         {
             return new ClientFile(real, YamlText.Parse(Encoding.UTF8.GetString(utf8.Span)));

@@ -13,7 +13,9 @@ namespace Cheops.Agent.Cli.Named;
 /// <param name="Id">The entry's id.</param>
 internal sealed record CatalogEntry(string Type, string Region, string Interface, string Url, string Id);
 
-/// <summary>Reads a cloud's catalog by the <c>openstack</c> command, which signs in as the cloud's settings say, whatever way that is.</summary>
+/// <summary>
+/// Reads a cloud's catalog by the <c>openstack</c> command, which signs in as the cloud's settings say, whatever way that is.
+/// </summary>
 internal static class CloudCatalog
 {
     // They would choose another region, or cloud, than the one that is asked for.
@@ -26,7 +28,9 @@ internal static class CloudCatalog
     /// <exception cref="IOException">There was no answer; the client has said why.</exception>
     public static ImmutableArray<CatalogEntry> Ask(IReadOnlyDictionary<string, string> environment, string file, string cloud)
     {
-        var start = new ProcessStartInfo("openstack", ["--os-cloud", cloud, "catalog", "list", "-f", "json"]) { RedirectStandardOutput = true };
+        var start = new ProcessStartInfo(
+            "openstack", ["--os-cloud", cloud, "catalog", "list", "-f", "json"])
+        { RedirectStandardOutput = true };
         start.Environment.Clear();
         foreach (var (name, value) in environment.Where(one => !Choosing.Contains(one.Key))) start.Environment[name] = value;
         start.Environment["OS_CLIENT_CONFIG_FILE"] = file;
@@ -35,11 +39,14 @@ internal static class CloudCatalog
             using var process = Process.Start(start)!;
             var answer = process.StandardOutput.ReadToEnd();
             process.WaitForExit();
-            return process.ExitCode == 0 ? Read(answer) : throw new IOException($"the openstack command did not get the catalog of the cloud '{cloud}'");
+            return process.ExitCode == 0
+                ? Read(answer)
+                : throw new IOException($"the openstack command did not get the catalog of the cloud '{cloud}'");
         }
         catch (Win32Exception e)
         {
-            throw new IOException($"the openstack command is needed to read the cloud's catalog: {e.Message}; install python-openstackclient", e);
+            throw new IOException(
+                $"the openstack command is needed to read the cloud's catalog: {e.Message}; install python-openstackclient", e);
         }
     }
 
@@ -54,7 +61,8 @@ internal static class CloudCatalog
             [
                 .. from service in document.RootElement.EnumerateArray()
                    from endpoint in service.GetProperty("Endpoints").EnumerateArray()
-                   select new CatalogEntry(Text(service, "Type"), Text(endpoint, "region"), Text(endpoint, "interface"), Text(endpoint, "url"), Text(endpoint, "id")),
+                   select new CatalogEntry(Text(service, "Type"), Text(endpoint, "region"), Text(endpoint, "interface"),
+                       Text(endpoint, "url"), Text(endpoint, "id")),
             ];
         }
         catch (Exception e) when (e is JsonException or KeyNotFoundException or InvalidOperationException)

@@ -24,7 +24,8 @@ internal static class ContextPlan
     private const string ClusterPrefix = "cheops-";
 
     /// <summary>The entry of a name; null for none. The first counts, as it does for kubectl.</summary>
-    public static YamlNode? Find(YamlText config, string list, string name) => YamlText.ListOf(config.Root, list).FirstOrDefault(entry => YamlText.NameOf(entry) == name);
+    public static YamlNode? Find(YamlText config, string list, string name) =>
+        YamlText.ListOf(config.Root, list).FirstOrDefault(entry => YamlText.NameOf(entry) == name);
 
     /// <summary>The context that an entry was made from; null for one that somebody else made.</summary>
     public static string? OriginOf(YamlNode? entry) => MarkOf(entry) is { } mark ? YamlText.TextOf(mark, "from") : null;
@@ -32,7 +33,8 @@ internal static class ContextPlan
     private static YamlNode? MarkOf(YamlNode? entry)
     {
         var inner = YamlText.ValueOf(entry, "context") ?? YamlText.ValueOf(entry, "cluster");
-        return YamlText.ValueOf(YamlText.ListOf(inner, "extensions").FirstOrDefault(extension => YamlText.NameOf(extension) == Mark), "extension");
+        return YamlText.ValueOf(
+            YamlText.ListOf(inner, "extensions").FirstOrDefault(extension => YamlText.NameOf(extension) == Mark), "extension");
     }
 
     /// <summary>Adds <c>each</c> and <c>deep</c>, for those words around <c>everywhere</c>, unless the names are in use.</summary>
@@ -58,7 +60,9 @@ internal static class ContextPlan
     /// <param name="changes">What is done with each.</param>
     /// <returns>The new text.</returns>
     /// <exception cref="FormatException">A name is taken, or the file cannot be changed.</exception>
-    public static string Put(YamlText config, YamlNode from, YamlNode cluster, Entrance entrance, ImmutableArray<NamedScope> scopes, out ImmutableArray<NamedChange> changes)
+    public static string Put(
+        YamlText config, YamlNode from, YamlNode cluster, Entrance entrance, ImmutableArray<NamedScope> scopes,
+        out ImmutableArray<NamedChange> changes)
     {
         var text = config.Text;
         var origin = YamlText.NameOf(from);
@@ -72,10 +76,12 @@ internal static class ContextPlan
 
             // What people have chosen for the context since, such as its namespace, stays.
             var user = YamlText.TextOf(YamlText.ValueOf(from, "context"), "user");
-            var newContext = Entry("context", oldContext ?? from, scope.Name, scope.Scope, origin, ("cluster", clusterName), ("user", user));
+            var newContext = Entry(
+                "context", oldContext ?? from, scope.Name, scope.Scope, origin, ("cluster", clusterName), ("user", user));
             if (!newCluster.Equals(oldCluster)) text = NamedEntries.Put(text, [Clusters], newCluster);
             if (!newContext.Equals(oldContext)) text = NamedEntries.Put(text, [Contexts], newContext);
-            all.Add(new NamedChange(scope.Name, scope.Scope, newCluster.Equals(oldCluster) && newContext.Equals(oldContext) ? "is there" : oldContext is null ? "made" : "changed"));
+            all.Add(new NamedChange(scope.Name, scope.Scope,
+                newCluster.Equals(oldCluster) && newContext.Equals(oldContext) ? "is there" : oldContext is null ? "made" : "changed"));
         }
 
         changes = all.ToImmutable();
@@ -91,17 +97,20 @@ internal static class ContextPlan
     public static string Remove(YamlText config, ImmutableArray<string> names, out ImmutableArray<NamedChange> changes)
     {
         var contexts = YamlText.ListOf(config.Root, Contexts).ToArray();
-        var gone = contexts.Where(entry => OriginOf(entry) is not null && (names.IsEmpty || names.Contains(YamlText.NameOf(entry)))).ToArray();
+        var gone =
+            contexts.Where(entry => OriginOf(entry) is not null && (names.IsEmpty || names.Contains(YamlText.NameOf(entry)))).ToArray();
         var text = gone.Aggregate(config.Text, (now, entry) => NamedEntries.Remove(now, [Contexts], YamlText.NameOf(entry)));
 
         // Also clusters whose contexts somebody has deleted already, but none that another context uses.
         var used = contexts.Except(gone).Select(ClusterOf).ToHashSet();
         var clusters = YamlText.ListOf(config.Root, Clusters).Where(entry => OriginOf(entry) is not null).Select(YamlText.NameOf)
-            .Where(name => !used.Contains(name) && (names.IsEmpty || gone.Select(ClusterOf).Contains(name) || names.Contains(name[ClusterPrefix.Length..])));
+            .Where(name => !used.Contains(name)
+                && (names.IsEmpty || gone.Select(ClusterOf).Contains(name) || names.Contains(name[ClusterPrefix.Length..])));
         text = clusters.Aggregate(text, (now, name) => NamedEntries.Remove(now, [Clusters], name));
 
         // Whoever uses one of them goes on with the context that it was made from.
-        if (gone.FirstOrDefault(entry => YamlText.NameOf(entry) == YamlText.TextOf(config.Root, CurrentContext)) is { } current) text = NamedEntries.SetText(text, CurrentContext, OriginOf(current)!);
+        if (gone.FirstOrDefault(entry => YamlText.NameOf(entry) == YamlText.TextOf(config.Root, CurrentContext)) is { } current)
+            text = NamedEntries.SetText(text, CurrentContext, OriginOf(current)!);
         changes = [.. gone.Select(entry => new NamedChange(YamlText.NameOf(entry), YamlText.TextOf(MarkOf(entry), "scope"), "removed"))];
         return text;
     }
@@ -118,7 +127,8 @@ internal static class ContextPlan
     }
 
     // An entry is its name beside what it is: {name: …, cluster: {…}}.
-    private static YamlMappingNode Entry(string kind, YamlNode like, string name, string scope, string origin, params ReadOnlySpan<(string Field, string Value)> fields)
+    private static YamlMappingNode Entry(
+        string kind, YamlNode like, string name, string scope, string origin, params ReadOnlySpan<(string Field, string Value)> fields)
     {
         var entry = (YamlMappingNode)YamlText.Copy(like);
         var inner = (YamlMappingNode)YamlText.ValueOf(entry, kind)!;

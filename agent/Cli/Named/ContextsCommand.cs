@@ -12,7 +12,9 @@ internal static class ContextsCommand
     private static readonly Option Context =
         new("--context", "NAME", "the context whose user, namespace and server the new ones get (default: the current one)");
 
-    private static readonly Option File = new("--kubeconfig", "FILE", "the kubeconfig to change (default: as for kubectl)") { IsFile = true };
+    private static readonly Option File = new(
+        "--kubeconfig", "FILE", "the kubeconfig to change (default: as for kubectl)")
+    { IsFile = true };
 
     private static readonly Option Server = new("--server", "URL", "where the agent serves Kubernetes (default: the context's server)");
 
@@ -34,7 +36,10 @@ internal static class ContextsCommand
             The rest of the file stays as it is, including comments. Run the command again after a site has
             joined: it adds only the missing contexts.
             """,
-        Positionals = [new("SCOPE", "another scope, such as Site1+Site2, or NAME=SCOPE; with --remove, the name of a context") { IsOptional = true, IsRepeated = true }],
+        Positionals = [new("SCOPE", "another scope, such as Site1+Site2, or NAME=SCOPE; with --remove, the name of a context")
+        {
+            IsOptional = true, IsRepeated = true,
+        }],
         Options = [Context, File, Server, Prefix, NamedOptions.Remove, NamedOptions.DryRun, CommonOptions.Output],
         Examples =
         [
@@ -49,7 +54,8 @@ internal static class ContextsCommand
     {
         var files = FilesOf(invocation);
         if (invocation.Has(NamedOptions.Remove)) return await RemoveAsync(invocation, files);
-        var name = invocation.Value(Context) ?? files.Select(one => YamlText.TextOf(one.Yaml.Root, ContextPlan.CurrentContext)).FirstOrDefault(one => one.Length > 0);
+        var name = invocation.Value(Context)
+            ?? files.Select(one => YamlText.TextOf(one.Yaml.Root, ContextPlan.CurrentContext)).FirstOrDefault(one => one.Length > 0);
         if (name is null) return invocation.Fail(ExitCode.Mistake, "there is no current context. Give --context NAME");
         var (file, from) = FindEntry(files, ContextPlan.Contexts, name);
 
@@ -67,7 +73,8 @@ internal static class ContextsCommand
             return invocation.Fail(ExitCode.Failed, $"the server at {Shown.Of(url)} is not an agent that accepts scopes in paths. "
                 + "Give --server URL, such as https://site1:16443");
         var prefix = invocation.Value(Prefix) ?? "";
-        var scopes = NamedScope.All(entrance.Serving, entrance.Sites, invocation.Positionals, scope => prefix + scope.ToLowerInvariant(), out var mistake);
+        var scopes = NamedScope.All(
+            entrance.Serving, entrance.Sites, invocation.Positionals, scope => prefix + scope.ToLowerInvariant(), out var mistake);
         if (mistake.Length > 0) return invocation.Fail(ExitCode.Mistake, mistake);
         return await NamedOptions.ChangeAsync(invocation, file, "CONTEXT", yaml =>
             (ContextPlan.Put(yaml, from, cluster, entrance, ContextPlan.WithWords(yaml, scopes, prefix), out var changes), changes));
@@ -79,7 +86,9 @@ internal static class ContextsCommand
         {
             ContextPlan.Remove(file.Yaml, invocation.Positionals, out var planned);
             if (planned.IsEmpty && files.Length > 1) continue;
-            if (await NamedOptions.ChangeAsync(invocation, file, "CONTEXT", yaml => (ContextPlan.Remove(yaml, invocation.Positionals, out var changes), changes)) is > 0 and var failed) return failed;
+            if (await NamedOptions.ChangeAsync(invocation, file, "CONTEXT", yaml =>
+                (ContextPlan.Remove(yaml, invocation.Positionals, out var changes), changes)) is > 0 and var failed)
+                return failed;
         }
 
         return ExitCode.Ok;
@@ -91,7 +100,8 @@ internal static class ContextsCommand
         if (invocation.Value(File) is { } given) return [ClientFile.Read(given)];
         var environment = invocation.Context.Environment;
         var listed = environment.GetValueOrDefault("KUBECONFIG", "").Split(':', StringSplitOptions.RemoveEmptyEntries);
-        if (listed.Length == 0 && environment.GetValueOrDefault("HOME") is { Length: > 0 } home) listed = [Path.Combine(home, ".kube", "config")];
+        if (listed.Length == 0 && environment.GetValueOrDefault("HOME") is { Length: > 0 } home)
+            listed = [Path.Combine(home, ".kube", "config")];
         ImmutableArray<ClientFile> found = [.. listed.Distinct().Where(System.IO.File.Exists).Select(ClientFile.Read)];
         return !found.IsEmpty ? found : throw new IOException(
             $"there is no kubeconfig{(listed.Length > 0 ? $" at {string.Join(" or ", listed)}" : "")}. Give --kubeconfig FILE");
@@ -105,7 +115,8 @@ internal static class ContextsCommand
         }
 
         var names = files.SelectMany(file => YamlText.ListOf(file.Yaml.Root, list)).Select(YamlText.NameOf);
-        throw new IOException($"'{name}' is not in the {list} of {string.Join(" or ", files.Select(file => file.Path))}{Proto.NearestName.Hint(name, names)}");
+        throw new IOException($"'{name}' is not in the {list} of {string.Join(" or ", files.Select(file => file.Path))}"
+            + $"{Proto.NearestName.Hint(name, names)}");
     }
 
     // The entry comes to stand in a file of another directory.
@@ -113,7 +124,8 @@ internal static class ContextsCommand
     {
         const string field = "certificate-authority";
         var copy = YamlText.Copy(cluster);
-        if (YamlText.ValueOf(copy, "cluster") is YamlMappingNode inner && YamlText.TextOf(inner, field) is { Length: > 0 } path) inner.Children[new YamlScalarNode(field)] = YamlText.Scalar(Path.GetFullPath(path, directory));
+        if (YamlText.ValueOf(copy, "cluster") is YamlMappingNode inner && YamlText.TextOf(inner, field) is { Length: > 0 } path)
+            inner.Children[new YamlScalarNode(field)] = YamlText.Scalar(Path.GetFullPath(path, directory));
         return copy;
     }
 
@@ -124,8 +136,11 @@ internal static class ContextsCommand
         var name = YamlText.TextOf(cluster, "tls-server-name");
         try
         {
-            var pem = data.Length > 0 ? Encoding.UTF8.GetString(Convert.FromBase64String(data)) : path.Length > 0 ? System.IO.File.ReadAllText(Path.GetFullPath(path, directory)) : null;
-            return new ServerTrust(pem is null ? null : ServerTrust.AuthoritiesIn(pem, data.Length > 0 ? "certificate-authority-data" : path))
+            var pem = data.Length > 0 ? Encoding.UTF8.GetString(Convert.FromBase64String(data))
+                : path.Length > 0 ? System.IO.File.ReadAllText(Path.GetFullPath(path, directory))
+                : null;
+            return new ServerTrust(
+                pem is null ? null : ServerTrust.AuthoritiesIn(pem, data.Length > 0 ? "certificate-authority-data" : path))
             {
                 Name = name.Length > 0 ? name : null,
                 IsBlind = YamlText.TextOf(cluster, "insecure-skip-tls-verify") == "true",

@@ -25,7 +25,8 @@ internal static class NamedEntries
             var empty => FillList(source, parent, empty, entry),
         };
 
-        if (YamlText.OwnValueOf(meant.Parent, key) is not YamlSequenceNode entries) meant.Parent.Children[new YamlScalarNode(key)] = entries = [];
+        if (YamlText.OwnValueOf(meant.Parent, key) is not YamlSequenceNode entries)
+            meant.Parent.Children[new YamlScalarNode(key)] = entries = [];
         if (IndexOf(entries, YamlText.NameOf(entry)) is >= 0 and var old) entries.Children[old] = entry;
         else entries.Add(entry);
         return Checked(source, edited, meant.Source, key);
@@ -44,7 +45,8 @@ internal static class NamedEntries
             ((YamlSequenceNode)meant.Parent.Children[new YamlScalarNode(key)]).Children.RemoveAt(index);
             edited = source.IsInBrackets(list)
                 ? CutFromBrackets(source, [.. list.Select(one => ((int)one.Start.Index, source.EndOf(one)))], index)
-                : source.Text.Remove(EntryStart(source, list, index), source.LineAfter(source.EndOf(list[index])) - EntryStart(source, list, index));
+                : source.Text.Remove(
+                    EntryStart(source, list, index), source.LineAfter(source.EndOf(list[index])) - EntryStart(source, list, index));
         }
         else
         {
@@ -68,11 +70,14 @@ internal static class NamedEntries
         if (YamlText.OwnValueOf(parent, field) is not YamlScalarNode old) return text;
         var written = YamlText.Scalar(value);
         meant.Parent.Children[new YamlScalarNode(field)] = written;
-        var edited = source.Text[..(int)old.Start.Index] + (written.Style == ScalarStyle.Plain && !source.IsInBrackets(parent) ? value : YamlText.InBrackets(written)) + source.Text[source.EndOf(old)..];
+        var edited = source.Text[..(int)old.Start.Index]
+            + (written.Style == ScalarStyle.Plain && !source.IsInBrackets(parent) ? value : YamlText.InBrackets(written))
+            + source.Text[source.EndOf(old)..];
         return Checked(source, edited, meant.Source, field);
     }
 
-    private static int IndexOf(YamlSequenceNode list, string name) => list.Children.ToList().FindIndex(entry => YamlText.NameOf(entry) == name);
+    private static int IndexOf(YamlSequenceNode list, string name) =>
+        list.Children.ToList().FindIndex(entry => YamlText.NameOf(entry) == name);
 
     private static (YamlText Source, YamlMappingNode Parent, string Key) Find(string text, ReadOnlySpan<string> path)
     {
@@ -105,18 +110,22 @@ internal static class NamedEntries
             var field = $"\"{key}\": [{YamlText.InBrackets(entry)}]";
             return parent.Children.Count == 0
                 ? source.Text.Insert((int)parent.Start.Index + 1, field)
-                : source.Text.Insert(source.EndOf(parent.Children.Last().Value), Separator(source, (int)parent.Children.Last().Key.Start.Index) + field);
+                : source.Text.Insert(
+                    source.EndOf(parent.Children.Last().Value), Separator(source, (int)parent.Children.Last().Key.Start.Index) + field);
         }
 
         var indent = parent.Children.Count == 0 ? 0 : (int)parent.Start.Column - 1;
-        return InsertLines(source.Text, source.LineAfter(parent.Children.Count == 0 ? source.Text.Length : source.EndOf(parent)), $"{new string(' ', indent)}{key}:\n{InLines(entry, indent)}");
+        return InsertLines(source.Text, source.LineAfter(parent.Children.Count == 0 ? source.Text.Length : source.EndOf(parent)),
+            $"{new string(' ', indent)}{key}:\n{InLines(entry, indent)}");
     }
 
     private static string FillList(YamlText source, YamlMappingNode parent, YamlNode empty, YamlNode entry)
     {
         if (empty is not YamlSequenceNode && !YamlText.IsNull(empty)) throw new FormatException($"line {empty.Start.Line} holds no list");
         var (start, end) = ((int)empty.Start.Index, source.EndOf(empty));
-        if (source.IsInBrackets(parent)) return source.Text[..start] + (source.Text[start - 1] == ':' ? " [" : "[") + YamlText.InBrackets(entry) + "]" + source.Text[end..];
+        if (source.IsInBrackets(parent))
+            return source.Text[..start] + (source.Text[start - 1] == ':' ? " [" : "[") + YamlText.InBrackets(entry) + "]"
+                + source.Text[end..];
 
         // 'regions: []  # none yet' becomes 'regions:  # none yet' above the entry.
         while (source.Text[start - 1] == ' ') start--;
@@ -131,7 +140,9 @@ internal static class NamedEntries
         {
             var one = list[old < 0 ? list.Children.Count - 1 : old];
             var (start, end) = ((int)one.Start.Index, source.EndOf(one));
-            return old < 0 ? source.Text.Insert(end, Separator(source, start) + YamlText.InBrackets(entry)) : source.Text[..start] + YamlText.InBrackets(entry) + source.Text[end..];
+            return old < 0
+                ? source.Text.Insert(end, Separator(source, start) + YamlText.InBrackets(entry))
+                : source.Text[..start] + YamlText.InBrackets(entry) + source.Text[end..];
         }
 
         var lines = InLines(entry, (int)list.Start.Column - 1);
@@ -146,7 +157,9 @@ internal static class NamedEntries
         var column = (int)list.Start.Column - 1;
         for (var line = source.LineOf((int)list[index].Start.Index); ; line = source.LineOf(line - 1))
         {
-            if (source.Text.AsSpan(line) is var rest && rest.Length > column && rest[column] == '-' && rest[..column].IndexOfAnyExcept(' ') < 0) return line;
+            if (source.Text.AsSpan(line) is var rest && rest.Length > column && rest[column] == '-'
+                && rest[..column].IndexOfAnyExcept(' ') < 0)
+                return line;
             if (line == 0) throw new FormatException($"the list at line {list.Start.Line} begins within a line");
         }
     }
@@ -168,5 +181,6 @@ internal static class NamedEntries
     private static string InLines(YamlNode entry, int indent) => YamlText.InLines(new YamlSequenceNode(entry), indent);
 
     // The last line of a file may have no end.
-    private static string InsertLines(string text, int at, string lines) => text.Insert(at, at > 0 && text[at - 1] != '\n' ? "\n" + lines : lines);
+    private static string InsertLines(string text, int at, string lines) =>
+        text.Insert(at, at > 0 && text[at - 1] != '\n' ? "\n" + lines : lines);
 }

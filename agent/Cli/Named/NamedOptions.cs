@@ -18,7 +18,8 @@ internal static class NamedOptions
     /// <param name="file">The file.</param>
     /// <param name="heading">What the names are.</param>
     /// <param name="change">Makes the new text, and tells the changes in it.</param>
-    public static async Task<int> ChangeAsync(Invocation invocation, ClientFile file, string heading, Func<YamlText, (string Text, ImmutableArray<NamedChange> Changes)> change)
+    public static async Task<int> ChangeAsync(
+        Invocation invocation, ClientFile file, string heading, Func<YamlText, (string Text, ImmutableArray<NamedChange> Changes)> change)
     {
         ImmutableArray<NamedChange> changes = [];
         if (invocation.Has(DryRun))
@@ -48,7 +49,9 @@ internal static class NamedOptions
         }
 
         if (changes.IsEmpty) invocation.Out.WriteLine($"{file.Path} has no entries that this command created");
-        else invocation.Out.Write(TextTable.Format([heading, "SCOPE", invocation.Has(DryRun) ? "WOULD BE" : "NOW"], [.. changes.Select(one => new[] { one.Name, one.Scope, one.Done })]));
+        else
+            invocation.Out.Write(TextTable.Format([heading, "SCOPE", invocation.Has(DryRun) ? "WOULD BE" : "NOW"],
+                [.. changes.Select(one => new[] { one.Name, one.Scope, one.Done })]));
         return ExitCode.Ok;
     }
 

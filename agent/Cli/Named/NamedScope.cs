@@ -11,7 +11,9 @@ namespace Cheops.Agent.Cli.Named;
 /// <param name="Scope">The scope as it stands in a URL: without spaces, and <c>+</c> in place of <c>%</c>.</param>
 internal sealed record NamedScope(string Name, string Scope)
 {
-    /// <summary>What takes a path to the scope. It has no <c>%</c>, which keystone would take for the beginning of a substitution.</summary>
+    /// <summary>
+    /// What takes a path to the scope. It has no <c>%</c>, which keystone would take for the beginning of a substitution.
+    /// </summary>
     public string Prefix => ScopePrefix.Write(Scope);
 
     /// <summary>One for each site, one for all of them, and what the operator names.</summary>
@@ -21,7 +23,8 @@ internal sealed record NamedScope(string Name, string Scope)
     /// <param name="nameOf">Makes a name of a scope that was given none.</param>
     /// <param name="mistake">What is wrong; empty for nothing.</param>
     public static ImmutableArray<NamedScope> All(
-        ImmutableArray<string> sites, ImmutableArray<string> known, ImmutableArray<string> given, Func<string, string> nameOf, out string mistake)
+        ImmutableArray<string> sites, ImmutableArray<string> known, ImmutableArray<string> given, Func<string, string> nameOf,
+        out string mistake)
     {
         mistake = "";
         var all = sites.Append(SiteLocation.EverywhereName).Distinct().Select(site => new NamedScope(nameOf(site), site)).ToList();
@@ -43,7 +46,9 @@ internal sealed record NamedScope(string Name, string Scope)
         return [.. all];
     }
 
-    private static bool TryParse(string text, ImmutableArray<string> known, Func<string, string> nameOf, [NotNullWhen(true)] out NamedScope? named, out string mistake)
+    private static bool TryParse(
+        string text, ImmutableArray<string> known, Func<string, string> nameOf, [NotNullWhen(true)] out NamedScope? named,
+        out string mistake)
     {
         named = null;
         mistake = "";
@@ -54,7 +59,8 @@ internal sealed record NamedScope(string Name, string Scope)
         else if (equals >= 0 && !IsName(name))
             mistake =
             $"'{name}' is not a valid name for {written}: a name has 1 to {Bounds.SiteNameLengthMax} printable characters, without '/'";
-        else if (scope.Bindings.SelectMany(binding => SitesOf(binding.Location)).FirstOrDefault(site => !known.IsEmpty && !known.Contains(site)) is { } unknown)
+        else if (scope.Bindings.SelectMany(binding => SitesOf(binding.Location))
+            .FirstOrDefault(site => !known.IsEmpty && !known.Contains(site)) is { } unknown)
             mistake = $"no site '{unknown}' is known; known sites: {string.Join(", ", known)}{NearestName.Hint(unknown, known)}";
         if (mistake.Length > 0) return false;
         var inUrl = InUrl(scope!);
@@ -62,7 +68,8 @@ internal sealed record NamedScope(string Name, string Scope)
         return true;
     }
 
-    private static bool IsName(string name) => name.Length is > 0 and <= Bounds.SiteNameLengthMax && name.All(c => c is >= ' ' and <= '~' and not '/');
+    private static bool IsName(string name) =>
+        name.Length is > 0 and <= Bounds.SiteNameLengthMax && name.All(c => c is >= ' ' and <= '~' and not '/');
 
     private static string InUrl(Scope scope) => scope.ToString().Replace(" ", "", StringComparison.Ordinal).Replace('%', '+');
 

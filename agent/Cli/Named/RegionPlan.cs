@@ -14,8 +14,8 @@ internal sealed record RegionService(string Type, string Url, Entrance? Entrance
 }
 
 /// <summary>
-/// Regions of a cloud in clouds.yaml whose services have a scope in their path. Clients take the first region of the list when they are told
-/// none, so the cloud's own stands there. A value that clients do not know says which entries were made here.
+/// Regions of a cloud in clouds.yaml whose services have a scope in their path. Clients take the first region of the list when they are
+/// told none, so the cloud's own stands there. A value that clients do not know says which entries were made here.
 /// </summary>
 internal static class RegionPlan
 {
@@ -30,7 +30,9 @@ internal static class RegionPlan
 
     /// <summary>The names of the clouds in a file.</summary>
     public static ImmutableArray<string> CloudsIn(YamlText file) =>
-        YamlText.ValueOf(file.Root, Clouds) is YamlMappingNode clouds ? [.. clouds.Children.Keys.OfType<YamlScalarNode>().Select(name => name.Value ?? "")] : [];
+        YamlText.ValueOf(file.Root, Clouds) is YamlMappingNode clouds
+            ? [.. clouds.Children.Keys.OfType<YamlScalarNode>().Select(name => name.Value ?? "")]
+            : [];
 
     /// <summary>The region that clients take when they are told none; empty when the file does not say.</summary>
     public static string HomeOf(YamlNode cloud) => OwnOf(cloud).Select(YamlText.NameOf).FirstOrDefault("");
@@ -44,7 +46,9 @@ internal static class RegionPlan
     /// <param name="changes">What is done with each.</param>
     /// <returns>The new text.</returns>
     /// <exception cref="FormatException">A name is taken, or the file cannot be changed.</exception>
-    public static string Put(YamlText file, string cloud, string home, ImmutableArray<RegionService> services, ImmutableArray<NamedScope> scopes, out ImmutableArray<NamedChange> changes)
+    public static string Put(
+        YamlText file, string cloud, string home, ImmutableArray<RegionService> services, ImmutableArray<NamedScope> scopes,
+        out ImmutableArray<NamedChange> changes)
     {
         var settings = (YamlMappingNode)Find(file, cloud)!;
         string[] path = [Clouds, cloud, Regions];
@@ -52,7 +56,8 @@ internal static class RegionPlan
         if (YamlText.OwnValueOf(settings, Regions) is null)
         {
             var own = OwnOf(settings).DefaultIfEmpty(YamlText.Scalar(home));
-            text = own.Aggregate(text, (now, region) => NamedEntries.Put(now, path, Entry(YamlText.NameOf(region), "", YamlText.ValueOf(region, Values))));
+            text = own.Aggregate(
+                text, (now, region) => NamedEntries.Put(now, path, Entry(YamlText.NameOf(region), "", YamlText.ValueOf(region, Values))));
         }
 
         var all = ImmutableArray.CreateBuilder<NamedChange>();
@@ -87,7 +92,8 @@ internal static class RegionPlan
         var scoped = made.Where(region => ScopeOf(region) != "").ToArray();
         var gone = scoped.Where(region => names.IsEmpty || names.Contains(YamlText.NameOf(region))).ToArray();
         changes = [.. gone.Select(region => new NamedChange(YamlText.NameOf(region), ScopeOf(region)!, "removed"))];
-        return (gone.Length == scoped.Length ? made : gone).Aggregate(file.Text, (now, region) => NamedEntries.Remove(now, [Clouds, cloud, Regions], YamlText.NameOf(region)));
+        return (gone.Length == scoped.Length ? made : gone)
+            .Aggregate(file.Text, (now, region) => NamedEntries.Remove(now, [Clouds, cloud, Regions], YamlText.NameOf(region)));
     }
 
     // Null for a region that somebody else wrote; empty for one that keeps what the cloud had.
@@ -100,7 +106,8 @@ internal static class RegionPlan
         if (listed.Length > 0) return listed;
         return YamlText.ValueOf(cloud, RegionName) is YamlSequenceNode names
             ? names
-            : YamlText.TextOf(cloud, RegionName).Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).Select(YamlText.Scalar);
+            : YamlText.TextOf(cloud, RegionName).Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
+                .Select(YamlText.Scalar);
     }
 
     private static YamlScalarNode FieldOf(string type, string what) => YamlText.Scalar($"{type.Replace('-', '_')}_{what}");
@@ -108,7 +115,8 @@ internal static class RegionPlan
     private static YamlMappingNode Entry(string name, string scope, YamlNode? values)
     {
         var marked = new YamlMappingNode { { Mark, YamlText.Scalar(scope) } };
-        foreach (var (field, value) in (values as YamlMappingNode)?.Children.Where(one => YamlText.NameOf(one.Key) != Mark) ?? []) marked.Add(YamlText.Copy(field), YamlText.Copy(value));
+        foreach (var (field, value) in (values as YamlMappingNode)?.Children.Where(one => YamlText.NameOf(one.Key) != Mark) ?? [])
+            marked.Add(YamlText.Copy(field), YamlText.Copy(value));
         return new YamlMappingNode { { "name", YamlText.Scalar(name) }, { Values, marked } };
     }
 }

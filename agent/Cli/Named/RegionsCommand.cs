@@ -39,7 +39,10 @@ internal static class RegionsCommand
             from the cloud's catalog. --catalog prints the commands with which an administrator adds the regions
             there. Every client must then name a region.
             """,
-        Positionals = [new("SCOPE", "another scope, such as Site1+Site2, or NAME=SCOPE; with --remove, the name of a region") { IsOptional = true, IsRepeated = true }],
+        Positionals = [new("SCOPE", "another scope, such as Site1+Site2, or NAME=SCOPE; with --remove, the name of a region")
+        {
+            IsOptional = true, IsRepeated = true,
+        }],
         Options = [Cloud, File, Prefix, Catalog, NamedOptions.Remove, NamedOptions.DryRun, CommonOptions.Output],
         Examples =
         [
@@ -60,9 +63,11 @@ internal static class RegionsCommand
         if (name.Length == 0)
             return invocation.Fail(
                 ExitCode.Mistake, $"give --cloud NAME. {file.Path} has {(clouds.IsEmpty ? "none" : string.Join(", ", clouds))}");
-        if (RegionPlan.Find(file.Yaml, name) is not YamlMappingNode cloud) return invocation.Fail(ExitCode.Mistake, $"{file.Path} has no cloud '{name}'{NearestName.Hint(name, clouds)}");
+        if (RegionPlan.Find(file.Yaml, name) is not YamlMappingNode cloud)
+            return invocation.Fail(ExitCode.Mistake, $"{file.Path} has no cloud '{name}'{NearestName.Hint(name, clouds)}");
         if (invocation.Has(NamedOptions.Remove) && !invocation.Has(Catalog))
-            return await NamedOptions.ChangeAsync(invocation, file, "REGION", yaml => (RegionPlan.Remove(yaml, name, invocation.Positionals, out var changes), changes));
+            return await NamedOptions.ChangeAsync(
+                invocation, file, "REGION", yaml => (RegionPlan.Remove(yaml, name, invocation.Positionals, out var changes), changes));
 
         var catalog = CloudCatalog.Ask(invocation.Context.Environment, file.Path, name);
         if (invocation.Has(NamedOptions.Remove)) return Print(invocation, CatalogPlan.Remove(name, catalog, invocation.Positionals));
@@ -80,16 +85,20 @@ internal static class RegionsCommand
         if (entrances.Length == 0)
             return invocation.Fail(ExitCode.Failed,
             $"no agent serves the cloud '{name}' in its region '{home}': point the cloud's catalog to the agents' addresses");
-        string[] Union(Func<Entrance, IEnumerable<string>> sites) => [.. entrances.SelectMany(sites).Distinct().Order(StringComparer.Ordinal)];
+        string[] Union(Func<Entrance, IEnumerable<string>> sites) =>
+            [.. entrances.SelectMany(sites).Distinct().Order(StringComparer.Ordinal)];
         var prefix = invocation.Value(Prefix) ?? "";
-        var scopes = NamedScope.All([.. Union(one => one.Serving)], [.. Union(one => one.Sites)], invocation.Positionals, scope => prefix + scope, out var mistake);
-        var commands = invocation.Has(Catalog) && mistake.Length == 0 ? CatalogPlan.Put(name, home, catalog, services, scopes, out mistake) : [];
+        var scopes = NamedScope.All(
+            [.. Union(one => one.Serving)], [.. Union(one => one.Sites)], invocation.Positionals, scope => prefix + scope, out var mistake);
+        var commands =
+            invocation.Has(Catalog) && mistake.Length == 0 ? CatalogPlan.Put(name, home, catalog, services, scopes, out mistake) : [];
         if (mistake.Length > 0) return invocation.Fail(ExitCode.Mistake, mistake);
         if (invocation.Has(Catalog)) return Print(invocation, commands);
         if (scopes.Any(scope => catalog.All(entry => entry.Region != scope.Name)))
             await invocation.Error.WriteLineAsync("cheops regions: the cloud's catalog lacks some of these regions. "
                 + "Commands that look only there fail with 'endpoint … not found' until an administrator adds the regions: see --catalog");
-        return await NamedOptions.ChangeAsync(invocation, file, "REGION", yaml => (RegionPlan.Put(yaml, name, home, services, scopes, out var changes), changes));
+        return await NamedOptions.ChangeAsync(
+            invocation, file, "REGION", yaml => (RegionPlan.Put(yaml, name, home, services, scopes, out var changes), changes));
     }
 
     private static int Print(Invocation invocation, ImmutableArray<string> commands)
@@ -99,9 +108,12 @@ internal static class RegionsCommand
         return ExitCode.Ok;
     }
 
-    private static async Task<ImmutableArray<RegionService>> ServicesAsync(Invocation invocation, YamlNode cloud, ImmutableArray<CatalogEntry> catalog)
+    private static async Task<ImmutableArray<RegionService>> ServicesAsync(
+        Invocation invocation, YamlNode cloud, ImmutableArray<CatalogEntry> catalog)
     {
-        var wanted = !invocation.Has(Catalog) && YamlText.TextOf(cloud, "interface") is { Length: > 0 } side ? side.Replace("URL", "", StringComparison.Ordinal) : CatalogPlan.Public;
+        var wanted = !invocation.Has(Catalog) && YamlText.TextOf(cloud, "interface") is { Length: > 0 } side
+            ? side.Replace("URL", "", StringComparison.Ordinal)
+            : CatalogPlan.Public;
         var trust = TrustOf(cloud, invocation.Context.Environment);
         using var client = new AddressClient(invocation.Context.Time);
         var services = ImmutableArray.CreateBuilder<RegionService>();
@@ -129,11 +141,15 @@ internal static class RegionsCommand
     {
         var environment = invocation.Context.Environment;
         if (invocation.Value(File) is { } given) return ClientFile.Read(given);
-        if (environment.GetValueOrDefault("OS_CLIENT_CONFIG_FILE") is { Length: > 0 } set && System.IO.File.Exists(set)) return ClientFile.Read(set);
+        if (environment.GetValueOrDefault("OS_CLIENT_CONFIG_FILE") is { Length: > 0 } set && System.IO.File.Exists(set))
+            return ClientFile.Read(set);
         var home = environment.GetValueOrDefault("HOME", "/");
         var settings = environment.GetValueOrDefault("XDG_CONFIG_HOME") is { Length: > 0 } xdg ? xdg : Path.Combine(home, ".config");
-        string[] directories = [Directory.GetCurrentDirectory(), Path.Combine(settings, "openstack"), Path.Combine(home, ".config", "openstack"), "/etc/openstack"];
-        var found = directories.SelectMany(directory => Extensions.Select(extension => Path.Combine(directory, "clouds" + extension))).FirstOrDefault(System.IO.File.Exists);
+        string[] directories =
+            [Directory.GetCurrentDirectory(), Path.Combine(settings, "openstack"), Path.Combine(home, ".config", "openstack"),
+                "/etc/openstack"];
+        var found = directories.SelectMany(directory => Extensions.Select(extension => Path.Combine(directory, "clouds" + extension)))
+            .FirstOrDefault(System.IO.File.Exists);
         return found is not null
             ? ClientFile.Read(found)
             : throw new IOException(
@@ -146,7 +162,8 @@ internal static class RegionsCommand
         if (path.StartsWith("~/", StringComparison.Ordinal)) path = Path.Combine(environment.GetValueOrDefault("HOME", "/"), path[2..]);
         return new ServerTrust(path.Length == 0 ? null : ServerTrust.AuthoritiesIn(System.IO.File.ReadAllText(path), path))
         {
-            IsBlind = YamlText.TextOf(cloud, "verify").Equals("false", StringComparison.OrdinalIgnoreCase) || YamlText.TextOf(cloud, "insecure").Equals("true", StringComparison.OrdinalIgnoreCase),
+            IsBlind = YamlText.TextOf(cloud, "verify").Equals("false", StringComparison.OrdinalIgnoreCase)
+                || YamlText.TextOf(cloud, "insecure").Equals("true", StringComparison.OrdinalIgnoreCase),
         };
     }
 }

@@ -26,7 +26,8 @@ internal sealed class YamlText
     /// <exception cref="FormatException">It is no YAML, or no mapping; the message says where.</exception>
     public static YamlText Parse(string text)
     {
-        if (text.Replace("\r\n", "", StringComparison.Ordinal).Contains('\r', StringComparison.Ordinal)) throw new FormatException("its lines end with CR alone; save it with LF, as Linux does");
+        if (text.Replace("\r\n", "", StringComparison.Ordinal).Contains('\r', StringComparison.Ordinal))
+            throw new FormatException("its lines end with CR alone; save it with LF, as Linux does");
         try
         {
             var stream = new YamlStream();
@@ -58,7 +59,8 @@ internal sealed class YamlText
     public bool IsInBrackets(YamlNode node) => (int)node.Start.Index < Text.Length && Text[(int)node.Start.Index] is '[' or '{';
 
     /// <summary>The beginning of the next line.</summary>
-    public int LineAfter(int at) => at > 0 && Text[at - 1] == '\n' ? at : Text.IndexOf('\n', at) is >= 0 and var end ? end + 1 : Text.Length;
+    public int LineAfter(int at) =>
+        at > 0 && Text[at - 1] == '\n' ? at : Text.IndexOf('\n', at) is >= 0 and var end ? end + 1 : Text.Length;
 
     /// <summary>The beginning of the line.</summary>
     public int LineOf(int at) => at == 0 ? 0 : Text.LastIndexOf('\n', at - 1) + 1;
@@ -75,16 +77,19 @@ internal sealed class YamlText
     }
 
     /// <summary>The value of a field that the mapping has itself; null for none.</summary>
-    public static YamlNode? OwnValueOf(YamlMappingNode mapping, string field) => mapping.Children.TryGetValue(new YamlScalarNode(field), out var value) ? value : null;
+    public static YamlNode? OwnValueOf(YamlMappingNode mapping, string field) =>
+        mapping.Children.TryGetValue(new YamlScalarNode(field), out var value) ? value : null;
 
     /// <summary>The value of a field that is a text; empty for none.</summary>
-    public static string TextOf(YamlNode? mapping, string field) => ValueOf(mapping, field) is YamlScalarNode scalar && !IsNull(scalar) ? scalar.Value! : "";
+    public static string TextOf(YamlNode? mapping, string field) =>
+        ValueOf(mapping, field) is YamlScalarNode scalar && !IsNull(scalar) ? scalar.Value! : "";
 
     /// <summary>The value of a field that is a list; empty for none.</summary>
     public static IEnumerable<YamlNode> ListOf(YamlNode? mapping, string field) => ValueOf(mapping, field) as YamlSequenceNode ?? [];
 
     /// <summary>Whether a value says that there is none.</summary>
-    public static bool IsNull(YamlNode node) => node is YamlScalarNode { Style: ScalarStyle.Plain or ScalarStyle.Any, Value: null or "" or "~" or "null" or "Null" or "NULL" };
+    public static bool IsNull(YamlNode node) =>
+        node is YamlScalarNode { Style: ScalarStyle.Plain or ScalarStyle.Any, Value: null or "" or "~" or "null" or "Null" or "NULL" };
 
     /// <summary>What an entry of a list is called: an entry that is a text, by itself.</summary>
     public static string NameOf(YamlNode entry) => entry is YamlScalarNode scalar ? scalar.Value ?? "" : TextOf(entry, "name");
@@ -92,18 +97,24 @@ internal sealed class YamlText
     /// <summary>A text that no reader of YAML takes for a number, a time or a truth.</summary>
     public static YamlScalarNode Scalar(string value) => new(value)
     {
-        Style = value.Length > 3 && char.IsAsciiLetter(value[0]) && value.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.' or '+' or '/' or '@')
+        Style = value.Length > 3 && char.IsAsciiLetter(value[0])
+            && value.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.' or '+' or '/' or '@')
             && value.ToLowerInvariant() is not ("true" or "false" or "null")
             ? ScalarStyle.Plain : ScalarStyle.DoubleQuoted,
     };
 
-    /// <summary>The same again, for another place; what it refers to by <c>*name</c> is in it. No tag is: quotes tell a text from all else.</summary>
+    /// <summary>
+    /// The same again, for another place; what it refers to by <c>*name</c> is in it. No tag is: quotes tell a text from all else.
+    /// </summary>
     public static YamlNode Copy(YamlNode node)
     {
         switch (node)
         {
             case YamlScalarNode scalar:
-                return new YamlScalarNode(scalar.Value) { Style = scalar.Tag.IsEmpty ? scalar.Style : scalar.Tag == TextTag ? ScalarStyle.DoubleQuoted : ScalarStyle.Plain };
+                return new YamlScalarNode(scalar.Value)
+                {
+                    Style = scalar.Tag.IsEmpty ? scalar.Style : scalar.Tag == TextTag ? ScalarStyle.DoubleQuoted : ScalarStyle.Plain,
+                };
             case YamlSequenceNode sequence:
                 return new YamlSequenceNode(sequence.Select(Copy));
             default:
@@ -119,7 +130,8 @@ internal sealed class YamlText
     public static string InLines(YamlNode node, int indent)
     {
         using var text = new StringWriter(CultureInfo.InvariantCulture) { NewLine = "\n" };
-        new YamlStream(new YamlDocument(node)).Save(new Emitter(text, new EmitterSettings(2, int.MaxValue, false, 1024)), assignAnchors: false);
+        new YamlStream(new YamlDocument(node))
+            .Save(new Emitter(text, new EmitterSettings(2, int.MaxValue, false, 1024)), assignAnchors: false);
         var lines = text.ToString().Split('\n', StringSplitOptions.RemoveEmptyEntries).Where(line => line != "...");
         return string.Concat(lines.Select(line => $"{new string(' ', indent)}{line}\n"));
     }
@@ -128,7 +140,8 @@ internal sealed class YamlText
     public static string InBrackets(YamlNode node) => node switch
     {
         YamlSequenceNode sequence => $"[{string.Join(", ", sequence.Select(InBrackets))}]",
-        YamlMappingNode mapping => $"{{{string.Join(", ", mapping.Children.Select(field => $"{InBrackets(field.Key)}: {InBrackets(field.Value)}"))}}}",
+        YamlMappingNode mapping =>
+            $"{{{string.Join(", ", mapping.Children.Select(field => $"{InBrackets(field.Key)}: {InBrackets(field.Value)}"))}}}",
         YamlScalarNode { Style: ScalarStyle.Plain, Value: "true" or "false" } truth => truth.Value!,
         _ => $"\"{JsonEncodedText.Encode(((YamlScalarNode)node).Value ?? "", JavaScriptEncoder.UnsafeRelaxedJsonEscaping)}\"",
     };

@@ -79,7 +79,8 @@ internal static class KubectlRun
 
     internal static string? AskServer(Invocation invocation, string kubectl, ImmutableArray<string> chosen, string option, out int exitCode)
     {
-        var start = new ProcessStartInfo(kubectl, ["config", "view", "--minify", "--output=jsonpath={.clusters[0].cluster.server}", .. chosen])
+        var start = new ProcessStartInfo(
+            kubectl, ["config", "view", "--minify", "--output=jsonpath={.clusters[0].cluster.server}", .. chosen])
         {
             RedirectStandardOutput = true,
             RedirectStandardError = true,

@@ -12,7 +12,8 @@ namespace Cheops.Agent.Cli.Running;
 internal static class OpenStackRun
 {
     private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
-    private const string Metadata = "Metadata-Version: 2.1\nName: cheops-scope\nVersion: 0.1\nSummary: Scopes of Cheops for the openstack command\n";
+    private const string Metadata =
+        "Metadata-Version: 2.1\nName: cheops-scope\nVersion: 0.1\nSummary: Scopes of Cheops for the openstack command\n";
     private const string EntryPoints = "[openstack.cli.extension]\ncheops_scope = cheops_scope\n";
 
     public static int Run(Invocation invocation, string? scope)

@@ -233,7 +233,9 @@ internal sealed class ProxyExchange(
                 piece = buffer.AsMemory(0, read);
             }
 
-            var own = _head.Framing == BodyFraming.Chunked ? TakeChunks(ref chunks, piece.Span, out var isLast) : TakeLength(piece, ref left, out isLast);
+            var own = _head.Framing == BodyFraming.Chunked
+                ? TakeChunks(ref chunks, piece.Span, out var isLast)
+                : TakeLength(piece, ref left, out isLast);
             await SendAsync(to, piece[..own], cancellation);
             if (isLast) break;
             piece = default;

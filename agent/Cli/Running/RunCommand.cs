@@ -85,6 +85,7 @@ internal static class RunCommand
         const int noEntry = 2;
         return error == noEntry
             ? invocation.Fail(ExitCode.NotFound, $"there is no command '{program}'")
-            : invocation.Fail(ExitCode.CannotExecute, $"'{program}' cannot be started: {System.Runtime.InteropServices.Marshal.GetPInvokeErrorMessage(error)}");
+            : invocation.Fail(ExitCode.CannotExecute,
+                $"'{program}' cannot be started: {System.Runtime.InteropServices.Marshal.GetPInvokeErrorMessage(error)}");
     }
 }

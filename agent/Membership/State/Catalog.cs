@@ -31,7 +31,8 @@ internal sealed class Catalog
     /// <summary>Bytes of a signed invitation or removal, with its list of the deeds that stay in effect.</summary>
     private const int DeedSizeMax = 160 * 1024;
 
-    private static readonly ImmutableSortedDictionary<string, RemovedKey> NoneRemoved = ImmutableSortedDictionary.Create<string, RemovedKey>(StringComparer.Ordinal);
+    private static readonly ImmutableSortedDictionary<string, RemovedKey> NoneRemoved =
+        ImmutableSortedDictionary.Create<string, RemovedKey>(StringComparer.Ordinal);
     private static readonly Comparer<Deed> ByDigest = Comparer<Deed>.Create(static (one, other) => one.Digest.CompareTo(other.Digest));
 
     // By key. An array for thousands costs least, and is copied as a whole when something changes.
@@ -99,9 +100,9 @@ internal sealed class Catalog
     }
 
     /// <summary>
-    /// Whether a member is out because another one has its name: they were admitted at sites that did not hear each other. The first one keeps
-    /// the name. Of two that came at once, as far as clocks can tell, neither is linked until a person has removed one: two machines that
-    /// count as one site would break what groups agree on.
+    /// Whether a member is out because another one has its name: they were admitted at sites that did not hear each other. The first one
+    /// keeps the name. Of two that came at once, as far as clocks can tell, neither is linked until a person has removed one: two machines
+    /// that count as one site would break what groups agree on.
     /// </summary>
     public bool IsContested(SiteEntry entry) => (_contested ??= Contested()).Contains(entry.Key);
 
@@ -127,14 +128,18 @@ internal sealed class Catalog
     {
         var all = (_contested ??= Contested()).Count == 0 ? [] : Called(name).ToArray();
         if (all.Length < 2) return null;
-        var machines = all.Select(one => one.Facts).Select((facts, at) => $"{all[at].Key[..8]} ({string.Join(", ", [.. facts.Addresses.Take(1), $"invited by {facts.AdmittedBy}"])})");
+        var machines = all.Select(one => one.Facts).Select(
+            (facts, at) => $"{all[at].Key[..8]} ({string.Join(", ", [.. facts.Addresses.Take(1), $"invited by {facts.AdmittedBy}"])})");
         var first = Array.Find(all, one => !IsContested(one));
         return $"several machines joined as {all[0].Site}, at sites that were not linked then: {string.Join(" and ", machines)}. "
             + (first is null ? "None is linked until only one is left" : $"{first.Key[..8]} was the first, and keeps the name")
             + $". To remove one, run 'cheops sites remove {all[0].Site} --key KEY'";
     }
 
-    /// <summary>Names of sites that others have removed, and that nobody has now. Who has new keys removes its former ones itself, and is no such site.</summary>
+    /// <summary>
+    /// Names of sites that others have removed, and that nobody has now. Who has new keys removes its former ones itself, and is no such
+    /// site.
+    /// </summary>
     public IEnumerable<string> Gone()
     {
         if (_removed.IsEmpty) return [];
@@ -144,7 +149,10 @@ internal sealed class Catalog
 
     /// <summary>The member that has signed for an entry to take its place; null for none.</summary>
     public SiteEntry? FormerOf(SiteEntry entry) =>
-        entry.IsSuccessor && Succession.FormerKeyOf(entry.Facts) is { } key && key != entry.Key && Of(key) is { } former && former.Site == entry.Site ? former : null;
+        entry.IsSuccessor && Succession.FormerKeyOf(entry.Facts) is { } key && key != entry.Key && Of(key) is { } former
+            && former.Site == entry.Site
+            ? former
+            : null;
 
     /// <summary>With what an entry tells.</summary>
     public Catalog With(SiteEntry entry) => Merge(new Catalog([entry], NoneRemoved, null, entry.Digest));
@@ -214,7 +222,8 @@ internal sealed class Catalog
         if (ReferenceEquals(this, other) || IsEmpty) return Empty;
         var removed = ReferenceEquals(_removed, other._removed) || _removed.IsEmpty
             ? NoneRemoved
-            : NoneRemoved.AddRange(_removed.Where(one => !other._removed.TryGetValue(one.Key, out var known) || IsEarlier(one.Value, known)));
+            : NoneRemoved.AddRange(
+                _removed.Where(one => !other._removed.TryGetValue(one.Key, out var known) || IsEarlier(one.Value, known)));
         var (entries, at) = (new List<SiteEntry>(), 0);
         foreach (var one in _entries)
         {
@@ -289,7 +298,8 @@ internal sealed class Catalog
         (removed.At, removed.By, removed.Site).CompareTo((known.At, known.By, known.Site)) < 0;
 
     /// <summary>Whether both know the same.</summary>
-    public bool IsSameAs(Catalog other) => Digest == other.Digest && _entries.Length == other._entries.Length && _removed.Count == other._removed.Count;
+    public bool IsSameAs(Catalog other) =>
+        Digest == other.Digest && _entries.Length == other._entries.Length && _removed.Count == other._removed.Count;
 
     /// <summary>Writes it without its deeds, as released agents read it.</summary>
     /// <param name="writer">Writes it.</param>
@@ -318,7 +328,9 @@ internal sealed class Catalog
         return writer;
     }
 
-    /// <summary>Reads it, <see cref="Unjudged"/>. An entry that is none is passed over: it may be of a version that is not known here.</summary>
+    /// <summary>
+    /// Reads it, <see cref="Unjudged"/>. An entry that is none is passed over: it may be of a version that is not known here.
+    /// </summary>
     /// <param name="reader">Reads it.</param>
     /// <param name="known">What is known already: of this no signature is checked again, and nothing is held twice.</param>
     /// <param name="proof">Who has signed (<see cref="SiteEntry.Read"/>).</param>
@@ -327,12 +339,14 @@ internal sealed class Catalog
     {
         var catalog = Unjudged;
         for (var left = reader.Count(Bounds.SitesRemovedMax); left > 0; left--)
-            catalog = catalog.Without(new RemovedKey(reader.Text(64), reader.Text(Bounds.SiteNameLengthMax), reader.Text(Bounds.SiteNameLengthMax), reader.Number()));
+            catalog = catalog.Without(new RemovedKey(
+                reader.Text(64), reader.Text(Bounds.SiteNameLengthMax), reader.Text(Bounds.SiteNameLengthMax), reader.Number()));
         for (var left = reader.Count(SitesHeardMax); left > 0; left--)
         {
             var written = reader.Bytes(2 * Bounds.SiteEntrySizeMax);
             if (new EntryReader(written).Small() == -1) more?.Append(written.Span[4..]);
-            else if ((known?.WithDigest(SiteEntry.DigestOf(written.Span)) ?? SiteEntry.Read(written.ToArray(), proof)) is { } entry) catalog = catalog.With(entry);
+            else if ((known?.WithDigest(SiteEntry.DigestOf(written.Span)) ?? SiteEntry.Read(written.ToArray(), proof)) is { } entry)
+                catalog = catalog.With(entry);
         }
 
         return catalog;

@@ -64,7 +64,8 @@ internal sealed record JoinLine
 
     private string Coded()
     {
-        var writer = new EntryWriter().Text(Id).Text(Site).Text(Inviter).Texts(Addresses).Bytes(Convert.FromHexString(InviterKey)).Bytes(Certificate.Span).Bytes(Key.Span);
+        var writer = new EntryWriter().Text(Id).Text(Site).Text(Inviter).Texts(Addresses).Bytes(Convert.FromHexString(InviterKey))
+            .Bytes(Certificate.Span).Bytes(Key.Span);
         var content = (AskedBy.Length > 0 ? writer.Text(AskedBy) : writer).Written.Span;
         return Base64Url.EncodeToString([.. SHA256.HashData(content).AsSpan(0, CheckSize), .. content]);
     }
@@ -95,7 +96,9 @@ internal sealed record JoinLine
         const string Damaged = "the invitation is incomplete or damaged. Copy the whole line again";
         if (!Base64Url.IsValid(text)) return Damaged;
         var bytes = Base64Url.DecodeFromChars(text).AsMemory();
-        if (bytes.Length <= CheckSize || !SHA256.HashData(bytes.Span[CheckSize..]).AsSpan(0, CheckSize).SequenceEqual(bytes.Span[..CheckSize])) return Damaged;
+        if (bytes.Length <= CheckSize
+            || !SHA256.HashData(bytes.Span[CheckSize..]).AsSpan(0, CheckSize).SequenceEqual(bytes.Span[..CheckSize]))
+            return Damaged;
         var reader = new EntryReader(bytes[CheckSize..]);
         var read = new JoinLine
         {

@@ -79,7 +79,8 @@ internal sealed record MemberState
     public ImmutableArray<Invitation> Asked { get; init; } = [];
 
     /// <summary>Certificates of sites that this one dials, by their key.</summary>
-    public ImmutableDictionary<string, GivenCertificates> Certificates { get; init; } = ImmutableDictionary<string, GivenCertificates>.Empty;
+    public ImmutableDictionary<string, GivenCertificates> Certificates { get; init; } =
+        ImmutableDictionary<string, GivenCertificates>.Empty;
 
     /// <summary>The invitations that this site gave.</summary>
     public ImmutableArray<Invitation> Invitations { get; init; } = [];
@@ -130,15 +131,17 @@ internal sealed record MemberState
     public Catalog? WhyRefused(string key) => Catalog.RemovalOf(key) is { } removal
         ? Catalog.Unjudged.Without(removal).With(DeedsAbout(key, DeedKind.Removed))
         : Catalog.Of(key) is not { } entry ? null
-        : Catalog.Members.Where(one => SiteNames.AreSame(one.Site, entry.Site)).Aggregate(Catalog.Empty.With(Own), (all, one) => all.With(one));
+        : Catalog.Members.Where(one => SiteNames.AreSame(one.Site, entry.Site))
+            .Aggregate(Catalog.Empty.With(Own), (all, one) => all.With(one));
 
     /// <summary>
-    /// Whether those who dial this site may not find it any more: an address that it has told was replaced by another one. Where the operator
-    /// has given one, that leads here.
+    /// Whether those who dial this site may not find it any more: an address that it has told was replaced by another one. Where the
+    /// operator has given one, that leads here.
     /// </summary>
     /// <param name="now">The addresses that the machine has now.</param>
     public bool HasMoved(ImmutableArray<string> now) =>
-        Own.Facts.Addresses is var told && told.Except(now).Any() && now.Except(told).Except(Unreached).Any() && !told.Intersect(GivenAddresses).Any()
+        Own.Facts.Addresses is var told && told.Except(now).Any() && now.Except(told).Except(Unreached).Any()
+        && !told.Intersect(GivenAddresses).Any()
         && Others.Any(other => other.IsReached && other.Dials(Own));
 
     /// <summary>
@@ -161,7 +164,9 @@ internal sealed record MemberState
     /// <summary>With the sites whose invitations a policy honours now.</summary>
     public MemberState Review(SitePolicy policy) => Tidied(Honouring.Judge(this, Catalog.Empty, policy));
 
-    /// <summary>After this site was let in. A newcomer takes the inviting site's members as they are; a member judges them as any news.</summary>
+    /// <summary>
+    /// After this site was let in. A newcomer takes the inviting site's members as they are; a member judges them as any news.
+    /// </summary>
     public MemberState Enter(Welcome welcome, SitePolicy policy) => Others.Any() ? Learn(welcome.Catalog, policy) : Take(welcome);
 
     /// <summary>With the members of a welcome, as a newcomer takes them: unjudged.</summary>
@@ -188,7 +193,8 @@ internal sealed record MemberState
         };
     }
 
-    // Who has come by another site's invitation needs no other one, and nobody else is to use it. Who is known already may be invited again.
+    // Who has come by another site's invitation needs no other one, and nobody else is to use it. Who is known already may be invited
+    // again.
     private Invitation EndedBy(Catalog merged, Invitation open) =>
         !open.IsForKnown && merged.Members.FirstOrDefault(one => one.Site == open.Site && Catalog.Of(one.Key) is null) is { } entered
             ? open with { UsedBy = entered.Key, EndedAt = Math.Max(1, entered.Facts.Since) }
@@ -197,7 +203,8 @@ internal sealed record MemberState
     /// <summary>Writes it.</summary>
     public string Write()
     {
-        var writer = new EntryWriter().Bytes(AuthorityKey.Span).Bytes(LinkKey.Span).Bytes(Own.Written.Span).Text(Listen).Texts(GivenAddresses).Texts(Unreached).Text(EnteredBy);
+        var writer = new EntryWriter().Bytes(AuthorityKey.Span).Bytes(LinkKey.Span).Bytes(Own.Written.Span).Text(Listen)
+            .Texts(GivenAddresses).Texts(Unreached).Text(EnteredBy);
         Catalog.Write(writer, WriteJudged().Span);
         writer.Small(Certificates.Count);
         foreach (var one in Certificates.Values.OrderBy(one => one.By, StringComparer.Ordinal)) one.Write(writer);
@@ -215,7 +222,14 @@ internal sealed record MemberState
     {
         var invitations = ImmutableArray.CreateBuilder<Invitation>();
         for (var left = reader.Count(Bounds.InvitationsMax); left > 0; left--)
-            invitations.Add(new Invitation { Id = reader.Text(32), Site = reader.Text(Bounds.SiteNameLengthMax), Until = reader.Number(), UsedBy = reader.Text(64), EndedAt = reader.Number() });
+            invitations.Add(new Invitation
+            {
+                Id = reader.Text(32),
+                Site = reader.Text(Bounds.SiteNameLengthMax),
+                Until = reader.Number(),
+                UsedBy = reader.Text(64),
+                EndedAt = reader.Number(),
+            });
         return invitations.ToImmutable();
     }
 

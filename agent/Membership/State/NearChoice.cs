@@ -1,6 +1,8 @@
 namespace Cheops.Agent.Membership.State;
 
-/// <summary>Chooses the few sites that are much nearer than the rest, from one measurement of each. It holds no more than those few.</summary>
+/// <summary>
+/// Chooses the few sites that are much nearer than the rest, from one measurement of each. It holds no more than those few.
+/// </summary>
 /// <param name="before">What was chosen last (<see cref="SiteFacts.Near"/>).</param>
 internal sealed class NearChoice(ReadOnlyMemory<byte> before)
 {
@@ -25,7 +27,8 @@ internal sealed class NearChoice(ReadOnlyMemory<byte> before)
     /// <summary>The sites that were chosen.</summary>
     public static IEnumerable<string> MarksIn(ReadOnlyMemory<byte> near)
     {
-        for (var at = 0; at < Math.Min(near.Length / MarkSize, NearSitesMax); at++) yield return Convert.ToHexStringLower(near.Span.Slice(at * MarkSize, MarkSize));
+        for (var at = 0; at < Math.Min(near.Length / MarkSize, NearSitesMax); at++)
+            yield return Convert.ToHexStringLower(near.Span.Slice(at * MarkSize, MarkSize));
     }
 
     /// <summary>The choice, for <see cref="SiteFacts.Near"/>.</summary>

@@ -3,11 +3,11 @@ using Cheops.Proto;
 namespace Cheops.Agent.Membership.State;
 
 /// <summary>
-/// Which members keep a link with each other. The first ones all do. Beyond, sites that can be reached stand in a square in the order in which
-/// they joined, <see cref="CellSize"/> in each cell, and whoever is in a row or a column is linked with all of it: some 3·√n links. So any two
-/// sites that are not linked have at least two neighbours in common, mostly four, through which they reach each other. A newcomer changes no link between
-/// others in the square; when a site goes, a later one takes its place. Sites that are near each other are linked, too (<see cref="NearChoice"/>).
-/// All sites come to the same from the same catalog.
+/// Which members keep a link with each other. The first ones all do. Beyond, sites that can be reached stand in a square in the order in
+/// which they joined, <see cref="CellSize"/> in each cell, and whoever is in a row or a column is linked with all of it: some 3·√n links.
+/// So any two sites that are not linked have at least two neighbours in common, mostly four, through which they reach each other. A
+/// newcomer changes no link between others in the square; when a site goes, a later one takes its place. Sites that are near each other are
+/// linked, too (<see cref="NearChoice"/>). All sites come to the same from the same catalog.
 /// </summary>
 /// <remarks>A site that fills a gap in the square writes that place into its entry. Guests still spread out as the square grows.</remarks>
 internal sealed class Neighbourhood
@@ -70,7 +70,8 @@ internal sealed class Neighbourhood
     }
 
     /// <summary>What a member is to tell as its <see cref="SiteFacts.Place"/>, so that it stays where it is when others come.</summary>
-    public int PlaceOf(SiteEntry one) => _lastOfFirst is not null && _places.TryGetValue(one.Key, out var place) && place != ClaimOf(one) ? place + 1 : one.Place;
+    public int PlaceOf(SiteEntry one) =>
+        _lastOfFirst is not null && _places.TryGetValue(one.Key, out var place) && place != ClaimOf(one) ? place + 1 : one.Place;
 
     /// <summary>That of another catalog; this one when it is the same.</summary>
     public Neighbourhood Of(Catalog catalog) => ReferenceEquals(catalog, _catalog) ? this : new Neighbourhood(catalog, _first);
@@ -81,10 +82,12 @@ internal sealed class Neighbourhood
         if (one.Key == other.Key || (!one.IsReached && !other.IsReached)) return false;
         if (_lastOfFirst is null || (Compare(one, _lastOfFirst) <= 0 && Compare(other, _lastOfFirst) <= 0)) return true;
         var (here, there) = (CellOf(one), CellOf(other));
-        return here.Row == there.Row || here.Column == there.Column || (_near.Count > 0 && _near.Contains(PairOf(NearChoice.MarkOf(one), NearChoice.MarkOf(other))));
+        return here.Row == there.Row || here.Column == there.Column
+            || (_near.Count > 0 && _near.Contains(PairOf(NearChoice.MarkOf(one), NearChoice.MarkOf(other))));
     }
 
-    private static long PairOf(string one, string other) => Convert.ToInt64(string.CompareOrdinal(one, other) < 0 ? one + other : other + one, 16);
+    private static long PairOf(string one, string other) =>
+        Convert.ToInt64(string.CompareOrdinal(one, other) < 0 ? one + other : other + one, 16);
 
     // Who cannot be reached has no place, and is a guest at one: it is linked with all that are reached in its row and its column.
     private (int Row, int Column) CellOf(SiteEntry one)

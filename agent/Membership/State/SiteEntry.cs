@@ -45,7 +45,9 @@ internal sealed record SiteFacts
     /// <summary>When it told this, in milliseconds since 1970; 0 before sites said so.</summary>
     public long At { get; init; }
 
-    /// <summary>When it was let in, by the clock of who did, in milliseconds since 1970; 0 for the first site, and before sites said so.</summary>
+    /// <summary>
+    /// When it was let in, by the clock of who did, in milliseconds since 1970; 0 for the first site, and before sites said so.
+    /// </summary>
     public long Since { get; init; }
 
     /// <summary>The site behind NAT that invited it; empty when it was the one that admitted it.</summary>
@@ -88,12 +90,14 @@ internal sealed record GroupFacts(byte EntryVersion, string SealingKey, string U
         userServices.Length <= TextLengthMax ? new(GroupEntry.Newest, sealingKey, userServices) : WithoutKey;
 }
 
-/// <summary>Who has signed what a site tells: the key of the authority (<see cref="SiteEntry.Key"/>), null when it was not that authority.</summary>
+/// <summary>
+/// Who has signed what a site tells: the key of the authority (<see cref="SiteEntry.Key"/>), null when it was not that authority.
+/// </summary>
 internal delegate string? EntryProof(SiteFacts facts, ReadOnlySpan<byte> content, ReadOnlySpan<byte> signature);
 
 /// <summary>
-/// What a site tells of itself, signed by its authority. Its bytes pass unchanged through sites that know less of them. Thousands are held: beside
-/// the bytes there is only what is looked at often.
+/// What a site tells of itself, signed by its authority. Its bytes pass unchanged through sites that know less of them. Thousands are held:
+/// beside the bytes there is only what is looked at often.
 /// </summary>
 /// <remarks>
 /// The bytes are content and signature (ECDSA P-256, SHA-256). The content is: version 1, name, number, order, admitted by, addresses,
@@ -113,7 +117,8 @@ internal sealed class SiteEntry
 
     private SiteEntry(SiteFacts facts, string key, ReadOnlyMemory<byte> written)
     {
-        (Site, Key, Written, Number, Joined, IsReached, _admitsAll) = (facts.Site, key, written, facts.Number, facts.Joined, !facts.Addresses.IsEmpty, facts.Admits.IsEmpty);
+        (Site, Key, Written, Number, Joined, IsReached, _admitsAll) =
+            (facts.Site, key, written, facts.Number, facts.Joined, !facts.Addresses.IsEmpty, facts.Admits.IsEmpty);
         (Place, HasNear, IsSuccessor) = (facts.Place, !facts.Near.IsEmpty, !facts.Succession.IsEmpty);
         (Digest, _hasStrangers) = (DigestOf(written.Span), !facts.Strangers.IsEmpty);
     }
@@ -167,19 +172,25 @@ internal sealed class SiteEntry
     public static SiteEntry Make(SiteFacts facts, Func<byte[], byte[]> sign, EntryProof? proof = null)
     {
         var writer = new EntryWriter().Byte(Version).Text(facts.Site).Number(facts.Number).Number(facts.Joined).Text(facts.AdmittedBy)
-            .Texts(facts.Addresses).Bytes(facts.Authority.Span).Bytes(facts.LinkKey.Span).Text(facts.Start).Bytes(facts.Admits.Span).Small(facts.Services.Count);
+            .Texts(facts.Addresses).Bytes(facts.Authority.Span).Bytes(facts.LinkKey.Span).Text(facts.Start).Bytes(facts.Admits.Span)
+            .Small(facts.Services.Count);
         foreach (var (name, version) in facts.Services.OrderBy(one => one.Key, StringComparer.Ordinal)) writer.Text(name).Text(version);
-        writer.Number(facts.At).Number(facts.Since).Text(facts.InvitedBy).Small(facts.Place).Bytes(facts.Near.Span).Bytes(facts.Succession.Span);
+        writer.Number(facts.At).Number(facts.Since).Text(facts.InvitedBy).Small(facts.Place).Bytes(facts.Near.Span)
+            .Bytes(facts.Succession.Span);
         var tellsGroups = facts.ForGroups != GroupFacts.None;
         if (tellsGroups || !facts.Admins.IsEmpty || !facts.Strangers.IsEmpty) writer.Bytes(facts.Admins.Span).Bytes(facts.Strangers.Span);
         if (tellsGroups) writer.Byte(facts.ForGroups.EntryVersion).Text(facts.ForGroups.SealingKey).Text(facts.ForGroups.UserServices);
         var content = writer.Written.ToArray();
-        return Read(new EntryWriter().Bytes(content).Bytes(sign(content)).Written.ToArray(), proof) ?? throw new ArgumentException("a site's entry that none would take", nameof(facts));
+        return Read(new EntryWriter().Bytes(content).Bytes(sign(content)).Written.ToArray(), proof)
+            ?? throw new ArgumentException("a site's entry that none would take", nameof(facts));
     }
 
     /// <summary>Reads an entry; null when it is none, or was not signed by the authority that it names.</summary>
     public static SiteEntry? Read(ReadOnlyMemory<byte> written, EntryProof? proof = null) =>
-        ReadFacts(written, out var content, out var signature) is { } facts && (proof ?? KeyOf)(facts, content.Span, signature.Span) is { } key ? new SiteEntry(facts, key, written) : null;
+        ReadFacts(written, out var content, out var signature) is { } facts
+            && (proof ?? KeyOf)(facts, content.Span, signature.Span) is { } key
+            ? new SiteEntry(facts, key, written)
+            : null;
 
     /// <summary><see cref="Digest"/> of an entry's bytes.</summary>
     public static long DigestOf(ReadOnlySpan<byte> written) => BinaryPrimitives.ReadInt64LittleEndian(SHA256.HashData(written));
@@ -193,21 +204,26 @@ internal sealed class SiteEntry
         // What a newer version adds stands behind the rest.
         var reader = new EntryReader(content);
         var version = reader.Byte();
-        var (site, number, joined, admittedBy) = (reader.Text(Bounds.SiteNameLengthMax), reader.Number(), reader.Number(), reader.Text(Bounds.SiteNameLengthMax));
+        var (site, number, joined, admittedBy) =
+            (reader.Text(Bounds.SiteNameLengthMax), reader.Number(), reader.Number(), reader.Text(Bounds.SiteNameLengthMax));
         var addresses = reader.Texts(Bounds.SiteAddressesMax, AddressLengthMax);
         var (authority, linkKey) = (reader.Bytes(Bounds.SiteEntrySizeMax), reader.Bytes(Bounds.SiteEntrySizeMax));
         var (start, admits) = reader.IsWhole ? ("", default) : (reader.Text(64), reader.Bytes(Bounds.SiteEntrySizeMax));
         var services = ImmutableDictionary<string, string>.Empty;
-        for (var left = reader.IsWhole ? 0 : reader.Count(Bounds.HeartbeatServicesMax); left > 0; left--) services = services.SetItem(reader.Text(Bounds.SiteNameLengthMax), reader.Text(128));
+        for (var left = reader.IsWhole ? 0 : reader.Count(Bounds.HeartbeatServicesMax); left > 0; left--)
+            services = services.SetItem(reader.Text(Bounds.SiteNameLengthMax), reader.Text(128));
         var at = reader.IsWhole ? 0 : reader.Number();
         var since = reader.IsWhole ? 0 : reader.Number();
         var (invitedBy, place, near, succession) = reader.IsWhole
             ? ("", 0, default, default)
-            : (reader.Text(Bounds.SiteNameLengthMax), reader.Small(), reader.Bytes(Bounds.SiteEntrySizeMax), reader.Bytes(Bounds.SiteEntrySizeMax));
+            : (reader.Text(Bounds.SiteNameLengthMax), reader.Small(), reader.Bytes(Bounds.SiteEntrySizeMax),
+                reader.Bytes(Bounds.SiteEntrySizeMax));
         var admins = reader.IsWhole ? default : reader.Bytes(Bounds.SiteEntrySizeMax);
         var strangers = reader.IsWhole ? default : reader.Bytes(Bounds.SiteEntrySizeMax);
         var forGroups = ReadGroupFacts(ref reader);
-        if (reader.Failed || version == 0 || !ScopeParser.IsName(site) || addresses.Any(address => HostPort.TryParse(address, out _) is not null)) return null;
+        if (reader.Failed || version == 0 || !ScopeParser.IsName(site)
+            || addresses.Any(address => HostPort.TryParse(address, out _) is not null))
+            return null;
         return new SiteFacts
         {
             Site = site,
@@ -236,7 +252,8 @@ internal sealed class SiteEntry
         reader.IsWhole ? GroupFacts.None : new(reader.Byte(), reader.Text(GroupFacts.TextLengthMax), reader.Text(GroupFacts.TextLengthMax));
 
     /// <summary>The key of an authority.</summary>
-    public static string KeyOf(X509Certificate2 authority) => Convert.ToHexStringLower(SHA256.HashData(authority.PublicKey.ExportSubjectPublicKeyInfo()));
+    public static string KeyOf(X509Certificate2 authority) =>
+        Convert.ToHexStringLower(SHA256.HashData(authority.PublicKey.ExportSubjectPublicKeyInfo()));
 
     private static string? KeyOf(SiteFacts facts, ReadOnlySpan<byte> content, ReadOnlySpan<byte> signature)
     {
@@ -244,7 +261,9 @@ internal sealed class SiteEntry
         {
             using var certificate = X509CertificateLoader.LoadCertificate(facts.Authority.Span);
             using var key = certificate.GetECDsaPublicKey();
-            return key is not null && key.VerifyData(content, signature, HashAlgorithmName.SHA256) && IsKey(facts.LinkKey.Span) ? KeyOf(certificate) : null;
+            return key is not null && key.VerifyData(content, signature, HashAlgorithmName.SHA256) && IsKey(facts.LinkKey.Span)
+                ? KeyOf(certificate)
+                : null;
         }
         catch (CryptographicException)
         {
@@ -266,7 +285,9 @@ internal sealed class SiteEntry
         }
     }
 
-    /// <summary>Whether this site dials another one: who cannot be reached dials, else who joined later, so that sites that are there change little.</summary>
+    /// <summary>
+    /// Whether this site dials another one: who cannot be reached dials, else who joined later, so that sites that are there change little.
+    /// </summary>
     public bool Dials(SiteEntry other) =>
         other.IsReached && (!IsReached || (Joined, Key).CompareTo((other.Joined, other.Key)) > 0);
 }

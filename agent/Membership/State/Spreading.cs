@@ -9,8 +9,8 @@ namespace Cheops.Agent.Membership.State;
 internal sealed record ToldNow(string Site, Catalog News, bool Compares);
 
 /// <summary>
-/// Whom a site tells what of the others, and when. News go to a few members at once, each of which tells as many: so thousands know within seconds,
-/// and each is told a few times. What is missed so is found by comparing with one member now and then, and when members come up.
+/// Whom a site tells what of the others, and when. News go to a few members at once, each of which tells as many: so thousands know within
+/// seconds, and each is told a few times. What is missed so is found by comparing with one member now and then, and when members come up.
 /// </summary>
 /// <param name="chance">A number below another one.</param>
 internal sealed class Spreading(Func<int, int> chance)
@@ -42,8 +42,8 @@ internal sealed class Spreading(Func<int, int> chance)
     public void Forget(string site) => _met.Remove(site);
 
     /// <summary>
-    /// Whether this site takes part when a member compares with it: with one at a time, else all neighbours would tell a newcomer the same. Also
-    /// while another thread asks.
+    /// Whether this site takes part when a member compares with it: with one at a time, else all neighbours would tell a newcomer the same.
+    /// Also while another thread asks.
     /// </summary>
     public bool TakesPart(string site, long now)
     {

@@ -24,7 +24,9 @@ internal static class Succession
         {
             using var key = ECDsa.Create();
             key.ImportSubjectPublicKeyInfo(former.Span, out _);
-            return key.VerifyData(Content(facts), signature.Span, HashAlgorithmName.SHA256) ? Convert.ToHexStringLower(SHA256.HashData(former.Span)) : null;
+            return key.VerifyData(Content(facts), signature.Span, HashAlgorithmName.SHA256)
+                ? Convert.ToHexStringLower(SHA256.HashData(former.Span))
+                : null;
         }
         catch (CryptographicException)
         {
@@ -33,5 +35,6 @@ internal static class Succession
     }
 
     // Neither an entry nor a certificate begins with 0, and an authority signs nothing else.
-    private static byte[] Content(SiteFacts facts) => new EntryWriter().Byte(0).Text(facts.Site).Bytes(facts.Authority.Span).Bytes(facts.LinkKey.Span).Written.ToArray();
+    private static byte[] Content(SiteFacts facts) =>
+        new EntryWriter().Byte(0).Text(facts.Site).Bytes(facts.Authority.Span).Bytes(facts.LinkKey.Span).Written.ToArray();
 }

@@ -5,9 +5,9 @@ using Cheops.Proto.Operations;
 namespace Cheops.Agent.Membership.State;
 
 /// <summary>
-/// One message between two members that tell each other what the other lacks. A question has news, and the digest of all that its site knows: where
-/// the other's is the same, that is all. Else, if it compares, the answer has digests of parts; the next question has those of all things in the
-/// parts that differ; its answer has what was missing, and names what the other lacks, which a last question brings.
+/// One message between two members that tell each other what the other lacks. A question has news, and the digest of all that its site
+/// knows: where the other's is the same, that is all. Else, if it compares, the answer has digests of parts; the next question has those of
+/// all things in the parts that differ; its answer has what was missing, and names what the other lacks, which a last question brings.
 /// </summary>
 internal sealed record Telling
 {
@@ -152,7 +152,8 @@ internal sealed record Telling
         var version = reader.Byte();
         var digest = reader.Number();
         var flags = reader.Byte();
-        var (parts, which, all, lacks) = (Numbers(reader.Bytes(Bounds.CatalogSizeMax)), reader.Bytes(Parts).ToArray(), Numbers(reader.Bytes(Bounds.CatalogSizeMax)), Numbers(reader.Bytes(Bounds.CatalogSizeMax)));
+        var (parts, which, all, lacks) = (Numbers(reader.Bytes(Bounds.CatalogSizeMax)), reader.Bytes(Parts).ToArray(),
+            Numbers(reader.Bytes(Bounds.CatalogSizeMax)), Numbers(reader.Bytes(Bounds.CatalogSizeMax)));
         var news = Catalog.Read(ref reader, known, proof);
         var time = reader.IsWhole ? 0 : reader.Number();
         long? plain = reader.IsWhole ? null : digest;

@@ -4,8 +4,8 @@ using NATS.Client.Core;
 namespace Cheops.Agent.Mesh.Nats;
 
 /// <summary>
-/// Waits for a link's bulk lane. Heartbeats tell of the control lane alone, and nats-server dials each lane by itself: the bulk lane may come
-/// a moment after its site is up, and a frame sent before that would end all streams of the link.
+/// Waits for a link's bulk lane. Heartbeats tell of the control lane alone, and nats-server dials each lane by itself: the bulk lane may
+/// come a moment after its site is up, and a frame sent before that would end all streams of the link.
 /// </summary>
 /// <param name="inbox">Where the other site takes bulk.</param>
 /// <param name="replyTo">Where the local server tells that nobody has got a probe.</param>
@@ -41,7 +41,8 @@ internal sealed class BulkProbe(string inbox, string replyTo, TimeProvider time)
                 using var bound = new CancellationTokenSource(WaitMax + SetupTime, time);
                 await ProbeAsync(connection, bound.Token).WaitAsync(WaitMax + SetupTime, time, cancellation);
             }
-            catch (Exception e) when (e is NatsException or TimeoutException or OperationCanceledException or ObjectDisposedException or IOException)
+            catch (Exception e)
+                when (e is NatsException or TimeoutException or OperationCanceledException or ObjectDisposedException or IOException)
             {
                 // What becomes of the frame itself tells the link.
             }
@@ -50,7 +51,9 @@ internal sealed class BulkProbe(string inbox, string replyTo, TimeProvider time)
         _usedAt = now;
     }
 
-    /// <summary>Sends a probe and a ping. The local server answers in order, so what it makes of the probe has come when this completes.</summary>
+    /// <summary>
+    /// Sends a probe and a ping. The local server answers in order, so what it makes of the probe has come when this completes.
+    /// </summary>
     public static async Task SendAsync(NatsConnection connection, string inbox, string replyTo, CancellationToken cancellation)
     {
         await MessageCopy.PublishAsync(connection, inbox, Probe, replyTo, cancellation);

@@ -36,7 +36,10 @@ internal static class ConfigurationCheck
         const string Before = "nats-server: v";
         var at = output.IndexOf(Before, StringComparison.Ordinal);
         if (at < 0) return null;
-        return Version.TryParse(string.Concat(output[(at + Before.Length)..].TakeWhile(one => one == '.' || char.IsAsciiDigit(one))), out var version) ? version : null;
+        return Version.TryParse(
+            string.Concat(output[(at + Before.Length)..].TakeWhile(one => one == '.' || char.IsAsciiDigit(one))), out var version)
+            ? version
+            : null;
     }
 
     // The code is null for a program that had to be ended.

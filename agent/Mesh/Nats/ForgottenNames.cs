@@ -48,7 +48,8 @@ internal sealed class ForgottenNames(Func<IPEndPoint, string, Task<bool>> shows)
         using var socket = new TcpClient(address.AddressFamily);
         try
         {
-            await using var stream = await OffloadingStream.ConnectAsync(socket.Client, address.Address.ToString(), address.Port, end.Token);
+            await using var stream = await OffloadingStream.ConnectAsync(
+                socket.Client, address.Address.ToString(), address.Port, end.Token);
 
             // One line comes in the clear, and nothing behind it.
             var info = new byte[InfoLengthMax];

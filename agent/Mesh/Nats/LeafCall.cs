@@ -63,7 +63,8 @@ internal sealed class LeafCall : IAsyncDisposable
     /// <param name="isSite">Whether an authority is that of the site that is meant.</param>
     /// <param name="cancellation">Ends the waiting.</param>
     /// <exception cref="LeafException">It failed.</exception>
-    public static async Task<LeafCall> ConnectAsync(string host, int port, X509Certificate2 certificate, Func<X509Certificate2, bool> isSite, CancellationToken cancellation)
+    public static async Task<LeafCall> ConnectAsync(
+        string host, int port, X509Certificate2 certificate, Func<X509Certificate2, bool> isSite, CancellationToken cancellation)
     {
         // An address where nobody is costs little; a machine that is there may be busy.
         using var reached = new CancellationTokenSource(TimeSpan.FromMilliseconds(Bounds.JoinConnectTimeMaxMs));
@@ -96,7 +97,8 @@ internal sealed class LeafCall : IAsyncDisposable
     private async Task OpenAsync(X509Certificate2 certificate, Func<X509Certificate2, bool> isSite, CancellationToken cancellation)
     {
         var info = await ReadLineAsync(cancellation);
-        if (!info.StartsWith("INFO ", StringComparison.Ordinal) || !info.Contains("\"leafnode_urls\"", StringComparison.Ordinal) || !info.Contains("\"tls_required\":true", StringComparison.Ordinal))
+        if (!info.StartsWith("INFO ", StringComparison.Ordinal) || !info.Contains("\"leafnode_urls\"", StringComparison.Ordinal)
+            || !info.Contains("\"tls_required\":true", StringComparison.Ordinal))
             throw new LeafException(LeafFailure.WrongPort, $"{_address}: this is not a mesh port");
         var isOther = false;
         var tls = new SslStream(_stream, leaveInnerStreamOpen: false);
@@ -108,7 +110,8 @@ internal sealed class LeafCall : IAsyncDisposable
                 {
                     TargetHost = "cheops.internal",
                     ClientCertificateContext = SslStreamCertificateContext.Create(certificate, null, offline: true),
-                    RemoteCertificateValidationCallback = (_, shown, chain, _) => !(isOther = shown is null || !IsOf(shown, chain!, isSite)),
+                    RemoteCertificateValidationCallback = (_, shown, chain, _) =>
+                        !(isOther = shown is null || !IsOf(shown, chain!, isSite)),
                 },
                 cancellation);
         }
@@ -131,7 +134,8 @@ internal sealed class LeafCall : IAsyncDisposable
             {
                 var line = await ReadLineAsync(cancellation);
                 isHeard |= line.StartsWith("LS+ ask.", StringComparison.Ordinal);
-                if (line.StartsWith("-ERR", StringComparison.Ordinal)) throw new LeafException(LeafFailure.Refused, $"{_address}: {line[4..].Trim()}");
+                if (line.StartsWith("-ERR", StringComparison.Ordinal))
+                    throw new LeafException(LeafFailure.Refused, $"{_address}: {line[4..].Trim()}");
                 if (line != "PONG") continue;
                 if (isHeard) return;
                 throw new LeafException(LeafFailure.NoAgent, $"{_address}: nats-server responds, but the agent does not");
@@ -141,11 +145,13 @@ internal sealed class LeafCall : IAsyncDisposable
         {
             // What TLS itself has to tell is no error of the socket.
             var isRefused = e.InnerException is not (null or SocketException);
-            throw new LeafException(isRefused ? LeafFailure.Refused : LeafFailure.BrokenOff, $"{_address}: {e.InnerException?.Message ?? e.Message}", e);
+            throw new LeafException(
+                isRefused ? LeafFailure.Refused : LeafFailure.BrokenOff, $"{_address}: {e.InnerException?.Message ?? e.Message}", e);
         }
     }
 
-    // The authority is sent with the certificate, and known by its key alone. The clock of a newcomer may be wrong: what is dated is not looked at.
+    // The authority is sent with the certificate, and known by its key alone. The clock of a newcomer may be wrong: what is dated is not
+    // looked at.
     private static bool IsOf(X509Certificate shown, X509Chain sent, Func<X509Certificate2, bool> isSite)
     {
         using var certificate = X509CertificateLoader.LoadCertificate(shown.GetRawCertData());
@@ -185,7 +191,8 @@ internal sealed class LeafCall : IAsyncDisposable
             while (true)
             {
                 var line = await ReadLineAsync(cancellation);
-                if (line.StartsWith("-ERR", StringComparison.Ordinal)) throw new LeafException(LeafFailure.Refused, $"{_address}: {line[4..].Trim()}");
+                if (line.StartsWith("-ERR", StringComparison.Ordinal))
+                    throw new LeafException(LeafFailure.Refused, $"{_address}: {line[4..].Trim()}");
                 if (!line.StartsWith("LMSG ", StringComparison.Ordinal)) continue;
                 var words = line.Split(' ');
                 if (!int.TryParse(words[^1], NumberStyles.None, CultureInfo.InvariantCulture, out var size) || size > 2 * 1024 * 1024)

@@ -5,11 +5,12 @@ using NATS.Client.Core;
 namespace Cheops.Agent.Mesh.Nats;
 
 /// <summary>
-/// Publishes messages whose bytes belong to the caller again as soon as the call is back, whatever becomes of them then: they are copied before, or never.
+/// Publishes messages whose bytes belong to the caller again as soon as the call is back, whatever becomes of them then: they are copied
+/// before, or never.
 /// </summary>
 /// <remarks>
-/// The client copies a message at once while it is connected. When it has lost its connection just now, it first waits for another one, also
-/// when nobody waits for the message any more, and would then send what the buffer is used for by that time.
+/// The client copies a message at once while it is connected. When it has lost its connection just now, it first waits for another one,
+/// also when nobody waits for the message any more, and would then send what the buffer is used for by that time.
 /// </remarks>
 internal sealed class MessageCopy : INatsSerialize<ReadOnlyMemory<byte>>
 {
@@ -21,12 +22,14 @@ internal sealed class MessageCopy : INatsSerialize<ReadOnlyMemory<byte>>
 
     /// <summary>Publishes a message.</summary>
     /// <exception cref="NotSentException">There is no connection.</exception>
-    public static ValueTask PublishAsync(INatsConnection connection, string subject, ReadOnlyMemory<byte> message, string? replyTo, CancellationToken cancellation)
+    public static ValueTask PublishAsync(
+        INatsConnection connection, string subject, ReadOnlyMemory<byte> message, string? replyTo, CancellationToken cancellation)
     {
         IsAwaited = true;
         try
         {
-            var sending = connection.PublishAsync(subject, message, replyTo: replyTo, serializer: Instance, cancellationToken: cancellation);
+            var sending = connection.PublishAsync(
+                subject, message, replyTo: replyTo, serializer: Instance, cancellationToken: cancellation);
             if (!IsAwaited) return sending;
             _ = ForgetAsync(sending);
             throw new NotSentException("the connection to the local nats-server has just been lost");

@@ -69,15 +69,20 @@ internal static class NatsConfiguration
 
     /// <summary>Whether this site dials <paramref name="peer"/>. Exactly one side of a pair does.</summary>
     public static bool Dials(MeshOptions options, MeshPeer peer) =>
-        peer.Member is { } member ? member.Tls is not null : peer.IsDialable && (options.Listen is null || string.CompareOrdinal(options.Site, peer.Site) > 0);
+        peer.Member is { } member
+            ? member.Tls is not null
+            : peer.IsDialable && (options.Listen is null || string.CompareOrdinal(options.Site, peer.Site) > 0);
 
-    /// <summary>What must not be run; null when all is well. Settings say it earlier and by name: this is the last line of defence.</summary>
+    /// <summary>
+    /// What must not be run; null when all is well. Settings say it earlier and by name: this is the last line of defence.
+    /// </summary>
     public static string? Mistake(MeshOptions options)
     {
         if (options.IsOfMembers) return null;
         if (options.Tls is not null)
         {
-            var names = options.Peers.Select(peer => peer.Site).Append(options.Site).Select(site => CertificateNames(site)).SelectMany(pair => pair).ToArray();
+            var names = options.Peers.Select(peer => peer.Site).Append(options.Site).Select(site => CertificateNames(site))
+                .SelectMany(pair => pair).ToArray();
             return names.Distinct().Count() == names.Length
                 ? null
                 : "two site names differ only in case or by '-bulk', so certificates cannot tell them apart. Rename one site";
@@ -92,7 +97,8 @@ internal static class NatsConfiguration
 
     private static string[] CertificateNames(string site) => [MeshTls.NameOf(site, bulk: false), MeshTls.NameOf(site, bulk: true)];
 
-    private static bool IsLoopback(string host) => IPAddress.TryParse(host, out var address) ? IPAddress.IsLoopback(address) : host == "localhost";
+    private static bool IsLoopback(string host) =>
+        IPAddress.TryParse(host, out var address) ? IPAddress.IsLoopback(address) : host == "localhost";
 
     /// <summary>
     /// Whether a running server takes a configuration over by a restart only: remotes never change by a reload, the users of
@@ -102,7 +108,8 @@ internal static class NatsConfiguration
         before.Tls is null
         || before.Advertise != after.Advertise
         || !Equals(before.Listen, after.Listen)
-        || before.Peers.Concat(before.Former).Any(peer => !after.Peers.Concat(after.Former).Any(now => now.Site == peer.Site && IsSame(now.Member, peer.Member) && Dials(after, now) == Dials(before, peer)))
+        || before.Peers.Concat(before.Former).Any(peer => !after.Peers.Concat(after.Former)
+            .Any(now => now.Site == peer.Site && IsSame(now.Member, peer.Member) && Dials(after, now) == Dials(before, peer)))
         || !after.Peers.Where(peer => Dials(after, peer)).ToHashSet().SetEquals(before.Peers.Where(peer => Dials(before, peer)));
 
     /// <summary>Whether an invited site may keep its links. Another key with the name of one that was removed is another site.</summary>
@@ -138,7 +145,8 @@ internal static class NatsConfiguration
         foreach (var (peer, bulk) in Lanes(options))
         {
             text.Append($"  {Quoted(NatsNames.Account(peer.Site, bulk))} {{ users: [ ");
-            text.Append($"{{user: {Quoted(NatsAccess.User(peer.Site, bulk))}, password: {Quoted(access.Password)}, allowed_connection_types: [\"STANDARD\"]}}");
+            text.Append($"{{user: {Quoted(NatsAccess.User(peer.Site, bulk))}, password: {Quoted(access.Password)}, "
+                + $"allowed_connection_types: [\"STANDARD\"]}}");
             if (peer.Member is { IsTaken: true } member)
                 text.Append($", {{user: {Quoted(MemberLink.NameOf(member.Key, bulk))}, allowed_connection_types: [\"LEAFNODE\"]}}");
             else if (peer.Member is null && options.Tls is not null && !Dials(options, peer))
@@ -149,7 +157,8 @@ internal static class NatsConfiguration
         foreach (var door in options.Doors)
         {
             text.Append($"  {Quoted(NatsNames.Door(door.Id))} {{ users: [ ");
-            text.Append($"{{user: {Quoted(NatsAccess.Doorkeeper(door.Id))}, password: {Quoted(access.Password)}, allowed_connection_types: [\"STANDARD\"]}}");
+            text.Append($"{{user: {Quoted(NatsAccess.Doorkeeper(door.Id))}, password: {Quoted(access.Password)}, allowed_connection_types: "
+                + $"[\"STANDARD\"]}}");
             text.AppendLine($", {{user: {Quoted(door.Name)}, allowed_connection_types: [\"LEAFNODE\"]}} ] }}");
         }
 
@@ -169,7 +178,8 @@ internal static class NatsConfiguration
                 // Agents of 0.1.0 that dial an address compare the certificate with this name. With the port apart from it, nats-server
                 // keeps the name and does not take it for one more address, which a name server would have to know.
                 if (options.Advertise is not null || !options.IsOfMembers)
-                    text.AppendLine($"  advertise: {Quoted(options.Advertise ?? $"{MeshTls.NameOf(options.Site, bulk: false)}/:{listen.Port}")}");
+                    text.AppendLine(
+                        $"  advertise: {Quoted(options.Advertise ?? $"{MeshTls.NameOf(options.Site, bulk: false)}/:{listen.Port}")}");
                 text.AppendLine($"  tls {{ {Files(tls.Certificate, tls.Key, tls.Ca)}, verify_and_map: true, timeout: {TlsTimeS} }}");
             }
             else
@@ -179,7 +189,8 @@ internal static class NatsConfiguration
                 {
                     var user = (bulk ? "bulk_" : "link_") + peer.Site;
                     text.AppendLine(
-                        $"    {{user: {Quoted(user)}, password: {Quoted(LaboratoryPassword)}, account: {Quoted(NatsNames.Account(peer.Site, bulk))}}}");
+                        $"    {{user: {Quoted(user)}, password: {Quoted(LaboratoryPassword)}, account: "
+                        + $"{Quoted(NatsNames.Account(peer.Site, bulk))}}}");
                 }
 
                 text.AppendLine("  ] }");
@@ -199,7 +210,8 @@ internal static class NatsConfiguration
         if (peer.Member is { Tls: { } given } member)
         {
             text.AppendLine($"    {{ urls: [{Urls(member.Addresses.Split(','))}], no_randomize: true, {both}");
-            text.AppendLine($"      tls {{ {Files(bulk ? MeshTls.BulkPath(given.Certificate) : given.Certificate, given.Key, given.Ca)}, timeout: {TlsTimeS} }} }}");
+            text.AppendLine($"      tls {{ {Files(bulk ? MeshTls.BulkPath(given.Certificate) : given.Certificate, given.Key, given.Ca)}, "
+                + $"timeout: {TlsTimeS} }} }}");
             return;
         }
 
@@ -245,5 +257,6 @@ internal static class NatsConfiguration
     private static string Files(string certificate, string key, string ca) =>
         $"cert_file: {Quoted(certificate)}, key_file: {Quoted(key)}, ca_file: {Quoted(ca)}";
 
-    private static string Quoted(string text) => $"\"{text.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
+    private static string Quoted(string text) =>
+        $"\"{text.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
 }

@@ -193,7 +193,8 @@ internal sealed class NatsLinkTransport : ILinkTransport, IAsyncDisposable
         return (url.Host, url.Port);
     }
 
-    private NatsOpts Options(LinkLane lane) => _signIn(lane == LinkLane.Bulk && !SharesBulk).Options($"cheops {_self} to {_peer} {lane}") with
+    private NatsOpts Options(LinkLane lane) => _signIn(lane == LinkLane.Bulk && !SharesBulk)
+        .Options($"cheops {_self} to {_peer} {lane}") with
     {
         ReconnectJitter = TimeSpan.FromMilliseconds(50),
         WriterBufferSize = Bounds.FramePayloadSizeMax + 4096,
@@ -206,14 +207,16 @@ internal sealed class NatsLinkTransport : ILinkTransport, IAsyncDisposable
         var connection = Volatile.Read(ref _connections[(int)(lane == LinkLane.Bulk && _peerSharesBulk ? LinkLane.Control : lane)]);
 
         // With the server gone a publish would hang, and be sent long after: refuse it now.
-        if (connection is not { ConnectionState: NatsConnectionState.Open }) throw new NotSentException("the local nats-server is not connected");
+        if (connection is not { ConnectionState: NatsConnectionState.Open })
+            throw new NotSentException("the local nats-server is not connected");
         if (lane == LinkLane.Bulk && !SharesBulk && !_peerSharesBulk) await _probe.WaitAsync(connection, cancellation);
 
         // With a sign, the highest tokens are short: each heartbeat has one.
         var replyTo = token == 0 ? null : string.Create(CultureInfo.InvariantCulture, $"{_nobody}.{unchecked((long)token)}");
         try
         {
-            var sending = MessageCopy.PublishAsync(connection, NatsNames.Inbox(_peer, lane == LinkLane.Bulk), message, replyTo, cancellation);
+            var sending = MessageCopy.PublishAsync(
+                connection, NatsNames.Inbox(_peer, lane == LinkLane.Bulk), message, replyTo, cancellation);
             if (sending.IsCompletedSuccessfully) return;
             await sending.AsTask().WaitAsync(TimeSpan.FromMilliseconds(Bounds.LinkSendTimeMaxMs), _time, cancellation);
         }
@@ -238,10 +241,12 @@ internal sealed class NatsLinkTransport : ILinkTransport, IAsyncDisposable
             var most = TimeSpan.FromMilliseconds(Bounds.LinkSendTimeMaxMs);
             using var bound = new CancellationTokenSource(most, _time);
             _isCheckMissed = false;
-            await BulkProbe.SendAsync(connection, NatsNames.Inbox(_peer, lane == LinkLane.Bulk), _checkReply, bound.Token).WaitAsync(most, _time);
+            await BulkProbe.SendAsync(connection, NatsNames.Inbox(_peer, lane == LinkLane.Bulk), _checkReply, bound.Token)
+                .WaitAsync(most, _time);
             return !_isCheckMissed;
         }
-        catch (Exception e) when (e is NatsException or TimeoutException or OperationCanceledException or ObjectDisposedException or IOException)
+        catch (Exception e)
+            when (e is NatsException or TimeoutException or OperationCanceledException or ObjectDisposedException or IOException)
         {
             return null;
         }

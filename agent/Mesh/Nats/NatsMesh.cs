@@ -68,7 +68,8 @@ public sealed class NatsMesh : IAsyncDisposable
     private NatsLinkTransport MakeTransport(string peer) =>
         _transports[peer] = new NatsLinkTransport(_options.Site, peer, SharesBulk(peer), bulk => SignIn(peer, bulk), _time)
         {
-            Connecting = _options.NatsUrl is { } url && !IsMember(peer) ? new OperatorsServerNews(url, peer, line => _log(line, true)).Note : null,
+            Connecting =
+                _options.NatsUrl is { } url && !IsMember(peer) ? new OperatorsServerNews(url, peer, line => _log(line, true)).Note : null,
             Dead = () => MakeAnew(peer),
             Listening = (IsMember(peer) ? _membersServer : _server)?.Listening ?? Task.CompletedTask,
         };
@@ -83,7 +84,8 @@ public sealed class NatsMesh : IAsyncDisposable
     }
 
     private bool SharesBulk(string peer) =>
-        !IsMember(peer) && _options.SharesBulk && NatsConfiguration.Dials(_options, _options.Peers.First(candidate => candidate.Site == peer));
+        !IsMember(peer) && _options.SharesBulk
+        && NatsConfiguration.Dials(_options, _options.Peers.First(candidate => candidate.Site == peer));
 
     private bool IsMember(string peer) => _members is { } members && members.Peers.Any(one => one.Site == peer);
 
@@ -132,7 +134,9 @@ public sealed class NatsMesh : IAsyncDisposable
     /// server must be started again: for a site that this one dials, and for one that goes. One call at a time, after the start.
     /// </summary>
     /// <param name="peers">All peers.</param>
-    /// <exception cref="IOException">The server refuses its new configuration, or it would open the mesh to strangers; all stays as it was.</exception>
+    /// <exception cref="IOException">
+    /// The server refuses its new configuration, or it would open the mesh to strangers; all stays as it was.
+    /// </exception>
     public async Task ReloadAsync(ImmutableArray<MeshPeer> peers)
     {
         var before = _options;
@@ -148,7 +152,8 @@ public sealed class NatsMesh : IAsyncDisposable
         StartNode();
 
         // One that is dialed now and was not, or was and is not, has other links: it leaves and joins again.
-        await SetPeersAsync(peers.Where(peer => !before.Peers.Any(one => one.Site == peer.Site && NatsConfiguration.Dials(before, one) != NatsConfiguration.Dials(after, peer))));
+        await SetPeersAsync(peers.Where(peer => !before.Peers.Any(one =>
+            one.Site == peer.Site && NatsConfiguration.Dials(before, one) != NatsConfiguration.Dials(after, peer))));
         await SetPeersAsync(peers);
     }
 
@@ -164,7 +169,9 @@ public sealed class NatsMesh : IAsyncDisposable
         }
     }
 
-    /// <summary>What the server of the invited sites says of their port: null for nothing yet, empty when it listens, else why it does not.</summary>
+    /// <summary>
+    /// What the server of the invited sites says of their port: null for nothing yet, empty when it listens, else why it does not.
+    /// </summary>
     public string? MembersPort => _membersServer?.LeafPort;
 
     /// <summary>What is wrong with the server here that links a site, for a person; null for nothing.</summary>
@@ -219,8 +226,11 @@ public sealed class NatsMesh : IAsyncDisposable
         _members = members;
         StartNode();
 
-        // Who has the name of one that was removed is another site, with links of its own. Who is not taken any more also loses a link through others.
-        await SetAllPeersAsync(_options.Peers.Concat(members.Peers.Where(peer => before?.Peers.FirstOrDefault(one => one.Site == peer.Site) is not { } known || NatsConfiguration.IsSame(peer.Member, known.Member))));
+        // Who has the name of one that was removed is another site, with links of its own. Who is not taken any more also loses a link
+        // through others.
+        await SetAllPeersAsync(_options.Peers.Concat(members.Peers.Where(
+            peer => before?.Peers.FirstOrDefault(one => one.Site == peer.Site) is not { } known
+                || NatsConfiguration.IsSame(peer.Member, known.Member))));
         await SetPeersAsync(_options.Peers);
         await SetDoorsAsync([.. members.Doors.Select(door => door.Id)]);
     }
@@ -281,7 +291,8 @@ public sealed class NatsMesh : IAsyncDisposable
         };
         if (text.Length > 0) return false;
         var access = new NatsAccess(PortOf(options.NatsUrl!), PasswordOf(options.NatsUrl!)) { Host = options.NatsUrl!.Host };
-        text = NatsConfiguration.Generate(WithBulk(options), access, "Written by cheops mesh config, for the server that CHEOPS_NATS_URL names.");
+        text = NatsConfiguration.Generate(
+            WithBulk(options), access, "Written by cheops mesh config, for the server that CHEOPS_NATS_URL names.");
         return true;
     }
 

@@ -191,7 +191,8 @@ internal sealed partial class NatsServerProcess : IDisposable
             }
             catch (Win32Exception e)
             {
-                var message = $"{_options.NatsServer} or setpriv cannot be started ({e.Message}): install nats-server and util-linux, or set CHEOPS_NATS_SERVER";
+                var message = $"{_options.NatsServer} or setpriv cannot be started ({e.Message}): "
+                    + $"install nats-server and util-linux, or set CHEOPS_NATS_SERVER";
                 _log(message, true);
                 _firstStart.TrySetException(new IOException(message, e));
             }
@@ -291,7 +292,8 @@ internal sealed partial class NatsServerProcess : IDisposable
         if (line.Contains("Error listening on port", StringComparison.Ordinal)) _portTaken = true;
         if (line.Contains("Listening for client connections", StringComparison.Ordinal)) _listening.TrySetResult();
         if (line.Contains("Listening for leafnode connections", StringComparison.Ordinal)) _leafPort = "";
-        if (line.Contains("Error listening on leafnode port", StringComparison.Ordinal)) _leafPort = line[line.IndexOf("Error", StringComparison.Ordinal)..];
+        if (line.Contains("Error listening on leafnode port", StringComparison.Ordinal))
+            _leafPort = line[line.IndexOf("Error", StringComparison.Ordinal)..];
         if (line.Contains("Reloaded server configuration", StringComparison.Ordinal)) _reloaded?.TrySetResult();
         var now = Now;
         _log(line, false);
@@ -380,7 +382,9 @@ internal sealed partial class NatsServerProcess : IDisposable
         }
     }
 
-    /// <summary>Makes the server read its configuration and certificates again, and waits until it has: who signs in before that is refused.</summary>
+    /// <summary>
+    /// Makes the server read its configuration and certificates again, and waits until it has: who signs in before that is refused.
+    /// </summary>
     public Task ReloadAsync() => InTurnAsync(SignalReloadAsync);
 
     // One reload runs at a time, so that each confirmation is that of the last signal.

@@ -18,7 +18,8 @@ internal sealed class OffloadingStream : NetworkStream
     {
         await socket.ConnectAsync(host, port, cancellation);
 
-        // A yield in each read is not enough: the read may be complete before its caller awaits it, and the caller then stays on its thread.
+        // A yield in each read is not enough: the read may be complete before its caller awaits it, and the caller then stays on its
+        // thread.
         await Task.Yield();
         return new OffloadingStream(socket);
     }

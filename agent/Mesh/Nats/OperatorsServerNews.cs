@@ -18,6 +18,7 @@ internal sealed class OperatorsServerNews(Uri url, string peer, Action<string> w
         var server = $"the nats-server of CHEOPS_NATS_URL ({url.Authority})";
         warn(failure is null
             ? $"connected to {server}, for the link to {peer}"
-            : $"no connection to {server}, so {peer} is not linked: {failure}. Check that it runs with the configuration that 'cheops mesh config' prints");
+            : $"no connection to {server}, so {peer} is not linked: {failure}. Check that it runs with the configuration that 'cheops mesh "
+                + $"config' prints");
     }
 }

@@ -19,7 +19,8 @@ internal sealed class PeerAddresses(Func<string, CancellationToken, Task<IPAddre
     // Of a name with many, a few are enough to find one that answers.
     private const int AddressesMax = 4;
 
-    private volatile ImmutableDictionary<string, ImmutableArray<IPAddress>> _known = ImmutableDictionary<string, ImmutableArray<IPAddress>>.Empty;
+    private volatile ImmutableDictionary<string, ImmutableArray<IPAddress>> _known =
+        ImmutableDictionary<string, ImmutableArray<IPAddress>>.Empty;
 
     /// <summary>The options with the addresses that are known.</summary>
     public MeshOptions In(MeshOptions options) => options with { Addresses = _known };
@@ -29,7 +30,8 @@ internal sealed class PeerAddresses(Func<string, CancellationToken, Task<IPAddre
     public async Task<bool> RefreshAsync(MeshOptions options)
     {
         if (options.Tls is null) return false;
-        var names = options.Peers.Where(peer => NatsConfiguration.Dials(options, peer)).Select(peer => peer.Host).OfType<string>().Where(host => !IPAddress.TryParse(host, out _)).Distinct().ToArray();
+        var names = options.Peers.Where(peer => NatsConfiguration.Dials(options, peer)).Select(peer => peer.Host).OfType<string>()
+            .Where(host => !IPAddress.TryParse(host, out _)).Distinct().ToArray();
         if (names.Length == 0) return false;
         using var end = new CancellationTokenSource(PeerLookupMaxMs);
         var answers = await Task.WhenAll(names.Select(name => AskAsync(name, end.Token)));

@@ -3,7 +3,9 @@ using Cheops.Proto;
 
 namespace Cheops.Agent.Mesh.Nats;
 
-/// <summary>How long is waited before nats-server is started again: twice as long each time, and little again once it has run for long.</summary>
+/// <summary>
+/// How long is waited before nats-server is started again: twice as long each time, and little again once it has run for long.
+/// </summary>
 internal sealed class RestartPause
 {
     /// <summary>Longest pause before nats-server is started again.</summary>

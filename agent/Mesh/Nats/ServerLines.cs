@@ -97,10 +97,13 @@ internal sealed class ServerLines
     {
         var text = line[(line.IndexOf(UnknownSite, StringComparison.Ordinal) + UnknownSite.Length)..];
         var subject = text[..Math.Max(0, text.LastIndexOf(']'))].Trim('"');
-        var name = subject.Split(',', '+').Select(part => part.Trim()).FirstOrDefault(part => part.StartsWith("CN=", StringComparison.Ordinal))?[3..] ?? subject;
+        var name = subject.Split(',', '+').Select(part => part.Trim())
+            .FirstOrDefault(part => part.StartsWith("CN=", StringComparison.Ordinal))?[3..]
+            ?? subject;
         if (options.IsOfMembers)
         {
-            var known = options.Peers.FirstOrDefault(peer => peer.Member is { } member && (name == MemberLink.NameOf(member.Key, bulk: false) || name == MemberLink.NameOf(member.Key, bulk: true)));
+            var known = options.Peers.FirstOrDefault(peer => peer.Member is { } member
+                && (name == MemberLink.NameOf(member.Key, bulk: false) || name == MemberLink.NameOf(member.Key, bulk: true)));
             return known is null
                 ? $"a link from {name} is refused: no site known here has that key. "
                     + "If it is one of your sites, run 'cheops invite SITE --again'"
@@ -125,7 +128,8 @@ internal sealed class ServerLines
 
     // The subject of a certificate is its authority's choice: often the site's name alone.
     private static bool IsNameOf(string name, string site) =>
-        new[] { site, site + "-bulk", MeshTls.NameOf(site, bulk: false), MeshTls.NameOf(site, bulk: true) }.Contains(name, StringComparer.OrdinalIgnoreCase);
+        new[] { site, site + "-bulk", MeshTls.NameOf(site, bulk: false), MeshTls.NameOf(site, bulk: true) }
+            .Contains(name, StringComparer.OrdinalIgnoreCase);
 
     // A site that refuses the certificate of the one that dials says so to itself alone, and ends each connection at once.
     private string? Refusal(string line, TimeSpan now)
@@ -149,7 +153,9 @@ internal sealed class ServerLines
 
         // That the certificate has another name was told before. It need not have the address.
         if (ForgottenIn(line, options) is not null) return null;
-        if (line.IndexOf(NotReached, StringComparison.Ordinal) is > 0 and var begin && _reached.Contains(line[(begin + NotReached.Length)..].Split('"')[0])) return null;
+        if (line.IndexOf(NotReached, StringComparison.Ordinal) is > 0 and var begin
+            && _reached.Contains(line[(begin + NotReached.Length)..].Split('"')[0]))
+            return null;
         var text = line[(line.IndexOf("[ERR]", StringComparison.Ordinal) + "[ERR]".Length)..].Trim();
         if (text.IndexOf(": current time ", StringComparison.Ordinal) is > 0 and var time) text = text[..time];
         if (text.IndexOf(Connection, StringComparison.Ordinal) is > 0 and var end)
@@ -174,7 +180,9 @@ internal sealed class ServerLines
             if (dialed is null && options.IsOfMembers && HangUps.Any(words => what.EndsWith(words, StringComparison.Ordinal))) return null;
 
             // Of a connection that came in, the port is another one each time.
-            return dialed is not null ? $"{dialed.Site} ({address}): {what}" : $"{address[..Math.Max(0, address.LastIndexOf(':'))]}: {what}";
+            return dialed is not null
+                ? $"{dialed.Site} ({address}): {what}"
+                : $"{address[..Math.Max(0, address.LastIndexOf(':'))]}: {what}";
         }
 
         return WithoutAttempt(text);

@@ -11,7 +11,8 @@ namespace Cheops.Agent.Mesh.Nats;
 /// <param name="subscriptions">All that it has.</param>
 /// <param name="time">The clock.</param>
 /// <param name="stopping">Ends the checks.</param>
-internal sealed class SubscriptionCheck(NatsConnection connection, NatsSubscription[] subscriptions, TimeProvider time, CancellationToken stopping)
+internal sealed class SubscriptionCheck(
+    NatsConnection connection, NatsSubscription[] subscriptions, TimeProvider time, CancellationToken stopping)
 {
     // Longer than a reload takes.
     private static readonly TimeSpan Delay = TimeSpan.FromSeconds(2);
@@ -45,7 +46,8 @@ internal sealed class SubscriptionCheck(NatsConnection connection, NatsSubscript
             if (areThere) _reconnects = 0;
             else if (IsStill(connect) && ++_reconnects <= ReconnectsMax) await connection.ReconnectAsync();
         }
-        catch (Exception e) when (e is NatsException or TimeoutException or OperationCanceledException or ObjectDisposedException or IOException)
+        catch (Exception e)
+            when (e is NatsException or TimeoutException or OperationCanceledException or ObjectDisposedException or IOException)
         {
             // The connection has ended, or will be lost: the next one is checked by itself.
         }

@@ -23,7 +23,9 @@ internal sealed class BeatSchedule(Func<int, int, int> chance)
     /// <summary>Most ticks that lately were to be between two heartbeats.</summary>
     public int Longest => _told.Max();
 
-    /// <summary>How rare the heartbeats of a site are on links that nothing needs: so that there are few, however many links it has.</summary>
+    /// <summary>
+    /// How rare the heartbeats of a site are on links that nothing needs: so that there are few, however many links it has.
+    /// </summary>
     /// <param name="links">How many it has.</param>
     public static int RestOf(int links) => links <= Bounds.HeartbeatsAtRestMax ? Least : (links * Least / Bounds.HeartbeatsAtRestMax) + 1;
 

@@ -9,7 +9,9 @@ public enum LinkLane : byte
     Bulk,
 }
 
-/// <summary>Carries messages to and from the agent of one other site. Messages on one lane stay in order; some may be lost or late.</summary>
+/// <summary>
+/// Carries messages to and from the agent of one other site. Messages on one lane stay in order; some may be lost or late.
+/// </summary>
 public interface ILinkTransport
 {
     /// <summary>Whether this end has one link for both lanes; the peer is told.</summary>

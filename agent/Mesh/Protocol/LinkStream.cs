@@ -153,7 +153,8 @@ internal sealed class LinkStream : ByteTransport, ILine
             {
                 var isEnd = data.IsEmpty && _opening is null;
                 if (isEnd && (!ends || _ended)) return null;
-                var count = (int)Math.Min(data.Length, (_sent < Bounds.StreamControlSizeMax ? Bounds.StreamControlSizeMax : _limit) - _sent);
+                var count = (int)Math.Min(
+                    data.Length, (_sent < Bounds.StreamControlSizeMax ? Bounds.StreamControlSizeMax : _limit) - _sent);
                 if (count == 0 && !data.IsEmpty) break;
                 Queue(data[..count], isEnd);
                 data = data[count..];

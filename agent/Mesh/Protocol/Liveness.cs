@@ -23,13 +23,13 @@ internal enum LivenessChange : byte
 /// ours: both directions are known to work. Pure: times are handed in, in microseconds. Guarded by the link's lock.
 /// </summary>
 /// <remarks>
-/// Where a site has many links, those that nothing needs <em>rest</em>: each end beats as rarely as it tells, and the other one judges it by that.
-/// Whoever needs the link <em>asks</em> with each heartbeat, every second, and is answered at once. It judges by that, beginning when it asked
-/// first: so nothing has to be agreed on, and a lost message delays an answer only. A site that does not tell how rare its heartbeats are
-/// is older, or rests nowhere, and its links do not rest. A metered link rests in the same way.
-/// On a slow line the silence may be longer, and other frames keep a link up while its heartbeats wait behind them.
-/// A site that is down is tried after a quarter of the time that it has been down, at most as rarely as at rest. One that is heard again
-/// has all others tried at once. Services, errors, draining and the first replica are told out of turn.
+/// Where a site has many links, those that nothing needs <em>rest</em>: each end beats as rarely as it tells, and the other one judges it
+/// by that. Whoever needs the link <em>asks</em> with each heartbeat, every second, and is answered at once. It judges by that, beginning
+/// when it asked first: so nothing has to be agreed on, and a lost message delays an answer only. A site that does not tell how rare its
+/// heartbeats are is older, or rests nowhere, and its links do not rest. A metered link rests in the same way. On a slow line the silence
+/// may be longer, and other frames keep a link up while its heartbeats wait behind them. A site that is down is tried after a quarter of
+/// the time that it has been down, at most as rarely as at rest. One that is heard again has all others tried at once. Services, errors,
+/// draining and the first replica are told out of turn.
 /// </remarks>
 /// <param name="session">This process to the peer.</param>
 /// <param name="beats">When heartbeats go.</param>
@@ -184,10 +184,15 @@ internal sealed class Liveness(uint session, BeatSchedule beats)
         return true;
     }
 
-    /// <summary>Counts a tick; whether a heartbeat is due. One that is not heard is looked for the more rarely, the longer it has been away.</summary>
-    public bool IsDue(long now) => beats.Tick(_isQuick ? BeatSchedule.Least : IsUp ? int.MaxValue : (int)Math.Min(int.MaxValue, (now - _upUs) / (4000L * Bounds.LinkTickMs)));
+    /// <summary>
+    /// Counts a tick; whether a heartbeat is due. One that is not heard is looked for the more rarely, the longer it has been away.
+    /// </summary>
+    public bool IsDue(long now) => beats.Tick(
+        _isQuick ? BeatSchedule.Least : IsUp ? int.MaxValue : (int)Math.Min(int.MaxValue, (now - _upUs) / (4000L * Bounds.LinkTickMs)));
 
-    /// <summary>Whether a heartbeat should go out of turn: the peer asks, or both ends are to come up at once and not a second later.</summary>
+    /// <summary>
+    /// Whether a heartbeat should go out of turn: the peer asks, or both ends are to come up at once and not a second later.
+    /// </summary>
     public bool ShouldAnswer(LivenessChange change, bool asks, long now) =>
         (asks && now - _sentUs[_beat % (ulong)_sentUs.Length] >= Bounds.HeartbeatMs * 500L) || ShouldAnswer(change);
 
@@ -257,13 +262,14 @@ internal sealed class Liveness(uint session, BeatSchedule beats)
         return now - (lateMs * 1000) < awakeUs ? Math.Max(0, lateMs) * 1000 : 0;
     }
 
-    // Another agent of the peer's name is the next start of it, the one before it, or runs beside it with a copy of its data. The one that is
-    // there keeps the link for as long as it beats; what the one before it said last may come late.
+    // Another agent of the peer's name is the next start of it, the one before it, or runs beside it with a copy of its data. The one that
+    // is there keeps the link for as long as it beats; what the one before it said last may come late.
     private bool Follows(uint other, HeartbeatStatus status, long now)
     {
         // One that rests is asked first whether it is there.
         if (IsUp && !_isQuick) Ask(now);
-        var lives = status.Echo > 0 && status.Echo <= _beat && _beat - status.Echo < (ulong)_sentUs.Length && _sentUs[status.Echo % (ulong)_sentUs.Length] > _renewedUs;
+        var lives = status.Echo > 0 && status.Echo <= _beat && _beat - status.Echo < (ulong)_sentUs.Length
+            && _sentUs[status.Echo % (ulong)_sentUs.Length] > _renewedUs;
         var isFormer = other == _formerSession;
         if (!IsBeating(now)) return !status.IsSecond && (lives || !isFormer);
         if (!lives) return false;
@@ -351,7 +357,8 @@ internal sealed class Liveness(uint session, BeatSchedule beats)
 
     // To be asked gives nobody more time than rest does.
     private bool IsSilent(long sinceUs, long now, int rest) =>
-        sinceUs < 0 || now - Math.Max(sinceUs, _awakeUs) > SilenceOf(rest) || (_isQuick && now - Math.Max(sinceUs, _askedUs) > SilenceMaxUs);
+        sinceUs < 0 || now - Math.Max(sinceUs, _awakeUs) > SilenceOf(rest)
+        || (_isQuick && now - Math.Max(sinceUs, _askedUs) > SilenceMaxUs);
 
     private void OnEcho(long now, long sentUs, ulong heldUs)
     {

@@ -16,7 +16,8 @@ internal static class ResetReason
     public static (LinkError Error, string Detail) Read(ReadOnlySpan<byte> payload)
     {
         var error = payload.Length > 0 && payload[0] <= (byte)LinkError.LinkLost ? (LinkError)payload[0] : LinkError.Reset;
-        var detail = payload.Length > 1 ? Encoding.UTF8.GetString(payload[1..Math.Min(payload.Length, ResetDetailSizeMax)]) : "no reason given";
+        var detail =
+            payload.Length > 1 ? Encoding.UTF8.GetString(payload[1..Math.Min(payload.Length, ResetDetailSizeMax)]) : "no reason given";
         return (error, Printable(detail));
     }
 

@@ -7,9 +7,9 @@ using Cheops.Proto;
 namespace Cheops.Agent.Mesh.Relaying;
 
 /// <summary>
-/// Sites that are known and have no lasting link. Whoever wants one waits until there is a link, through a site that both are linked with; it
-/// ends when nothing uses it (<see cref="RelayedLinks"/>). Meanwhile a site counts as it was heard last, and one that was never heard as up,
-/// until a try shows that it is not there.
+/// Sites that are known and have no lasting link. Whoever wants one waits until there is a link, through a site that both are linked with;
+/// it ends when nothing uses it (<see cref="RelayedLinks"/>). Meanwhile a site counts as it was heard last, and one that was never heard as
+/// up, until a try shows that it is not there.
 /// </summary>
 /// <remarks>
 /// The caller asks the other site for its certificate, through the site between. A site that was not heard since the start, or was found to
@@ -82,7 +82,8 @@ internal sealed class OccasionalLinks(RelayedLinks relayed, IMesh mesh, Action a
             var next = new Dictionary<string, Known>(StringComparer.Ordinal);
             foreach (var site in sites)
             {
-                var known = _sites.GetValueOrDefault(site.Told.Name) is { } before && before.Site.Key == site.Key ? before : new Known(site);
+                var known =
+                    _sites.GetValueOrDefault(site.Told.Name) is { } before && before.Site.Key == site.Key ? before : new Known(site);
                 next[site.Told.Name] = known;
                 known.Site = site;
                 if (known.Status.Through.Length == 0) known.Status = Idle(known, known.AwayMs > 0 ? known.Status.Reason : "");
@@ -146,7 +147,8 @@ internal sealed class OccasionalLinks(RelayedLinks relayed, IMesh mesh, Action a
         lock (_gate)
         {
             // Those who ask just after it was found to be away need not wait for the same again.
-            if (known.Site.Told.State != SiteState.Up || known.AwayMs > Bounds.RelayPauseMaxMs - Bounds.HeartbeatMs) throw Away(name, known.Status.Reason);
+            if (known.Site.Told.State != SiteState.Up || known.AwayMs > Bounds.RelayPauseMaxMs - Bounds.HeartbeatMs)
+                throw Away(name, known.Status.Reason);
             making = known.Making ??= MakeAsync(name, known);
         }
 
@@ -256,16 +258,21 @@ internal sealed class OccasionalLinks(RelayedLinks relayed, IMesh mesh, Action a
     }
 
     /// <summary>Looks who is to be tried again. Called every <see cref="Bounds.HeartbeatMs"/>.</summary>
-    /// <param name="partners">The sites with which this one has something in common: these have to hear that it is back, and it that they are.</param>
+    /// <param name="partners">
+    /// The sites with which this one has something in common: these have to hear that it is back, and it that they are.
+    /// </param>
     public void Tick(IReadOnlySet<string> partners)
     {
         lock (_gate)
         {
             foreach (var name in partners)
             {
-                if (!_sites.TryGetValue(name, out var known) || known.At < 0 || known.Making is not null || known.Site.Told.State != SiteState.Up) continue;
+                if (!_sites.TryGetValue(name, out var known) || known.At < 0 || known.Making is not null
+                    || known.Site.Told.State != SiteState.Up)
+                    continue;
                 var isStranger = known.Status.Incarnation.Length == 0 && known.AwayMs == 0;
-                if (isStranger || (known.AwayMs > 0 && known.AwayMs <= Math.Max(1, Bounds.RelayPauseMaxMs - known.PauseMs))) known.Making = MakeAsync(name, known);
+                if (isStranger || (known.AwayMs > 0 && known.AwayMs <= Math.Max(1, Bounds.RelayPauseMaxMs - known.PauseMs)))
+                    known.Making = MakeAsync(name, known);
             }
 
             foreach (var known in _sites.Values)

@@ -44,8 +44,8 @@ internal sealed class RelayedParts
 
 /// <summary>
 /// Links to sites that this one does not reach, each through one other site that both reach. A link has sessions of its own beside the
-/// direct one, which goes on trying: as soon as that is up, what is new goes directly, and the other link ends when nothing uses it. Where there
-/// is to be no direct one (<see cref="OccasionalLinks"/>), a link ends when nothing has used it for as long.
+/// direct one, which goes on trying: as soon as that is up, what is new goes directly, and the other link ends when nothing uses it. Where
+/// there is to be no direct one (<see cref="OccasionalLinks"/>), a link ends when nothing has used it for as long.
 /// </summary>
 internal sealed class RelayedLinks(RelayedParts parts)
 {
@@ -110,7 +110,9 @@ internal sealed class RelayedLinks(RelayedParts parts)
     private Link? Current(string peer)
     {
         var link = _links.GetValueOrDefault(peer);
-        return link is { Session.IsUp: true } ? link : _former.Keys.FirstOrDefault(one => one.Session.Peer == peer && one.Session.IsUp) ?? link;
+        return link is { Session.IsUp: true }
+            ? link
+            : _former.Keys.FirstOrDefault(one => one.Session.Peer == peer && one.Session.IsUp) ?? link;
     }
 
     /// <summary>Whether there is a link to a site, or one is coming.</summary>
@@ -163,7 +165,8 @@ internal sealed class RelayedLinks(RelayedParts parts)
         }
     }
 
-    // The caller ends what is not needed, so that both ends do not do it at different times; what does not come up, or falls silent, ends at both.
+    // The caller ends what is not needed, so that both ends do not do it at different times; what does not come up, or falls silent, ends
+    // at both.
     private void Tick(Link link)
     {
         link.Session.Tick(isNeeded: true);
@@ -186,7 +189,8 @@ internal sealed class RelayedLinks(RelayedParts parts)
     {
         var (before, now) = (link.Traffic, link.Session.Traffic);
         link.Traffic = now;
-        return link.Session.StreamCount == 0 && (parts.Direct(link.Session.Peer) is { } direct && !_former.ContainsKey(link) ? direct.IsUp : before == now);
+        return link.Session.StreamCount == 0
+            && (parts.Direct(link.Session.Peer) is { } direct && !_former.ContainsKey(link) ? direct.IsUp : before == now);
     }
 
     private void Look(string peer, IMesh mesh)
@@ -271,7 +275,8 @@ internal sealed class RelayedLinks(RelayedParts parts)
         if (!_former.TryRemove(link, out _) && !isCurrent) return;
 
         // Another way is looked for at once.
-        if (isCurrent && link.Session.IsUp && parts.Direct(link.Session.Peer) is not null) _searches[link.Session.Peer] = new Search { LeftMs = 0 };
+        if (isCurrent && link.Session.IsUp && parts.Direct(link.Session.Peer) is not null)
+            _searches[link.Session.Peer] = new Search { LeftMs = 0 };
         link.Session.End(why);
         link.Transport.Abort();
         link.Carrier?.AddCarriers(-1);
@@ -319,7 +324,8 @@ internal sealed class RelayedLinks(RelayedParts parts)
         ByteTransport? onwards = null;
         try
         {
-            if (_relay is not null && parts.Direct(to) is { } link) onwards = BytesOf(link.OpenStream(new StreamHead { Service = Service, Scope = to, ClientAddress = from }));
+            if (_relay is not null && parts.Direct(to) is { } link)
+                onwards = BytesOf(link.OpenStream(new StreamHead { Service = Service, Scope = to, ClientAddress = from }));
         }
         catch (IOException)
         {
@@ -333,7 +339,9 @@ internal sealed class RelayedLinks(RelayedParts parts)
             return;
         }
 
-        if (!_hasRelayed) parts.Warn($"{from} and {to} are linked through this site: it relays up to {parts.Limits!.MegabytesPerSecond} MB/s for others (CHEOPS_RELAY)");
+        if (!_hasRelayed)
+            parts.Warn($"{from} and {to} are linked through this site: it relays up to {parts.Limits!.MegabytesPerSecond} MB/s for others "
+                + $"(CHEOPS_RELAY)");
         _hasRelayed = true;
         Heartbeats?[] carriers = [parts.Direct(from)?.Beats, parts.Direct(to)?.Beats];
         foreach (var carrier in carriers) carrier?.AddCarriers(1);

@@ -18,12 +18,16 @@ public static class ProfileInference
 
     /// <summary>Infers a profile of one service.</summary>
     /// <param name="applications">They give the conventions, which the profile need not state.</param>
-    /// <param name="openApi">The document, OpenAPI 3 or Swagger 2 in JSON or YAML, in any encoding that <see cref="WrittenText"/> knows.</param>
+    /// <param name="openApi">
+    /// The document, OpenAPI 3 or Swagger 2 in JSON or YAML, in any encoding that <see cref="WrittenText"/> knows.
+    /// </param>
     /// <param name="name">The profile's name.</param>
     /// <param name="service">The service's name, as in the settings.</param>
     /// <param name="leftOut">The document's paths of which the profile says nothing.</param>
     /// <returns>The profile's JSON, which <see cref="ProfileReader"/> takes, with a line feed at its end.</returns>
-    /// <exception cref="FormatException">The document is too large, neither JSON nor YAML, no OpenAPI, or describes no collection.</exception>
+    /// <exception cref="FormatException">
+    /// The document is too large, neither JSON nor YAML, no OpenAPI, or describes no collection.
+    /// </exception>
     public static string Infer(
         ApplicationCatalog applications, ReadOnlyMemory<byte> openApi, string name, string service, out ImmutableArray<string> leftOut)
     {

@@ -7,7 +7,10 @@ using YamlDotNet.Core.Events;
 
 namespace Cheops.Agent.Profiles.Inference;
 
-/// <summary>Turns a YAML document into JSON: what OpenAPI documents are made of (texts, true and false, lists, mappings), with anchors and merge keys.</summary>
+/// <summary>
+/// Turns a YAML document into JSON: what OpenAPI documents are made of (texts, true and false, lists, mappings), with anchors and merge
+/// keys.
+/// </summary>
 /// <remarks>Numbers become texts: nobody here counts with them, and <c>1.10</c> stays what it was.</remarks>
 internal sealed class YamlJson
 {
@@ -81,9 +84,12 @@ internal sealed class YamlJson
     // Of the event that is current: a text, a list, a dictionary, true, false or null.
     private object? ReadNode(int depth)
     {
-        if (depth > DepthMax) throw new FormatException($"the document is nested deeper than {DepthMax} levels at line {_parser.Current!.Start.Line}");
+        if (depth > DepthMax)
+            throw new FormatException($"the document is nested deeper than {DepthMax} levels at line {_parser.Current!.Start.Line}");
         if (_parser.Current is AnchorAlias alias)
-            return _anchors.TryGetValue(alias.Value, out var known) ? known : throw new FormatException($"line {alias.Start.Line} refers to *{alias.Value}, which is not defined before it");
+            return _anchors.TryGetValue(alias.Value, out var known)
+                ? known
+                : throw new FormatException($"line {alias.Start.Line} refers to *{alias.Value}, which is not defined before it");
         // The parser leaves out nodes of some texts, such as a key after a tab.
         if (_parser.Current is not NodeEvent { Anchor: var anchor })
             throw new FormatException($"the document is not YAML at line {_parser.Current?.Start.Line}");
@@ -120,7 +126,8 @@ internal sealed class YamlJson
             if (_parser.Current is not Scalar key)
                 throw new FormatException($"line {_parser.Current!.Start.Line} has a key that is not a string");
             Next();
-            if (!mapping.TryAdd(key.Value, ReadNode(depth + 1))) throw new FormatException($"line {key.Start.Line}: '{key.Value}' occurs twice");
+            if (!mapping.TryAdd(key.Value, ReadNode(depth + 1)))
+                throw new FormatException($"line {key.Start.Line}: '{key.Value}' occurs twice");
         }
 
         // What the mapping says itself comes before what is merged into it, and the first merged before the next.

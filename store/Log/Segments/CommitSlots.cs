@@ -107,7 +107,10 @@ internal sealed class CommitSlots : ILogCommitManager
         Write(rest.Point, rest.Data);
     }
 
-    /// <summary>Makes a commit that FASTER is to find when it is opened: the log ends at <paramref name="point"/>. No slot tells of it before <see cref="Keep"/>.</summary>
+    /// <summary>
+    /// Makes a commit that FASTER is to find when it is opened: the log ends at <paramref name="point"/>. No slot tells of it before
+    /// <see cref="Keep"/>.
+    /// </summary>
     public void Assume(LogExtent point)
     {
         lock (_gate)

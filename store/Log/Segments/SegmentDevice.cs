@@ -42,7 +42,8 @@ internal sealed class SegmentDevice : StorageDeviceBase
     public void Post(Action action) => Enqueue(action);
 
     public override unsafe void WriteAsync(
-        IntPtr sourceAddress, int segmentId, ulong destinationAddress, uint numBytesToWrite, DeviceIOCompletionCallback callback, object context) =>
+        IntPtr sourceAddress, int segmentId, ulong destinationAddress, uint numBytesToWrite, DeviceIOCompletionCallback callback,
+        object context) =>
         Enqueue(() =>
         {
             try
@@ -63,7 +64,8 @@ internal sealed class SegmentDevice : StorageDeviceBase
 
     // Reads do not wait behind writes, nor on the thread that asks.
     public override unsafe void ReadAsync(
-        int segmentId, ulong sourceAddress, IntPtr destinationAddress, uint readLength, DeviceIOCompletionCallback callback, object context) =>
+        int segmentId, ulong sourceAddress, IntPtr destinationAddress, uint readLength, DeviceIOCompletionCallback callback,
+        object context) =>
         ThreadPool.UnsafeQueueUserWorkItem(
             _ =>
             {
