@@ -7,6 +7,7 @@ using Cheops.Agent.Health;
 using Cheops.Agent.Logging;
 using Cheops.Agent.Redirection;
 using Cheops.Agent.Settings;
+using Cheops.Agent.Support;
 using Cheops.Proto;
 using Microsoft.Extensions.Logging;
 
@@ -21,7 +22,8 @@ internal sealed partial class AgentHealth(
     private const int AlertPauseMs = 5_000;
 
     /// <summary>A site that was not heard for longer is never shown as up.</summary>
-    public static readonly TimeSpan SilentAfter = TimeSpan.FromMilliseconds(Bounds.HeartbeatMs * (Bounds.HeartbeatsMissedMax + 1));
+    public static readonly TimeSpan SilentAfter =
+        TimeSpan.FromMilliseconds((Bounds.HeartbeatMs * (Bounds.HeartbeatsMissedMax + 1)) + Timeouts.LinkSlackMs);
 
     private readonly ILogger _log = context.Log.CreateLogger("alerts");
     private readonly LocalService[] _services = [.. services.OrderBy(static service => service.Name, StringComparer.Ordinal)];

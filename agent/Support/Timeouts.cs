@@ -85,4 +85,7 @@ public static class Timeouts
     internal static int ReplicaWaitMs => Bounds.ReplicaWaitMaxMs + SlackMs;
 
     internal static int ServiceLookMs => ServiceLookTimeMaxMs + SlackMs;
+
+    /// <summary>What is added to the time for which another site may be silent, and by which its frames may be late.</summary>
+    internal static int LinkSlackMs => SlackMs;
 }

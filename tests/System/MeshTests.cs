@@ -74,6 +74,7 @@ public sealed class MeshTests(ITestOutputHelper output) : IAsyncLifetime
             ["CHEOPS_DATA"] = Path.Combine(_directory, $"data{host}"),
         };
         _certificates.SetUp($"Site{host}", settings);
+        Slack.Remove(settings);
         return Daemon.Start([Places.Cheops, "agent"], settings, _network.Of(host));
     }
 

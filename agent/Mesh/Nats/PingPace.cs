@@ -1,3 +1,4 @@
+using Cheops.Agent.Support;
 using Cheops.Proto;
 
 namespace Cheops.Agent.Mesh.Nats;
@@ -21,7 +22,8 @@ internal sealed record Pings(int Seconds, int Unanswered)
 
         // The pings of two lanes cost more than the heartbeats do.
         var seconds = Math.Max(least, Math.Min((int)heartbeat.TotalSeconds * 4 / 3, NatsPingMaxS));
-        return new Pings(seconds, isSlow ? (Bounds.NatsPatienceS + seconds - 1) / seconds : 1);
+        var patienceS = (isSlow ? Bounds.NatsPatienceS : NatsPingMinS) + (Timeouts.LinkSlackMs / 1000);
+        return new Pings(seconds, (patienceS + seconds - 1) / seconds);
     }
 }
 

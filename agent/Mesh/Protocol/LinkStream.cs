@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Cheops.Agent.Support;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
 using Cheops.Proto.Links;
@@ -185,7 +186,7 @@ internal sealed class LinkStream : ByteTransport, ILine
             Data = data,
             Offset = _sent,
             IsEnd = isEnd,
-            TimeToLiveMs = OpenTimeMaxMs,
+            TimeToLiveMs = (uint)(OpenTimeMaxMs + Timeouts.LinkSlackMs),
         };
         (_opening, _sent) = (null, _sent + data.Length);
         _link.Queues.Add(_writing, now);

@@ -1,3 +1,4 @@
+using Cheops.Agent.Support;
 using Cheops.Proto;
 using Cheops.Proto.Links;
 
@@ -163,7 +164,7 @@ internal sealed class Liveness(uint session, BeatSchedule beats)
         {
             Kind = FrameKind.Heartbeat,
             Offset = _beat,
-            TimeToLiveMs = (uint)((Bounds.HeartbeatMs * Bounds.HeartbeatsMissedMax * Patience) + (SlackUs / 1000)),
+            TimeToLiveMs = (uint)((Bounds.HeartbeatMs * Bounds.HeartbeatsMissedMax * Patience) + (SlackUs / 1000) + Timeouts.LinkSlackMs),
             ToSession = IsSilent(SignUs, now, _peerRest) ? 0 : PeerSession,
         };
         return (frame, status with
@@ -352,7 +353,7 @@ internal sealed class Liveness(uint session, BeatSchedule beats)
     private long SilenceOf(int rest)
     {
         var ticks = (Math.Max(BeatSchedule.Least, rest) + (BeatSchedule.Least * (Patience - 1))) * Bounds.HeartbeatsMissedMax;
-        return ((ticks - 1) * Bounds.LinkTickMs * 1000L) + SlackUs;
+        return ((((ticks - 1) * Bounds.LinkTickMs) + Timeouts.LinkSlackMs) * 1000L) + SlackUs;
     }
 
     // To be asked gives nobody more time than rest does.

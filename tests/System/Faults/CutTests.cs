@@ -64,6 +64,7 @@ public sealed class CutTests
     {
         var site = new Site($"Site{number}", NetworkNamespaces.AddressOf(number)) { NetworkNamespace = hosts.Of(number) };
         site.Services.Add(new FrontedService("api", "http://127.0.0.1:9000", 18000));
+        Slack.Remove(site);
         return site;
     }
 
