@@ -1,103 +1,152 @@
 namespace Cheops.Tests.Simulation.Checkers;
 
 /// <summary>A reason for which a judge lets pass what would break a promise.</summary>
+/// <remarks>
+/// Each one's remarks say how the user learns of the case, or why the result is right. <i>A limit</i> has a row in <c>docs/limits.md</c>.
+/// </remarks>
 public enum Allowance
 {
-    /// <summary>A resource stays its site's own, since only a lost disk knew of it.</summary>
+    /// <summary>A resource stays its site's own, since only a lost disk knew of its create.</summary>
+    /// <remarks>Nobody can be told. A limit.</remarks>
     OwnAfterLoss,
 
-    /// <summary>A resource stays its site's own, since a conflict tells its create as in doubt.</summary>
-    OwnAfterDoubt,
+    /// <summary>A site has a second resource, since only its lost disk knew the id of the first.</summary>
+    /// <remarks>Nobody is told. A limit.</remarks>
+    DuplicateAfterLoss,
 
-    /// <summary>A replica is told to differ: a lost disk had its values or limits, it refuses a value, or has the name itself.</summary>
-    ToldApart,
-
-    /// <summary>A change is lost that only a lost disk had.</summary>
+    /// <summary>A change is lost that no other site had executed when its site lost its disk.</summary>
+    /// <remarks>Nobody may be told. A limit.</remarks>
     LostWithDisk,
 
-    /// <summary>An action has not run at a site, and a conflict names its request.</summary>
-    ActionTold,
-
-    /// <summary>A removal does not show, and a conflict has it: as that field from that user, or as a document without the field.</summary>
-    RemovalTold,
-
-    /// <summary>A change has gone with its container before a read could find it again, and a conflict names its request.</summary>
-    ChangeTold,
-
-    /// <summary>A removal does not show, since its whole resource is deleted.</summary>
-    RemovalDeleted,
-
-    /// <summary>A create has gone with its container, and a conflict has it.</summary>
-    CreateTold,
-
-    /// <summary>A conflict names a request whose outcome a site with faults of its own could not know.</summary>
-    ConflictOfDoubt,
-
-    /// <summary>A conflict has a value that a request from a stale read has written or replaced.</summary>
-    ConflictOfStaleWrite,
-
-    /// <summary>A conflict has what a controller wrote between the two reads around an action.</summary>
-    ConflictOfController,
-
-    /// <summary>A conflict names an action that a site has refused while it caught up, without a value that was replaced since.</summary>
-    ConflictOfReplacedValue,
-
-    /// <summary>Changes in turn have met, since a site has forgotten which it had.</summary>
+    /// <summary>Changes in turn have met, since a site of the resource has forgotten which of them it had.</summary>
+    /// <remarks>Conflicts tell what was not kept.</remarks>
     ConflictAfterLoss,
 
-    /// <summary>Changes in turn have met the deletion of their container.</summary>
-    ConflictWithContainer,
-
-    /// <summary>A request from a stale read has brought back the value of a setter.</summary>
-    StaleSetter,
-
-    /// <summary>An element that one user adds anew is written with newer values of other users that the site has accepted.</summary>
-    ElementAddedAnew,
-
-    /// <summary>The agent's own user writes after a loss of data, where no user's request is left.</summary>
+    /// <summary>The agent's own user writes after a loss of data, since no user's request is left.</summary>
+    /// <remarks>The result is right: it writes only values that a replica has had.</remarks>
     AgentAfterLoss,
 
-    /// <summary>The agent's own user writes nothing but a site's own value back, as its request is not kept.</summary>
-    AgentRestoresOwn,
+    /// <summary>A resource stays its site's own, since a fault has left its create in doubt.</summary>
+    /// <remarks>A conflict names the create.</remarks>
+    OwnAfterDoubt,
 
-    /// <summary>A request gets 503 while its container is deleted.</summary>
+    /// <summary>An action has not run at a site, as when both sites sell the last item.</summary>
+    /// <remarks>A conflict names its request.</remarks>
+    ActionTold,
+
+    /// <summary>The removal of a field has lost to another change.</summary>
+    /// <remarks>A conflict has it: as that field, or as a document without the field.</remarks>
+    RemovalTold,
+
+    /// <summary>A change has gone with its container before a read could find its value.</summary>
+    /// <remarks>A conflict names its request.</remarks>
+    ChangeTold,
+
+    /// <summary>A create has gone with a container whose deletion did not know of it.</summary>
+    /// <remarks>A conflict has its document or request.</remarks>
+    CreateTold,
+
+    /// <summary>A site with faults of its own cannot know the outcome of a request.</summary>
+    /// <remarks>The conflict names that request.</remarks>
+    ConflictOfDoubt,
+
+    /// <summary>A client has sent back a stale value of a field that it did not mean to change, so two changes have met.</summary>
+    /// <remarks>The conflict is of that field.</remarks>
+    ConflictOfStaleWrite,
+
+    /// <summary>A controller has written between the two reads around an action, so its value passes for the action's.</summary>
+    /// <remarks>The conflict is of the controller's field.</remarks>
+    ConflictOfController,
+
+    /// <summary>
+    /// A site that catches up after a fault has skipped a value that was replaced since, and refused an action that needed it.
+    /// </summary>
+    /// <remarks>The conflict names the action.</remarks>
+    ConflictOfReplacedValue,
+
+    /// <summary>Changes in turn have met the deletion of their container.</summary>
+    /// <remarks>The conflict has the document, a request, or a field that was changed.</remarks>
+    ConflictWithContainer,
+
+    /// <summary>A replica differs, since its site refuses a value, has the name itself, or a disk with its values was lost.</summary>
+    /// <remarks>The API says <c>differs</c>, <c>missing</c> or <c>failed</c>.</remarks>
+    ToldApart,
+
+    /// <summary>A site of <c>&amp;~</c> refuses a request, since some site has deleted the resource's container.</summary>
+    /// <remarks>The client gets 503.</remarks>
     MeetsDeletion,
 
-    /// <summary>A change with <c>only</c> has no response, so its site may not know the value as its own.</summary>
-    OnlyInDoubt,
+    /// <summary>A deletion has passed a third site, and waits for an earlier change that only the cut link can bring.</summary>
+    /// <remarks>The list of operations says what it waits for.</remarks>
+    DeletionBehindCut,
 
-    /// <summary>A site's people have put a resource of their own in the place of the replica.</summary>
+    /// <summary>
+    /// A site's people have put their own resource in the place of the replica, so the site leaves out or breaks off a change.
+    /// </summary>
+    /// <remarks>The list of operations never calls a change applied that the service has not begun.</remarks>
     Meddled,
 
-    /// <summary>A site has not executed an earlier create or deletion of the resource.</summary>
+    /// <summary>A site leaves out a change, since it has refused the resource's create, or has not followed its deletion.</summary>
+    /// <remarks>That earlier operation has failed there, or its client has had no clear response.</remarks>
     NoReplica,
 
-    /// <summary>A site leaves out a change, since a later deletion was accepted or executed.</summary>
-    RemovedLater,
-
-    /// <summary>A site is told as done with a change while a later deletion is under way.</summary>
-    BeingRemoved,
-
-    /// <summary>A site leaves out a change whose number names something else there.</summary>
+    /// <summary>A site leaves out a change whose number names another resource there.</summary>
+    /// <remarks>The operation is <c>failed</c> until a person skips it.</remarks>
     Unfit,
 
-    /// <summary>A divided resource is not where its operator was last told, since a move has had no clear end.</summary>
+    /// <summary>One site of a divided resource may have a share or not, since its move has had no clear end.</summary>
+    /// <remarks>The administrator has got an error or no response. The shares still add up.</remarks>
     MoveInDoubt,
 
-    /// <summary>A list has a resource twice or not at all while that comes to a site or leaves one.</summary>
-    ListedWhileMoving,
-
-    /// <summary>A value that a site refuses from its author comes there in a copy that a client has asked for.</summary>
-    AskedCopy,
-
-    /// <summary>A change is told as left out at a site that has executed it, with the remark that it may have.</summary>
+    /// <summary>A change is told as skipped at a site that has executed it, since a deletion came before the agent could check.</summary>
+    /// <remarks>The operation says that it may have been executed.</remarks>
     SkippedMayBeDone,
 
-    /// <summary>A replica of <c>&amp;~</c> counts more pending changes than are listed, as those without a request are not.</summary>
+    /// <summary>The removal of a field does not show, since the whole resource is deleted everywhere.</summary>
+    /// <remarks>So the field is gone too.</remarks>
+    RemovalDeleted,
+
+    /// <summary>A site leaves out a change, since a later deletion was accepted or executed.</summary>
+    /// <remarks>So nothing of the change would remain.</remarks>
+    RemovedLater,
+
+    /// <summary>
+    /// A site is told as done with a change that its service has begun, since a later deletion does not wait for its end.
+    /// </summary>
+    /// <remarks>So nothing of the change would remain.</remarks>
+    BeingRemoved,
+
+    /// <summary>A field has an earlier value again, since a person has deleted what a create in doubt had made.</summary>
+    /// <remarks>The replica is a new one, which begins with the create.</remarks>
+    TakenBack,
+
+    /// <summary>
+    /// A stale write has changed the field that actions such as <c>start</c> set, and the winning action's value is written again.
+    /// </summary>
+    /// <remarks>The site's service has accepted that value before.</remarks>
+    StaleSetter,
+
+    /// <summary>A user's request adds a list element anew, with another user's newer value.</summary>
+    /// <remarks>The site's service has accepted that value before.</remarks>
+    ElementAddedAnew,
+
+    /// <summary>The agent's own user writes a site's own value back, since the request with <c>only</c> is not kept.</summary>
+    /// <remarks>It changes nothing else.</remarks>
+    AgentRestoresOwn,
+
+    /// <summary>A value that a site refuses from its author comes there in a copy that another user has asked for.</summary>
+    /// <remarks>The service judges that user, as <c>docs/security.md</c> says.</remarks>
+    AskedCopy,
+
+    /// <summary>
+    /// A replica of <c>&amp;~</c> counts more pending changes than are listed, since only those with a request are listed.
+    /// </summary>
+    /// <remarks>The replica is behind, as told. At rest the count is 0.</remarks>
     PendingWithoutRequest,
 
-    /// <summary>A deletion has passed a third site, and waits for an earlier change that only the cut link can bring.</summary>
-    DeletionBehindCut,
+    /// <summary>A joined list lacks a resource, or has it once for each site, while that comes to a site or leaves one.</summary>
+    /// <remarks>Nobody is told. A limit.</remarks>
+    ListedWhileMoving,
 }
 
 /// <summary>The allowances that the judges of one world have made. Each counts once for each request that it excuses.</summary>

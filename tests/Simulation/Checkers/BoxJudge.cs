@@ -74,12 +74,11 @@ public sealed class BoxJudge(Allowances allowances)
     public string? JudgeApplied(string site, string deed, long now)
     {
         if (Find(deed) is not { Act: not BoxAct.Remove } asked) return null;
-        var lie = _done.LastOrDefault(one => one.Site == site && one.Deed == deed) is not { } done ? $"{deed} is told as applied at {site}, whose service has not begun it"
-            : done.EndsAt > now ? $"{deed} is told as applied at {site}, whose service has not finished it"
-            : null;
-        return lie is null || IsDisturbed(site, asked) || allowances.Excuse(Allowance.BeingRemoved, deed, RemovalsAfter(asked).Any())
+        if (_done.LastOrDefault(one => one.Site == site && one.Deed == deed) is not { } done)
+            return $"{deed} is told as applied at {site}, whose service has not begun it";
+        return done.EndsAt <= now || IsMeddled(site, asked) || allowances.Excuse(Allowance.BeingRemoved, deed, RemovalsAfter(asked).Any())
             ? null
-            : lie;
+            : $"{deed} is told as applied at {site}, whose service has not finished it";
     }
 
     /// <summary>What is broken when all has come to rest.</summary>
@@ -98,18 +97,23 @@ public sealed class BoxJudge(Allowances allowances)
         {
             if (deed.IsAskable && deed.RefusedBy.Count > 0) yield return new Violation("asked first", $"{deed.Id} on {deed.Box} was accepted, and {string.Join(", ", deed.RefusedBy)} would have refused it");
             var lacking = deed.Sites.Except(deed.RefusedBy).Where(site => deed.Act != BoxAct.Remove && !IsDone(site, deed.Id));
-            foreach (var site in lacking.Where(site => !IsDisturbed(site, deed) && !IsRemovedAfter(deed)))
+            foreach (var site in lacking.Where(site => !IsMeddled(site, deed) && !HasNoReplica(site, deed) && !IsRemovedAfter(deed)))
                 yield return new Violation("nothing sent too early is lost", $"{deed.Id} on {deed.Box} was accepted, and never carried out at {site}");
         }
     }
 
     private string NameOf(BoxDone done) => done.Deed.Length == 0 ? "an agent" : Find(done.Deed) is { } deed ? $"{deed.Id} on {deed.Box}" : done.Deed;
 
-    // There may rightly be no replica: the site's people have one of their own, or it was refused there, or what was there before could not be removed.
-    private bool IsDisturbed(string site, BoxDeed deed) =>
-        allowances.Excuse(Allowance.Meddled, deed.Id, _meddled.Contains((site, deed.Box)))
-        || allowances.Excuse(Allowance.NoReplica, deed.Id, _order.TakeWhile(id => id != deed.Id).Select(id => _deeds[id]).Any(earlier =>
-            earlier.Box == deed.Box && earlier is { Act: not BoxAct.Change, Told: not Told.Refused } && earlier.RefusedBy.Contains(site)));
+    private bool IsMeddled(string site, BoxDeed deed) => allowances.Excuse(Allowance.Meddled, deed.Id, _meddled.Contains((site, deed.Box)));
+
+    // The site has refused this box's create, or it still has an earlier box of that name, whose removal it has refused.
+    private bool HasNoReplica(string site, BoxDeed deed)
+    {
+        var earlier = _order.TakeWhile(id => id != deed.Id).Select(id => _deeds[id]).Where(one => one.Box == deed.Box).ToList();
+        var create = earlier.Append(deed).LastOrDefault(one => one is { Act: BoxAct.Make or BoxAct.MakeUnwanted, Told: Told.Accepted });
+        var isInTheWay = earlier.Exists(one => one is { Act: BoxAct.Remove, Told: not Told.Refused } && one.RefusedBy.Contains(site));
+        return allowances.Excuse(Allowance.NoReplica, deed.Id, isInTheWay || create?.RefusedBy.Contains(site) == true);
+    }
 
     // Whoever removes something does not wait for what it was to become.
     private bool IsRemovedAfter(BoxDeed deed) => allowances.Excuse(Allowance.RemovedLater, deed.Id, RemovalsAfter(deed)

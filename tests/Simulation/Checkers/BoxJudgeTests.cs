@@ -101,6 +101,43 @@ public sealed class BoxJudgeTests
         Assert.Null(_judge.JudgeApplied("B", "d1", 9));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void What_is_replaced_or_removed_need_not_be_finished_but_must_be_begun(bool isReplaced)
+    {
+        Ask("d1", BoxAct.Make, Told.Accepted);
+        if (isReplaced) _judge.OnMeddled("B", "box1");
+        else Ask("d2", BoxAct.Remove, Told.Nothing);
+        Assert.NotNull(_judge.JudgeApplied("B", "d1", 5));
+        _judge.OnDone(new BoxDone(5, "B", "d1", IsTrial: false, IsOfSite: false, 9));
+        Assert.Null(_judge.JudgeApplied("B", "d1", 8));
+    }
+
+    [Fact]
+    public void A_refused_create_excuses_only_the_changes_of_that_box()
+    {
+        Ask("d1", BoxAct.MakeUnwanted, Told.Accepted, "B");
+        Ask("d2", BoxAct.Change, Told.Accepted);
+        foreach (var deed in (string[])["d1", "d2"]) Do("A", deed);
+        Assert.Empty(_judge.Judge());
+        Ask("d3", BoxAct.Remove, Told.Accepted);
+        Ask("d4", BoxAct.Make, Told.Accepted);
+        Do("A", "d4");
+        Assert.StartsWith("d4 ", Assert.Single(_judge.Judge()).Detail, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(Told.Accepted, 0)]
+    [InlineData(Told.Refused, 1)]
+    public void A_box_whose_removal_a_site_has_refused_is_in_the_way_of_the_next(Told removal, int violations)
+    {
+        Ask("d1", BoxAct.Remove, removal, "B");
+        Ask("d2", BoxAct.Make, Told.Accepted);
+        Do("A", "d2");
+        Assert.Equal(violations, _judge.Judge().Count());
+    }
+
     private void Ask(string id, BoxAct act, Told told, params string[] refusedBy) => _judge.OnAsked(new BoxDeed(id, "box1", act, ["A", "B"], refusedBy) { Told = told });
 
     private void Do(string site, string deed) => _judge.OnDone(new BoxDone(1, site, deed, IsTrial: false, IsOfSite: false, 1));

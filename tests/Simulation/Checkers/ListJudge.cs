@@ -31,9 +31,13 @@ public static class ListJudge
     /// <param name="there">What was where.</param>
     public static IEnumerable<Violation> Judge(JoinedList list, IReadOnlyCollection<Presence> there)
     {
-        foreach (var twice in list.Names.CountBy(name => name).Where(one => one.Value > 1 && !IsMoving(list, one.Key))) yield return new Violation("a list has nothing twice", $"{twice.Key} stands {twice.Value} times in the list of {Text(list)}");
-
         var possible = there.Where(one => list.Scope.Contains(one.Site) && one.Until >= list.AskedAt && one.From <= list.EndedAt).ToArray();
+        foreach (var (name, times) in list.Names.CountBy(name => name).Where(one => one.Value > 1))
+        {
+            if (times > possible.Count(one => one.Name == name) || !IsMoving(list, name))
+                yield return new Violation("a list has nothing twice", $"{name} stands {times} times in the list of {Text(list)}");
+        }
+
         foreach (var other in list.Names.Except(possible.Select(one => one.Name))) yield return new Violation("a list has nothing from outside its scope", $"{other} stands in the list of {Text(list)}, which do not have it");
         if (!list.IsWhole) yield break;
 

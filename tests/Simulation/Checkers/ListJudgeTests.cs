@@ -30,6 +30,15 @@ public sealed class ListJudgeTests
     }
 
     [Theory]
+    [InlineData("one one one two three")]
+    [InlineData("one two two three")]
+    public void What_moves_stands_no_more_often_than_sites_have_it(string names)
+    {
+        var list = new JoinedList(names.Split(' '), ["A", "B"], [], 10, 20, true) { Moving = new HashSet<string> { "one", "two" } };
+        Assert.Equal("a list has nothing twice", Assert.Single(ListJudge.Judge(list, There)).Promise);
+    }
+
+    [Theory]
     [InlineData("one two three other")]
     [InlineData("one two three was")]
     [InlineData("one two three comes")]

@@ -37,6 +37,7 @@ public sealed class OfferJudge(Allowances allowances)
 {
     private readonly List<OfferDeed> _deeds = [];
     private readonly HashSet<(string Site, string Deed)> _done = [];
+    private readonly HashSet<(string Site, string Deed)> _reported = [];
     private readonly List<Violation> _seen = [];
 
     /// <summary>A client sends a request.</summary>
@@ -44,6 +45,9 @@ public sealed class OfferJudge(Allowances allowances)
 
     /// <summary>A site's service has executed a request; the deed is empty for one of an agent.</summary>
     public void OnDone(string site, string deed) => _done.Add((site, deed));
+
+    /// <summary>A person has found that a deed has failed at a site.</summary>
+    public void OnReported(string site, string deed) => _reported.Add((site, deed));
 
     /// <summary>A site's service has stored an offer, with the vendor that its client meant and the one that it has there.</summary>
     public void OnStored(string site, string offer, string meant, string vendor)
@@ -79,10 +83,10 @@ public sealed class OfferJudge(Allowances allowances)
     private bool MayLack(string site, int at)
     {
         var (deed, earlier) = (_deeds[at], _deeds.Take(at).Where(one => one.Offer == _deeds[at].Offer && one.Told != Told.Refused));
-        var hasNoReplica = earlier.Any(one => one.Act != OfferAct.Change && !IsDone(site, one.Id) && !one.IsStale && HasHappened(one))
-            || earlier.Any(one => one.Act == OfferAct.Remove && one.Told != Told.Accepted && IsDone(site, one.Id));
+        var last = earlier.LastOrDefault(one => one.Act != OfferAct.Change && HasHappened(one));
+        var hasNoReplica = deed.Act != OfferAct.Make && last is not null && IsDone(site, last.Id) == (last.Act == OfferAct.Remove);
         var isRemoved = _deeds.Skip(at + 1).Any(one => one.Offer == deed.Offer && one.Act == OfferAct.Remove && HasHappened(one));
-        return allowances.Excuse(Allowance.Unfit, deed.Id, deed.Unfit.Contains(site))
+        return allowances.Excuse(Allowance.Unfit, deed.Id, deed.Unfit.Contains(site) && _reported.Contains((site, deed.Id)))
             || allowances.Excuse(Allowance.NoReplica, deed.Id, hasNoReplica)
             || allowances.Excuse(Allowance.RemovedLater, deed.Id, isRemoved);
     }

@@ -28,11 +28,25 @@ public sealed class OfferJudgeTests
     {
         Add("o1", OfferAct.Make, Told.Accepted, "AB");
         Add("o2", OfferAct.Change, Told.Accepted, "A", unfit: ["B"]);
+        AssertBroken("each site gets its own revision");
+        _judge.OnReported("B", "o2");
         AssertBroken();
         Add("o3", OfferAct.Change, Told.Accepted, "A");
         AssertBroken("each site gets its own revision");
         Add("o4", OfferAct.Remove, Told.Accepted, "AB");
         AssertBroken();
+    }
+
+    [Fact]
+    public void A_create_that_a_site_lacks_excuses_only_the_changes_of_that_offer()
+    {
+        Add("o1", OfferAct.Make, Told.Accepted, "A", unfit: ["B"]);
+        _judge.OnReported("B", "o1");
+        Add("o2", OfferAct.Change, Told.Accepted, "A");
+        Add("o3", OfferAct.Remove, Told.Accepted, "A");
+        AssertBroken();
+        Add("o4", OfferAct.Make, Told.Accepted, "A");
+        AssertBroken("each site gets its own revision");
     }
 
     [Fact]
@@ -59,6 +73,7 @@ public sealed class OfferJudgeTests
     public void What_does_not_fit_is_refused_where_all_can_be_asked()
     {
         Add("o1", OfferAct.Make, Told.Accepted, "A", unfit: ["B"]);
+        _judge.OnReported("B", "o1");
         Add("o2", OfferAct.Change, Told.Refused, "", isAskable: true, unfit: ["B"]);
         AssertBroken();
         Add("o3", OfferAct.Change, Told.Accepted, "A", isAskable: true, unfit: ["B"]);

@@ -33,6 +33,11 @@ public sealed partial class ReplicationJudge
         foreach (var replicant in told.Replicants.EnumerateArray())
         {
             if (replicant.TryGetProperty("movingTo", out _)) yield return $"{told.Site} tells that {TextOf(replicant, "path")} is moving, and all is at rest";
+            foreach (var replica in replicant.GetProperty("replicas").EnumerateObject())
+            {
+                if (replica.Value.GetProperty("pendingOperations").GetInt32() > 0)
+                    yield return $"{told.Site} tells that {TextOf(replicant, "path")} is behind at {replica.Name}, and all is at rest";
+            }
 
             // A site that a thing comes to is not told what ids others take for it from then on where it had been before.
             foreach (var replica in replicant.GetProperty("replicas").EnumerateObject().Where(one => !truth.SitesMayChange && !truth.MayLackReplicas(TextOf(replicant, "path")) && one.Value.GetProperty("localId").GetString() is null))

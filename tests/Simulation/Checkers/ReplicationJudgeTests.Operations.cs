@@ -246,6 +246,21 @@ public sealed partial class ReplicationJudgeTests
     private string[] AtRest() => Lies((judge, told) => judge.JudgeAtRest(told));
 
     [Fact]
+    public void Only_a_mergeable_replica_counts_more_than_is_listed_and_not_at_rest()
+    {
+        Given("number3", "A=1", "B=2");
+        Replicant("A=1/0", "B=2/1")["operator"] = "&~";
+        AssertTrue();
+        Replicant("A=1/0", "B=2/1")["operator"] = "&";
+        AssertLie($"A tells that 1 operations on {Path} are pending at B, and lists 0");
+        Replicant("A=1/0", "B=2/0")["operator"] = "&~";
+        Operation("accepted", "A=applied", "B=pending")["kind"] = "delete";
+        AssertLie($"A tells that 0 operations on {Path} are pending at B, and lists 1");
+        Replicant("A=1/0", "B=2/1")["operator"] = "&~";
+        Assert.Equal([$"A tells that {Path} is behind at B, and all is at rest"], AtRest());
+    }
+
+    [Fact]
     public void When_all_is_at_rest_nothing_is_told_as_open()
     {
         Group(7, 7, 7);

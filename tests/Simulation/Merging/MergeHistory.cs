@@ -92,6 +92,8 @@ internal sealed record ModeChange(string Item, string Operator, long AtMs)
 /// <summary>A write that a service has executed. A resource that does not exist has no fields.</summary>
 internal sealed record ItemWrite(string Site, string Item, string User, string Request, Effect Effect, Fields Before, Fields After)
 {
+    public long AtMs { get; init; }
+
     /// <summary>The requests of which the links could have told this site by then.</summary>
     public IReadOnlyCollection<string> MayKnow { get; init; } = [];
 
@@ -127,6 +129,9 @@ internal sealed record ItemAtRest(string Site, Fields Replica, IReadOnlyList<Tol
 {
     /// <summary>Whether the API lists the replicant.</summary>
     public bool IsListed { get; init; } = Replica.Count > 0;
+
+    /// <summary>How many resources the service has made for the item and still has.</summary>
+    public int Resources { get; init; } = Replica.Count > 0 ? 1 : 0;
 
     /// <summary>Whether the API says that this replica differs, is missing, or has failed.</summary>
     public bool IsToldApart { get; init; }

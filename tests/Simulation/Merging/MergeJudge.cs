@@ -14,6 +14,7 @@ internal sealed class MergeJudge
     public const string Deleted = "deleted is what was known";
     public const string Forward = "no field goes back";
     public const string AsUser = "as its user, after its causes";
+    public const string OneToOne = "ids one to one";
     public const string Alone = "a change needs no message";
 
     private const int AnswerMaxMs = 2_000;
@@ -51,15 +52,18 @@ internal sealed class MergeJudge
 
     private bool HasLostData => _item.Sites.Any(_history.LostAtMs.ContainsKey);
 
+    // A site that has lost its data cannot tell whether it has run an action. Else a loss explains nothing before the site had the item.
+    private bool HasForgotten => _item.Sites.Any(site => CreatesBeforeLoss(site).Any())
+        || (HasLostData && _writes.Exists(write => write.Effect == Effect.Action));
+
     private bool WasDeleted =>
         _history.Writes.Exists(write => write.Effect == Effect.Delete && (write.Item == _item.Name || write.Item == _item.Container));
 
     private bool WasContainerDeleted => _history.Writes.Exists(write => write.Effect == Effect.Delete && write.Item == _item.Container);
 
-    // Clients change one field at a time, and never set the count. So anything else was changed by a request from a stale read.
-    private IEnumerable<ItemWrite> StaleWrites => _originals.Where(write => write.Effect == Effect.Change
-        && (write.Changed.Count(name => name != MergeHistory.Order) > 1 || write.Changed.Contains(MergeHistory.Count)
-            || (_requests[write.Request].Meant is { } meant && write.Changed.Any(name => name != MergeHistory.Order && name != meant))));
+    // A client means to change one field. Its request changes others only if it sends back what it has read, and that is stale.
+    private IEnumerable<string> StaleFields => _originals.Where(write => write.Effect == Effect.Change)
+        .SelectMany(write => write.Changed.Where(name => name != MergeHistory.Order && name != _requests[write.Request].Meant));
 
     private bool IsCountSet => _originals.Exists(write => write.Effect == Effect.Change && write.Changed.Contains(MergeHistory.Count));
 
@@ -71,6 +75,7 @@ internal sealed class MergeJudge
     [
         .. JudgeEquality(), .. Broken(Kept, Losses()), .. Broken(NoConflict, NeedlessConflicts()), .. Broken(Once, WrongActions()),
         .. Broken(Deleted, WrongDeletions()), .. Broken(Forward, StepsBack()), .. Broken(AsUser, WrongWriters().Concat(EarlyActions())),
+        .. Broken(OneToOne, Duplicates()),
     ];
 
     /// <summary>Judges whether each site has answered by itself.</summary>
@@ -101,10 +106,21 @@ internal sealed class MergeJudge
     private bool IsOwn(ItemAtRest site)
     {
         var create = site.Replica[MergeHistory.Birth];
-        var isForgotten = _history.LostAtMs.GetValueOrDefault(site.Site, -1) >= _requests[create].AtMs;
+        var isKnown = _sites.Any(other => other.IsListed && other.Replica.GetValueOrDefault(MergeHistory.Birth) == create);
+        var isForgotten = !isKnown && CreatesBeforeLoss(site.Site).Any(write => write.After[MergeHistory.Birth] == create);
         return Excuse(Allowance.OwnAfterLoss, create, isForgotten)
             || Excuse(Allowance.OwnAfterDoubt, create, Conflicts.Any(conflict => conflict.Request == create && IsDoubt(conflict)));
     }
+
+    private IEnumerable<ItemWrite> CreatesBeforeLoss(string site) => _writes.Where(write =>
+        write.Site == site && write.Effect == Effect.Create && write.AtMs <= _history.LostAtMs.GetValueOrDefault(site, -1));
+
+    private IEnumerable<string> Duplicates() =>
+        from site in _sites
+        where site.Resources > 1
+        let forgotten = CreatesBeforeLoss(site.Site).Count()
+        where !Excuse(Allowance.DuplicateAfterLoss, $"{_item.Name} {site.Site}", site.Resources <= forgotten + 1)
+        select $"{site.Site} has {site.Resources} replicas";
 
     // A request's own site may lose its response. Any site may lose that of a create.
     private bool IsDoubt(ToldConflict conflict) => _requests.GetValueOrDefault(conflict.Request ?? "") is { } request
@@ -114,13 +130,23 @@ internal sealed class MergeJudge
 
     private bool HasCause(ToldConflict conflict)
     {
-        var isOfStaleWrite = !_item.IsSequential && StaleWrites.Any(write => write.Changed.Any(conflict.IsOf));
-        var isOfController = conflict.IsOf(Stores.Tuned) && _writes.Exists(write => write.Effect == Effect.Action);
+        var isOfStaleWrite = !_item.IsSequential && StaleFields.Any(conflict.IsOf);
+        var isOfChange = _originals.Exists(write => write.Effect is Effect.Change or Effect.Action && write.Changed.Any(conflict.IsOf));
+        var isOfController = conflict.IsOf(Stores.Tuned) && _item.Sites.Any(HasControllerMetAction);
         return Excuse(Allowance.ConflictOfDoubt, conflict.Id, IsDoubt(conflict))
             || Excuse(Allowance.ConflictOfStaleWrite, conflict.Id, isOfStaleWrite)
             || Excuse(Allowance.ConflictOfController, conflict.Id, isOfController)
+            || Excuse(Allowance.ConflictAfterLoss, conflict.Id, HasForgotten)
             || Excuse(Allowance.ConflictOfReplacedValue, conflict.Id, _originals.Exists(write => MetOtherValue(write, conflict)))
-            || IsOutOfTurn(conflict.Id);
+            || Excuse(Allowance.ConflictWithContainer, conflict.Id, WasContainerDeleted && (conflict.Kind != "field" || isOfChange));
+    }
+
+    private bool HasControllerMetAction(string site)
+    {
+        var writes = _writes.FindAll(write => write.Site == site);
+        return writes.Zip(writes.Skip(1)).Any(pair => IsMet(pair.First, pair.Second) || IsMet(pair.Second, pair.First));
+
+        static bool IsMet(ItemWrite one, ItemWrite other) => one.User == MergeHistory.Controller && other.Effect == Effect.Action;
     }
 
     // The action has changed a field that was set before and after it, and a site that lacks the action has left out the earlier value.
@@ -139,11 +165,18 @@ internal sealed class MergeJudge
         bool HasRun(ItemWrite original, string site) => _writes.Exists(write => write.Request == original.Request && write.Site == site);
     }
 
-    private bool IsOutOfTurn(string request) =>
-        Excuse(Allowance.ConflictAfterLoss, request, HasLostData) || Excuse(Allowance.ConflictWithContainer, request, WasContainerDeleted);
+    // Whether a site may show something else than the last of the changes that were made in turn.
+    private bool IsOutOfTurn(ItemWrite last, ItemAtRest site) =>
+        Excuse(Allowance.ConflictWithContainer, last.Request, WasContainerDeleted && site.Replica.Count == 0)
+        || Excuse(Allowance.ConflictAfterLoss, last.Request, HasForgotten && Conflicts.Count > 0)
+        || Excuse(Allowance.LostWithDisk, last.Request, _originals.Exists(one => one.Changed.Any(name => WasOnLostDiskOnly(one, name))));
 
-    private bool MayStayApart(string site) => Excuse(Allowance.ToldApart, $"{_item.Name} {site}", _history.LostAtMs.ContainsKey(site)
-        || (_item.Usage == Usage.Limits && HasLostData) || (_item.Usage is Usage.Unwanted or Usage.Taken && site == _item.Sites[^1]));
+    private bool MayStayApart(string site)
+    {
+        var refuses = _item.Usage == Usage.Taken || _originals.Exists(write => write.After.ContainsKey(Stores.Unwanted));
+        var hasForgotten = CreatesBeforeLoss(site).Any() || (_item.Usage == Usage.Limits && HasForgotten);
+        return Excuse(Allowance.ToldApart, $"{_item.Name} {site}", hasForgotten || (refuses && site == _item.Sites[^1]));
+    }
 
     private IEnumerable<string> Losses() =>
         from write in Acknowledged
@@ -164,14 +197,13 @@ internal sealed class MergeJudge
         var seeing = replacing.Where(later => later.Before.GetValueOrDefault(name) == value);
         if (seeing.Any(later => later.Effect == Effect.Delete || later.Changed.Contains(name))) return true;
         if (value is not null)
-        {
-            var isNamed = WasContainerDeleted && Conflicts.Any(conflict => conflict.Request == write.Request);
-            return IsTold(name, value) || Excuse(Allowance.ChangeTold, write.Request, isNamed);
-        }
+            return IsTold(name, value) || Excuse(Allowance.ChangeTold, write.Request, WasContainerDeleted && IsNamed(write.Request));
 
         return Excuse(Allowance.RemovalTold, write.Request, IsRemovalTold(write, name))
             || Excuse(Allowance.RemovalDeleted, write.Request, WasDeleted && _sites.All(site => site.Replica.Count == 0));
     }
+
+    private bool IsNamed(string request) => Conflicts.Any(conflict => conflict.Request == request);
 
     private bool IsTold(string name, string value) => Conflicts.Any(conflict => conflict.Document?.GetValueOrDefault(name) == value
         || (conflict.IsOf(name) && Regex.IsMatch(conflict.Lost, $@"(\b|u0022){value}\b")));
@@ -181,11 +213,12 @@ internal sealed class MergeJudge
         ? document.GetValueOrDefault(MergeHistory.Birth) == write.After[MergeHistory.Birth] && !document.ContainsKey(name)
         : conflict.IsOf(name) && conflict.Lost is "(removed)" or "[]");
 
-    private bool IsLostWithDisk(ItemWrite write, string name) => Excuse(
-        Allowance.LostWithDisk,
-        write.Request,
-        _history.LostAtMs.GetValueOrDefault(write.Site, -1) >= _requests[write.Request].AtMs && !_writes.Exists(copy =>
-            copy.Site != write.Site && copy.Request == write.Request && copy.Changed.Contains(name)));
+    private bool IsLostWithDisk(ItemWrite write, string name) =>
+        Excuse(Allowance.LostWithDisk, write.Request, WasOnLostDiskOnly(write, name));
+
+    private bool WasOnLostDiskOnly(ItemWrite write, string name) =>
+        _history.LostAtMs.GetValueOrDefault(write.Site, -1) >= _requests[write.Request].AtMs
+        && !_writes.Exists(copy => copy.Site != write.Site && copy.Request == write.Request && copy.Changed.Contains(name));
 
     private IEnumerable<string> NeedlessConflicts()
     {
@@ -193,7 +226,7 @@ internal sealed class MergeJudge
         foreach (var conflict in Conflicts.Where(one => !HasCause(one))) yield return $"no changes have met, and there is {conflict}";
         if (!_item.IsSequential || !Acknowledged.Any() || _item.Usage == Usage.Unwanted || _originals is not [.., var last]) yield break;
         if (_sites.Any(site => site is { IsListed: false, Replica.Count: > 0 } && site.Site == last.Site && IsOwn(site))) yield break;
-        foreach (var site in Replicas.Where(site => Show(site.Replica) != Show(last.After) && !IsOutOfTurn(last.Request)))
+        foreach (var site in Replicas.Where(site => Show(site.Replica) != Show(last.After) && !IsOutOfTurn(last, site)))
             yield return $"the last change left {Show(last.After)}, and {site.Site} has {Show(site.Replica)}";
     }
 
@@ -209,7 +242,7 @@ internal sealed class MergeJudge
                 .Where(write => runs.Contains((write.Request, site.Site)) || !IsActionLostWithDisk(write)).ToList();
             foreach (var action in actions.Select(action => action.Request).Where(action => !runs.Contains((action, site.Site))))
             {
-                if (!Excuse(Allowance.ActionTold, action, Conflicts.Any(conflict => conflict.Request == action)))
+                if (!Excuse(Allowance.ActionTold, action, IsNamed(action)))
                     yield return $"{action} did not run at {site.Site}, and nobody is told";
             }
 
@@ -241,7 +274,8 @@ internal sealed class MergeJudge
         {
             if (_originals.Exists(write => write.Effect == Effect.Delete && write.MayKnow.Contains(create.Request))) continue;
             if (IsLostWithDisk(create, MergeHistory.Birth)) continue;
-            if (!Excuse(Allowance.CreateTold, create.Request, WasContainerDeleted && IsKept(create, MergeHistory.Birth)))
+            var isTold = IsTold(MergeHistory.Birth, create.Request) || IsNamed(create.Request);
+            if (!Excuse(Allowance.CreateTold, create.Request, WasContainerDeleted && isTold))
                 yield return $"what {create.Request} created is gone, and no deletion knew of it";
         }
     }
@@ -251,12 +285,11 @@ internal sealed class MergeJudge
         if (!MergesFreely) yield break;
         foreach (var (copy, name, value) in CopiedValues())
         {
-            // What a person has deleted begins anew.
-            var (at, anew) = (_history.Writes.IndexOf(copy), _history.TakenBackAt.GetValueOrDefault((copy.Site, copy.Item)));
-            var held = _history.Writes.Take(at).Skip(anew <= at ? anew : 0).Where(one => one.Site == copy.Site && one.Item == copy.Item);
             if (name.Contains('[') || AuthorsOf(name, value).Count() != 1) continue;
-            if (!held.Any(one => one.Before.GetValueOrDefault(name) == value)) continue;
-            if (!Excuse(Allowance.StaleSetter, copy.Request, name == "power" && StaleWrites.Any(write => write.Changed.Contains(name))))
+            if (EarlierAtItsSite(copy).LastOrDefault(one => one.Before.GetValueOrDefault(name) == value) is not { } held) continue;
+            var anew = _history.TakenBackAt.GetValueOrDefault((copy.Site, copy.Item));
+            var isAnew = _history.Writes.IndexOf(held) < anew && anew <= _history.Writes.IndexOf(copy);
+            if (!Excuse(Allowance.TakenBack, copy.Request, isAnew) && !IsStaleSetter(copy, name, value))
                 yield return $"{name} went back to {value} at {copy.Site}";
         }
 
@@ -273,6 +306,15 @@ internal sealed class MergeJudge
                 yield return $"{last.Request} was the last to change {name}, and has not won";
         }
     }
+
+    private IEnumerable<ItemWrite> EarlierAtItsSite(ItemWrite write) =>
+        _writes.Take(_writes.IndexOf(write)).Where(earlier => earlier.Site == write.Site);
+
+    private bool WasHeld(ItemWrite copy, string name, string value) =>
+        EarlierAtItsSite(copy).Any(write => write.After.GetValueOrDefault(name) == value);
+
+    private bool IsStaleSetter(ItemWrite copy, string name, string value) =>
+        Excuse(Allowance.StaleSetter, copy.Request, name == Stores.Power && StaleFields.Contains(name) && WasHeld(copy, name, value));
 
     private IEnumerable<(ItemWrite Copy, string Name, string Value)> CopiedValues() =>
         from copy in Copies
@@ -291,7 +333,8 @@ internal sealed class MergeJudge
         foreach (var copy in Copies)
         {
             var isForeign = _requests.TryGetValue(copy.Request, out var request) && request.User != copy.User;
-            var isOfAgent = copy.User == MergeHistory.Agent && !Excuse(Allowance.AgentAfterLoss, $"{copy.Item} {copy.Site}", HasLostData)
+            var isOfAgent = copy.User == MergeHistory.Agent
+                && !Excuse(Allowance.AgentAfterLoss, $"{copy.Item} {copy.Site}", RestoresAfterLoss(copy))
                 && !Excuse(Allowance.AgentRestoresOwn, copy.Own ?? "", RestoresOwn(copy));
             if (isForeign || copy.User == MergeHistory.Controller || isOfAgent)
                 yield return $"an agent wrote {copy.Request} as {copy.User} at {copy.Site}";
@@ -300,16 +343,19 @@ internal sealed class MergeJudge
         if (!MergesFreely) yield break;
         foreach (var (copy, name, value) in CopiedValues())
         {
-            if (AuthorsOf(name, value).Any(author => author.User == copy.User)) continue;
-            var wasHeld = name == "power" && _writes.Take(_writes.IndexOf(copy)).Any(write =>
-                write.Site == copy.Site && write.After.GetValueOrDefault(name) == value);
-            if (Excuse(Allowance.StaleSetter, copy.Request, wasHeld && StaleWrites.Any(write => write.Changed.Contains(name)))) continue;
+            if (AuthorsOf(name, value).Any(author => author.User == copy.User) || IsStaleSetter(copy, name, value)) continue;
             var isAdded = name.Contains('[') && _originals.Exists(write => write.Request == copy.Request && write.Changed.Contains(name)
                 && !write.Before.ContainsKey(name));
-            if (!Excuse(Allowance.ElementAddedAnew, copy.Request, isAdded && AuthorsOf(name, value).Any()))
+            if (!Excuse(Allowance.ElementAddedAnew, copy.Request, isAdded && WasHeld(copy, name, value)))
                 yield return $"{name} = {value} was written at {copy.Site} as {copy.User}, who never set it";
         }
     }
+
+    // Each value must be one that a replica has had.
+    private bool RestoresAfterLoss(ItemWrite copy) =>
+        _item.Sites.Any(site => _history.LostAtMs.GetValueOrDefault(site, long.MaxValue) <= copy.AtMs)
+        && copy.Changed.Where(name => name != MergeHistory.Order).All(name => _writes.Take(_writes.IndexOf(copy)).Any(earlier =>
+            earlier.After.GetValueOrDefault(name) == copy.After.GetValueOrDefault(name)));
 
     private bool RestoresOwn(ItemWrite write) => !write.Changed.Any() && _requests.GetValueOrDefault(write.Own ?? "")?.OnlyAt == write.Site;
 
@@ -330,8 +376,11 @@ internal sealed class MergeJudge
         from request in _history.Requests
         where request.Item == _item.Name && _item.Sites.Contains(request.Site) && !_history.Troubled.Contains(request.Site)
         where request.AnsweredAtMs - request.AtMs > AnswerMaxMs
-            || (request.Status is 0 or >= 500 && !Excuse(Allowance.MeetsDeletion, request.Id, request.Status == 503 && WasContainerDeleted))
+            || (request.Status is 0 or >= 500 && !Excuse(Allowance.MeetsDeletion, request.Id, MeetsDeletion(request)))
         select $"{request.Id} got {request.Status} at {request.Site} after {request.AnsweredAtMs - request.AtMs} ms";
+
+    private bool MeetsDeletion(ItemRequest request) => request.Status == 503 && _history.Writes.Exists(write =>
+        write.Effect == Effect.Delete && write.Item == _item.Container && write.AtMs <= request.AnsweredAtMs);
 
     private static string Show(IReadOnlyDictionary<string, string> fields) =>
         $"{{{string.Join(' ', fields.Select(one => $"{one.Key}={one.Value}").Order(StringComparer.Ordinal))}}}";

@@ -9,7 +9,7 @@ namespace Cheops.Tests.Simulation.Merging;
 /// never written elsewhere, and never part of <c>&amp;&amp;</c>. The container of an item that <c>deep</c> has created is a replicant at
 /// all its sites.
 /// </remarks>
-internal sealed class MixedJudge(MergeHistory history, Item item, IReadOnlyList<ItemAtRest> sites, Allowances allowances)
+internal sealed class MixedJudge(MergeHistory history, Item item, IReadOnlyList<ItemAtRest> sites)
 {
     public const string OneOperator = "one operator, as told";
     public const string OneCopy = "one copy from the response on";
@@ -89,24 +89,21 @@ internal sealed class MixedJudge(MergeHistory history, Item item, IReadOnlyList<
     private IEnumerable<string> FalseDifferences() =>
         from mode in _modes
         where mode.Told.Contains("differs from the one at", StringComparison.Ordinal)
-        where !OwnChanges.Any(IsInDoubt)
         select $"{mode.Operator} was refused at {mode.AnsweredAtMs} ms: {mode.Told}";
-
-    private bool IsInDoubt(ItemRequest only) => allowances.Excuse(Allowance.OnlyInDoubt, only.Id, only.Status is 0 or >= 500);
 
     private IEnumerable<string> WrongOwnValues()
     {
         foreach (var only in OwnChanges)
         {
-            if (_writes.Find(write => write.Own == only.Id && write.Site != only.OnlyAt) is { } spread && !IsInDoubt(only))
+            if (_writes.Find(write => write.Own == only.Id && write.Site != only.OnlyAt) is { } spread)
                 yield return $"{spread.Request} has brought {only.Id} of {only.OnlyAt} to {spread.Site}";
             if (sites.First(site => site.Site == only.OnlyAt) is not { Replica.Count: > 0 } owner) continue;
-            if (owner.Own != only.Id && !IsInDoubt(only)) yield return $"{owner.Site} has {owner.Own} in the place of its own {only.Id}";
-            if (owner.Operator == Strong && !IsInDoubt(only)) yield return $"it has &&, though {owner.Site} has {only.Id} as its own";
+            if (owner.Own != only.Id) yield return $"{owner.Site} has {owner.Own} in the place of its own {only.Id}";
+            if (owner.Operator == Strong) yield return $"it has &&, though {owner.Site} has {only.Id} as its own";
         }
 
         var common = sites.Where(site => site.Replica.Count > 0 && OwnChanges.All(only => only.OnlyAt != site.Site)).ToList();
-        if (common.DistinctBy(site => site.Own).Count() > 1 && !OwnChanges.Any(IsInDoubt))
+        if (common.DistinctBy(site => site.Own).Count() > 1)
             yield return $"the common value is {string.Join(" and ", common.Select(site => $"{site.Own} at {site.Site}"))}";
     }
 

@@ -57,7 +57,7 @@ public sealed class MixedJudgeTests
         Write("A", new("m3", "item", "B", "ann", 2_000), own: "m2");
         Assert.Equal([MixedJudge.StaysOwn], Broken());
         only.Status = 504;
-        Assert.Empty(Broken());
+        Assert.Equal([MixedJudge.StaysOwn], Broken());
     }
 
     [Fact]
@@ -92,7 +92,7 @@ public sealed class MixedJudgeTests
 
     private string[] Broken() =>
     [
-        .. new MixedJudge(_history, Item, [_a, _b], new()).Judge([Item with { Name = "content", Container = "item" }])
+        .. new MixedJudge(_history, Item, [_a, _b]).Judge([Item with { Name = "content", Container = "item" }])
             .Select(violation => violation.Promise).Distinct(),
     ];
 }

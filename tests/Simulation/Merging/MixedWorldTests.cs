@@ -102,6 +102,22 @@ public sealed class MixedWorldTests
         for (var at = 6_000; at < 6_160; at += 10) Passes(symbol, Dialect.Plain, Create, act, only with { AtMs = at }, again);
     }
 
+    [Theory]
+    [InlineData("&")]
+    [InlineData("&~")]
+    public void A_change_with_only_that_has_no_response_is_its_sites_own(string symbol)
+    {
+        var only = Set(2, 6_000, "Site2", Stores.Own) with { OnlyAt = "Site2" };
+        var sentBack = Set(3, 16_000, "Site2", "a") with { Form = Form.Put };
+        Mishap[] mishaps = [Mishap.FailsAfterwards, Mishap.Drops, Mishap.DropsAfterwards, Mishap.Hangs];
+        Step[] faults =
+        [
+            .. mishaps.SelectMany(mishap => Enumerable.Range(0, 4).Select(at => new Trouble(6_005 + (15 * at), "Site2", mishap, 200))),
+            .. Enumerable.Range(0, 3).Select(after => new CrashAtWrite(5_900, "Site2", 2 * after, 500)),
+        ];
+        foreach (var fault in faults) Passes(symbol, Dialect.Cluster, Create, fault, only, sentBack);
+    }
+
     private static AskOfItem Set(int number, int atMs, string site, string what) =>
         new(atMs, number, "item1", site, "ann", Verb.Set, what) { Form = Form.MergePatch };
 

@@ -36,7 +36,8 @@ internal sealed class StoreClients(World world, Stores stores, StoreOperator per
         _waiting++;
         if (await PrepareAsync(ask) is { } call)
         {
-            var request = new ItemRequest(IdOf(ask), ask.Item, ask.Site, ask.User, stores.NowMs) { OnlyAt = ask.OnlyAt, Meant = ask.What };
+            var meant = ask.What is "start" or "stop" ? Stores.Power : ask.What;
+            var request = new ItemRequest(IdOf(ask), ask.Item, ask.Site, ask.User, stores.NowMs) { OnlyAt = ask.OnlyAt, Meant = meant };
             stores.History.Requests.Add(request);
             world.Tell(ask.Site, ask.Item, $"{ask.User} asks {request.Id}: {ask.Verb} {ask.What} by {call.Method} {call.Target}");
 

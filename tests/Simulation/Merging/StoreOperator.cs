@@ -118,6 +118,7 @@ internal sealed class StoreOperator(World world, Stores stores)
         return new ItemAtRest(site, stores[site].FieldsOf(item), [.. conflicts])
         {
             IsListed = replica is not null,
+            Resources = stores[site].CountOf(item),
             Operator = (string?)replicant?["operator"],
             Own = stores[site].OwnOf(item),
             IsToldApart = (string?)replica?["state"] is "differs" or "missing"

@@ -14,6 +14,9 @@ internal sealed class Stores
     /// <summary>The field that controllers write.</summary>
     public const string Tuned = "tuned";
 
+    /// <summary>The field that the actions <c>start</c> and <c>stop</c> set.</summary>
+    public const string Power = "power";
+
     /// <summary>The field that users change with <c>only</c>.</summary>
     public const string Own = "own";
 
@@ -96,7 +99,7 @@ internal sealed class Stores
     {
         _mayKnow[write.Site].Add(write.Request);
         Spread();
-        History.Writes.Add(write with { MayKnow = [.. _mayKnow[write.Site]] });
+        History.Writes.Add(write with { AtMs = NowMs, MayKnow = [.. _mayKnow[write.Site]] });
     }
 
     /// <summary>Notes what the links could have told each site by now. Call it before a link changes.</summary>

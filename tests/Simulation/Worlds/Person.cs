@@ -71,6 +71,7 @@ internal static class Person
         if (step is not (SiteStep.Failed or SiteStep.InDoubt)) return;
         if (await site.Begin(_ => runner.Payloads.TryReadAsync(state).AsTask()) is not { } request) return;
         var name = GroupLogs.NameOf(request) ?? "a copy";
+        if (step == SiteStep.Failed) markets.Judge.OnReported(site.Name, name);
         var how = step == SiteStep.Failed || state.IsRefused ? "skip" : markets.Judge.IsDone(site.Name, name) ? "done" : "retry";
         await ResolveAsync(world, site, state, how, $"{name} on {state.Key.MetaId} {OperationView.NameOf(step)}");
     }

@@ -126,8 +126,9 @@ internal sealed partial class World
         {
             Cut(true);
             Settle(SilenceMs, isLinked: false);
-            foreach (var item in _stores.Plan.Items.Where(item => item.Sites.Count > 2 && !IsDeletionBehindCut(item)))
-                Violations.AddRange(JudgeOf(item).JudgeEquality().Select(one => one with { Promise = "changes pass third sites" }));
+            var judge = new DetourJudge(History, _stores.Plan.Items, [.. Scenario.Sites.Take(2)], [.. _person.Open], _world.Allowances);
+            foreach (var item in _stores.Plan.Items.Where(item => item.Sites.Count > 2))
+                Violations.AddRange(judge.Judge(item, _person.Look(item)));
             Cut(false);
 
             void Cut(bool isCut)
@@ -138,34 +139,15 @@ internal sealed partial class World
             }
         }
 
-        private bool IsDeletionBehindCut(Item item)
-        {
-            var deletion = History.Writes.FindLast(write => write.Effect == Effect.Delete && write.Item == item.Name);
-            var (first, second) = (Scenario.Sites[0], Scenario.Sites[1]);
-            var ofPair = _stores.Plan.Items.Where(other => other.Sites.Order().SequenceEqual([first, second])).Select(other => other.Name);
-            var isCutOff = History.Writes.TakeWhile(write => !ReferenceEquals(write, deletion)).Any(write => ofPair.Contains(write.Item));
-            var open = _person.Open.ToList();
-            var isTold = IsTold(item.Name) || _stores.Plan.Items.Any(content =>
-                IsTold(content.Name) && Says(item.Name, $"/{item.Name}/items/{content.Name} comes first"));
-            return deletion is not null && _world.Allowances.Excuse(Allowance.DeletionBehindCut, deletion.Request, isCutOff && isTold);
-
-            bool IsTold(string name) => Says(name, "which has not reached");
-
-            bool Says(string name, string text) => open.Exists(one =>
-                one.Contains($" lists {name} ", StringComparison.Ordinal) && one.Contains(text, StringComparison.Ordinal));
-        }
-
         private MergeJudge JudgeOf(Item item) => new(History, item, _person.Look(item), _world.Allowances);
 
         private void Judge(Item item)
         {
             Violations.AddRange(_stores.Plan.IsMixed
-                ? new MixedJudge(History, item, _person.Look(item), _world.Allowances).Judge(_stores.Plan.Items)
+                ? new MixedJudge(History, item, _person.Look(item)).Judge(_stores.Plan.Items)
                 : JudgeOf(item).JudgeWaits());
             if (item.IsNeed) return;
             Violations.AddRange(JudgeOf(item).Judge());
-            foreach (var site in item.Sites.Where(site => _stores[site].CountOf(item.Name) > 1 && !History.LostAtMs.ContainsKey(site)))
-                _world.Violate("ids one to one", $"{item.Name}: {site} has several replicas");
             if (_person.Look(item).Any(site => site.IsToldApart) || !_person.Paths.TryGetValue(item.Name, out var path)) return;
             foreach (var wrong in Leftovers.Of(item.Sites.Select(_world.SiteNamed), path))
                 _world.Violate("only live values and conflicts remain", $"{item.Name}: {wrong}");
