@@ -38,7 +38,8 @@ internal static class TlsOptions
             ApplicationProtocols = [SslApplicationProtocol.Http11],
             AllowRenegotiation = false,
             CertificateChainPolicy = Policy(ca, ServerUsage),
-            RemoteCertificateValidationCallback = ca is null ? null : (_, presented, sent, errors) => IsServerOf(presented, sent, errors, ca),
+            RemoteCertificateValidationCallback =
+                ca is null ? null : (_, presented, sent, errors) => IsServerOf(presented, sent, errors, ca),
         };
 
     // It throws, since SslStream would say of a refusal only that a callback has made it.

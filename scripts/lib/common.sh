@@ -12,6 +12,15 @@ die() {
   exit 1
 }
 
+dotnet_root() { dirname "$(realpath "$(command -v dotnet)")"; }
+
+# built PROJECT: where the build has left the agent, or a project of tests/.
+built() {
+  local folder=tests/$1 name=Cheops.Tests.$1 file=Cheops.Tests.$1.dll
+  if [ "$1" = agent ]; then folder=agent name=Cheops.Agent file=cheops; fi
+  if [ -n "${CHEOPS_ARTIFACTS:-}" ]; then echo "$CHEOPS_ARTIFACTS/bin/$name/release/$file"; else echo "$PWD/$folder/bin/Release/net10.0/$file"; fi
+}
+
 # missing_packages PACKAGE…: those that are not installed, one a line.
 missing_packages() {
   local package

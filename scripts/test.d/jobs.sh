@@ -1,5 +1,5 @@
 # Phases and their jobs. A job is a check, which counts as one test, or the tests of a project. Each has a log in .work/test.
-# shellcheck shell=bash disable=SC2154 # tier and lacks are scripts/test's and needs.sh's
+# shellcheck shell=bash disable=SC2154 # tier and named are scripts/test's, lacks needs.sh's
 
 logs=$PWD/.work/test
 phases=() jobs_begun=0 phase_name='' phase_began=0
@@ -46,7 +46,7 @@ job() {
   job_name[$!]=$1 job_log[$!]=$log job_began[$!]=$SECONDS
 }
 
-# suite PROJECT [FILTER [HOW]]: those of its tests that are of this tier and have what they need.
+# suite PROJECT [FILTER [HOW]]: those of its tests that are of this tier, or have the given name, and have what they need.
 suite() {
   local filter need
   case $tier in
@@ -54,17 +54,13 @@ suite() {
     full) filter='Tier!=long' ;;
     long) filter='Tier!=none' ;;
   esac
+  [ -z "$named" ] || filter="FullyQualifiedName~$named"
   for need in "${!lacks[@]}"; do filter+="&Needs!=$need"; done
   job "tests/$1${3:+ $3}" run_suite "$(built "$1")" "$filter${2:+&$2}"
   job_is_suite[$!]=1
 }
 
-# job_aside NAME COMMAND…, suite_aside PROJECT: work that only computes. It takes the processor time that later phases leave while they wait.
-job_aside() {
-  job "$1" nice -n 19 "${@:2}"
-  job_is_aside[$!]=1
-}
-
+# suite_aside PROJECT: tests that only compute. They take the processor time that later phases leave while they wait.
 suite_aside() {
   TESTS_NICENESS=19 suite "$1"
   job_is_aside[$!]=1
@@ -103,13 +99,13 @@ await_jobs() {
 
 succeeded() { [ "${job_status[$1]:-}" = 0 ]; }
 
-# built PROJECT: where the build has left the agent, or a project of tests/.
-built() {
-  local folder=tests/$1 name=Cheops.Tests.$1 file=Cheops.Tests.$1.dll
-  if [ "$1" = agent ]; then folder=agent name=Cheops.Agent file=cheops; fi
-  if [ -n "${CHEOPS_ARTIFACTS:-}" ]; then echo "$CHEOPS_ARTIFACTS/bin/$name/release/$file"; else echo "$PWD/$folder/bin/Release/net10.0/$file"; fi
-}
-
 # publish [RID]: in folders of its own, so that it neither disturbs what runs beside it nor outdates the build. The build has
 # analyzed the source already; the AOT compiler warns by itself.
 publish() { RunAnalyzers=false CHEOPS_ARTIFACTS=$PWD/.work/publish scripts/publish "$@"; }
+
+# use_published: waits for that job, and has the system tests run its executable.
+use_published() {
+  await_jobs
+  succeeded "the executable is published" || end_run
+  export CHEOPS_BIN=$PWD/out/cheops
+}

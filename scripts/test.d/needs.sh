@@ -1,6 +1,6 @@
 # What tests need of the machine: scripts/test says what it wants, and this finds out what is there, what can be installed and
 # what cannot be had. A test names its needs by the trait Needs.
-# shellcheck shell=bash disable=SC2154 # tier and only are scripts/test's, arm64_packages common.sh's
+# shellcheck shell=bash disable=SC2154 # tier, only and named are scripts/test's, arm64_packages common.sh's
 
 declare -A tests_of=(
   [root]="tests with network namespaces or small disks, the package and the image"
@@ -86,7 +86,7 @@ tell_plan() {
   missing=$(missing_packages "${wanted_packages[@]}" | sort -u | xargs)
   [ -z "$missing" ] || plan=("Debian packages, as root: $missing" "${plan[@]}")
   [ -e "$(built Unit)" ] || plan+=("NuGet packages of the solution, in ${NUGET_PACKAGES:-~/.nuget/packages}")
-  echo "The $tier tier$only."
+  if [ -n "$named" ]; then echo "The tests with $named in their name."; else echo "The $tier tier$only."; fi
   if [ ${#plan[@]} = 0 ]; then echo "Nothing has to be installed."; else echo "It installs:"; fi
   for line in "${plan[@]}"; do echo "  $line"; done
   if has root && [ "$(id -u)" != 0 ]; then echo "It uses sudo for ${tests_of[root]}."; fi

@@ -1,7 +1,7 @@
 # What jobs came to, and the end of a run: times, what was left out, failures, and the last line.
-# shellcheck shell=bash disable=SC2154 # logs and phases are jobs.sh's, tier, only and seed scripts/test's, lacks needs.sh's
+# shellcheck shell=bash disable=SC2154 # logs and phases are jobs.sh's, tier, only, named and seed scripts/test's, lacks needs.sh's
 
-passed=0 failed=0
+passed=0 failed=0 tests_run=0
 
 # judge_job NAME LOG STATUS SECONDS
 judge_job() {
@@ -29,7 +29,7 @@ count() { awk -v what="$1:" '/^ +[A-Za-z]+: [0-9]+$/ && $1 == what { sum += $2 }
 judge_suite_job() {
   local name=$1 log=$2 good bad skipped
   good=$(count Passed "$log") bad=$(count Failed "$log") skipped=$(count Skipped "$log")
-  passed=$((passed + good)) failed=$((failed + bad))
+  passed=$((passed + good)) failed=$((failed + bad)) tests_run=$((tests_run + good + bad))
   if [ "$bad" != 0 ]; then
     say "FAILED  $name: $bad of $((good + bad)) tests ($4 s)"
     # Where a test failed is told however long its message is.
@@ -42,7 +42,8 @@ judge_suite_job() {
   elif [ "$3" != 0 ]; then
     fail_job "$name ended with $3" "$log"
   elif [ "$good" = 0 ]; then
-    fail_job "$name ran no test" "$log"
+    # A name may fit a helper in one project, and tests in another.
+    [ -n "$named" ] || fail_job "$name ran no test" "$log"
   else
     say "ok      $name: $good tests ($4 s)"
   fi
@@ -62,24 +63,36 @@ slowest_tests() {
     }' | LC_ALL=C sort -rn | sed -n 1,10p
 }
 
+# Each run adds its phases to a file that outlives the logs, so that a slower run can be compared with earlier ones.
+keep_phases() {
+  local one run
+  run=$(printf '%(%F %T)T\t%s\t%s' -1 "$(git rev-parse --short HEAD 2>/dev/null || echo -)" "$tier$only")
+  for one in "${phases[@]}" "$SECONDS in all"; do printf '%s\t%s\t%s\n' "$run" "${one#* }" "${one%% *}"; done >>.work/phases.tsv
+}
+
 end_run() {
   local one slowest
   await_jobs
   [ ${#job_is_aside[@]} = 0 ] || phase "the rest of what ran aside"
   job_is_aside=()
   phase
+  keep_phases
   echo "Phases:"
   for one in "${phases[@]}" "$SECONDS in all"; do printf '%7d s  %s\n' "${one%% *}" "${one#* }"; done
   slowest=$(slowest_tests)
   [ -z "$slowest" ] || printf 'Slowest tests:\n%s\n' "$slowest"
 
   tell_left_out
-  [ ${#lacks[@]} != 0 ] || echo "Nothing of the $tier tier$only was left out."
+  [ ${#lacks[@]} != 0 ] || [ -n "$named" ] || echo "Nothing of the $tier tier$only was left out."
   if [ "${LEFT_OUT:-}" = fails ]; then
-    for one in "${!lacks[@]}"; do echo "Failed ${tests_of[$one]}: left out, and LEFT_OUT=fails"; done >>"$logs/failed"
-    failed=$((failed + ${#lacks[@]}))
+    for one in "${!lacks[@]}"; do
+      # A clone does not have the executables of earlier releases. Whoever names their folder wants them tested.
+      if [ "$one" = releases ] && [ -z "${RELEASES_DIR:-}" ] && ! long; then continue; fi
+      echo "Failed ${tests_of[$one]}: left out, and LEFT_OUT=fails" >>"$logs/failed"
+      failed=$((failed + 1))
+    done
   fi
-  case $tier in
+  case ${named:+named}$tier in
     first) echo "scripts/test --full adds the native executable, Kubernetes, OpenStack, the package and earlier releases." ;;
     full) echo "scripts/test --long adds soak, fresh worlds, fuzzing, planted faults, arm64, the image, and boots and upgrades under systemd." ;;
     long) echo "CHEOPS_TEST_SEED=$seed repeats this run's choices. docs/internals/testing.md says how to keep a seed that failed." ;;

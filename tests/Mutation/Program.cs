@@ -35,7 +35,8 @@ internal static class MutationCommand
         {
             var source = Directory.GetCurrentDirectory();
             var all = Load(source);
-            foreach (var mutation in all) mutation.Apply(File.ReadAllText(Path.Combine(source, mutation.File)));
+            var outdated = all.Select(one => WhyOutdated(source, one)).OfType<string>().ToList();
+            if (outdated.Count > 0) throw new UnusableException(string.Join('\n', outdated));
             var chosen = all.Where(options.Chooses).Where((_, index) => index % options.Shares == options.Share - 1).ToList();
             if (!options.IsList) return Try(source, all, chosen, options);
             foreach (var mutation in chosen)
@@ -50,6 +51,19 @@ internal static class MutationCommand
         {
             Console.Error.WriteLine(e.Message);
             return 2;
+        }
+    }
+
+    private static string? WhyOutdated(string source, Mutation mutation)
+    {
+        try
+        {
+            mutation.Apply(File.ReadAllText(Path.Combine(source, mutation.File)));
+            return null;
+        }
+        catch (Exception e) when (e is FormatException or IOException)
+        {
+            return e.Message;
         }
     }
 
