@@ -45,9 +45,14 @@ public sealed class MemoryReplicantTable : IReplicantTable
     public MemoryReplicantTable Crash(string? damage = null)
     {
         Fail();
+        return damage is null ? Copy() : new MemoryReplicantTable { Capacity = Capacity, Damage = damage };
+    }
+
+    /// <summary>What <see cref="Crash"/> would leave, while this table goes on.</summary>
+    public MemoryReplicantTable Copy()
+    {
         lock (_gate)
         {
-            if (damage is not null) return new MemoryReplicantTable { Capacity = Capacity, Damage = damage };
             return new MemoryReplicantTable
             {
                 Capacity = Capacity,

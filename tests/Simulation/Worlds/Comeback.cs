@@ -1,5 +1,6 @@
 using Cheops.Agent.Planning;
 using Cheops.Tests.Simulation.Checkers;
+using Cheops.Tests.Simulation.Coverage;
 using Cheops.Tests.Twins;
 
 namespace Cheops.Tests.Simulation.Worlds;
@@ -57,6 +58,8 @@ internal sealed partial class World
         var late = since.Where(one => one.Site != site.Name).Select(one => one.Operation)
             .Except(before.Select(one => one.Operation)).Except(asked).ToHashSet();
         string[] executed = [.. since.Where(one => one.Site == site.Name && !late.Remove(one.Operation)).Select(one => one.Operation)];
+        if (isRejoining) OnFault(Fault.Join, site.Name);
+        Encounters.OnJudged(Service);
         foreach (var wrong in ComebackJudge.Judge(site.Name, ReplicasOf(site), executed, asked)) Violate(wrong.Promise, wrong.Detail);
     }
 
@@ -74,6 +77,7 @@ internal sealed partial class World
         var (backup, withService) = (site.Backup, chance.Next(3) > 0);
         var isNoticed = backup.HasGroups || chance.Next(2) == 0;
         Tell(site.Name, null, $"is put back to a backup{(withService ? ", and its service too" : "")}");
+        OnFault(Fault.DiskImage, site.Name);
         site.Crash();
         if (withService) backup.RestoreService();
         site.Restore(backup, isNoticed);

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text.Json;
 using Cheops.Agent.Api;
 using Cheops.Tests.Simulation.Checkers;
+using Cheops.Tests.Simulation.Coverage;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Tests.Simulation.Worlds;
@@ -69,6 +70,7 @@ internal sealed class HerdOperators(World world, Farms farms)
         judge.OnMoving(step.Other);
         if (await AskAsync(step, "sites", isAdded ? ("add", step.Other) : ("remove", step.Other), ("replica", isAdded ? "keep" : "delete")) is not { Status: 200 } answer) return false;
         Done++;
+        world.OnFault(Fault.Move, farms.SiteKnowing(step.Herd, step.Site)?.Name ?? step.Site, record => record.Key.MetaId == step.Herd);
         using var told = JsonDocument.Parse(answer.Body);
         judge.OnMoved([.. told.RootElement.GetProperty("sites").EnumerateArray().Select(one => one.GetString()!)]);
         return true;

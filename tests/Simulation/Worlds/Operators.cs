@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using Cheops.Agent.Api;
 using Cheops.Agent.Replication.Consensus.Groups;
+using Cheops.Tests.Simulation.Coverage;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Tests.Simulation.Worlds;
@@ -70,6 +71,7 @@ internal sealed class Operators(World world, IReadOnlyCollection<Site> sites)
         world.Tell(site.Name, thing, $"the person who {(isAdded ? "adds" : "removes")} {other} is told {answer?.Status.ToString(System.Globalization.CultureInfo.InvariantCulture) ?? "nothing"}");
         if (answer is not { Status: 200 }) return answer is { Status: 202 };
         using var told = JsonDocument.Parse(answer.Body);
+        world.OnFault(Fault.Move, site.Name, record => record.Key.DisplayPath() == path);
         world.Places.OnMoved(thing, [.. told.RootElement.GetProperty("sites").EnumerateArray().Select(one => one.GetString()!)]);
         return true;
     }

@@ -116,7 +116,7 @@ internal sealed class RecordedGroups(IGroupHost inner, Func<GroupId, SiteLog> lo
             long index, IAsyncEnumerable<ReadOnlyMemory<byte>> pieces, CancellationToken cancellation = default)
         {
             await inner.RestoreAsync(index, pieces, cancellation);
-            log.OnRestored(index);
+            log.OnRestored(founding.Id, index);
         }
     }
 }

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Cheops.Tests.Simulation.Checkers;
+using Cheops.Tests.Simulation.Coverage;
 
 namespace Cheops.Tests.Simulation.Worlds;
 
@@ -12,7 +13,8 @@ internal static class Report
     /// <summary>One line for a run.</summary>
     public static string Line(Scenario scenario, Outcome outcome, TimeSpan took) => string.Create(
         CultureInfo.InvariantCulture,
-        $"seed {scenario.Seed}: {(outcome.Violations.IsEmpty ? "ok" : $"FAILED ({outcome.Violations[0].Promise})")}, {outcome.Simulated.TotalSeconds:0} s simulated in {took.TotalMilliseconds:0} ms, {outcome.Counts}, trace {outcome.Trace:x16}");
+        $"seed {scenario.Seed}: {(outcome.Violations.IsEmpty ? "ok" : $"FAILED ({outcome.Violations[0].Promise})")}, {outcome.Simulated.TotalSeconds:0} s simulated in {took.TotalMilliseconds:0} ms, {outcome.Counts}, trace {outcome.Trace:x16}")
+        + (outcome.Met.Count > 0 ? $"\n  met: {CoverageTable.Describe(outcome.Met)}" : "");
 
     /// <summary>How many requests each allowance has excused in some worlds, and in how many of them.</summary>
     public static string Allowed(IEnumerable<IReadOnlyDictionary<Allowance, int>> worlds) => string.Concat(

@@ -3,6 +3,7 @@ using System.Text.Json;
 using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Translation.Text;
 using Cheops.Agent.Transport;
+using Cheops.Tests.Simulation.Coverage;
 
 namespace Cheops.Tests.Simulation.Worlds;
 
@@ -57,8 +58,10 @@ internal sealed class RestService(World world, string site, int number)
     public Action Backup()
     {
         var (things, counts) = (_things.ToDictionary(all => all.Key, all => all.Value.ToArray()), _counts.ToArray());
+        var others = world.ServiceBackups.ConvertAll(backUp => backUp(site));
         return () =>
         {
+            foreach (var restore in others) restore();
             foreach (var (collection, held) in things) _things[collection] = new(held.ToDictionary(), StringComparer.Ordinal);
             _counts.Clear();
             foreach (var (name, count) in counts) _counts[name] = count;
@@ -108,7 +111,12 @@ internal sealed class RestService(World world, string site, int number)
     /// <exception cref="IOException">It takes none.</exception>
     public Channel Connect()
     {
-        if (_mishaps.Any(one => one.Mishap == Mishap.Refuses)) throw new IOException("the connection was refused");
+        if (_mishaps.Any(one => one.Mishap == Mishap.Refuses))
+        {
+            world.OnFault(Fault.FailingService, site);
+            throw new IOException("the connection was refused");
+        }
+
         var (ours, theirs) = MemoryTransport.Pair();
         _life.Run(() => _ = ServeAsync(theirs));
         return ours;
@@ -137,6 +145,7 @@ internal sealed class RestService(World world, string site, int number)
         if (_mishaps.Count == 0 || _chance.Next(10) < 3) return Encoded(Execute(asked));
         var (mishap, ends) = _mishaps[_chance.Next(_mishaps.Count)];
         world.Tell(site, asked.Field("X-Thing"), $"its service {Describe(mishap)} at {asked.First}");
+        world.OnFault(Fault.FailingService, site);
         switch (mishap)
         {
             case Mishap.IsBusy:

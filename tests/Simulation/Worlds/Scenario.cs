@@ -212,6 +212,14 @@ internal sealed record Scenario
     /// <summary>How much the clocks of sites drift, in millionths.</summary>
     public int DriftPpm { get; init; }
 
+    /// <summary>Whether logs keep only a few kilobytes, so that a site that lags catches up from a snapshot.</summary>
+    public bool ReclaimsLogs { get; init; }
+
+    /// <summary>Whether all sites have <c>CHEOPS_DRIFT=repair</c>.</summary>
+    public bool RepairsDrift { get; init; }
+
+    public bool HasDisasters => Steps.Any(step => step is Disaster);
+
     /// <summary>Whether the sites of things change, or those of the mesh.</summary>
     public bool HasChanges => Steps.Any(step => step is ChangeSites or LoseSite or LoseData);
 

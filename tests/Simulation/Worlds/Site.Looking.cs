@@ -2,10 +2,12 @@ using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json;
 using Cheops.Agent.Api;
+using Cheops.Agent.Health;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Planning;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
+using Cheops.Tests.Simulation.Coverage;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
 namespace Cheops.Tests.Simulation.Worlds;
@@ -13,6 +15,35 @@ namespace Cheops.Tests.Simulation.Worlds;
 /// <summary>What somebody at the site's machine sees: what the agent's API tells, how far its logs are.</summary>
 internal sealed partial class Site
 {
+    /// <summary>The open incidents of an agent that runs.</summary>
+    public ImmutableArray<Incident> Incidents => _agent?.Incidents?.All ?? [];
+
+    /// <summary>The replicas that the running agent knows at its site.</summary>
+    public List<Holding> Holdings(Func<ReplicantRecord, bool>? isMeant = null)
+    {
+        var held = new List<Holding>();
+        Replication?.Index.Store.Visit(
+            record =>
+            {
+                if ((record.LocalIds.ContainsKey(Name) || record.Operator == Operation.OfFleet) && isMeant?.Invoke(record) != false)
+                    held.Add(new(record.Key.Service, record.Key.DisplayPath(), (Operator)record.Operator));
+                return true;
+            },
+            withFleets: true);
+        return held;
+    }
+
+    // A sender that has dropped deltas which this site lacks can only send whole records.
+    private void OnTransferFrom(Site sender)
+    {
+        foreach (var ours in Replication?.Merging.All ?? [])
+        {
+            var theirs = sender.Replication?.Merging.All.FirstOrDefault(group => group.Sites.SequenceEqual(ours.Sites));
+            if (theirs is not null && theirs.Store.Tail.Since(ours.Store.Seen, null, out _) is null)
+                _world.OnFault(Fault.LogSnapshot, Name, record => record.Group == ours.Id);
+        }
+    }
+
     /// <summary>What the agent's API answers at this moment; null when it is not there, not ready, or stands still. It takes no time, and no chance.</summary>
     public JsonDocument? LookAt(string target)
     {

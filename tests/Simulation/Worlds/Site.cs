@@ -4,6 +4,7 @@ using System.Text;
 using Cheops.Agent.Api;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Sites;
+using Cheops.Agent.Health;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Interception;
@@ -14,11 +15,15 @@ using Cheops.Agent.Replication;
 using Cheops.Agent.Replication.Bodies;
 using Cheops.Agent.Replication.Checking;
 using Cheops.Agent.Replication.Consensus;
+using Cheops.Agent.Replication.Differences;
 using Cheops.Agent.Replication.Instance.Sending;
+using Cheops.Agent.Replication.Merging.Sync;
 using Cheops.Agent.Replication.Probing;
+using Cheops.Agent.Settings;
 using Cheops.Agent.Transport;
 using Cheops.Agent.Workflows;
 using Cheops.Raft;
+using Cheops.Tests.Simulation.Coverage;
 using Cheops.Tests.Twins;
 
 namespace Cheops.Tests.Simulation.Worlds;
@@ -48,6 +53,8 @@ internal sealed partial class Site
     public string Name { get; }
 
     public RestService Service { get; }
+
+    public SiteDisk Disk => _disk;
 
     public bool IsUp => _agent is not null;
 
@@ -85,15 +92,28 @@ internal sealed partial class Site
     /// <summary>A site that was gone for good is there again: the same machine, or an empty one of its name.</summary>
     public void Rejoin(bool isEmpty)
     {
-        IsLost = false;
         if (isEmpty)
         {
             _disk.Crash(DataLoss.Everything);
-            _empty.RestoreService();
+            EmptyService();
         }
 
+        Return(isCopy: false);
+    }
+
+    /// <summary>A site that was lost starts again, with whatever its disk has now.</summary>
+    /// <param name="isCopy">Whether the agent sees that its data are a copy.</param>
+    public void Return(bool isCopy)
+    {
+        (IsLost, _isCopy) = (false, isCopy);
         Start();
     }
+
+    /// <summary>The service is as it was before the world began.</summary>
+    public void EmptyService() => _empty.RestoreService();
+
+    /// <summary>The file that <c>cheops restore</c> would write from a backup that is taken now.</summary>
+    public byte[] SaveOwnFields() => OnlyValues.FileOf(OnlyValues.Of(Replication!.Index.Differences.All).Entries)!;
 
     /// <summary>Starts the agent, which is down, with the data of a backup.</summary>
     /// <param name="isCopy">Whether the agent sees that its data are a copy.</param>
@@ -122,6 +142,7 @@ internal sealed partial class Site
     /// <summary>Ends the agent after some steps of it, and does what is to be done then.</summary>
     public void CrashAfter(int steps, Action then) => _agent?.Life.After(steps, () => _world.Life.Run(() =>
     {
+        _world.OnFault(Fault.Crash, Name);
         Crash();
         then();
     }));
@@ -213,6 +234,8 @@ internal sealed partial class Site
 
         public IApiSection? Api { get; private set; }
 
+        public IncidentBook? Incidents { get; private set; }
+
         // As Hosting/Agent composes it.
         public async Task StartAsync()
         {
@@ -244,6 +267,9 @@ internal sealed partial class Site
                 .ToFrozenDictionary(service => service.Name);
             var contents = new BlobStore(name, _site._disk.Contents, _mesh, _deadlines, Clock);
             IServiceCredentials credentials = _world.Depots is null ? NoServiceCredentials.Instance : new Depots.Credentials();
+
+            // Kept seeds of the other worlds have never had these parts.
+            var (disk, hasDisasters) = (_site._disk, _world.Scenario.HasDisasters);
             Replication = await SiteReplication.OpenAsync(new SiteReplicationParts
             {
                 Site = name,
@@ -252,7 +278,11 @@ internal sealed partial class Site
                 Table = _site._disk.Table,
                 Journal = log.Journal,
                 Files = _site._disk.Files,
-                MergeStorage = _site._disk.OpenMerges(),
+                MergeStorage = _site._disk.OpenMerges(_site._isCopy),
+                NoteReported = hasDisasters && disk.IsUnreported ? () => disk.IsUnreported = false : null,
+                Incidents = hasDisasters ? Incidents = new IncidentBook(disk.Incidents, text => disk.Incidents = text, Clock) : null,
+                Restored = new RestoredFields(disk.RestoredFields, left => disk.RestoredFields = left.ToArray()),
+                DriftOf = _ => _world.Scenario.RepairsDrift ? DriftMode.Repair : DriftMode.Report,
                 Blobs = contents,
                 Service = new PooledReplicaService(name, services),
                 Seal = seal,
@@ -329,6 +359,7 @@ internal sealed partial class Site
             var what = $"{_site.Name} is called for {inbound.Opening.Service}";
             if (inbound.Opening.Service is not (ReplicaProbe.LinkService or LookCalls.LinkService)) _world.Stores?.OnWork(what);
             else _world.Stores?.OnComparison(inbound.FromSite, ReportsDifference(inbound.FromSite), what);
+            if (inbound.Opening.Service == TransferService.LinkService) _site.OnTransferFrom(_world.SiteNamed(inbound.FromSite));
             var origin = new ExchangeOrigin { Service = inbound.Opening.Service, Scheme = inbound.Opening.Scheme, ClientAddress = inbound.Opening.ClientAddress, Link = inbound };
             return new ServerConnection(inbound.Channel, origin, _context!).RunAsync();
         }

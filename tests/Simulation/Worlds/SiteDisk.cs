@@ -12,6 +12,10 @@ namespace Cheops.Tests.Simulation.Worlds;
 /// <summary>The operation log as one start of an agent has opened it, with what the start has found in it.</summary>
 internal sealed record OpenedLog(IOperationLog Log, LogRetention Retention, GroupLogRecovery Groups, Journal Journal);
 
+/// <summary>A disk as a crash would have left it. Large bodies are not in it.</summary>
+internal sealed record DiskImage(
+    MemoryReplicantTable Table, MemoryOperationLog? Log, MemoryOperationLog? Merges, byte[]? Keyring, Cheops.Store.SmallFiles Files);
+
 /// <summary>What a site's agent keeps: it outlives the agent, without what was not synced when it ended.</summary>
 internal sealed class SiteDisk(World world, Random chance)
 {
@@ -39,6 +43,15 @@ internal sealed class SiteDisk(World world, Random chance)
 
     public MemoryContentStore Contents { get; private set; } = new(world.Clock);
 
+    /// <summary>Whether data were lost, and the other sites have not reported yet what they had.</summary>
+    public bool IsUnreported { get; set; }
+
+    /// <summary>The file with the own fields of a backup.</summary>
+    public byte[] RestoredFields { get; set; } = [];
+
+    /// <summary>The file with the open incidents.</summary>
+    public string Incidents { get; set; } = "";
+
     /// <summary>Opens the log as <see cref="Agent.Hosting.ReplicationStores"/> does, for as long as the agent lives.</summary>
     public OpenedLog Open()
     {
@@ -47,7 +60,7 @@ internal sealed class SiteDisk(World world, Random chance)
         var marks = CheckpointMark.Read(Table.Mark);
         if (groups.Lacks(group => marks.GetValueOrDefault(group, 1)))
         {
-            (_log, Renewals) = (null, Renewals + 1);
+            (_log, Renewals, IsUnreported) = (null, Renewals + 1, true);
             return Open();
         }
 
@@ -73,10 +86,12 @@ internal sealed class SiteDisk(World world, Random chance)
     }
 
     /// <summary>The log of <c>&amp;~</c>. Worlds are short, so in half of them it is compacted early, and whole records travel.</summary>
-    public MergeStorage OpenMerges()
+    public MergeStorage OpenMerges(bool isCopy)
     {
         var storage = new MergeStorage(Reopen, Exists: _merges is not null) { Shelf = new MemoryShelf() };
-        return world.Scenario.Seed % 2 == 0 ? storage : storage with { TailSizeMax = 2_000, LogSlack = 4_000, InMemorySizeMax = 0 };
+        if (world.Scenario.HasDisasters) storage = storage with { Incarnation = $"{Renewals}", IsCopy = isCopy };
+        var isEarly = world.Scenario.Seed % 2 != 0 || world.Scenario.ReclaimsLogs;
+        return isEarly ? storage with { TailSizeMax = 2_000, LogSlack = 4_000, InMemorySizeMax = 0 } : storage;
 
         IOperationLog Reopen(LogRecordVisitor visit, Action<LogDamage?>? damaged)
         {
@@ -105,9 +120,30 @@ internal sealed class SiteDisk(World world, Random chance)
         Table = loss == DataLoss.Everything ? new MemoryReplicantTable { Capacity = Table.Capacity } : Table.Crash(loss == DataLoss.Table ? "a block was not what was written" : null);
         Contents = loss == DataLoss.Everything ? new MemoryContentStore(_clock) : Contents.Crash(chance);
         if (loss == DataLoss.Everything) _log = null;
-        if (loss == DataLoss.Everything) Files = new(null);
+        if (loss == DataLoss.Everything) (Files, RestoredFields, Incidents) = (new(null), [], "");
         if (loss == DataLoss.EndOfLog) _log?.LoseEnd(world.ChanceFor("loss").Next(1000));
-        if (loss is DataLoss.Everything or DataLoss.EndOfLog) Renewals++;
+        if (loss is DataLoss.Everything or DataLoss.EndOfLog) (Renewals, IsUnreported) = (Renewals + 1, true);
+    }
+
+    /// <summary>Takes an image while the agent runs.</summary>
+    public DiskImage TakeImage()
+    {
+        var own = world.ChanceFor("image");
+        return new(Table.Copy(), _log?.Copy(own), _merges?.Copy(own), _keyring, CopyOf(Files));
+    }
+
+    /// <summary>The disk of an agent that has ended is put back to an image.</summary>
+    public void PutBack(DiskImage image)
+    {
+        (Table, _log, _merges, _keyring, Files) = (image.Table.Copy(), image.Log, image.Merges, image.Keyring, CopyOf(image.Files));
+        Fill(_isFull);
+    }
+
+    private static Cheops.Store.SmallFiles CopyOf(Cheops.Store.SmallFiles files)
+    {
+        var copy = new Cheops.Store.SmallFiles(null);
+        foreach (var name in files.Names) copy.Write(name, files.Read(name));
+        return copy;
     }
 
     /// <summary>The disk is put back to a backup: a table as of its last checkpoint, and what was durable of the log then.</summary>

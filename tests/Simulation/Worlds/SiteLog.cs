@@ -1,5 +1,6 @@
 using Cheops.Proto.Operations;
 using Cheops.Raft;
+using Cheops.Tests.Simulation.Coverage;
 using Cheops.Tests.Simulation.Linearizability;
 
 namespace Cheops.Tests.Simulation.Worlds;
@@ -24,8 +25,9 @@ internal sealed class SiteLog(World world, string site, LogHistory history)
     public void OnTaken(long index) => Until = index;
 
     /// <summary>It was replaced by a snapshot.</summary>
-    public void OnRestored(long index)
+    public void OnRestored(GroupId group, long index)
     {
+        world.OnFault(Fault.LogSnapshot, site, record => record.Group == group);
         world.Tell(site, null, $"takes a snapshot of a group, up to entry {index}");
         Until = index;
     }

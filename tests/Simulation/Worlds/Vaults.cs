@@ -4,6 +4,7 @@ using Cheops.Agent.Identity;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Model;
 using Cheops.Tests.Simulation.Checkers;
+using Cheops.Tests.Simulation.Coverage;
 
 namespace Cheops.Tests.Simulation.Worlds;
 
@@ -181,6 +182,8 @@ internal sealed class Vaults
             OnlyDivides = method == "PATCH" && sent.AsObject().All(member => member.Key == Copies),
         };
         if (name.Length > 0) Judge.OnRequest(got);
+        if (status == 403 || (changes && before is { IsOfSite: true }))
+            _world.OnFault(Fault.Tenants, site, record => record.Key.Service == Service && record.Key.MetaId == name);
         if (changes)
         {
             if (method == "DELETE") _safes.Remove((site, name));

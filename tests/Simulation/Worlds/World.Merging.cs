@@ -33,34 +33,21 @@ internal sealed partial class World
 
         public Outcome Run()
         {
-            foreach (var site in _world.Present)
-            {
-                foreach (var other in Scenario.Sites.Remove(site.Name)) _world.SetWay(site.Name, other);
-                _world.At(0, site.Start);
-            }
-
-            foreach (var step in Scenario.Steps) _world.At(MeetMs + step.AtMs, () => Carry(step));
-            Pass(MeetMs + Scenario.Steps.Select(step => step.AtMs).DefaultIfEmpty(0).Max() + 200);
-            _world.Tell("world", null, "everything is healed");
-            _world.Life.Run(_world.Heal);
+            _world.Play(Carry);
             if (_stores.Plan.HasDetour) TakeDetour();
             Settle(SilenceMs);
             foreach (var item in _stores.Plan.Items) Judge(item);
+            _world.Encounters.OnJudged(Stores.Service);
             foreach (var listed in _person.ListedActions) _world.Violate("an action leaves no replicant", listed);
             var conflicts = _stores.Plan.Items.Sum(item => _person.Look(item)[0].Conflicts.Count);
             if (Violations.Count == 0) EndConflicts();
             var flaw = Violations.Count == 0 ? new DriftTrial(_world, _stores, _person, _clients, Pass).Run() : null;
-            if (_world._scheduler.Escape is { } escape) _world.Violate("one thread", escape);
-            foreach (var site in _world.Present) site.Crash();
             var counts = $"{Scenario.Sites.Length} sites, {_stores.Plan.Dialect}, {History.Requests.Count(one => one.IsAcknowledged)} "
                 + $"changes, {conflicts} conflicts, {_world._crashes} crashes, {History.LostAtMs.Count} disks lost";
             if (flaw is not null) counts += $", {flaw} found";
             if (_stores.Plan.IsMixed) counts += $", {MixedJudge.Counts(History, _stores.Plan)}";
             var named = _stores.Plan.Items.Where(item => Violations.Exists(one => Words(one.Detail).Contains(item.Name)));
-            return new Outcome([.. Violations], _world.Story, _world._scheduler.Trace, TimeSpan.FromTicks(_world.Now), counts)
-            {
-                Concerned = [.. named.SelectMany(item => (string[])[item.Name, item.Container ?? item.Name])],
-            };
+            return _world.End(counts, named.SelectMany(item => (string[])[item.Name, item.Container ?? item.Name]));
         }
 
         private void Pass(long ms) => _world.RunUntil(_world.NowMs + ms, static () => false);

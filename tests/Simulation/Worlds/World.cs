@@ -2,8 +2,10 @@ using System.Collections.Immutable;
 using System.Text;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Profiles;
+using Cheops.Proto.Operations;
 using Cheops.Raft;
 using Cheops.Tests.Simulation.Checkers;
+using Cheops.Tests.Simulation.Coverage;
 using Cheops.Tests.Simulation.Merging;
 using Cheops.Tests.Twins;
 
@@ -22,6 +24,9 @@ internal sealed record Outcome(ImmutableArray<Violation> Violations, Story Story
 
     /// <summary>How many requests each allowance of the judges has excused.</summary>
     public IReadOnlyDictionary<Allowance, int> Allowed { get; init; } = ImmutableDictionary<Allowance, int>.Empty;
+
+    /// <summary>The faults that replicants have met before they were judged.</summary>
+    public IReadOnlySet<Encounter> Met { get; init; } = ImmutableHashSet<Encounter>.Empty;
 }
 
 /// <summary>
@@ -33,8 +38,11 @@ internal sealed partial class World
     /// <summary>The application's one service.</summary>
     public const string Service = "shop";
 
+    /// <summary>How long a world may take to come to rest.</summary>
+    public const int RestMaxMs = 240_000;
+
     private const int MeetMs = 3_000;
-    private const int RestMaxMs = 240_000;
+    private const int ReclaimedLogSize = 8_192;
     private const int CountsMax = 10;
 
     // What the deciding service and the slowest following one take together, on average.
@@ -62,6 +70,8 @@ internal sealed partial class World
         Life = NewLife("world");
         Clock = new LifeClock(_scheduler, Life);
         Links = new MemoryLinks(Clock, ChanceFor("links"));
+        Disasters = new Disasters(this);
+        if (scenario.ReclaimsLogs) GroupOptions = GroupOptions with { LogSizeKept = ReclaimedLogSize };
         (Groups, LeaderLosses) = (new WorldGroups(() => _sites!.Values), new LeaderLosses(this));
         string[] profiles = [scenario.Layout.Profile, .. scenario.Boxes.IsEmpty ? (string[])[] : [Depots.ProfileOf(scenario)], .. scenario.Herds.IsEmpty ? (string[])[] : [Farms.Profile]];
         if (scenario.Merges is { } merges) profiles = [.. profiles, .. (Stores = new Stores(this, merges)).Profiles];
@@ -134,6 +144,16 @@ internal sealed partial class World
 
     public Allowances Allowances { get; } = new();
 
+    public Encounters Encounters { get; } = new();
+
+    public Disasters Disasters { get; }
+
+    /// <summary>Each takes a backup of one application's data at a site, and returns what puts it back.</summary>
+    /// <remarks>An application adds itself before the sites are made.</remarks>
+    public List<Func<string, Action>> ServiceBackups { get; } = [];
+
+    public IReadOnlyList<Violation> Violations => _violations;
+
     public Story Story { get; } = new();
 
     public Places Places { get; }
@@ -146,7 +166,7 @@ internal sealed partial class World
         && TallyClients is not { AreQuiet: false } && _pantryClients is not { AreQuiet: false }
         && _marketClients is not { AreQuiet: false } && _vaultClients is not { AreQuiet: false };
 
-    private Site[] Present => [.. _sites.Values.Where(site => !site.IsLost)];
+    public Site[] Present => [.. _sites.Values.Where(site => !site.IsLost)];
 
     /// <summary>The path by which clients know a thing; null while nobody was told its id.</summary>
     public string? PathOf(string thing) => _clients.PathOf(thing);
@@ -184,6 +204,10 @@ internal sealed partial class World
         Tell("!!!", null, $"{promise}: {detail}");
         _violations.Add(new Violation(promise, detail));
     }
+
+    /// <summary>A fault happens at a site now. It meets all replicas there, or those that are meant.</summary>
+    public void OnFault(Fault fault, string site, Func<ReplicantRecord, bool>? isMeant = null) =>
+        Encounters.OnFault(fault, _sites[site].Holdings(isMeant));
 
     /// <summary>What fails without anybody seeing it is a mistake too.</summary>
     public async void Watch(string what, Task task)
@@ -235,7 +259,33 @@ internal sealed partial class World
     {
         var world = new World(scenario);
         var outcome = BrokenInvariants.Told(broken => world.Violate("invariants hold", broken.Message), world.Run);
-        return outcome with { Allowed = world.Allowances.Counts };
+        return outcome with { Allowed = world.Allowances.Counts, Met = world.Encounters.Judged };
+    }
+
+    /// <summary>Starts the sites, has each step carried out at its time, and heals everything.</summary>
+    /// <param name="carry">Carries out the steps of its own kind of world, and hands the others to <see cref="Carry"/>.</param>
+    public void Play(Action<Step> carry)
+    {
+        foreach (var site in Present)
+        {
+            foreach (var other in Scenario.Sites.Remove(site.Name)) SetWay(site.Name, other);
+            At(0, site.Start);
+        }
+
+        foreach (var step in Scenario.Steps) At(MeetMs + step.AtMs, () => carry(step));
+        RunUntil(MeetMs + Scenario.Steps.Select(step => step.AtMs).DefaultIfEmpty(0).Max() + 200, static () => false);
+        Tell("world", null, "everything is healed");
+        Life.Run(Heal);
+    }
+
+    /// <summary>Ends a world that <see cref="Play"/> has begun.</summary>
+    /// <param name="counts">What it was made of, for people.</param>
+    /// <param name="names">The things whose story a report tells.</param>
+    public Outcome End(string counts, IEnumerable<string> names)
+    {
+        if (_scheduler.Escape is { } escape) Violate("one thread", escape);
+        foreach (var site in Present) site.Crash();
+        return new Outcome([.. _violations], Story, _scheduler.Trace, TimeSpan.FromTicks(Now), counts) { Concerned = [.. names] };
     }
 
     private Outcome Run()
@@ -259,6 +309,7 @@ internal sealed partial class World
         // 3.
         Tell("world", null, "everything is healed");
         Life.Run(Heal);
+        Life.Run(() => Person.BeginAt(this, _sites.Values));
 
         // 4.
         var healedAt = NowMs;
@@ -282,6 +333,7 @@ internal sealed partial class World
         _violations.AddRange(Vaults?.Judge.Judge() ?? []);
         _violations.AddRange(Pantries?.Judge() ?? []);
         foreach (var broken in _atOne.Values.Select(one => one.Broken).OfType<string>()) Violate("at one of the sites", broken);
+        Encounters.OnJudged(Services);
         if (_violations.Count == 0) ComeBack();
         if (_scheduler.Escape is { } escape) Violate("one thread", escape);
         foreach (var site in _sites.Values) site.Crash();
@@ -296,7 +348,7 @@ internal sealed partial class World
         };
     }
 
-    private static string[] Words(string text) => text.Split([' ', ':', ',', ';', '/', '\n'], StringSplitOptions.RemoveEmptyEntries);
+    public static string[] Words(string text) => text.Split([' ', ':', ',', ';', '/', '\n'], StringSplitOptions.RemoveEmptyEntries);
 
     // At rest, everything works as in the beginning.
     private void GoOn()
@@ -344,11 +396,12 @@ internal sealed partial class World
 
     private bool IsAtRest => Rest.IsIn(this, Present);
 
-    private long NowMs => _scheduler.Now / TimeSpan.TicksPerMillisecond;
+    public long NowMs => _scheduler.Now / TimeSpan.TicksPerMillisecond;
 
     private void At(long ms, Action act) => _scheduler.At(ms * TimeSpan.TicksPerMillisecond, Life, _ => act(), null);
 
-    private void RunUntil(long ms, Func<bool> isEnough)
+    /// <summary>Lets time pass until a moment, or until it is enough.</summary>
+    public void RunUntil(long ms, Func<bool> isEnough)
     {
         for (var next = Math.Min(ms, NowMs + 500); !isEnough() && NowMs < ms; next = Math.Min(ms, next + 500))
         {
@@ -368,10 +421,14 @@ internal sealed partial class World
             (way.Delay, way.BytesPerSecond) = (TimeSpan.FromMilliseconds(slow.MsFor(0)), slow.KbitPerSecond * 1000 / 8);
     }
 
-    private void Carry(Step step)
+    /// <summary>Carries out a step now.</summary>
+    public void Carry(Step step)
     {
         switch (step)
         {
+            case Disaster disaster:
+                Disasters.Begin(disaster);
+                break;
             case Ask ask:
                 _clients.Begin(ask);
                 break;
@@ -423,6 +480,7 @@ internal sealed partial class World
                 break;
             case DiskFull full:
                 Tell(full.Site, null, "its disk is full");
+                OnFault(Fault.FullDisk, full.Site);
                 _sites[full.Site].Fill(true);
                 Later(full.ForMs, () => _sites[full.Site].Fill(false));
                 break;
@@ -452,6 +510,7 @@ internal sealed partial class World
     private void LoseDataAt(Site site, LoseData lose)
     {
         _crashes++;
+        OnFault(Fault.LostDisk, site.Name);
         site.Crash(lose.Loss);
         Places.OnForgot(site.Name);
         _clients.Forget(site.Name);
@@ -502,6 +561,7 @@ internal sealed partial class World
     private void SetCut(string from, string to, bool isCut)
     {
         Stores?.Spread();
+        foreach (var end in isCut ? [from, to] : (string[])[]) OnFault(Fault.Cut, end);
         Links.Way(from, to).IsCut = isCut;
         Reachability.OnWay(from, to, isCut, Now);
     }
@@ -521,7 +581,5 @@ internal sealed partial class World
                 SetCut(site.Name, other, false);
             }
         }
-
-        if (Stores is null) Person.BeginAt(this, _sites.Values);
     }
 }
