@@ -319,6 +319,7 @@ internal sealed partial class Site
             Api = Replication.Api;
             _mesh.HoldsReplicants = () => Replication.Index.Any;
             _mesh.Start();
+            Replication.BeginServing();
         }
 
         private RecordedGroups OpenGroups(OpenedLog log, string incarnation, Func<GroupFounding, IGroupMachine> machines)
