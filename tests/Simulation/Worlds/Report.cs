@@ -43,6 +43,13 @@ internal static class Report
             text.Append(CultureInfo.InvariantCulture, $"    {item.Name}, {item.Usage}, at {scope}\n");
         }
 
+        foreach (var account in scenario.Ledgers?.Accounts.Where(account => outcome.Concerned.Contains(account.Name)) ?? [])
+        {
+            var scope = string.Join($" {account.Operator} ", account.Sites);
+            text.Append(CultureInfo.InvariantCulture, $"    {account.Name} at {scope}; ids by the service {scenario.Ledgers!.CountsIds}, ")
+                .Append(CultureInfo.InvariantCulture, $"logs reclaimed {scenario.ReclaimsLogs}\n");
+        }
+
         foreach (var step in scenario.Steps) text.Append(CultureInfo.InvariantCulture, $"    {step}{(step is Ask ask ? $" of {string.Join(" & ", scenario.Things[ask.Thing])}" : step is AskOfBox of ? $" of {string.Join(" & ", scenario.Boxes[of.Box])}" : step is AskOfHerd { Act: Checkers.HerdAct.Make } made ? $" of {string.Join(" % ", scenario.Herds[made.Herd])}" : "")}\n");
         var lines = outcome.Story.About(outcome.Concerned).ToArray();
         text.Append(CultureInfo.InvariantCulture, $"  the story{(outcome.Concerned.Count > 0 ? $" of {string.Join(", ", outcome.Concerned)}" : "")}{(lines.Length > StoryLinesMax ? $", the first {StoryLinesMax} of {lines.Length} lines" : "")}:\n");

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Cheops.Tests.Simulation.Merging;
+using Cheops.Tests.Simulation.Recovering;
 
 namespace Cheops.Tests.Simulation.Worlds;
 
@@ -110,6 +111,9 @@ internal sealed record Wishes
     /// <summary>Whether it is a world with all operators at once, and changes between them.</summary>
     public bool Mixed { get; init; }
 
+    /// <summary>Whether it is a world with all operators, in which one site meets a grave fault and recovers.</summary>
+    public bool Recovery { get; init; }
+
     /// <summary>Whether what <see cref="Extras"/> adds is there: not in seeds that were kept before it was.</summary>
     public bool HasExtras { get; init; } = true;
 
@@ -155,6 +159,9 @@ internal sealed record Scenario
 
     /// <summary>The items of a world of <c>&amp;~</c>; null in any other.</summary>
     public MergeScenario? Merges { get; init; }
+
+    /// <summary>The accounts of a world of recovery; null in any other.</summary>
+    public LedgerScenario? Ledgers { get; init; }
 
     /// <summary>The ids and paths of things.</summary>
     public Layout Layout { get; init; } = new(IsReal: false);
@@ -229,6 +236,7 @@ internal sealed record Scenario
     /// <summary>Makes one.</summary>
     public static Scenario Of(int seed, Wishes wishes)
     {
+        if (wishes.Recovery) return LedgerScenario.Of(seed, wishes);
         if (wishes.Mixed) return MixedScenario.Of(seed, wishes);
         if (wishes.Merges) return MergeScenario.Of(seed, wishes);
         var width = wishes.HasExtras ? Width.Of(seed, ref wishes) : new Width();

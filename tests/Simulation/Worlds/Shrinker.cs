@@ -1,5 +1,6 @@
 
 using Cheops.Tests.Simulation.Merging;
+using Cheops.Tests.Simulation.Recovering;
 
 namespace Cheops.Tests.Simulation.Worlds;
 
@@ -23,6 +24,8 @@ internal static class Shrinker
             Try(scenario with { Steps = scenario.Steps.RemoveRange(others) });
         }
 
+        if (scenario.Ledgers is not null)
+            Try(scenario with { Steps = scenario.Steps.RemoveAll(one => one is Post post && !outcome.Concerned.Contains(post.Account)) });
         foreach (var calmer in (Func<Scenario, Scenario>[])[
             one => one with { Loss = 0 }, one => one with { Duplication = 0 }, one => one with { JitterMs = 0 }, one => one with { DriftPpm = 0 }, one => one with { BulkDelayMs = 0 },
             one => one with { LeaderLostPerMille = 0 }, one => one with { ForgetsCommit = false }, one => one with { Lines = null }])

@@ -18,6 +18,8 @@ internal sealed partial class Site
     /// <summary>The open incidents of an agent that runs.</summary>
     public ImmutableArray<Incident> Incidents => _agent?.Incidents?.All ?? [];
 
+    public void DismissIncidents() => _agent?.Incidents?.Dismiss(Incidents);
+
     /// <summary>The replicas that the running agent knows at its site.</summary>
     public List<Holding> Holdings(Func<ReplicantRecord, bool>? isMeant = null)
     {

@@ -7,6 +7,7 @@ using Cheops.Raft;
 using Cheops.Tests.Simulation.Checkers;
 using Cheops.Tests.Simulation.Coverage;
 using Cheops.Tests.Simulation.Merging;
+using Cheops.Tests.Simulation.Recovering;
 using Cheops.Tests.Twins;
 
 namespace Cheops.Tests.Simulation.Worlds;
@@ -79,11 +80,13 @@ internal sealed partial class World
         if (!scenario.Tallies.IsEmpty) (Tallies, profiles) = (new Tallies(this), [.. profiles, Tallies.Profile]);
         if (scenario.Guards is { } guards) (Vaults, profiles) = (new Vaults(this, guards), [.. profiles, Vaults.ProfileOf(guards)]);
         if (scenario.Pantry is not null) (Pantries, profiles) = (new Pantries(this), [.. profiles, Pantries.Profile]);
+        if (scenario.Ledgers is { } ledgers) profiles = [.. profiles, (Ledgers = new Ledgers(this, ledgers)).Profile];
         Profiles = ProfileLoader.Combine([.. profiles.Select(ProfileIn)], out _);
         Depots = scenario.Boxes.IsEmpty ? null : new Depots(this);
         Farms = scenario.Herds.IsEmpty ? null : new Farms(this);
         Services = [Service, .. Depots is null ? (string[])[] : [Depots.Service], .. Farms is null ? (string[])[] : [Farms.Service]];
         if (Stores is not null) Services = Services.Add(Stores.Service);
+        if (Ledgers is not null) Services = Services.Add(Ledgers.Service);
         if (Markets is not null) Services = Services.Add(Markets.Service);
         if (Tallies is not null) Services = Services.Add(Tallies.Service);
         if (Vaults is not null) Services = Services.Add(Vaults.Service);
@@ -139,6 +142,9 @@ internal sealed partial class World
 
     /// <summary>The application that cascades and creates by PUT; null in a world without.</summary>
     public Pantries? Pantries { get; }
+
+    /// <summary>The application of a world of recovery; null in any other.</summary>
+    public Ledgers? Ledgers { get; }
 
     public History History { get; } = new();
 
@@ -291,6 +297,7 @@ internal sealed partial class World
     private Outcome Run()
     {
         if (Stores is not null) return new MergeRun(this, Stores).Run();
+        if (Ledgers is not null) return new LedgerRun(this, Ledgers).Run();
 
         // 1.
         foreach (var site in _sites.Values)
