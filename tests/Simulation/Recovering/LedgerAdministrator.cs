@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text.Json.Nodes;
 using Cheops.Tests.Simulation.Checkers;
 using Cheops.Tests.Simulation.Worlds;
@@ -39,9 +38,7 @@ internal sealed class LedgerAdministrator(World world, Ledgers ledgers, AccountM
     {
         foreach (var (site, operation) in OperationsIn("in-doubt"))
         {
-            var request = int.TryParse(((string)operation["request"]!).Split("?request=")[^1], CultureInfo.InvariantCulture, out var number)
-                ? number : -1;
-            var id = ledgers.IdShowing(site, request);
+            var id = PostingOf(operation) is { } posting ? ledgers.IdShowing(site, posting.Number) : null;
             var how = (string?)operation["decision"] is "refused" or "notExecuted" ? "skip" : id is null ? "retry" : "done";
             (string, string)[] query = how == "done" && (string?)operation["kind"] == "create" ? [("localId", id!)] : [];
             await Commands.RunAsync(world, site, AccountOf(operation), $"operations/{operation["id"]}/{how}", query);
@@ -95,8 +92,15 @@ internal sealed class LedgerAdministrator(World world, Ledgers ledgers, AccountM
     ];
 
     // A create without a response has told nobody its path.
-    private string? AccountOf(JsonNode operation) => AccountAt((string?)operation["replicant"])
-        ?? ledgers.Postings.Find(one => $"{operation["request"]}".EndsWith($"?request={one.Number}", StringComparison.Ordinal))?.Account;
+    private string? AccountOf(JsonNode operation) => AccountAt((string?)operation["replicant"]) ?? PostingOf(operation)?.Account;
+
+    // A site that has an operation from a snapshot lists it without its query, so the person looks at the other sites too.
+    private Posting? PostingOf(JsonNode operation) => (
+        from listed in world.Present.SelectMany(site => Commands.List(site, "operations"))
+        where $"{listed["id"]}" == $"{operation["id"]}"
+        from posting in ledgers.Postings
+        where $"{listed["request"]}".EndsWith($"?request={posting.Number}", StringComparison.Ordinal)
+        select posting).FirstOrDefault();
 
     private string? AccountAt(string? path) => ledgers.Paths.FirstOrDefault(known => known.Value == path).Key;
 
