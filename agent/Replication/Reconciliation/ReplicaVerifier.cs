@@ -234,9 +234,20 @@ internal sealed class ReplicaVerifier
 
     private async Task<ServiceResult?> FindDeletedAsync(UnverifiedReplica replica)
     {
-        if (!replica.Suspicion.HasFlag(Suspicion.Deleted) || replica.LocalId.Length == 0) return null;
-        if (ReplicaContents.WhyNoPath(replica.LocalId) is not null) return Behind("the deleted resource may exist there again");
-        var path = replica.Key.ItemPath(replica.LocalId);
+        if (!replica.Suspicion.HasFlag(Suspicion.Deleted)) return null;
+        var (key, localId) = (replica.Key, replica.LocalId);
+        if (localId.Length == 0)
+        {
+            if (!replica.Suspicion.HasFlag(Suspicion.Inherited)) return null;
+
+            // The id is lost with the site's data, unless it is a name.
+            if (!AdoptedRecord.IsNamedByClients(_context.ResourceOf(ReadOf(replica)), key.MetaId))
+                return Behind($"the deleted resource may still be in {key.Collection}. Delete it at {Site}, then skip this operation");
+            localId = key.MetaId;
+        }
+
+        if (ReplicaContents.WhyNoPath(localId) is not null) return Behind("the deleted resource may exist there again");
+        var path = key.ItemPath(localId);
         var reply = await _instance.Reader.GetAsync(
             ReadOf(replica), path, ReadOptions.WithFallback | ReadOptions.Outline, _context.Closing);
         return FinalResponse(reply) is { Status: 404 or 410 }

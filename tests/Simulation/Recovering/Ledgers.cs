@@ -90,7 +90,7 @@ internal sealed class Ledgers
                 (200, Replace(site, row, row with { Fields = row.Fields.SetItem(entry, row.Fields.GetValueOrDefault(entry) + 1) })),
             _ => (405, """{"error":"not allowed"}"""),
         };
-        if (method == "GET") return response;
+        if (method == "GET" && response.Item1 == 200) return response;
         if (response.Item1 < 300 && int.TryParse(asked.Field("X-Operation"), CultureInfo.InvariantCulture, out var request))
             _everHeld.Add((site, request));
         var name = row?.Name ?? (string?)sent["name"] ?? asked.Field("X-Thing");

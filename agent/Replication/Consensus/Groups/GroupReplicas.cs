@@ -130,7 +130,8 @@ internal sealed class GroupReplicas(GroupFounding founding, GroupRunnerParts par
         // A create by PUT takes the place of a replica that the service has refused to delete.
         var concernsEarlier = operation.Kind == OperationKind.Create
             ? operation.View.Method != "POST" && record.Earlier is not null && group.Read(state => state.FollowsFailedDeletion(operation))
-            : group.Read(state => state.ConcernsEarlier(operation, record.CreatedBy));
+            : group.Read(state =>
+                state.ConcernsEarlier(operation, record.CreatedBy) && !state.IsOnlyCopiedAfter(operation, record.CreatedBy));
         return concernsEarlier ? ResourceIndex.EarlierIn(record, parts.Site) : record;
     }
 

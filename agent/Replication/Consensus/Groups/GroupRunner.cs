@@ -455,7 +455,7 @@ internal sealed class GroupRunner : IGroupMachine
             // The table comes first, since it may be full. The state is replaced only when the table has everything.
             HandleReleased();
             _snapshots.WriteToTable(snapshot, _lapses.NoteMissingFromSnapshot);
-            _lapses.AfterSnapshot(hadNothing: Position == 0);
+            _lapses.AfterSnapshot(snapshot.State, hadNothing: Position == 0);
             (AppliedIndex, _state.IsAheadOfTable) = (index, false);
             _effects.Clear();
             _payloads.Restored(index, snapshot.PieceNumbers);

@@ -73,6 +73,9 @@ internal sealed class LapseDetector(GroupFounding founding, GroupRunnerParts par
             // The opening may bring an id that this site has found wrong since, so the operations wait for a look again.
             if (effect is ReplicantOpened opened && Unverified.Find(opened.Record.Key) is { } suspected) Unverified.Add(suspected);
 
+            if (effect is ReplicantAdopted { Record: var copied } && MayGetOutdatedCopy(copied.Key, index))
+                Unverified.Add(new(copied.Key, founding.Id, copied.Resource, "", Suspicion.None));
+
             // The site has missed the change while it was removed.
             if (effect is StepChanged { Operation.View: { Kind: OperationKind.Update, Decision: Decision.Accepted } missed }
                 && missed.StepAt(_site) == SiteStep.Removed)
@@ -83,9 +86,20 @@ internal sealed class LapseDetector(GroupFounding founding, GroupRunnerParts par
     }
 
     /// <summary>A snapshot has taken the place of entries, so it is not known what this site has reported in them.</summary>
+    /// <param name="snapshot">Its state.</param>
     /// <param name="hadNothing">Whether this site had no entry of the group before.</param>
     /// <exception cref="IOException">The table cannot be written.</exception>
-    public void AfterSnapshot(bool hadNothing) => SuspectAll(hadNothing ? Suspicion.Inherited : Suspicion.None);
+    public void AfterSnapshot(GroupState snapshot, bool hadNothing)
+    {
+        SuspectAll(hadNothing ? Suspicion.Inherited : Suspicion.None);
+
+        // The sender has no record of what it has deleted. Without one of its own, this site skips the deletion and keeps the resource.
+        foreach (var deletion in snapshot.Open.Where(one => one is { Kind: OperationKind.Delete, Decision: Decision.Accepted }))
+        {
+            if (deletion.IsOpenAt(_site) && parts.Index.Find(deletion.Key) is null)
+                Add(deletion.View, "", Suspicion.Deleted | Suspicion.Inherited);
+        }
+    }
 
     /// <summary>A snapshot lacks a replicant of this site's table. The group takes its replica here for deleted.</summary>
     /// <remarks>A removed site is asked for no deletion, and a replicant that has left the group need not be deleted.</remarks>
@@ -95,6 +109,17 @@ internal sealed class LapseDetector(GroupFounding founding, GroupRunnerParts par
         if (record.IsTerminating || record.LocalIds.GetValueOrDefault(_site) is not { } localId) return;
         if (!snapshot.Removed.ContainsKey(_site) && snapshot.LastMarkOf(record.Key) is null or { Kind: MoveMarkKind.Opened })
             Unverified.Add(new(record.Key, founding.Id, record.Resource, localId, Suspicion.Deleted));
+    }
+
+    // A change between the read of the original and the copy's entry is not in the copy, and finds no replica here.
+    private bool MayGetOutdatedCopy(ReplicantKey key, long index)
+    {
+        var queue = group.Now.QueueOf(key);
+        return queue.FirstOrDefault(one => one.Index == index && one.IsAcceptedCreate && one.IsOpenAt(_site)) is { } copy
+            && (queue.Any(IsEarlierChange)
+                || group.Now.RecentlyFinished.Any(one => one.Key == key && IsEarlierChange(one) && one.View.AtUnixMs > copy.View.AtUnixMs));
+
+        bool IsEarlierChange(OperationState one) => one.Index < index && one is { Kind: OperationKind.Update, IsRefused: false };
     }
 
     // A result without a status is a person's word, not the site's.

@@ -226,6 +226,15 @@ public sealed class GroupState
     public bool ConcernsEarlier(OperationState operation, OperationId createdBy) =>
         operation.Key.MetaId.Length > 0 && operation.Makes != createdBy && _queues.MadeAfter(operation).Contains(createdBy);
 
+    /// <summary>Whether a later create only copies an operation's replicant to other sites, while this site keeps its replica.</summary>
+    public bool IsOnlyCopiedAfter(OperationState operation, OperationId createdBy)
+    {
+        var later = QueueOf(operation.Key).Where(one => one.Index > operation.Index && one.Decision == Decision.Accepted).ToList();
+        return operation.Kind == OperationKind.Update && !operation.OutlivedBy.Contains(createdBy)
+            && later.TakeWhile(static one => one.Kind != OperationKind.Delete).Any(one => one.IsAcceptedCreate && one.Makes == createdBy)
+            && later.TrueForAll(one => !one.IsAcceptedCreate || one.Makes != createdBy || one.IsCopyFrom(_self));
+    }
+
     /// <summary>Whether this site's service has refused a deletion of the same name that precedes an operation.</summary>
     public bool FollowsFailedDeletion(OperationState operation) =>
         _queues.Before(operation).Any(earlier => earlier.Kind == OperationKind.Delete && earlier.StepAt(_self) == SiteStep.Failed);

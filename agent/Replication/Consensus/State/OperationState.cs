@@ -85,6 +85,9 @@ public sealed class OperationState
     internal bool IsAcceptedCreate =>
         View is { Kind: OperationKind.Create, Decision: Proto.Operations.Decision.Accepted, IsInOtherTenant: false };
 
+    /// <summary>Whether it is a copy for other sites, which has found a replica at a site and asks nothing of it.</summary>
+    internal bool IsCopyFrom(string site) => Makes != Id && StepAt(site) == SiteStep.Applied && ResultAt(site) is null;
+
     /// <summary>What later creates of its name have made that have finished while it stayed open, since it had failed at a site.</summary>
     internal ImmutableArray<OperationId> OutlivedBy { get; set; } = [];
 

@@ -1,0 +1,58 @@
+using System.Collections.Immutable;
+using Cheops.Tests.Simulation.Worlds;
+
+namespace Cheops.Tests.Simulation.Recovering;
+
+/// <summary>Written worlds of recovery. Site3 is struck, and all heals after the last step.</summary>
+public sealed class RecoveryStoryTests
+{
+    private const string First = "account1", Second = "account2";
+
+    private static readonly ImmutableArray<string> Sites = ["Site1", "Site2", "Site3"];
+
+    // A change with a scope readmits Site3, and one of the first account has its replica copied. The action enters meanwhile.
+    [Theory]
+    [Trait("Tier", "full")]
+    [InlineData("&")]
+    [InlineData("&&")]
+    public void An_action_beside_the_copy_of_a_lost_replica_is_skipped_at_no_site_in_silence(string symbol)
+    {
+        var change = new Post(16_000, 0, First, "Site2", Booking.Set, "a") { NamesSites = true };
+        Step[] before = [Open(First), Open(Second), new Rejoin(3_000, "Site3", true, 1_000), change with { AtMs = 12_000, Account = Second }];
+        for (var atMs = 16_060; atMs < 16_200; atMs += 15)
+        {
+            var story = Passes(symbol, [.. before, change, new Post(atMs, 0, First, "Site1", Booking.Add)]);
+            Assert.DoesNotContain("Site2=skipped", story, StringComparison.Ordinal);
+        }
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_deletion_that_a_site_has_missed_is_told_when_it_loses_its_disk_and_gets_a_snapshot(bool countsIds)
+    {
+        var filling = Enumerable.Range(0, 30).Select(index => new Post(1_000 + (200 * index), 0, Second, "Site1", Booking.Set, "a"));
+        Step[] missed = [new Trouble(25_000, "Site3", Mishap.Refuses, 3_000), new Post(26_000, 0, First, "Site1", Booking.Close)];
+        var loss = new LoseDisk(27_000, "Site3", DataLoss.Everything, WithService: false, 2_000);
+        var story = Passes("&", [Open(First), Open(Second), .. filling, .. missed, loss], countsIds, reclaimsLogs: true);
+        Assert.Contains("takes a snapshot", story, StringComparison.Ordinal);
+    }
+
+    private static Post Open(string account) => new(0, 0, account, "Site1", Booking.Open);
+
+    private static string Passes(string symbol, Step[] steps, bool countsIds = false, bool reclaimsLogs = false)
+    {
+        var scenario = new Scenario
+        {
+            Seed = 2,
+            Sites = Sites,
+            Things = ImmutableSortedDictionary<string, ImmutableArray<string>>.Empty,
+            Ledgers = new([new(First, symbol, Sites), new(Second, symbol, Sites)], "Site3", countsIds),
+            Steps = [.. steps.Select((step, index) => step is Post post ? post with { Number = 1_001 + index } : step)],
+            ReclaimsLogs = reclaimsLogs,
+        };
+        var outcome = World.Run(scenario);
+        if (!outcome.Violations.IsEmpty) Assert.Fail(Report.Whole(scenario, outcome));
+        return string.Join('\n', outcome.Story.About(ImmutableHashSet<string>.Empty));
+    }
+}
