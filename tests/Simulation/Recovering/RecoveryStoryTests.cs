@@ -38,6 +38,15 @@ public sealed class RecoveryStoryTests
         Assert.Contains("takes a snapshot", story, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void A_replica_from_an_image_is_known_by_its_natural_key_however_much_has_changed_since()
+    {
+        var changes = Account.Fields.Select(field => new Post(4_000, 0, First, "Site1", Booking.Set, field));
+        var putBack = new PutBack(6_000, "Site3", WithService: true, IsNoticed: true, 1_000);
+        var story = Passes("&~", [Open(First), new TakeImage(3_000, "Site3"), .. changes, putBack], countsIds: true);
+        Assert.DoesNotContain("replicants/mend", story, StringComparison.Ordinal);
+    }
+
     private static Post Open(string account) => new(0, 0, account, "Site1", Booking.Open);
 
     private static string Passes(string symbol, Step[] steps, bool countsIds = false, bool reclaimsLogs = false)

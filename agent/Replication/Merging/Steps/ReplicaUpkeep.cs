@@ -45,10 +45,11 @@ internal sealed class ReplicaUpkeep(StepParts parts)
             if (differing.Count == 0) return;
 
             // A new service counts its ids anew, so a resource that has nothing else of the replica is another one.
+            var fields = new MergedDocument(edit.Record).Fields();
             var isAnother = replicant!.AddressAt(_site)?.NumberInPath is not null
                 && replicant!.Identities.GetValueOrDefault(_site, "") is "" or ResourceIdentity.ByName
-                && new MergedDocument(edit.Record).Fields().Count(value =>
-                    !value.IsQuiet && document.Fields.Shows(value)) < differing.Count;
+                && fields.Count(value => !value.IsQuiet && document.Fields.Shows(value)) < differing.Count
+                && !(NaturalKeyIn(fields, replicant) is [_, ..] key && key.TrueForAll(document.Fields.Shows));
             if (isAnother)
             {
                 edit.Replica = null;
@@ -64,6 +65,12 @@ internal sealed class ReplicaUpkeep(StepParts parts)
         List<Field> Differing() => WritePlans.OfDocument(
             slot.Record, _site, parts.Documents.ShapeOf(slot.Key, replicant!.Resource), document!, keepsActions: true).Values;
     }
+
+    // Empty where several resources may have the same key.
+    private List<Field> NaturalKeyIn(List<Field> fields, ReplicantRecord replicant) =>
+        parts.Context.ResourceOf(replicant) is { SharesNames: false } kind
+            ? fields.FindAll(field => field.Kind == FieldKind.Leaf && FieldPointer.IsAmong(field.Path, kind.NaturalKey))
+            : [];
 
     /// <inheritdoc cref="UnrecordedWrites.Known"/>
     public async Task<Predicate<long>?> KnownValuesAsync(ReplicantKey key)
