@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Globalization;
 using Cheops.Tests.Simulation.Checkers;
+using Cheops.Tests.Simulation.Coverage;
 using Cheops.Tests.Simulation.Worlds;
 
 namespace Cheops.Tests.Simulation;
@@ -14,6 +15,7 @@ internal static class Program
                  [--real-ids 0|1] [--offers 0|1] [--rights 0|1] [--strong 0|1] [--cascades 0|1] [--slow 0|1] [--mixed 0|1]
                  [--recovery 0|1] [--no-extras] [--no-shrink]
         simulate --round-trips    counts the round trips of writes
+        simulate --coverage       counts in how many of the tests' fixed worlds each operator meets each fault
         simulate --costs          counts what an operation costs
 
           --seeds N    how many worlds, each from a seed of its own (default 100)
@@ -39,6 +41,7 @@ internal static class Program
     public static int Main(string[] args)
     {
         if (args is ["--costs"]) return Counting.Costs.Judge(Console.Out, Counting.Costs.Rows) ? 0 : 1;
+        if (args is ["--coverage"]) return PrintCoverage();
         if (args is ["--round-trips"]) return new Counting.RoundTrips(Console.Out).Judge() ? 0 : 1;
         if (!TryRead(args, out var seeds, out var seed, out var wishes, out var shrinks))
         {
@@ -74,6 +77,14 @@ internal static class Program
             CultureInfo.InvariantCulture,
             $"{seeds} seeds, {failed} failed; {simulated.TotalMinutes:0} min simulated in {watch.Elapsed.TotalSeconds:0} s, {simulated / watch.Elapsed:0} times as fast as real time"));
         return failed == 0 ? 0 : 1;
+    }
+
+    private static int PrintCoverage()
+    {
+        var (table, failures) = FixedWorlds.Cover();
+        foreach (var failure in failures) Console.Error.WriteLine(failure);
+        Console.Write(table.ToMarkdown());
+        return failures.Count == 0 && !table.Empty.Any() ? 0 : 1;
     }
 
     private static bool TryRead(string[] args, out int seeds, out int seed, out Wishes wishes, out bool shrinks)

@@ -18,6 +18,7 @@ public sealed class CostTests
 
     // A create of an item waits for the other sites' services before it is proposed, since its name may be in use there.
     [Theory]
+    [Trait("Tier", "full")]
     [InlineData("/things", "&")]
     [InlineData("/items", "&")]
     [InlineData("/items", "&&")]

@@ -27,10 +27,11 @@ public sealed class EncountersTests
     {
         var scenario = Scenario.Of(1, new Wishes { Mixed = true, Sites = 3 });
         Item item = new("item1", Usage.SameFields, ["Site1", "Site2"]) { Operator = "&&" };
+        var create = new AskOfItem(3_000, 1, "item1", "Site1", "ann", Verb.Create);
         var outcome = World.Run(scenario with
         {
             Merges = new(Dialect.Cluster, [item], HasDetour: false) { IsMixed = true },
-            Steps = [new Crash(atMs, site, 0, 100), new AskOfItem(3_000, 1, "item1", "Site1", "ann", Verb.Create), new Stop(7_000, "Site3", 1)],
+            Steps = [new Crash(atMs, site, 0, 100), create, new Stop(7_000, "Site3", 1)],
         });
         Assert.Equal<Violation>([], outcome.Violations.ToArray());
         Assert.Equal(counts, outcome.Met.Contains(Crashed));

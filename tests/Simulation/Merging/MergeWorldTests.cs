@@ -1,3 +1,4 @@
+using Cheops.Tests.Simulation.Coverage;
 using Cheops.Tests.Simulation.Worlds;
 
 namespace Cheops.Tests.Simulation.Merging;
@@ -5,19 +6,40 @@ namespace Cheops.Tests.Simulation.Merging;
 /// <summary>Worlds of <c>&amp;~</c>. <c>scripts/simulate --merges 1</c> looks for other seeds.</summary>
 public sealed class MergeWorldTests
 {
-    private const int Seeds = 200;
-    private const int SeedsOfFirstTier = 40;
+    private const int OfPlantedFaults = 40;
 
     private static readonly Wishes Merges = new() { Merges = true };
 
-    [Fact]
-    public void Some_merges_break_no_promise() => AllPass(1, SeedsOfFirstTier);
+    public static TheoryData<int> FirstTier => FixedWorlds.Merges.FirstTier;
 
-    [Fact]
-    [Trait("Tier", "full")]
-    public void Many_merges_break_no_promise() => AllPass(1 + SeedsOfFirstTier, Seeds - SeedsOfFirstTier);
+    public static TheoryData<int> NextOnes => FixedWorlds.Merges.Between(FirstTier.Count, OfPlantedFaults);
+
+    public static TheoryData<int> FullTier => FixedWorlds.Merges.FullTierFrom(OfPlantedFaults);
+
+    public static TheoryData<int> LongTier => FixedWorlds.Merges.LongTier(200);
 
     [Theory]
+    [MemberData(nameof(FirstTier))]
+    public void Some_merges_break_no_promise(int seed) => FixedWorlds.Merges.Passes(seed);
+
+    // The list of planted faults names these with those of the first tier.
+    [Theory]
+    [Trait("Tier", "full")]
+    [MemberData(nameof(NextOnes))]
+    public void More_merges_break_no_promise(int seed) => FixedWorlds.Merges.Passes(seed);
+
+    [Theory]
+    [Trait("Tier", "full")]
+    [MemberData(nameof(FullTier))]
+    public void Many_merges_break_no_promise(int seed) => FixedWorlds.Merges.Passes(seed);
+
+    [Theory]
+    [Trait("Tier", "long")]
+    [MemberData(nameof(LongTier))]
+    public void Further_merges_break_no_promise(int seed) => FixedWorlds.Merges.Passes(seed);
+
+    [Theory]
+    [Trait("Tier", "full")]
     [InlineData(125, "a finding outlived the merge, since its other site was busy during the last verdict")]
     [InlineData(158, "the backoff of a refused change began anew with each retry")]
     [InlineData(188, "another group's container took an item along, and no conflict had what an action had set")]
@@ -37,9 +59,6 @@ public sealed class MergeWorldTests
     [Fact]
     public void The_same_seed_is_the_same_merge() =>
         Assert.Equal(World.Run(Scenario.Of(6, Merges)).Trace, World.Run(Scenario.Of(6, Merges)).Trace);
-
-    private static void AllPass(int first, int count) =>
-        Parallel.For(first, first + count, new() { MaxDegreeOfParallelism = Environment.ProcessorCount }, seed => Passes(seed, ""));
 
     private static void Passes(int seed, string remark)
     {

@@ -1,3 +1,4 @@
+using Cheops.Tests.Simulation.Coverage;
 using Cheops.Tests.Simulation.Worlds;
 
 namespace Cheops.Tests.Simulation.Merging;
@@ -5,17 +6,27 @@ namespace Cheops.Tests.Simulation.Merging;
 /// <summary>Worlds with all operators at once. <c>scripts/simulate --mixed 1</c> looks for other seeds.</summary>
 public sealed class MixedWorldTests
 {
-    private const int Seeds = 60;
-    private const int SeedsOfFirstTier = 12;
-
     private static readonly AskOfItem Create = new(1_000, 1, "item1", "Site1", "ann", Verb.Create);
 
-    [Fact]
-    public void Some_mixed_worlds_break_no_promise() => AllPass(1, SeedsOfFirstTier);
+    public static TheoryData<int> FirstTier => FixedWorlds.Mixed.FirstTier;
 
-    [Fact]
+    public static TheoryData<int> FullTier => FixedWorlds.Mixed.FullTier;
+
+    public static TheoryData<int> LongTier => FixedWorlds.Mixed.LongTier(60);
+
+    [Theory]
+    [MemberData(nameof(FirstTier))]
+    public void Some_mixed_worlds_break_no_promise(int seed) => FixedWorlds.Mixed.Passes(seed);
+
+    [Theory]
     [Trait("Tier", "full")]
-    public void Many_mixed_worlds_break_no_promise() => AllPass(1 + SeedsOfFirstTier, Seeds - SeedsOfFirstTier);
+    [MemberData(nameof(FullTier))]
+    public void Many_mixed_worlds_break_no_promise(int seed) => FixedWorlds.Mixed.Passes(seed);
+
+    [Theory]
+    [Trait("Tier", "long")]
+    [MemberData(nameof(LongTier))]
+    public void Further_mixed_worlds_break_no_promise(int seed) => FixedWorlds.Mixed.Passes(seed);
 
     [Theory]
     [InlineData(8300033, "a patch that followed a failed read did not renew the common value of an own field")]
@@ -23,6 +34,7 @@ public sealed class MixedWorldTests
         Passes(Scenario.Of(seed, new Wishes { Mixed = true }), $"--mixed 1 --seed {seed}: once, {once}");
 
     [Theory]
+    [Trait("Tier", "full")]
     [InlineData("Site1")]
     [InlineData("Site2")]
     public void An_action_that_no_profile_describes_keeps_its_place_beside_an_undecided_change(string actingSite)
@@ -38,6 +50,7 @@ public sealed class MixedWorldTests
     }
 
     [Theory]
+    [Trait("Tier", "full")]
     [InlineData("&")]
     [InlineData("&&")]
     public void A_change_without_a_scope_right_behind_its_create_reaches_all_sites(string symbol)
@@ -46,6 +59,7 @@ public sealed class MixedWorldTests
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public void A_change_without_a_scope_waits_while_the_site_that_has_created_its_resource_is_cut_off()
     {
         Step[] steps = [Create, Set(2, 3_000, "Site1", "a"), new Crash(3_500, "Site1", 1, 500), Set(3, 4_500, "Site1", "b")];
@@ -67,6 +81,7 @@ public sealed class MixedWorldTests
     }
 
     [Theory]
+    [Trait("Tier", "full")]
     [InlineData("Site1")]
     [InlineData("Site2")]
     public void A_replicant_does_not_become_one_copy_beside_a_change_with_only(string commanded)
@@ -76,6 +91,7 @@ public sealed class MixedWorldTests
     }
 
     [Fact]
+    [Trait("Tier", "full")]
     public void A_replicant_does_not_become_one_copy_at_a_site_that_has_not_heard_of_a_replica_with_own_fields()
     {
         var only = Set(2, 6_000, "Site2", Stores.Own) with { OnlyAt = "Site2" };
@@ -93,6 +109,7 @@ public sealed class MixedWorldTests
     }
 
     [Theory]
+    [Trait("Tier", "full")]
     [InlineData("&")]
     [InlineData("&~")]
     public void A_change_with_only_does_not_own_what_an_action_that_no_profile_describes_does_meanwhile(string symbol)
@@ -128,10 +145,6 @@ public sealed class MixedWorldTests
         var merges = new MergeScenario(dialect, [item], HasDetour: false) { IsMixed = true };
         Passes(scenario with { Steps = [.. steps.OrderBy(step => step.AtMs)], Loss = 0, Merges = merges }, "");
     }
-
-    private static void AllPass(int first, int count) =>
-        Parallel.For(first, first + count, new() { MaxDegreeOfParallelism = Environment.ProcessorCount }, seed =>
-            Passes(Scenario.Of(seed, new Wishes { Mixed = true }), $"--mixed 1 --seed {seed}"));
 
     private static void Passes(Scenario scenario, string remark)
     {

@@ -21,7 +21,8 @@ internal sealed class LedgerAdministrator(World world, Ledgers ledgers, AccountM
     public Dictionary<string, AccountAtRest> Look()
     {
         var alarms = world.Present.SelectMany(AlarmsAt).ToLookup(alarm => alarm.Account, alarm => alarm.Text);
-        var lost = world.Present.SelectMany(site => Commands.List(site, "conflicts")).Select(one => $"{one["field"]} {one["lost"]!["value"]}");
+        var lost = world.Present.SelectMany(site => Commands.List(site, "conflicts"))
+            .Select(one => $"{one["field"]} {one["lost"]!["value"]}");
         var inConflicts = lost.SelectMany(text => ledgers.Postings.Where(one => text.Contains($"{one.Number}", StringComparison.Ordinal)))
             .Select(posting => posting.Number).ToHashSet();
         return ledgers.Plan.Accounts.ToDictionary(account => account.Name, account =>
@@ -59,7 +60,7 @@ internal sealed class LedgerAdministrator(World world, Ledgers ledgers, AccountM
             foreach (var replicant in found?["replicants"]?.AsArray() ?? [])
             {
                 var path = (string)replicant!["path"]!;
-                if ((string?)replicant["sites"]![Struck]?["state"] is null or "same") continue;
+                if (replicant["sites"]!.AsObject().All(one => (string?)one.Value!["state"] == "same")) continue;
                 await Commands.RunAsync(world, site, AccountAt(path), Commands.Of(path, "repair"));
             }
         }

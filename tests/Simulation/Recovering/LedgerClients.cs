@@ -23,8 +23,8 @@ internal sealed class LedgerClients(World world, Ledgers ledgers, AccountMover m
         var earlier = ledgers.Postings.FindAll(posting => posting.Account == post.Account);
         var isBusy = post.Booking == Booking.Set && earlier.Exists(one =>
             one.Booking == Booking.Set && one.Field == post.Field && one.AnsweredAtMs >= world.NowMs - 1);
-        if (isBusy || earlier.Exists(one => one.Booking == Booking.Close) || !ledgers.Paths.TryGetValue(post.Account, out var path)) return false;
-        if (!mover.SurelyAt(post.Account).Contains(post.Site)) return false;
+        if (isBusy || earlier.Exists(one => one.Booking == Booking.Close)) return false;
+        if (!ledgers.Paths.TryGetValue(post.Account, out var path) || !mover.SurelyAt(post.Account).Contains(post.Site)) return false;
 
         // A site that has not heard of a replicant changes only its own resource. One that has lost its data must know better.
         var openedMs = earlier[0].AnsweredAtMs;
@@ -75,7 +75,8 @@ internal sealed class LedgerClients(World world, Ledgers ledgers, AccountMover m
             _ => ("GET", path, ""),
         };
         var namesSites = post.Booking == Booking.Open || (post.NamesSites && !mover.IsMoved(account.Name));
-        var scope = post.Booking == Booking.SetOwn ? $"only({post.Site})" : namesSites ? string.Join($" {account.Operator} ", account.Sites) : "";
+        var scope = post.Booking == Booking.SetOwn ? $"only({post.Site})"
+            : namesSites ? string.Join($" {account.Operator} ", account.Sites) : "";
         List<(string, string)> fields =
         [
             ("Host", Ledgers.Service), ("Connection", "close"), ("X-Operation", $"{post.Number}"), ("X-Thing", account.Name),

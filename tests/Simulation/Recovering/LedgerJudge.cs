@@ -19,21 +19,25 @@ internal sealed class LedgerJudge(Account account, IEnumerable<Posting> all, Acc
     public IEnumerable<Violation> JudgeUnrepaired() =>
     [
         .. Broken(Once, Repeats()), .. Broken(OneCopy, StaleReads()),
-        .. found.Alarms.Count > 0 ? [] : Wrongs().Select(wrong => wrong with { Promise = RightOrTold }),
+        .. found.Alarms.Count > 0 ? [] : Wrongs(found.InConflicts).Select(wrong => wrong with { Promise = RightOrTold }),
     ];
 
     /// <summary>What holds once all is repaired.</summary>
     public IEnumerable<Violation> Judge()
     {
-        List<Violation> wrongs = [.. Broken(Once, Repeats()), .. Broken(OneCopy, StaleReads()), .. Wrongs()];
+        List<Violation> wrongs = [.. Broken(Once, Repeats()), .. Broken(OneCopy, StaleReads()), .. Wrongs(told: [])];
         return wrongs.Count > 0 ? wrongs : Broken(NoFalseAlarm, found.Alarms);
     }
 
     private IEnumerable<Violation> Broken(string promise, IEnumerable<string> details) =>
         details.Select(detail => new Violation(promise, $"{account.Name}: {detail}"));
 
-    private IEnumerable<Violation> Wrongs() => Broken(Placed, WrongPlaces()).ToList() is { Count: > 0 } misplaced ? misplaced
-        : [.. Broken(Kept, Losses()), .. Broken(Refused, RefusedEntries()), .. Broken(StaysOwn, WrongOwn()), .. Broken(Equal, Differences())];
+    // A conflict tells of an action that not all sites have run.
+    private List<Violation> Wrongs(IEnumerable<int> told) => Broken(Placed, WrongPlaces()).ToList() is [_, ..] misplaced ? misplaced :
+    [
+        .. Broken(Kept, Losses()), .. Broken(Refused, RefusedEntries()), .. Broken(StaysOwn, WrongOwn()),
+        .. Broken(Equal, Differences(told.Select(Account.EntryOf))),
+    ];
 
     private IEnumerable<string> Repeats() =>
         from held in found.Held
@@ -60,8 +64,9 @@ internal sealed class LedgerJudge(Account account, IEnumerable<Posting> all, Acc
             var isDivided = field == Account.Seats && account.Operator == "%";
             var values = Replicas.Select(held => (Where: held.Site, Value: held.Fields.GetValueOrDefault(field))).ToList();
             if (isDivided && values.Count > 0) values = [("all sites together", values.Sum(one => one.Value))];
+            var last = WritesOf(field).LastOrDefault(one => one.Told == Told.Accepted);
             foreach (var (where, value) in values.Where(one => !MayShow(field, one.Value)))
-                yield return $"{field} is {value} at {where}, after {WritesOf(field).LastOrDefault(one => one.Told == Told.Accepted)?.Number}";
+                yield return $"{field} is {value} at {where}, after {last?.Number}";
         }
 
         foreach (var posting in _postings.Where(posting => posting.Booking == Booking.Add))
@@ -73,7 +78,8 @@ internal sealed class LedgerJudge(Account account, IEnumerable<Posting> all, Acc
 
     // A request without a response may take effect at any time.
     private bool MayShow(string field, long value) => WritesOf(field).FirstOrDefault(write => write.Number == value) is { } shown
-        && (shown.Told == Told.Nothing || (shown.Told == Told.Accepted && !WritesOf(field).SkipWhile(one => one != shown).Skip(1).Any(IsSure)));
+        && (shown.Told == Told.Nothing
+            || (shown.Told == Told.Accepted && !WritesOf(field).SkipWhile(one => one != shown).Skip(1).Any(IsSure)));
 
     private IEnumerable<Posting> WritesOf(string field) =>
         _postings.Where(posting => posting.Booking == Booking.Open || (posting.Booking == Booking.Set && posting.Field == field));
@@ -101,8 +107,8 @@ internal sealed class LedgerJudge(Account account, IEnumerable<Posting> all, Acc
         }
     }
 
-    private IEnumerable<string> Differences() =>
-        from field in Replicas.SelectMany(held => held.Fields.Keys).Distinct()
+    private IEnumerable<string> Differences(IEnumerable<string> told) =>
+        from field in Replicas.SelectMany(held => held.Fields.Keys).Except(told)
         where field != Account.Own && (field != Account.Seats || account.Operator != "%")
         where Replicas.DistinctBy(held => held.Fields.GetValueOrDefault(field)).Count() > 1
         select $"{field} is {string.Join(", ", Replicas.Select(held => $"{held.Fields.GetValueOrDefault(field)} at {held.Site}"))}";

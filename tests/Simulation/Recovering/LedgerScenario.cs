@@ -109,7 +109,8 @@ internal sealed record LedgerScenario(ImmutableArray<Account> Accounts, string S
                 .. sites.Remove(struck).Select(other => new Cut(1_500, struck, other, BothWays: true, 6_000 + downMs, 0)),
                 new LoseDisk(at + StruckMs, struck, loss == DataLoss.EndOfLog ? DataLoss.Everything : loss, WithService: false, downMs / 4),
             ],
-            Fault.Repair => [.. accounts[..4].Select(one => new Drift(SavedMs + chance.Next(3_000), one.Name, struck, chance.Next(4) == 0))],
+            Fault.Repair =>
+                [.. accounts[..4].Select(one => new Drift(SavedMs + chance.Next(3_000), one.Name, struck, chance.Next(4) == 0))],
             _ => [.. accounts[..4].SelectMany(account => (Step[])[Move(account, savedAt), Move(account, 2 * StruckMs)])],
         };
 

@@ -41,7 +41,8 @@ internal sealed class Ledgers
 
     public string Profile => $$"""
         { "profile": "l", "services": { "{{Service}}": { "resources": { "accounts": {
-            "collection": "{{Accounts}}", "naturalKey": "name", "createdAt": "at", "siteSpecific": ["at"], "divisible": "spec.{{Account.Seats}}",
+            "collection": "{{Accounts}}", "naturalKey": "name", "createdAt": "at", "siteSpecific": ["at"],
+            "divisible": "spec.{{Account.Seats}}",
             {{(Plan.CountsIds ? """ "id": "id", """ : """ "id": "name", "idChosenBy": "client", """)}}
             "operations": { "merge": { "method": "PATCH", "idempotent": true, "contentType": "application/merge-patch+json" },
               "add": { "method": "POST", "action": "/add" } } } } } } }
@@ -110,7 +111,8 @@ internal sealed class Ledgers
         if (!Plan.CountsIds && book.Rows.Exists(row => row.Name == name)) return (409, """{"error":"there is one"}""");
         _books[site] = book = book with { LastId = book.LastId + 1 };
         var fields = ImmutableSortedDictionary.Create<string, long>(StringComparer.Ordinal);
-        return (201, Replace(site, null, With(new(Plan.CountsIds ? $"{book.LastId}" : name, name, _world.Clock.GetUtcNow(), fields), sent)));
+        var opened = new Row(Plan.CountsIds ? $"{book.LastId}" : name, name, _world.Clock.GetUtcNow(), fields);
+        return (201, Replace(site, null, With(opened, sent)));
     }
 
     private string Replace(string site, Row? before, Row? after)

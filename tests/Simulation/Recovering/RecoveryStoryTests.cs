@@ -18,7 +18,8 @@ public sealed class RecoveryStoryTests
     public void An_action_beside_the_copy_of_a_lost_replica_is_skipped_at_no_site_in_silence(string symbol)
     {
         var change = new Post(16_000, 0, First, "Site2", Booking.Set, "a") { NamesSites = true };
-        Step[] before = [Open(First), Open(Second), new Rejoin(3_000, "Site3", true, 1_000), change with { AtMs = 12_000, Account = Second }];
+        var rejoin = new Rejoin(3_000, "Site3", IsEmpty: true, 1_000);
+        Step[] before = [Open(First), Open(Second), rejoin, change with { AtMs = 12_000, Account = Second }];
         for (var atMs = 16_060; atMs < 16_200; atMs += 15)
         {
             var story = Passes(symbol, [.. before, change, new Post(atMs, 0, First, "Site1", Booking.Add)]);

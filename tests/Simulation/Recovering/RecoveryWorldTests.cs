@@ -1,0 +1,29 @@
+using Cheops.Tests.Simulation.Coverage;
+using Cheops.Tests.Simulation.Worlds;
+
+namespace Cheops.Tests.Simulation.Recovering;
+
+/// <summary>Worlds of recovery. <c>scripts/simulate --recovery 1</c> looks for other seeds.</summary>
+public sealed class RecoveryWorldTests
+{
+    public static TheoryData<int> FirstTier => FixedWorlds.Recovery.FirstTier;
+
+    public static TheoryData<int> FullTier => FixedWorlds.Recovery.FullTier;
+
+    [Theory]
+    [MemberData(nameof(FirstTier))]
+    public void Some_recoveries_break_no_promise(int seed) => FixedWorlds.Recovery.Passes(seed);
+
+    [Theory]
+    [Trait("Tier", "full")]
+    [MemberData(nameof(FullTier))]
+    public void Many_recoveries_break_no_promise(int seed) => FixedWorlds.Recovery.Passes(seed);
+
+    [Fact]
+    [Trait("Tier", "full")]
+    public void The_same_seed_is_the_same_recovery()
+    {
+        var scenario = Scenario.Of(1, new Wishes { Recovery = true });
+        Assert.Equal(World.Run(scenario).Trace, World.Run(scenario).Trace);
+    }
+}
