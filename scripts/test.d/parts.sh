@@ -38,6 +38,7 @@ worlds worlds-2 1500 "of all kinds"
 worlds worlds-slow 500 "on slow lines" --slow 1
 worlds worlds-merging 1000 "of &~" --merges 1
 worlds worlds-mixed 500 "with all operators at once, mode, only and deep" --mixed 1
+worlds worlds-recovery 700 "in which a site loses data, is removed, or drifts, and recovers" --recovery 1
 part fuzzing long "each fuzzing target, from a fresh seed"
 
 # A part builds once, and a planted fault then takes 10 s or so. More faults make more parts.
