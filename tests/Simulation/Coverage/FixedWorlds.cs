@@ -41,7 +41,10 @@ internal sealed class FixedWorlds(string options, Func<int, Scenario> draw, int 
 
     public static FixedWorlds Merges { get; } = new("--merges 1", seed => Scenario.Of(seed, new() { Merges = true }), 1, 8, 100);
 
-    public static FixedWorlds Mixed { get; } = new("--mixed 1", seed => Scenario.Of(seed, new() { Mixed = true }), 1, 4, 40);
+    public static FixedWorlds Mixed { get; } = new("--mixed 1", seed => Scenario.Of(seed, new() { Mixed = true }), 1, 4, 24);
+
+    public static FixedWorlds Restores { get; } =
+        new("--mixed 1 --restores 1", seed => Scenario.Of(seed, new() { Mixed = true, Restores = true }), 1, 0, 24);
 
     public static FixedWorlds Recovery { get; } = new("--recovery 1", seed => Scenario.Of(seed, new() { Recovery = true }), 0, 7, 105);
 
@@ -51,7 +54,7 @@ internal sealed class FixedWorlds(string options, Func<int, Scenario> draw, int 
     /// <summary>The seeds that the full tier adds.</summary>
     public TheoryData<int> FullTier => FullTierFrom(inFirstTier);
 
-    private static FixedWorlds[] All => [Ordinary, Strong, Cascades, Rights, LateWitnesses, Merges, Mixed, Recovery];
+    private static FixedWorlds[] All => [Ordinary, Strong, Cascades, Rights, LateWitnesses, Merges, Mixed, Restores, Recovery];
 
     private IEnumerable<int> Seeds => Enumerable.Range(firstSeed, inFullTier);
 

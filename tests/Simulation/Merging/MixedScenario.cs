@@ -11,7 +11,7 @@ internal static class MixedScenario
     private const int BurstMs = 3_000;
     private static readonly string[] Operators = ["&", "&&", "&~"];
 
-    /// <summary>Draws a world. In one of seven nothing goes wrong, and none loses a disk.</summary>
+    /// <summary>Draws a world. In one of seven nothing goes wrong, and a disk is lost only where that is wished for.</summary>
     public static Scenario Of(int seed, Wishes wishes)
     {
         var chance = new Random(unchecked((seed * 715_827_883) ^ 0x313D_0A11));
@@ -27,6 +27,7 @@ internal static class MixedScenario
 
         // A change of operator takes a fraction of a second, so faults and requests meet it only in bursts.
         if (chance.Next(3) > 0) steps = [.. steps.Select(step => step with { AtMs = step.AtMs - (step.AtMs % BurstMs * 9 / 10) })];
+        if (wishes.Restores) steps = [.. steps, .. Restore(new Random(unchecked((seed * 48_271) ^ 0x0BAC_C0FF)), sites, length)];
         return new Scenario
         {
             Seed = seed,
@@ -39,10 +40,18 @@ internal static class MixedScenario
             Duplication = chance.Next(4) > 0 ? 0 : chance.NextDouble() * 0.05,
             JitterMs = chance.Next(30),
             DriftPpm = chance.Next(200),
+            ReclaimsLogs = wishes.Restores,
         };
 
         // Cuts are short, since a change of operator needs all sites.
         Step Later(Step cut) => cut with { AtMs = cut.AtMs * 3 };
+    }
+
+    // The backup is fresh, so that it has every own value. By chance of its own, so that the seed's other steps stay.
+    private static Step[] Restore(Random chance, ImmutableArray<string> sites, int length)
+    {
+        var (at, site) = (chance.Next(length / 3, length), Any(chance, sites));
+        return [new TakeBackup(at, site), new LoseDisk(at, site, DataLoss.Everything, WithService: false, chance.Next(1, 4_000))];
     }
 
     private static IEnumerable<Item> ItemsOf(Random chance, ImmutableArray<string> sites, Dialect dialect, int count)

@@ -44,7 +44,7 @@ internal sealed class StoreOperator(World world, Stores stores)
         {
             foreach (var operation in List(site, "operations").Where(operation => StepOf(operation, site) == "in-doubt"))
             {
-                var request = ((string)operation["request"]!).Split("?request=")[^1];
+                var request = RequestOf(operation);
                 var write = stores.History.Writes.Find(write => write.Site == site && write.Request == request);
                 if (write is { Effect: Effect.Create })
                 {
@@ -97,6 +97,11 @@ internal sealed class StoreOperator(World world, Stores stores)
         world.Tell(site, item, $"a person says {path} {symbol}: {answer?.Status} {problem}");
         return (answer?.Status ?? 0, problem);
     }
+
+    // A site that has an operation from a snapshot lists it without its query, so the person looks at the other sites too.
+    private string? RequestOf(JsonNode operation) => world.Scenario.Sites.SelectMany(site => List(site, "operations"))
+        .Where(listed => $"{listed["id"]}" == $"{operation["id"]}").Select(listed => $"{listed["request"]}".Split("?request="))
+        .FirstOrDefault(parts => parts.Length > 1)?[^1];
 
     private static string? StepOf(JsonNode operation, string site) => (string?)(operation["sites"] as JsonObject)?[site]?["step"];
 

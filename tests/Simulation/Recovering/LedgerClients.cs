@@ -7,8 +7,6 @@ namespace Cheops.Tests.Simulation.Recovering;
 /// <summary>The clients of the <see cref="Ledgers"/>. They go on at a site that has just lost its data.</summary>
 internal sealed class LedgerClients(World world, Ledgers ledgers, AccountMover mover)
 {
-    public const string Replicated = "a change stays at one site only with a warning";
-
     private readonly Life _life = world.NewLife("ledger clients");
     private int _waiting;
 
@@ -35,7 +33,10 @@ internal sealed class LedgerClients(World world, Ledgers ledgers, AccountMover m
     private async Task AskAsync(Post post)
     {
         if (!MayAsk(post)) return;
-        var posting = new Posting(post.Number, post.Account, post.Site, post.Booking, post.Field, world.NowMs);
+        var posting = new Posting(post.Number, post.Account, post.Site, post.Booking, post.Field, world.NowMs)
+        {
+            IsAfterRepair = !ledgers.AreWritten,
+        };
         ledgers.Postings.Add(posting);
         _waiting++;
         var response = await Exchanges.AskAsync(world, post.Site, Ledgers.Service, $"{post.Number}", RequestOf(post));
@@ -58,8 +59,7 @@ internal sealed class LedgerClients(World world, Ledgers ledgers, AccountMover m
         if (write.Booking == Booking.Open)
             ledgers.Paths[write.Account] = $"{Ledgers.Accounts}/{JsonNode.Parse(response.Body)![ledgers.Plan.CountsIds ? "id" : "name"]}";
         if (write.Booking == Booking.SetOwn || response.Field("Cheops-Replicas") is not null) return;
-        write.Told = Told.Nothing;
-        if (response.Field("Warning") is null) world.Violate(Replicated, $"{write.Account}: {write.Number} at {write.Site}");
+        (write.Told, write.IsSilentlyLocal) = (Told.Nothing, response.Field("Warning") is null);
     }
 
     private byte[] RequestOf(Post post)

@@ -46,6 +46,12 @@ internal sealed record Posting(int Number, string Account, string Site, Booking 
 
     public long AnsweredAtMs { get; set; } = long.MaxValue;
 
+    /// <summary>Whether its response has named no replicas, and had no warning.</summary>
+    public bool IsSilentlyLocal { get; set; }
+
+    /// <summary>Whether it was sent when all was repaired.</summary>
+    public bool IsAfterRepair { get; init; }
+
     /// <summary>What a read has shown of its field; null for no such account.</summary>
     public long? Seen { get; set; }
 }

@@ -8,6 +8,7 @@ internal sealed class LedgerJudge(Account account, IEnumerable<Posting> all, Acc
     public const string Kept = "nothing acknowledged is lost", Once = "nothing is executed twice", Refused = "what is refused is nowhere";
     public const string Equal = "replicas are equal", Placed = "replicas are at their sites", StaysOwn = "an own value stays at its site";
     public const string RightOrTold = "right at rest, or told", NoFalseAlarm = "no false alarm", OneCopy = "no read of && is stale";
+    public const string Replicated = "a change stays at one site only with a warning", GoesOn = "goes on";
 
     private readonly List<Posting> _postings = [.. all.Where(posting => posting.Account == account.Name)];
 
@@ -18,16 +19,24 @@ internal sealed class LedgerJudge(Account account, IEnumerable<Posting> all, Acc
     /// <summary>What holds before a person has repaired anything: no site is wrong without a word.</summary>
     public IEnumerable<Violation> JudgeUnrepaired() =>
     [
-        .. Broken(Once, Repeats()), .. Broken(OneCopy, StaleReads()),
+        .. Always(),
         .. found.Alarms.Count > 0 ? [] : Wrongs(found.InConflicts).Select(wrong => wrong with { Promise = RightOrTold }),
     ];
 
     /// <summary>What holds once all is repaired.</summary>
     public IEnumerable<Violation> Judge()
     {
-        List<Violation> wrongs = [.. Broken(Once, Repeats()), .. Broken(OneCopy, StaleReads()), .. Wrongs(told: [])];
+        List<Violation> wrongs = [.. Always(), .. Wrongs(told: [])];
         return wrongs.Count > 0 ? wrongs : Broken(NoFalseAlarm, found.Alarms);
     }
+
+    private IEnumerable<Violation> Always() =>
+    [
+        .. Broken(Once, Repeats()), .. Broken(OneCopy, StaleReads()),
+        .. Broken(Replicated, _postings.Where(one => one.IsSilentlyLocal).Select(one => $"{one.Number} at {one.Site}")),
+        .. Broken(GoesOn, _postings.Where(one => one is { IsAfterRepair: true, Told: not Told.Accepted })
+            .Select(one => $"{one.Number} was not accepted at {one.Site} when all was repaired")),
+    ];
 
     private IEnumerable<Violation> Broken(string promise, IEnumerable<string> details) =>
         details.Select(detail => new Violation(promise, $"{account.Name}: {detail}"));

@@ -137,6 +137,22 @@ public sealed class LedgerJudgeTests
     }
 
     [Fact]
+    public void A_change_that_has_stayed_at_its_site_without_a_warning_is_found()
+    {
+        _postings[1].IsSilentlyLocal = true;
+        Assert.Equal(LedgerJudge.Replicated, FirstOf(JudgeOf("&", Found(Right, Right) with { Alarms = ["B differs"] }).JudgeUnrepaired()));
+    }
+
+    [Theory]
+    [InlineData(false, "")]
+    [InlineData(true, LedgerJudge.GoesOn)]
+    public void After_the_repair_no_change_is_refused(bool isAfterRepair, string broken)
+    {
+        _postings.Add(new(4, "account1", "A", Booking.Add, "", 40) { Told = Told.Refused, IsAfterRepair = isAfterRepair });
+        Assert.Equal(broken, FirstOf(JudgeOf("&", Found(Right, Right)).Judge()));
+    }
+
+    [Fact]
     public void An_alarm_about_right_replicas_is_found() =>
         Assert.Equal(LedgerJudge.NoFalseAlarm, FirstOf(JudgeOf("&", Found(Right, Right) with { Alarms = ["B differs"] }).Judge()));
 

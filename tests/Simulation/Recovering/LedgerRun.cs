@@ -10,7 +10,7 @@ namespace Cheops.Tests.Simulation.Recovering;
 /// </summary>
 internal sealed class LedgerRun
 {
-    public const string SelfRepair = "drift is repaired without a person", GoesOn = "goes on";
+    public const string SelfRepair = "drift is repaired without a person";
 
     private const int LookMs = 5_000, CatchUpMs = 30_000, RepairsMax = 3, LastNumber = 9_000;
 
@@ -79,7 +79,7 @@ internal sealed class LedgerRun
 
     private void GoOn()
     {
-        var (first, number) = (_ledgers.Postings.Count, LastNumber);
+        var number = LastNumber;
         foreach (var site in _world.Scenario.Sites)
         {
             foreach (var account in _ledgers.Plan.Accounts)
@@ -92,8 +92,6 @@ internal sealed class LedgerRun
             _world.RunUntil(_world.NowMs + 500, static () => false);
         }
 
-        foreach (var posting in _ledgers.Postings.Skip(first).Where(posting => posting.Told != Told.Accepted))
-            _world.Violate(GoesOn, $"{posting.Account}: {posting.Number} was not accepted at {posting.Site} when all was repaired");
         Require(judge => judge.Judge());
     }
 

@@ -36,7 +36,7 @@ internal sealed class Ledgers
     /// <summary>The path of each account whose client was told it.</summary>
     public Dictionary<string, string> Paths { get; } = [];
 
-    /// <summary>Whether clients have requests to come.</summary>
+    /// <summary>Whether the scenario's steps still go on.</summary>
     public bool AreWritten { get; set; } = true;
 
     public string Profile => $$"""

@@ -10,6 +10,8 @@ public sealed class RecoveryWorldTests
 
     public static TheoryData<int> FullTier => FixedWorlds.Recovery.FullTier;
 
+    public static TheoryData<int> Restores => FixedWorlds.Restores.FullTier;
+
     [Theory]
     [MemberData(nameof(FirstTier))]
     public void Some_recoveries_break_no_promise(int seed) => FixedWorlds.Recovery.Passes(seed);
@@ -18,6 +20,11 @@ public sealed class RecoveryWorldTests
     [Trait("Tier", "full")]
     [MemberData(nameof(FullTier))]
     public void Many_recoveries_break_no_promise(int seed) => FixedWorlds.Recovery.Passes(seed);
+
+    [Theory]
+    [Trait("Tier", "full")]
+    [MemberData(nameof(Restores))]
+    public void A_restore_beside_changes_of_operator_breaks_no_promise(int seed) => FixedWorlds.Restores.Passes(seed);
 
     [Fact]
     [Trait("Tier", "full")]

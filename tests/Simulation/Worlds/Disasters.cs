@@ -53,6 +53,9 @@ internal sealed class Disasters(World world)
     /// <summary>The disasters that have happened, each with the time at which its site went down.</summary>
     public List<(Disaster Step, long AtMs)> Happened { get; } = [];
 
+    /// <summary>Told of each site that goes down now.</summary>
+    public Action<string>? Struck { get; set; }
+
     /// <summary>Begins one, as soon as its site is up.</summary>
     public void Begin(Disaster step) => world.Watch($"{step}", CarryAsync(step, world.SiteNamed(step.Site)));
 
@@ -121,6 +124,7 @@ internal sealed class Disasters(World world)
         world.Tell(site.Name, null, what);
         world.OnFault(fault, site.Name);
         Happened.Add((step, world.NowMs));
+        Struck?.Invoke(site.Name);
         site.Lose();
     }
 

@@ -111,6 +111,9 @@ internal sealed record Wishes
     /// <summary>Whether it is a world with all operators at once, and changes between them.</summary>
     public bool Mixed { get; init; }
 
+    /// <summary>Whether a site of a mixed world is restored from a backup, while logs are reclaimed.</summary>
+    public bool Restores { get; init; }
+
     /// <summary>Whether it is a world with all operators, in which one site meets a grave fault and recovers.</summary>
     public bool Recovery { get; init; }
 

@@ -33,6 +33,7 @@ internal sealed partial class World
 
         public Outcome Run()
         {
+            _world.Disasters.Struck = site => History.LostAtMs[site] = _world.NowMs;
             _world.Play(Carry);
             if (_stores.Plan.HasDetour) TakeDetour();
             Settle(SilenceMs);
@@ -92,6 +93,7 @@ internal sealed partial class World
             DiskFull full => full.Site,
             Trouble trouble => trouble.Site,
             LoseData lose => lose.Site,
+            LoseDisk lose => lose.Site,
             _ => null,
         };
 
