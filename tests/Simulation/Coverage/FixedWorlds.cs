@@ -44,7 +44,7 @@ internal sealed class FixedWorlds(string options, Func<int, Scenario> draw, int 
     public static FixedWorlds Mixed { get; } = new("--mixed 1", seed => Scenario.Of(seed, new() { Mixed = true }), 1, 4, 24);
 
     public static FixedWorlds Restores { get; } =
-        new("--mixed 1 --restores 1", seed => Scenario.Of(seed, new() { Mixed = true, Restores = true }), 1, 0, 24);
+        new("--mixed 1 --restores 1", seed => Scenario.Of(seed, new() { Mixed = true, Restores = true }), 1, 0, 20);
 
     public static FixedWorlds Recovery { get; } = new("--recovery 1", seed => Scenario.Of(seed, new() { Recovery = true }), 0, 7, 105);
 
