@@ -134,7 +134,7 @@ internal sealed class DotNextElection : RaftCluster<DotNextMember>, IElection
 
     // Each node keeps a time of its own, so that not all campaign at once when a leader is lost. DotNext draws anew after a vote that
     // nobody won: that time stays.
-    private void RestoreTimeout() => Interlocked.CompareExchange(ref ElectionTimeoutOf(this), Volatile.Read(ref _drawnTimeout), AtOnce);
+    internal void RestoreTimeout() => Interlocked.CompareExchange(ref ElectionTimeoutOf(this), Volatile.Read(ref _drawnTimeout), AtOnce);
 
     // No public member makes a node campaign, or vote at once. The version of the package is pinned, and tests elect leaders.
     [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "electionTimeout")]

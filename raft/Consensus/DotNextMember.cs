@@ -8,7 +8,7 @@ using DotNext.Net.Cluster.Consensus.Raft;
 namespace Cheops.Raft.Consensus;
 
 /// <summary>A voter as DotNext calls it: a vote becomes a question to the electorate, and a round a heartbeat.</summary>
-internal sealed class DotNextMember(IElectorate electorate, IElection election, string site, bool isRemote)
+internal sealed class DotNextMember(IElectorate electorate, DotNextElection election, string site, bool isRemote)
     : IRaftClusterMember, IDisposable
 {
     private IRaftClusterMember.ReplicationState _state;
@@ -21,7 +21,7 @@ internal sealed class DotNextMember(IElectorate electorate, IElection election, 
     /// <inheritdoc/>
     public bool IsRemote => isRemote;
 
-    bool IClusterMember.IsLeader => election.Leader == site;
+    bool IClusterMember.IsLeader => ((IElection)election).Leader == site;
 
     ClusterMemberStatus IClusterMember.Status =>
         electorate.IsReachable(site) ? ClusterMemberStatus.Available : ClusterMemberStatus.Unavailable;
@@ -45,6 +45,8 @@ internal sealed class DotNextMember(IElectorate electorate, IElection election, 
     async Task<Result<PreVoteResult>> IRaftClusterMember.PreVoteAsync(
         long term, long lastLogIndex, long lastLogTerm, CancellationToken token)
     {
+        // The vote may begin before whoever has shortened the time restores it.
+        if (!isRemote) election.RestoreTimeout();
         var response = await electorate.AskForPreVoteAsync(site, new(term + 1, lastLogIndex, lastLogTerm), token) ?? throw Unavailable();
         return new Result<PreVoteResult> { Term = response.Term, Value = (PreVoteResult)response.Result };
     }
