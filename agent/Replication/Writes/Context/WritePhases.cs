@@ -37,19 +37,17 @@ internal sealed record Omission(Type Step, string Reason);
 internal sealed class WritePhases
 {
     private readonly ImmutableArray<ListedStep> _all;
-    private readonly ImmutableArray<ListedStep>[] _byPhase;
 
-    private WritePhases(ImmutableArray<ListedStep> all, ImmutableArray<Omission> omissions)
-    {
-        (_all, Omissions) = (all, omissions);
-        _byPhase = Array.ConvertAll(Enum.GetValues<Phase>(), phase => all.RemoveAll(listed => listed.Phase != phase));
-    }
+    // Made on first use, since each edit makes another instance and only the last one is read.
+    private ImmutableArray<ListedStep>[]? _byPhase;
+
+    private WritePhases(ImmutableArray<ListedStep> all, ImmutableArray<Omission> omissions) => (_all, Omissions) = (all, omissions);
 
     public static WritePhases Empty { get; } = new([], []);
 
     public ImmutableArray<Omission> Omissions { get; }
 
-    public ImmutableArray<ListedStep> this[Phase phase] => _byPhase[(int)phase];
+    public ImmutableArray<ListedStep> this[Phase phase] => (_byPhase ??= ByPhase())[(int)phase];
 
     /// <summary>Adds steps at the end of a phase.</summary>
     public WritePhases With(Phase phase, params IWriteStep[] steps) =>
@@ -85,9 +83,13 @@ internal sealed class WritePhases
             : own;
     }
 
-    private WritePhases Insert(int at, ListedStep added) => this[added.Phase].Any(listed => listed.Step.GetType() == added.Step.GetType())
-        ? throw new InvalidOperationException($"{added.Step.GetType().Name} is listed already")
-        : new(_all.Insert(at, added), Omissions);
+    private ImmutableArray<ListedStep>[] ByPhase() =>
+        Array.ConvertAll(Enum.GetValues<Phase>(), phase => _all.RemoveAll(listed => listed.Phase != phase));
+
+    private WritePhases Insert(int at, ListedStep added) =>
+        _all.Any(listed => listed.Phase == added.Phase && listed.Step.GetType() == added.Step.GetType())
+            ? throw new InvalidOperationException($"{added.Step.GetType().Name} is listed already")
+            : new(_all.Insert(at, added), Omissions);
 
     private WritePhases Edit<TStep>(string reason, Func<ListedStep, ListedStep?> edit)
     {
