@@ -27,6 +27,9 @@ internal sealed class MemoryLinkConditions
     /// <summary>Whether everything is lost and nobody notified.</summary>
     public bool IsCut { get; set; }
 
+    /// <summary>The same for the bulk lane alone.</summary>
+    public bool IsBulkCut { get; set; }
+
     /// <summary>Whether it is known that nobody is there ("no responders").</summary>
     public bool IsGone { get; set; }
 }
@@ -84,7 +87,7 @@ internal sealed class MemoryLinks(TimeProvider time, Random chance)
                 return ValueTask.CompletedTask;
             }
 
-            if (way.IsCut || links.Chance() < way.Loss) return ValueTask.CompletedTask;
+            if (way.IsCut || (way.IsBulkCut && lane == LinkLane.Bulk) || links.Chance() < way.Loss) return ValueTask.CompletedTask;
             var copies = links.Chance() < way.Duplication ? 2 : 1;
             for (var i = 0; i < copies; i++)
             {

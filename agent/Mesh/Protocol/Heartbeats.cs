@@ -128,7 +128,7 @@ internal sealed class Heartbeats(
             var isUsed = _use.Tick(link.Traffic, link.StreamCount, isMetered);
             _isPartner = isNeeded;
             isLost = liveness.Judge(isUsed || (isNeeded && !isMetered), now) == LivenessChange.WentDown;
-            if (isLost) link.Lose(liveness.Reason);
+            if (isLost) link.LoseLine();
             isDue = liveness.IsDue(now);
         }
 

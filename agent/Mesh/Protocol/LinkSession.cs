@@ -62,6 +62,7 @@ internal sealed class LinkSession
         Budget = budget;
         _writers = [new(this, LinkLane.Control, transport), new(this, LinkLane.Bulk, transport)];
         Queues = new SendQueues(this);
+        BulkProof = new BulkProof(this);
         Beats = new Heartbeats(self, this, _liveness, transport, owner, time);
     }
 
@@ -142,6 +143,8 @@ internal sealed class LinkSession
     /// <summary>What waits to be sent in this epoch.</summary>
     internal SendQueues Queues { get; private set; }
 
+    internal BulkProof BulkProof { get; }
+
     /// <summary>Whether the peer speaks <see cref="Frame.PacingMinor"/>.</summary>
     internal bool PeerPaces { get; private set; }
 
@@ -184,6 +187,10 @@ internal sealed class LinkSession
             var stalledUs = Math.Max(window.StalledUs(LinkLane.Control, now), window.StalledUs(LinkLane.Bulk, now));
             isLost = stalledUs > (Bounds.LaneSilenceMaxMs * 1000L) + (Bounds.LinkSetupRoundTrips * _liveness.DelayUs);
             if (isLost) Lose("a connection stalled");
+
+            // A lane that stays away has been waited for once. Further bodies fail as soon as the transport knows.
+            if (isLost) BulkProof.IsNeeded = false;
+            BulkProof.Repeat(now);
             window.Age(now);
             _transport.Delay = TimeSpan.FromMicroseconds(_liveness.DelayUs);
             if (PeerPaces && Queues.WaitedUs(now) / 1000 is >= Bounds.LinkTickMs and var waitedMs)
@@ -225,9 +232,17 @@ internal sealed class LinkSession
     // Frames were lost, or must be taken for lost: what is open fails at both ends, and counting begins anew.
     internal void Lose(string why) => BeginEpoch((ushort)(_epoch + 1), why);
 
+    /// <summary>Heartbeats have failed, so the line may have been cut.</summary>
+    internal void LoseLine()
+    {
+        Lose(_liveness.Reason);
+        BulkProof.IsNeeded = true;
+    }
+
     private void BeginEpoch(ushort epoch, string why)
     {
         Beats.OnEpoch();
+        BulkProof.OnEpoch();
         _epoch = epoch;
         Array.Clear(_sent);
         Array.Clear(_received);
@@ -298,6 +313,13 @@ internal sealed class LinkSession
     internal void WriteReset(ulong stream, LinkError error, string detail) =>
         Write(LinkLane.Control, new Frame { Kind = FrameKind.Reset, Stream = stream }, NowUs, ResetReason.ToPayload(error, detail));
 
+    /// <summary>Writes the frame of a <see cref="BulkProof"/>, and returns its sequence.</summary>
+    internal ulong WriteFirstOfBulk(long now)
+    {
+        _sent[(int)LinkLane.Bulk] = 0;
+        return Write(LinkLane.Bulk, new Frame { Kind = FrameKind.Backlog }, now);
+    }
+
     /// <summary>Writes a frame whose payload is both spans, and returns its sequence. Called with the lock held.</summary>
     internal ulong Write(LinkLane lane, in Frame frame, long now, ReadOnlySpan<byte> first = default, ReadOnlySpan<byte> second = default)
     {
@@ -313,7 +335,15 @@ internal sealed class LinkSession
         };
         var size = first.Length + second.Length;
         if (lane == LinkLane.Bulk) _bulkSent += size;
-        var token = isHeartbeat ? LaneWriter.HeartbeatToken : frame.Kind == FrameKind.Open ? frame.Stream : LaneWriter.FrameToken;
+        var token = frame.Kind switch
+        {
+            FrameKind.Heartbeat => LaneWriter.HeartbeatToken,
+            FrameKind.Open => frame.Stream,
+
+            // A proof that reaches nobody is repeated, so the transport need not tell.
+            FrameKind.Backlog when lane == LinkLane.Bulk => 0UL,
+            _ => LaneWriter.FrameToken,
+        };
         var bundleSize = PeerPaces && !isHeartbeat ? Math.Max(Bounds.SmallWriteSizeMax, Queues.Window.PieceSize) : 0;
         var room = WriterOf(lane).Add(Frame.HeaderSize + size, token, bundleSize);
         stamped.Write(room);
@@ -430,7 +460,7 @@ internal sealed class LinkSession
         }
         else if (change == LivenessChange.WentDown)
         {
-            Lose(_liveness.Reason);
+            LoseLine();
         }
 
         if (heartbeat.ToSession == _session) FollowEpoch(heartbeat);
@@ -501,6 +531,7 @@ internal sealed class LinkSession
         if (frame.Kind is not (FrameKind.BulkAcknowledgement or FrameKind.ControlAcknowledgement)) return;
         var lane = frame.Kind == FrameKind.BulkAcknowledgement ? LinkLane.Bulk : LinkLane.Control;
         if (Queues.Window.OnAcknowledged(lane, frame.Offset, lateMs * 1000, now)) _liveness.OnProgress(now);
+        if (lane == LinkLane.Bulk) BulkProof.IsNeeded = false;
         Queues.Fill(now);
     }
 

@@ -91,6 +91,7 @@ internal sealed class SendQueues(LinkSession link)
         if (!queue.TryPeek(out var next)) return false;
         if (!next.IsOver)
         {
+            if (next.Lane == LinkLane.Bulk && link.BulkProof.HoldsBack(now)) return false;
             if (link.WriterOf(next.Lane).IsBusy || (IsPaced(next) && !Window.HasRoom(next.Class, now))) return false;
             var size = !IsPaced(next) ? Bounds.OpenPayloadSizeMax
                 : next.Class <= TrafficClass.SmallBulk ? Bounds.SmallWriteSizeMax
