@@ -29,7 +29,7 @@ public sealed class ScopeProxyTests : IAsyncDisposable
 
     private async Task<Socket> ConnectAsync()
     {
-        var client = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { ReceiveTimeout = 10_000 };
+        var client = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { ReceiveTimeout = Wait.MaxMs };
         await client.ConnectAsync(_proxy.Address);
         return client;
     }
@@ -40,7 +40,7 @@ public sealed class ScopeProxyTests : IAsyncDisposable
     {
         var text = new StringBuilder();
         var buffer = new byte[4096];
-        using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(10));
+        using var limit = new CancellationTokenSource(Wait.Max);
         while (!text.ToString().EndsWith(end, StringComparison.Ordinal))
         {
             var read = await from.ReceiveAsync(buffer, SocketFlags.None, limit.Token);

@@ -11,8 +11,6 @@ namespace Cheops.Tests.Integration.Hosting;
 /// <summary>What the watchdog is told: the agent is alive only while the threads that serve come round, and time-outs are kept.</summary>
 public sealed class AgentAliveTests : IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
-
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("cheops-test-");
 
     public void Dispose() => _directory.Delete(recursive: true);
@@ -35,7 +33,7 @@ public sealed class AgentAliveTests : IDisposable
     {
         using var data = DataDirectory.Open(_directory.FullName);
         await using var agent = Make(data, TimeProvider.System);
-        Assert.True(await agent.IsAliveAsync(CancellationToken.None).WaitAsync(Patience));
+        Assert.True(await agent.IsAliveAsync(CancellationToken.None).WaitAsync(Wait.Max));
 
         // Whoever awaits a socket runs on the thread that polls it: this one does what none may.
         using var listener = new TcpListener(IPAddress.Loopback, 0);
@@ -47,7 +45,7 @@ public sealed class AgentAliveTests : IDisposable
         using var go = new ManualResetEventSlim();
         var hanging = HangAsync(socket, hangs, go);
         await client.GetStream().WriteAsync("x"u8.ToArray());
-        await hangs.Task.WaitAsync(Patience);
+        await hangs.Task.WaitAsync(Wait.Max);
         try
         {
             using var limit = new CancellationTokenSource(TimeSpan.FromMilliseconds(200));
@@ -58,8 +56,8 @@ public sealed class AgentAliveTests : IDisposable
             go.Set();
         }
 
-        await hanging.WaitAsync(Patience);
-        Assert.True(await agent.IsAliveAsync(CancellationToken.None).WaitAsync(Patience));
+        await hanging.WaitAsync(Wait.Max);
+        Assert.True(await agent.IsAliveAsync(CancellationToken.None).WaitAsync(Wait.Max));
     }
 
     private static async Task HangAsync(ReactorSocket socket, TaskCompletionSource hangs, ManualResetEventSlim go)
@@ -67,7 +65,7 @@ public sealed class AgentAliveTests : IDisposable
         // Whatever context the test runs in.
         await socket.ReceiveAsync(new byte[1]).ConfigureAwait(false);
         hangs.SetResult();
-        go.Wait(Patience);
+        go.Wait(Wait.Max);
     }
 
     [Fact]
@@ -76,9 +74,9 @@ public sealed class AgentAliveTests : IDisposable
         using var data = DataDirectory.Open(_directory.FullName);
         var time = new NoTimers();
         await using var agent = Make(data, time);
-        Assert.True(await agent.IsAliveAsync(CancellationToken.None).WaitAsync(Patience));
+        Assert.True(await agent.IsAliveAsync(CancellationToken.None).WaitAsync(Wait.Max));
         time.Later = TimeSpan.FromMinutes(1);
-        Assert.False(await agent.IsAliveAsync(CancellationToken.None).WaitAsync(Patience));
+        Assert.False(await agent.IsAliveAsync(CancellationToken.None).WaitAsync(Wait.Max));
     }
 
     // As of a pool whose threads all hang: time passes, and no timer's callback runs.

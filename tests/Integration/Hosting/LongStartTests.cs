@@ -10,7 +10,8 @@ namespace Cheops.Tests.Integration.Hosting;
 public sealed class LongStartTests : IDisposable
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("cheops-test-");
-    private readonly Socket _socket = new(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified) { ReceiveTimeout = 10_000 };
+    private readonly Socket _socket =
+        new(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified) { ReceiveTimeout = Wait.MaxMs };
     private readonly FakeTimeProvider _time = new();
 
     public void Dispose()

@@ -49,6 +49,6 @@ public sealed class SocketOwnersTests
         Assert.Equal(0, accepted.Receive(new byte[1]));
 
         // A table that changes while it is read may lack a line.
-        Assert.True(SpinWait.SpinUntil(() => owners.WithAbandonedRequests().Contains("shop"), TimeSpan.FromSeconds(10)));
+        Assert.True(SpinWait.SpinUntil(() => owners.WithAbandonedRequests().Contains("shop"), Wait.Max));
     }
 }

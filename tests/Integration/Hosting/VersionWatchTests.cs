@@ -4,7 +4,6 @@ using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Transport;
-using Cheops.Tests.Integration.Support;
 
 namespace Cheops.Tests.Integration.Hosting;
 
@@ -23,6 +22,6 @@ public sealed class VersionWatchTests
         var published = new TaskCompletionSource<ImmutableDictionary<string, string>>(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var watch = new VersionWatch([profile], client, TimeProvider.System, published.SetResult);
         watch.Start();
-        Assert.Equal("1.27", (await published.Task.WaitAsync(TimeSpan.FromSeconds(60)))["kube"]);
+        Assert.Equal("1.27", (await published.Task.WaitAsync(Wait.Max))["kube"]);
     }
 }

@@ -7,7 +7,6 @@ using System.Text;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
-using Cheops.Tests.Integration.Support;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Cheops.Tests.Integration.Interception;
@@ -15,8 +14,6 @@ namespace Cheops.Tests.Integration.Interception;
 /// <summary>A listener over real sockets: what it accepts, plain and through TLS, and how it ends.</summary>
 public sealed class ListenerTests(TestAuthority authority) : IClassFixture<TestAuthority>, IAsyncLifetime, IDisposable
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
-
     private readonly FakeTimeProvider _time = new();
     private readonly InterceptionCounters _counters = new();
     private readonly List<string> _warnings = [];
@@ -98,7 +95,7 @@ public sealed class ListenerTests(TestAuthority authority) : IClassFixture<TestA
     {
         var client = await DialAsync(listener);
         var stream = new SslStream(client.GetStream());
-        await stream.AuthenticateAsClientAsync(TlsOptions.ForClient("localhost", authority.Certificates, own)).WaitAsync(Patience);
+        await stream.AuthenticateAsClientAsync(TlsOptions.ForClient("localhost", authority.Certificates, own)).WaitAsync(Wait.Max);
         return stream;
     }
 
@@ -109,7 +106,7 @@ public sealed class ListenerTests(TestAuthority authority) : IClassFixture<TestA
         var buffer = new byte[4096];
         while (!text.ToString().Contains("\r\n\r\n", StringComparison.Ordinal))
         {
-            var read = await stream.ReadAsync(buffer).AsTask().WaitAsync(Patience);
+            var read = await stream.ReadAsync(buffer).AsTask().WaitAsync(Wait.Max);
             if (read == 0) throw new EndOfStreamException(text.ToString());
             text.Append(Encoding.ASCII.GetString(buffer, 0, read));
         }
@@ -141,7 +138,7 @@ public sealed class ListenerTests(TestAuthority authority) : IClassFixture<TestA
             _time.Advance(TimeSpan.FromMilliseconds(Bounds.DeadlineSweepMs));
         }
 
-        await closing.WaitAsync(Patience);
+        await closing.WaitAsync(Wait.Max);
         return passed;
     }
 
@@ -236,20 +233,20 @@ public sealed class ListenerTests(TestAuthority authority) : IClassFixture<TestA
             listener.StopAccepting();
             var drained = listener.DrainedAsync();
             await Assert.ThrowsAnyAsync<SocketException>(() => DialAsync(listener));
-            if (idle is not null) Assert.Equal(0, await idle.GetStream().ReadAsync(new byte[10]).AsTask().WaitAsync(Patience));
+            if (idle is not null) Assert.Equal(0, await idle.GetStream().ReadAsync(new byte[10]).AsTask().WaitAsync(Wait.Max));
             Assert.False(drained.IsCompleted);
             _handler.Hold.SetResult();
             Assert.Contains("Connection: close", await asking, StringComparison.Ordinal);
-            Assert.Equal(0, await busy.ReadAsync(new byte[10]).AsTask().WaitAsync(Patience));
+            Assert.Equal(0, await busy.ReadAsync(new byte[10]).AsTask().WaitAsync(Wait.Max));
             busy.Close();
             idle?.Close();
-            await drained.WaitAsync(Patience);
+            await drained.WaitAsync(Wait.Max);
             Assert.Equal(0, _counters.Connections);
         }
     }
 
     private static async Task IsResetAsync(TcpClient client) =>
-        await Assert.ThrowsAsync<IOException>(() => client.GetStream().ReadAsync(new byte[10]).AsTask().WaitAsync(Patience));
+        await Assert.ThrowsAsync<IOException>(() => client.GetStream().ReadAsync(new byte[10]).AsTask().WaitAsync(Wait.Max));
 
     // The reset may come before the client has seen that it was connected.
     private static async Task IsRefusedAsync(Listener listener)
@@ -307,11 +304,11 @@ public sealed class ListenerTests(TestAuthority authority) : IClassFixture<TestA
         await using var served = await DialTlsAsync(listener);
         Assert.Contains("200 OK", await AskAsync(served), StringComparison.Ordinal);
         _draining = true;
-        if (byDisposing) await listener.DisposeAsync().AsTask().WaitAsync(Patience);
+        if (byDisposing) await listener.DisposeAsync().AsTask().WaitAsync(Wait.Max);
         else listener.StopAccepting();
         await IsResetAsync(shaking);
         served.Close();
-        await listener.DrainedAsync().WaitAsync(Patience);
+        await listener.DrainedAsync().WaitAsync(Wait.Max);
         Assert.Equal((0, 1), (_counters.Connections, _counters.HandshakesFailed));
     }
 
@@ -341,7 +338,7 @@ public sealed class ListenerTests(TestAuthority authority) : IClassFixture<TestA
     public async Task DisposeAsync()
     {
         _handler.Hold?.TrySetResult();
-        if (_listener is not null) await _listener.DisposeAsync().AsTask().WaitAsync(Patience);
+        if (_listener is not null) await _listener.DisposeAsync().AsTask().WaitAsync(Wait.Max);
     }
 
     public void Dispose() => _deadlines.Dispose();

@@ -12,7 +12,6 @@ using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Transport;
 using Cheops.Agent.Workflows;
-using Cheops.Tests.Integration.Support;
 using Cheops.Tests.Twins;
 
 namespace Cheops.Tests.Integration.Interception;
@@ -22,8 +21,6 @@ namespace Cheops.Tests.Integration.Interception;
 [Collection(Alone.Name)]
 public sealed class RelayTests : IAsyncLifetime, IDisposable, IRequestLog, IMesh, IServiceClient
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
-
     private readonly EchoService _service = new();
     private readonly InterceptionCounters _counters = new();
     private readonly Deadlines _deadlines = new(TimeProvider.System);
@@ -141,7 +138,7 @@ public sealed class RelayTests : IAsyncLifetime, IDisposable, IRequestLog, IMesh
             socket.Dispose();
         }
 
-        await Task.WhenAll(Enumerable.Range(1, 60).Select(ClientAsync)).WaitAsync(Patience);
+        await Task.WhenAll(Enumerable.Range(1, 60).Select(ClientAsync)).WaitAsync(Wait.Max);
         while (_counters.Connections > 0) await Task.Delay(1);
         Assert.Equal(0, _counters.Active);
     }
@@ -153,8 +150,8 @@ public sealed class RelayTests : IAsyncLifetime, IDisposable, IRequestLog, IMesh
         for (var round = 0; round < 20; round++)
         {
             using var socket = await DialAsync();
-            await SendAsync(socket, (byte[])[.. Request("/early", body.Length), .. body]).WaitAsync(Patience);
-            var (head, text) = await ReadAnswerAsync(socket).WaitAsync(Patience);
+            await SendAsync(socket, (byte[])[.. Request("/early", body.Length), .. body]).WaitAsync(Wait.Max);
+            var (head, text) = await ReadAnswerAsync(socket).WaitAsync(Wait.Max);
 
             // The reset may overtake the answer on its way from the service; then the client is told so.
             Assert.Matches("^HTTP/1.1 (413|502) ", head);
@@ -170,7 +167,7 @@ public sealed class RelayTests : IAsyncLifetime, IDisposable, IRequestLog, IMesh
     {
         using var socket = await DialAsync();
         await SendAsync(socket, Request("/cut", 0));
-        await Assert.ThrowsAsync<SocketException>(() => ReadAnswerAsync(socket).WaitAsync(Patience));
+        await Assert.ThrowsAsync<SocketException>(() => ReadAnswerAsync(socket).WaitAsync(Wait.Max));
     }
 
     [Fact]
@@ -178,7 +175,7 @@ public sealed class RelayTests : IAsyncLifetime, IDisposable, IRequestLog, IMesh
     {
         using var socket = await DialAsync();
         await SendAsync(socket, Request("/close", 0));
-        var (head, body) = await ReadAnswerAsync(socket).WaitAsync(Patience);
+        var (head, body) = await ReadAnswerAsync(socket).WaitAsync(Wait.Max);
         Assert.StartsWith("HTTP/1.1 502 ", head, StringComparison.Ordinal);
         Assert.Contains("\"retrySafe\":false", Encoding.UTF8.GetString(body), StringComparison.Ordinal);
     }
@@ -230,7 +227,7 @@ public sealed class RelayTests : IAsyncLifetime, IDisposable, IRequestLog, IMesh
 
     public async Task DisposeAsync()
     {
-        await _listener.DisposeAsync().AsTask().WaitAsync(Patience);
+        await _listener.DisposeAsync().AsTask().WaitAsync(Wait.Max);
         await _pool.DisposeAsync();
         Assert.Null(_unexpected);
     }

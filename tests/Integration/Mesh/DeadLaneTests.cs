@@ -43,14 +43,7 @@ public sealed class DeadLaneTests : IDisposable
             line => line.StartsWith($"messages from {receiverName} arrive, but messages to it are lost", StringComparison.Ordinal));
         Assert.Equal((2, 1), (sender.ServerStarts, receiver.ServerStarts));
 
-        async Task UntilAsync(Func<bool> holds, string what)
-        {
-            for (var i = 0; !holds(); i++)
-            {
-                Assert.True(i < 1200, $"not so for {name}: {what}\n{string.Join('\n', warnings)}");
-                await Task.Delay(100);
-            }
-        }
+        Task UntilAsync(Func<bool> holds, string what) => Until(holds, $"{name}: {what}", () => string.Join('\n', warnings));
     }
 
     private static bool IsUpSince(NatsMesh mesh, DateTimeOffset since) => mesh.Node.SitesNow.Any(site => site is { IsSelf: false, State: SiteState.Up } && site.HeardAt > since);

@@ -21,7 +21,7 @@ public sealed class DialedSiteTests : IDisposable
         TimeProvider.System,
         (line, _) => _told.Enqueue($"{site}: {line}"));
 
-    private Task ToldAsync(string site, string text) => MeshWait.Until(
+    private Task ToldAsync(string site, string text) => Until(
         () => _told.Any(line => line.StartsWith(site, StringComparison.Ordinal) && line.Contains(text, StringComparison.Ordinal)), text);
 
     [Fact]
@@ -55,6 +55,6 @@ public sealed class DialedSiteTests : IDisposable
 
         await using var one = Make("Site1", peer, _address, authority.Issue("Site1", true));
         await one.StartAsync();
-        await MeshWait.Until(() => two.Node.Sites.All(site => site.State == SiteState.Up), "they are linked");
+        await Until(() => two.Node.Sites.All(site => site.State == SiteState.Up), "they are linked");
     }
 }

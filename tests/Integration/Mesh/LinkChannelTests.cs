@@ -30,20 +30,14 @@ internal sealed class LinkPairs
 
         // The other end exists once something was said.
         await left.Output.WriteAsync(new byte[1]);
-        var right = await inbound.Task.WaitAsync(TimeSpan.FromSeconds(20));
+        var right = await inbound.Task.WaitAsync(Wait.Max);
         var read = await right.Input.ReadAsync();
         right.Input.AdvanceTo(read.Buffer.GetPosition(1));
         return (left, right);
     }
 
-    public static async Task UpAsync(MeshNode node)
-    {
-        for (var i = 0; node.Sites.Any(site => site.State != SiteState.Up); i++)
-        {
-            Assert.True(i < 1000, "the sites do not see each other");
-            await Task.Delay(20);
-        }
-    }
+    public static Task UpAsync(MeshNode node) =>
+        Until(() => node.Sites.All(site => site.State == SiteState.Up), "the sites see each other");
 }
 
 /// <summary>Streams over a link in memory are channels.</summary>

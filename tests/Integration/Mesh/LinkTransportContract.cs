@@ -40,7 +40,7 @@ internal sealed class LinkEnd
     /// <summary>Waits until both lanes to <paramref name="other"/> carry, and forgets what was said of the time before.</summary>
     public async Task UpAsync(LinkEnd other)
     {
-        await MeshWait.Until(
+        await Until(
             async () =>
             {
                 foreach (var lane in (LinkLane[])[LinkLane.Control, LinkLane.Bulk])
@@ -60,22 +60,6 @@ internal sealed class LinkEnd
             "both lanes carry");
         Undeliverable.Clear();
     }
-}
-
-/// <summary>Awaits conditions.</summary>
-internal static class MeshWait
-{
-    public static async Task Until(Func<Task<bool>> condition, string what)
-    {
-        var end = DateTime.UtcNow + TimeSpan.FromSeconds(30);
-        while (!await condition())
-        {
-            Assert.True(DateTime.UtcNow < end, $"within 30 s: {what}");
-            await Task.Delay(10);
-        }
-    }
-
-    public static Task Until(Func<bool> condition, string what) => Until(() => Task.FromResult(condition()), what);
 }
 
 /// <summary>What links rest on, whatever carries their messages.</summary>
@@ -116,7 +100,7 @@ public abstract class LinkTransportContract
                 await from.SendAsync(LinkLane.Bulk, Numbered(count + i));
             }
 
-            await MeshWait.Until(() => to.Received(LinkLane.Control).Length >= count && to.Received(LinkLane.Bulk).Length >= count, "all arrive");
+            await Until(() => to.Received(LinkLane.Control).Length >= count && to.Received(LinkLane.Bulk).Length >= count, "all arrive");
             Assert.Equal(Enumerable.Range(0, count), to.Received(LinkLane.Control).Select(message => BitConverter.ToInt32(message)));
             Assert.Equal(Enumerable.Range(count, count), to.Received(LinkLane.Bulk).Select(message => BitConverter.ToInt32(message)));
         }
@@ -140,7 +124,7 @@ public abstract class LinkTransportContract
             Array.Clear(buffer);
         }
 
-        await MeshWait.Until(() => two.Received(LinkLane.Bulk).Length >= sent.Count, "all arrive");
+        await Until(() => two.Received(LinkLane.Bulk).Length >= sent.Count, "all arrive");
         Assert.Equal(sent, two.Received(LinkLane.Bulk));
     }
 
@@ -152,7 +136,7 @@ public abstract class LinkTransportContract
         {
             for (var i = 0; i < 200; i++) await one.SendAsync(LinkLane.Control, Numbered(sender * 200 + i, 700));
         })));
-        await MeshWait.Until(() => two.Received(LinkLane.Control).Length >= 3200, "all arrive");
+        await Until(() => two.Received(LinkLane.Control).Length >= 3200, "all arrive");
         var numbers = two.Received(LinkLane.Control).Select(message => BitConverter.ToInt32(message)).ToArray();
         Assert.Equal(Enumerable.Range(0, 3200), numbers.Order());
         Assert.All(numbers.GroupBy(number => number / 200), ofOne => Assert.Equal(ofOne.Order(), ofOne));
@@ -163,7 +147,7 @@ public abstract class LinkTransportContract
     {
         var (one, two) = await ConnectUpAsync();
         await RemoveTwoAsync(two.Transport);
-        await MeshWait.Until(
+        await Until(
             async () =>
             {
                 await one.SendAsync(LinkLane.Control, Numbered(1), token: 7);
@@ -174,7 +158,7 @@ public abstract class LinkTransportContract
         one.Undeliverable.Clear();
         await one.SendAsync(LinkLane.Control, Numbered(2), token: 0);
         await one.SendAsync(LinkLane.Control, Numbered(3), token: ulong.MaxValue);
-        await MeshWait.Until(() => one.Undeliverable.Contains(ulong.MaxValue), "the other is told");
+        await Until(() => one.Undeliverable.Contains(ulong.MaxValue), "the other is told");
         Assert.DoesNotContain(0UL, one.Undeliverable);
     }
 }

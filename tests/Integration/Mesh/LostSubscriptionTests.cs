@@ -39,7 +39,7 @@ public sealed class LostSubscriptionTests : IDisposable
 
         for (var i = 0; !received.Task.IsCompleted; i++)
         {
-            Assert.True(i < 600, "the subscription is not made again");
+            Assert.True(i < Wait.MaxMs / 100, "the subscription is not made again");
             await Task.Delay(100);
             try
             {

@@ -1,6 +1,5 @@
 using Cheops.Agent.Mesh;
 using Cheops.Agent.Mesh.Node;
-using Cheops.Tests.Integration.Support;
 using Cheops.Tests.Twins;
 
 namespace Cheops.Tests.Integration.Mesh;

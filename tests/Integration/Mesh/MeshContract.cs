@@ -22,16 +22,6 @@ public abstract class MeshContract : IAsyncLifetime
 
     protected static SiteStatus StatusOf(MeshNode at, string site) => at.Sites.First(status => status.Name == site);
 
-    protected static async Task Until(Func<bool> condition, string what, Func<string>? more = null)
-    {
-        var end = DateTime.UtcNow + TimeSpan.FromSeconds(30);
-        while (!condition())
-        {
-            if (DateTime.UtcNow >= end) Assert.Fail($"within 30 s: {what}\n{more?.Invoke()}");
-            await Task.Delay(20);
-        }
-    }
-
     protected async Task<Dictionary<string, MeshNode>> StartUpAsync(Func<InboundStream, Task> handler, params string[] sites)
     {
         var nodes = await StartAsync(handler, sites);
@@ -80,7 +70,7 @@ public abstract class MeshContract : IAsyncLifetime
         var reading = ReadAllAsync(channel);
         await channel.Output.WriteAsync(sent);
         await channel.CompleteOutputAsync();
-        var echoed = await reading.WaitAsync(TimeSpan.FromSeconds(60));
+        var echoed = await reading.WaitAsync(Wait.Max);
         return sent.AsSpan().SequenceEqual(echoed);
     }
 
@@ -97,7 +87,7 @@ public abstract class MeshContract : IAsyncLifetime
         }
 
         Assert.True(StatusOf(nodes["Site1"], "Site2").RoundTrip > TimeSpan.Zero);
-        Assert.All(nodes.Values, node => Assert.All(node.Traffic, link => Assert.Equal(0, link.Streams)));
+        await Until(() => nodes.Values.All(node => node.Traffic.All(link => link.Streams == 0)), "no stream is left");
     }
 
     [Fact]
@@ -124,8 +114,8 @@ public abstract class MeshContract : IAsyncLifetime
             "Site1",
             "Site2");
         var streams = Enumerable.Range(0, count).Select(i => RoundTripAsync(nodes["Site1"], "Site2", 1 + i % 100)).ToArray();
-        await all.Task.WaitAsync(TimeSpan.FromSeconds(60));
-        Assert.All(await Task.WhenAll(streams).WaitAsync(TimeSpan.FromSeconds(60)), Assert.True);
+        await all.Task.WaitAsync(Wait.Max);
+        Assert.All(await Task.WhenAll(streams).WaitAsync(Wait.Max), Assert.True);
         await Until(() => nodes.Values.All(node => node.Traffic.Single().Streams == 0), "no stream is left");
     }
 
@@ -137,7 +127,7 @@ public abstract class MeshContract : IAsyncLifetime
         {
             for (var i = 0; i < 50; i++) Assert.True(await RoundTripAsync(nodes[worker % 2 == 0 ? "Site1" : "Site2"], worker % 2 == 0 ? "Site2" : "Site1", i * 7));
         }));
-        await Task.WhenAll(workers).WaitAsync(TimeSpan.FromSeconds(120));
+        await Task.WhenAll(workers).WaitAsync(Wait.Max);
         await Until(() => nodes.Values.All(node => node.Traffic.Single().Streams == 0), "no stream is left");
     }
 
@@ -152,7 +142,7 @@ public abstract class MeshContract : IAsyncLifetime
         channel.Input.AdvanceTo(first.Buffer.End);
         var pending = channel.Input.ReadAsync();
         await StopAsync("Site2");
-        var lost = await Assert.ThrowsAsync<LinkException>(async () => await pending.AsTask().WaitAsync(TimeSpan.FromSeconds(20)));
+        var lost = await Assert.ThrowsAsync<LinkException>(async () => await pending.AsTask().WaitAsync(Wait.Max));
         Assert.Equal(LinkError.LinkLost, lost.Error);
         await Until(() => StatusOf(one, "Site2").State == SiteState.Down, "the site is down");
         var refused = Assert.Throws<LinkException>(() => one.OpenStream("Site2", new StreamOpening { Service = "echo" }));
@@ -197,8 +187,8 @@ public abstract class MeshContract : IAsyncLifetime
         nodes["Site2"].MessageHandler = (site, channel, message) => got.TrySetResult((site, channel, message.ToArray()));
         var sent = new byte[Bounds.FramePayloadSizeMax];
         new Random(1).NextBytes(sent);
-        await nodes["Site1"].SendMessageAsync("Site2", 7, sent, TimeSpan.FromSeconds(5));
-        var (from, channel, message) = await got.Task.WaitAsync(TimeSpan.FromSeconds(10));
+        await nodes["Site1"].SendMessageAsync("Site2", 7, sent, Wait.Max);
+        var (from, channel, message) = await got.Task.WaitAsync(Wait.Max);
         Assert.Equal(("Site1", 7UL), (from, channel));
         Assert.Equal(sent, message);
         nodes["Site2"].Drain();

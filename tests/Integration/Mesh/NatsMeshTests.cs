@@ -96,13 +96,19 @@ public class NatsMeshTests(ITestOutputHelper output) : MeshContract
         Directory.Delete(Folder, recursive: true);
     }
 
+    [Fact]
+    public Task A_nats_server_that_is_killed_comes_back_and_the_link_with_it() => KillAsync("Site2", times: 1);
+
     [Theory]
+    [Trait("Tier", "full")]
     [InlineData("Site1")]
     [InlineData("Site2")]
-    public async Task A_nats_server_that_is_killed_comes_back_and_the_link_with_it(string victim)
+    public Task Either_nats_server_comes_back_each_time_that_it_is_killed(string victim) => KillAsync(victim, times: 3);
+
+    private async Task KillAsync(string victim, int times)
     {
         var nodes = await StartUpAsync(EchoAsync, "Site1", "Site2");
-        for (var i = 1; i <= 3; i++)
+        for (var i = 1; i <= times; i++)
         {
             using var server = Process.GetProcessById(_meshes[victim].ServerProcessId!.Value);
             server.Kill();
@@ -115,7 +121,7 @@ public class NatsMeshTests(ITestOutputHelper output) : MeshContract
     // Right after a cut a stream may fail, or be refused because the site is known as down: never hang, and soon succeed.
     private static async Task AnyStreamGoesAsync(MeshNode from)
     {
-        var end = DateTime.UtcNow + TimeSpan.FromSeconds(30);
+        var end = DateTime.UtcNow + Wait.Max;
         while (true)
         {
             try
@@ -171,7 +177,7 @@ public class NatsMeshTests(ITestOutputHelper output) : MeshContract
         await open.Output.WriteAsync("x"u8.ToArray());
         open.Input.AdvanceTo((await open.Input.ReadAsync()).Buffer.End);
         await ReloadAsync("Site1", "Site1", "Site2");
-        await Assert.ThrowsAsync<LinkException>(async () => await open.Input.ReadAsync().AsTask().WaitAsync(TimeSpan.FromSeconds(20)));
+        await Assert.ThrowsAsync<LinkException>(async () => await open.Input.ReadAsync().AsTask().WaitAsync(Wait.Max));
         Assert.Equal(LinkError.UnknownSite, Assert.Throws<LinkException>(() => nodes["Site1"].OpenStream("Site3", new StreamOpening { Service = "echo" })).Error);
         Assert.Equal(["Site1", "Site2"], nodes["Site1"].Sites.Select(site => site.Name));
         await Until(() => StatusOf(nodes["Site3"], "Site1").State == SiteState.Down, "the one that was cut off knows");
@@ -241,19 +247,22 @@ public class NatsMeshTests(ITestOutputHelper output) : MeshContract
     {
         var answer = new StringBuilder();
         var buffer = new byte[4096];
-        using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(3));
+        using var limit = new CancellationTokenSource(Wait.Max);
         try
         {
             var hello = $"CONNECT {{\"user\":\"{user}\",\"pass\":\"{password}\",\"name\":\"x\",\"lang\":\"x\"}}\r\nPING\r\n";
             await stream.WriteAsync(Encoding.ASCII.GetBytes(hello), limit.Token);
-            while (await stream.ReadAsync(buffer, limit.Token) is > 0 and var count) answer.Append(Encoding.ASCII.GetString(buffer, 0, count));
+            while (!IsSignedIn() && await stream.ReadAsync(buffer, limit.Token) is > 0 and var size)
+                answer.Append(Encoding.ASCII.GetString(buffer, 0, size));
         }
-        catch (Exception e) when (e is IOException or OperationCanceledException)
+        catch (IOException)
         {
-            // Closed, or kept waiting.
+            // The server has closed the connection.
         }
 
         return answer.ToString();
+
+        bool IsSignedIn() => answer.ToString().Contains("PONG", StringComparison.Ordinal);
     }
 
     [Fact]
@@ -342,6 +351,7 @@ public class NatsTlsMeshTests : NatsMeshTests
 
 /// <summary>The same with one certificate for each site: both lanes share a link.</summary>
 [Trait("Covers", "links")]
+[Trait("Tier", "full")]
 public sealed class NatsSharedLinkMeshTests(ITestOutputHelper output) : NatsTlsMeshTests(output)
 {
     protected override bool HasBulkCertificate => false;

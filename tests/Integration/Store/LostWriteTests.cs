@@ -1,7 +1,6 @@
 using Cheops.Store;
 using Cheops.Store.Contents;
 using Cheops.Store.Log.Segments;
-using Cheops.Tests.Integration.Support;
 using static Cheops.Tests.Integration.Store.DiskTools;
 
 namespace Cheops.Tests.Integration.Store;

@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
 using Cheops.Agent.Transport;
-using Cheops.Tests.Integration.Support;
 
 namespace Cheops.Tests.Integration.Transport;
 

@@ -12,8 +12,6 @@ namespace Cheops.Tests.Integration.Transport;
 /// </summary>
 public abstract class ChannelContract
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
-
     /// <summary>Makes two channels that are the two ends of one stream.</summary>
     protected abstract Task<(Channel Left, Channel Right)> ConnectAsync();
 
@@ -25,7 +23,7 @@ public abstract class ChannelContract
         var (left, right) = await ConnectAsync();
         try
         {
-            await test(left, right).WaitAsync(Patience);
+            await test(left, right).WaitAsync(Wait.Max);
         }
         finally
         {

@@ -21,7 +21,7 @@ public sealed class ReactorSocketTests
                 var waiting = right.ReceiveAsync(Memory<byte>.Empty).AsTask();
                 Assert.False(waiting.IsCompleted);
                 await left.SendAsync("abc"u8.ToArray());
-                Assert.Equal(0, await waiting.WaitAsync(TimeSpan.FromSeconds(20)));
+                Assert.Equal(0, await waiting.WaitAsync(Wait.Max));
                 var buffer = new byte[10];
                 Assert.Equal(3, await right.ReceiveAsync(buffer));
                 Assert.Equal("abc"u8.ToArray(), buffer[..3]);
@@ -63,7 +63,7 @@ public sealed class ReactorSocketTests
             at += await receiver.ReceiveAsync(received.AsMemory(at));
         }
 
-        await Task.WhenAll(sending, passing).WaitAsync(TimeSpan.FromSeconds(60));
+        await Task.WhenAll(sending, passing).WaitAsync(Wait.Max);
         Assert.True(received.AsSpan().SequenceEqual(sent));
         pipe.Return(isEmpty: true);
         from.Abort();
@@ -90,8 +90,8 @@ public sealed class ReactorSocketTests
         while (right.Available < 5) await Task.Yield();
         using var receiver = new ReactorSocket(right);
         var buffer = new byte[10];
-        Assert.Equal(5, await receiver.ReceiveAsync(buffer).AsTask().WaitAsync(TimeSpan.FromSeconds(20)));
-        Assert.Equal(0, await receiver.ReceiveAsync(buffer).AsTask().WaitAsync(TimeSpan.FromSeconds(20)));
+        Assert.Equal(5, await receiver.ReceiveAsync(buffer).AsTask().WaitAsync(Wait.Max));
+        Assert.Equal(0, await receiver.ReceiveAsync(buffer).AsTask().WaitAsync(Wait.Max));
     }
 
     [Fact]
@@ -126,7 +126,7 @@ public sealed class ReactorSocketTests
         {
             try
             {
-                using var answered = await dial.WaitAsync(TimeSpan.FromSeconds(20));
+                using var answered = await dial.WaitAsync(Wait.Max);
             }
             catch (OperationCanceledException)
             {
@@ -169,13 +169,13 @@ public sealed class ReactorSocketTests
     {
         List<WeakReference> closed = [];
         for (var i = 0; i < 10; i++) closed.AddRange(await OpenAndCloseAsync(byAborting: i % 2 == 0));
-        for (var tries = 0; tries < 50 && closed.Any(one => one.IsAlive); tries++)
-        {
-            GC.Collect();
-            await Task.Delay(10);
-        }
-
-        Assert.DoesNotContain(closed, one => one.IsAlive);
+        await Until(
+            () =>
+            {
+                GC.Collect();
+                return !closed.Exists(one => one.IsAlive);
+            },
+            "they are collected");
     }
 
     // Not inlined, so that no local of the caller keeps them.

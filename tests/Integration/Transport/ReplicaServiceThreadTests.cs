@@ -4,7 +4,6 @@ using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Replication.Instance.Sending;
 using Cheops.Agent.Transport;
-using Cheops.Tests.Integration.Support;
 
 namespace Cheops.Tests.Integration.Transport;
 

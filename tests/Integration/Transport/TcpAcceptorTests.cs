@@ -10,7 +10,6 @@ namespace Cheops.Tests.Integration.Transport;
 public sealed partial class TcpAcceptorTests
 {
     private const int DuplicateWithCloseOnExec = 1030;
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
     // An address of its own, so that no other test is given the port when it is free again.
     private static TcpAcceptor Listen() => TcpAcceptor.Listen(new IPEndPoint(IPAddress.Parse("127.0.0.71"), 0));
@@ -47,7 +46,7 @@ public sealed partial class TcpAcceptorTests
             using var acceptor = Listen();
             var waiting = acceptor.AcceptAsync().AsTask();
             acceptor.Dispose();
-            Assert.Null(await waiting.WaitAsync(Patience));
+            Assert.Null(await waiting.WaitAsync(Wait.Max));
             Assert.Null(await acceptor.AcceptAsync());
         }
     }

@@ -3,7 +3,6 @@ using System.Net.Sockets;
 using System.Security.Authentication;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Transport;
-using Cheops.Tests.Integration.Support;
 using Microsoft.Extensions.Time.Testing;
 
 namespace Cheops.Tests.Integration.Transport;
@@ -11,8 +10,6 @@ namespace Cheops.Tests.Integration.Transport;
 /// <summary>Whom TLS believes, what it says of the peer, and what it does with a peer that misbehaves.</summary>
 public sealed class TlsTests(TestAuthority authority, OtherAuthority other) : IClassFixture<TestAuthority>, IClassFixture<OtherAuthority>
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
-
     private SslStreamCertificateContext Issue(CertificateUse use, string subject, bool throughIntermediate = false, bool expired = false, string host = "localhost") =>
         TestAuthority.Identity(authority.Issue(use, subject, throughIntermediate, expired, host));
 
@@ -22,7 +19,7 @@ public sealed class TlsTests(TestAuthority authority, OtherAuthority other) : IC
         var (left, right) = MemoryTransport.TransportPair();
         var serving = TlsTransport.ServeAsync(right, server, default).AsTask();
         var dialing = TlsTransport.DialAsync(left, client, default).AsTask();
-        await Task.WhenAll(serving, dialing).WaitAsync(Patience);
+        await Task.WhenAll(serving, dialing).WaitAsync(Wait.Max);
         var (there, here) = (new BufferedChannel(await dialing), new BufferedChannel(await serving));
         await here.Output.WriteAsync("!"u8.ToArray());
         await Bytes.ReadExactlyAsync(there, 1);
@@ -171,7 +168,7 @@ public sealed class TlsTests(TestAuthority authority, OtherAuthority other) : IC
         await raw.WriteAsync("half a message"u8.ToArray());
         if (orderly) await raw.ShutdownAsync();
         left.Shutdown(SocketShutdown.Send);
-        var (received, lost) = await Bytes.ReadUntilLostAsync(channel).WaitAsync(Patience);
+        var (received, lost) = await Bytes.ReadUntilLostAsync(channel).WaitAsync(Wait.Max);
         Assert.Equal(14, received);
         Assert.NotEqual(orderly, lost);
     }
@@ -186,7 +183,7 @@ public sealed class TlsTests(TestAuthority authority, OtherAuthority other) : IC
         var serving = TlsTransport.ServeAsync(right, TlsOptions.ForServer(authority.ServerIdentity, clientCa: null), default).AsTask();
         await left.SendAsync(System.Text.Encoding.Latin1.GetBytes(spoken));
         await left.EndSendAsync();
-        var refused = await Assert.ThrowsAnyAsync<IOException>(() => serving.WaitAsync(Patience));
+        var refused = await Assert.ThrowsAnyAsync<IOException>(() => serving.WaitAsync(Wait.Max));
         Assert.StartsWith("TLS: ", refused.Message, StringComparison.Ordinal);
     }
 
@@ -204,7 +201,7 @@ public sealed class TlsTests(TestAuthority authority, OtherAuthority other) : IC
         time.Advance(TimeSpan.FromMilliseconds(Listener.HandshakeTimeMaxMs - 1));
         Assert.False(shaking.IsCompleted);
         time.Advance(TimeSpan.FromMilliseconds(1));
-        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => shaking.WaitAsync(Patience));
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => shaking.WaitAsync(Wait.Max));
         await Assert.ThrowsAnyAsync<IOException>(async () =>
         {
             while (await left.ReceiveAsync(new byte[4096]) > 0)

@@ -37,7 +37,7 @@ public sealed class TrustAnchorTests
         var (left, right) = MemoryTransport.TransportPair();
         Task<TlsTransport>[] ends =
             [TlsTransport.DialAsync(left, client, default).AsTask(), TlsTransport.ServeAsync(right, server, default).AsTask()];
-        var error = await Record.ExceptionAsync(() => Task.WhenAll(ends).WaitAsync(TimeSpan.FromSeconds(30)));
+        var error = await Record.ExceptionAsync(() => Task.WhenAll(ends).WaitAsync(Wait.Max));
         return error is null ? null : Assert.IsType<IOException>(error).Message;
     }
 
