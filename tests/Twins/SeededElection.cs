@@ -67,15 +67,21 @@ internal sealed class SeededElection : IElection
 
     private bool HasHeardLeader => _leaderHeardAt is { } at && _time.GetElapsedTime(at) < ElectionTime;
 
-    public static ElectionFactory With(TimeProvider time, Random chance) =>
-        (settings, log, electorate) => new SeededElection(settings, log, electorate, time, chance);
+    private Task Starting { get; init; } = Task.CompletedTask;
 
-    public Task StartAsync(bool campaigns, CancellationToken cancellation)
+    /// <param name="heldStarts">What the start at a site waits for, as DotNext's waits for its threads.</param>
+    public static ElectionFactory With(TimeProvider time, Random chance, IReadOnlyDictionary<string, Task>? heldStarts = null) =>
+        (settings, log, electorate) => new SeededElection(settings, log, electorate, time, chance)
+        {
+            Starting = heldStarts?.GetValueOrDefault(settings.Site) ?? Task.CompletedTask,
+        };
+
+    public async Task StartAsync(bool campaigns, CancellationToken cancellation)
     {
-        if (_settings.IsStandby) return Task.CompletedTask;
+        await Starting;
+        if (_settings.IsStandby) return;
         if (_settings.Voters.Length == 1) Lead();
         else Follow(campaigns ? AtOnce : ElectionTime);
-        return Task.CompletedTask;
     }
 
     public async ValueTask CampaignAsync(CancellationToken cancellation)

@@ -8,7 +8,6 @@ using Cheops.Agent.Cli.Core;
 namespace Cheops.Tests.Unit.Cli;
 
 /// <summary>What the long commands ask a scripted agent, of this version or an older one, and what they make of its responses.</summary>
-[InRealTime]
 public sealed class WaitingTests
 {
     private const string Add = "replicants add-site a Site2";
@@ -158,7 +157,8 @@ public sealed class WaitingTests
         using StringWriter output = new(), error = new();
         agent.Start();
         var variables = new Dictionary<string, string>();
-        var context = new CliContext { Out = output, Error = error, Environment = variables, Time = TimeProvider.System };
+        var time = new PauselessClock();
+        var context = new CliContext { Out = output, Error = error, Environment = variables, Time = time };
         var running = CommandLine.RunAsync([.. line.Split(' '), "--api", $"{agent.LocalEndpoint}"], context);
         var requests = new List<string>();
         foreach (var response in responses)
@@ -172,7 +172,14 @@ public sealed class WaitingTests
                 await client.GetStream().WriteAsync(Encoding.UTF8.GetBytes($"HTTP/1.1 {response[..3]} X\r\n\r\n{response[4..]}"));
         }
 
-        return new(await running.WaitAsync(TimeSpan.FromMinutes(1)), string.Join('\n', requests), output.ToString(), error.ToString());
+        if (await Task.WhenAny(agent.AcceptTcpClientAsync(), running) is Task<TcpClient> unanswered)
+        {
+            using var silent = await unanswered;
+            time.RunOn();
+            await running.WaitAsync(TimeSpan.FromMinutes(1));
+        }
+
+        return new(await running, string.Join('\n', requests), output.ToString(), error.ToString());
     }
 
     private sealed record Ran(int ExitCode, string Requests, string Output, string Error);

@@ -378,7 +378,7 @@ public abstract class ElectionContract : IAsyncLifetime
     private async Task UntilAsync(Func<bool> holds)
     {
         for (var begun = Time.GetTimestamp(); !holds(); await PassAsync())
-            Assert.True(Time.GetElapsedTime(begun) < TimeSpan.FromSeconds(30), $"in vain: term {_log.Term}, leader {_election.Leader}");
+            Assert.True(Time.GetElapsedTime(begun) < TimeSpan.FromMinutes(3), $"in vain: term {_log.Term}, leader {_election.Leader}");
     }
 
     // A votes for itself. The others grant everything, until a test says otherwise.

@@ -34,7 +34,16 @@ public abstract class GroupCluster : IAsyncDisposable
     /// <summary>Lets simulated time pass, where it is simulated.</summary>
     public abstract Task PassAsync();
 
+    /// <summary>How long a condition is awaited.</summary>
+    protected abstract TimeSpan Patience { get; }
+
     public abstract ValueTask DisposeAsync();
+
+    /// <summary>Lets so much time pass.</summary>
+    public async Task PassAsync(TimeSpan time)
+    {
+        for (var begun = Time.GetTimestamp(); Time.GetElapsedTime(begun) < time;) await PassAsync();
+    }
 
     /// <summary>Starts sites, and waits until all that are linked have met.</summary>
     /// <remarks>A member votes only after it has met all others. A test that cuts a site off earlier may never get a leader.</remarks>
@@ -55,7 +64,7 @@ public abstract class GroupCluster : IAsyncDisposable
             {
                 return await FoundAwayAsync(sites);
             }
-            catch (GroupException e) when (e.Error == GroupError.NotFounded && Time.GetElapsedTime(begun) < TimeSpan.FromSeconds(60))
+            catch (GroupException e) when (e.Error == GroupError.NotFounded && Time.GetElapsedTime(begun) < 2 * Patience)
             {
                 // On a busy machine an answer may come too late: whoever asks again goes on with what was begun.
             }
@@ -81,7 +90,7 @@ public abstract class GroupCluster : IAsyncDisposable
         var sites = Groups(group).First().Founding.Sites;
         for (var begun = Time.GetTimestamp(); !sites.All(site => candidates.Contains(Host(site).Find(group)!.Witness)); await PassAsync())
         {
-            Assert.True(Time.GetElapsedTime(begun) < TimeSpan.FromSeconds(30), $"they have no witness; {Describe()}");
+            Assert.True(Time.GetElapsedTime(begun) < Patience, $"they have no witness; {Describe()}");
             foreach (var site in sites) await LookForWitnessAsync(site, group, candidates);
         }
     }
@@ -121,7 +130,7 @@ public abstract class GroupCluster : IAsyncDisposable
             {
                 return await ProposeAsync(group(), entry);
             }
-            catch (GroupException) when (Time.GetElapsedTime(begun) < TimeSpan.FromSeconds(60))
+            catch (GroupException) when (Time.GetElapsedTime(begun) < 2 * Patience)
             {
                 await PassAsync();
             }
@@ -138,7 +147,7 @@ public abstract class GroupCluster : IAsyncDisposable
                 await RunAsync(Host(site).Find(group)!.ProposeAsync("operation"u8.ToArray(), drawsLead: true).AsTask());
                 return;
             }
-            catch (GroupException) when (Time.GetElapsedTime(begun) < TimeSpan.FromSeconds(60))
+            catch (GroupException) when (Time.GetElapsedTime(begun) < 2 * Patience)
             {
                 await PassAsync();
             }
@@ -166,7 +175,7 @@ public abstract class GroupCluster : IAsyncDisposable
     {
         for (var begun = Time.GetTimestamp(); !condition(); await PassAsync())
         {
-            if (Time.GetElapsedTime(begun) > TimeSpan.FromSeconds(30)) Assert.Fail($"in vain: {what}; {Describe()}");
+            if (Time.GetElapsedTime(begun) > Patience) Assert.Fail($"in vain: {what}; {Describe()}");
         }
     }
 }

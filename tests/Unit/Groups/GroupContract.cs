@@ -8,6 +8,19 @@ namespace Cheops.Tests.Unit.Groups;
 /// <summary>What every host of groups promises.</summary>
 public abstract partial class GroupContract : IAsyncLifetime
 {
+    protected static GroupOptions Patient { get; } = new()
+    {
+        ElectionTimeMin = TimeSpan.FromSeconds(3),
+
+        // A group that fell asleep while the lead of another one moves would be led in another term when it wakes.
+        // No longer, since a host looks for a better leader once in a quarter of this time.
+        IdleTime = TimeSpan.FromSeconds(16),
+        LeadTimeMin = TimeSpan.FromMilliseconds(300),
+
+        // On a busy machine the first election may fail, and the next comes only after such a time.
+        ProposeTimeMax = TimeSpan.FromSeconds(30),
+    };
+
     protected GroupCluster Cluster { get; private set; } = null!;
 
     protected abstract GroupCluster Make();

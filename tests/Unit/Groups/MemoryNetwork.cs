@@ -14,7 +14,7 @@ public sealed class MemoryNetwork
     private readonly Random _chance;
     private readonly TimeProvider _time;
 
-    public MemoryNetwork(int seed, TimeProvider? time = null) => (_chance, _time) = (new Random(seed), time ?? TimeProvider.System);
+    public MemoryNetwork(int seed, TimeProvider time) => (_chance, _time) = (new Random(seed), time);
 
     /// <summary>How long a message to a site takes; no time for one that is not named.</summary>
     public ConcurrentDictionary<string, TimeSpan> Delays { get; } = new(StringComparer.Ordinal);

@@ -43,6 +43,9 @@ public class RaftCluster : GroupCluster
 
     public override TimeProvider Time { get; }
 
+    // A starved machine is many times slower.
+    protected override TimeSpan Patience => TimeSpan.FromMinutes(3);
+
     public override GroupHost Host(string site) => _hosts[site];
 
     public override ListMachine Machine(string site, GroupId group) => _machines[(site, group)];

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Cheops.Proto.Operations;
 using Cheops.Raft;
 using Cheops.Raft.Groups;
@@ -7,11 +6,11 @@ using Cheops.Raft.Protocol;
 namespace Cheops.Tests.Unit.Groups;
 
 /// <summary>When the real host elects a leader, and when it does not.</summary>
-[InRealTime]
+[InSimulatedTime]
 public sealed class RaftElectionTests : IAsyncLifetime
 {
-    // A busy machine deposes no leader, and no group falls asleep meanwhile: who wakes one begins a term.
-    private readonly RaftCluster _cluster = new(5)
+    // No group falls asleep meanwhile: who wakes one begins a term.
+    private readonly SimulatedCluster _cluster = new(5)
     {
         Options = new GroupOptions { ElectionTimeMin = TimeSpan.FromSeconds(3), IdleTime = TimeSpan.FromMinutes(2) },
     };
@@ -112,8 +111,6 @@ public sealed class RaftElectionTests : IAsyncLifetime
     [Fact]
     public async Task Of_two_that_ask_each_other_for_their_votes_at_once_one_stands()
     {
-        // A site rightly asks again when it gets no answer in a quarter of this time. A busy machine must not be the reason.
-        _cluster.Options = _cluster.Options with { ElectionTimeMin = TimeSpan.FromSeconds(20) };
         var group = await _cluster.FoundAsync("A", "B", "C");
         var id = group.Founding.Id;
         await _cluster.ProposeAsync(group, "one");
@@ -121,26 +118,17 @@ public sealed class RaftElectionTests : IAsyncLifetime
         await _cluster.FindAsync("C", id);
         await _cluster.UntilAsync(() => new[] { "B", "C" }.All(site => _cluster.Host(site).Find(id)?.Status.Leader == "A"), "both follow A");
 
-        // C knows first that A is gone; B learns it in the moment in which C asks for its vote.
-        var sent = new ConcurrentQueue<(string From, GroupFrameKind Kind)>();
-        var crossing = new ConcurrentDictionary<(string From, GroupFrameKind Kind), bool>();
-        _cluster.Network.Sent = (from, to, frame) =>
-        {
-            sent.Enqueue((from, frame.Kind));
-            if ((from, frame.Kind) == ("C", GroupFrameKind.Grant)) new Thread(() => _cluster.Network.Leave("A")).Start();
-
-            // The two requests cross, and so do their responses.
-            var isOfGrant = frame.Kind == GroupFrameKind.Grant
-                || (frame.Kind == GroupFrameKind.Reply && sent.Contains((to, GroupFrameKind.Grant)));
-            if (isOfGrant && to != "A" && crossing.TryAdd((from, frame.Kind), true))
-                SpinWait.SpinUntil(() => crossing.ContainsKey((to, frame.Kind)), TimeSpan.FromSeconds(2));
-        };
+        // C knows first that A is gone; B learns it while C's request is on its way. So the two requests cross, and so do their responses.
+        _cluster.Network.Delays["B"] = _cluster.Network.Delays["C"] = TimeSpan.FromMilliseconds(50);
+        var sent = new List<(string From, GroupFrameKind Kind)>();
+        _cluster.Network.Sent = (from, _, frame) => sent.Add((from, frame.Kind));
         _cluster.Network.Cut("A", "C", true);
-        await _cluster.UntilAsync(() => new[] { "B", "C" }.Any(site => _cluster.Host(site).Find(id)!.Status.Leader is "B" or "C"), "another one leads");
-        _cluster.Network.Sent = null;
+        await _cluster.UntilAsync(() => sent.Contains(("C", GroupFrameKind.Grant)), "C asks B");
+        _cluster.Network.Leave("A");
+        await _cluster.UntilAsync(() => _cluster.Host("C").Find(id)!.Status.Leader is "B" or "C", "another one leads");
 
-        var before = sent.TakeWhile(message => message.Kind is not (GroupFrameKind.PreVote or GroupFrameKind.Vote)).ToArray();
-        Assert.All(new[] { "B", "C" }, site => Assert.True(before.Count(message => message == (site, GroupFrameKind.Grant)) <= 1, $"{site} asked again before anybody stood: {string.Join(", ", before)}"));
+        var beforeAnybodyStood = sent.TakeWhile(message => message.Kind is not (GroupFrameKind.PreVote or GroupFrameKind.Vote));
+        Assert.Equal(["C", "B"], beforeAnybodyStood.Where(message => message.Kind == GroupFrameKind.Grant).Select(message => message.From));
     }
 
     [Fact]

@@ -5,10 +5,10 @@ using Cheops.Raft.Protocol;
 namespace Cheops.Tests.Unit.Groups;
 
 /// <summary>Foundings that were begun and did not come to their end before a member lost its data.</summary>
-[InRealTime]
+[InSimulatedTime]
 public sealed class RaftFoundingTests : IAsyncLifetime
 {
-    private readonly RaftCluster _cluster = new(5);
+    private readonly SimulatedCluster _cluster = new(5);
 
     public async Task InitializeAsync()
     {
@@ -84,17 +84,14 @@ public sealed class RaftFoundingTests : IAsyncLifetime
 
     private async Task<IReplicaGroup> InsistOnFoundingAsync(string site, string witness)
     {
-        IReplicaGroup? group = null;
+        Task<IReplicaGroup>? founding = null;
         await _cluster.UntilAsync(
             () =>
             {
-                if (group is null && _founding is null) _founding = FoundAsync(site, witness);
-                if (_founding is { IsCompleted: true } done) (_founding, group) = (null, done.IsCompletedSuccessfully ? done.Result : null);
-                return group is not null;
+                if (founding is null or { IsFaulted: true }) founding = _cluster.Host(site).FoundAsync(["A", "B"], witness).AsTask();
+                return founding.IsCompletedSuccessfully;
             },
             "the group is founded");
-        return group!;
+        return await founding!;
     }
-
-    private Task<IReplicaGroup>? _founding;
 }

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Text;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
@@ -8,27 +7,21 @@ using Cheops.Raft.Protocol;
 namespace Cheops.Tests.Unit.Groups;
 
 /// <summary>What only the real host does: sleep, members that are away at the founding, snapshots, lost messages, full disks.</summary>
-[InRealTime]
+[InSimulatedTime]
 public sealed class RaftHostTests : IAsyncLifetime
 {
-    private readonly RaftCluster _cluster = new(3);
+    private readonly SimulatedCluster _cluster = new(3);
 
     public Task InitializeAsync() => Task.CompletedTask;
 
     public async Task DisposeAsync() => await _cluster.DisposeAsync();
-
-    // A busy machine deposes no leader.
-    private static RaftCluster Patient(int idleSeconds = 120) => new(7)
-    {
-        Options = new GroupOptions { ElectionTimeMin = TimeSpan.FromSeconds(3), IdleTime = TimeSpan.FromSeconds(idleSeconds) },
-    };
 
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public async Task Nobody_waits_for_a_majority_that_is_known_to_be_away(bool isAsleep)
     {
-        await using var cluster = new RaftCluster(5)
+        await using var cluster = new SimulatedCluster(5)
         {
             Options = new GroupOptions { ElectionTimeMin = TimeSpan.FromMilliseconds(300), IdleTime = TimeSpan.FromSeconds(1), ProposeTimeMax = TimeSpan.FromMinutes(2) },
         };
@@ -50,19 +43,18 @@ public sealed class RaftHostTests : IAsyncLifetime
     [Fact]
     public async Task No_request_begins_on_a_majority_that_drains_but_what_is_under_way_is_recorded()
     {
-        await using var cluster = Patient();
-        var group = await cluster.FoundAsync("A", "B", "C");
-        Task<long> Request(string text) => cluster.RunAsync(group.ProposeAsync(Encoding.UTF8.GetBytes(text), drawsLead: true).AsTask());
+        var group = await _cluster.FoundAsync("A", "B", "C");
+        Task<long> Request(string text) => _cluster.RunAsync(group.ProposeAsync(Encoding.UTF8.GetBytes(text), drawsLead: true).AsTask());
 
-        cluster.Network.Draining = ["A", "B"];
+        _cluster.Network.Draining = ["A", "B"];
         await Request("one");
-        cluster.Network.Draining = ["B", "C"];
+        _cluster.Network.Draining = ["B", "C"];
         var e = await Assert.ThrowsAsync<GroupException>(() => Request("two"));
-        await cluster.ProposeAsync(group, "outcome");
+        await _cluster.ProposeAsync(group, "outcome");
 
         Assert.Equal((GroupError.NoMajority, true), (e.Error, e.SurelyNotCommitted));
         Assert.Contains("B and C are draining", e.Message, StringComparison.Ordinal);
-        Assert.Equal(["one", "outcome"], cluster.Machine("A", group.Founding.Id).Entries);
+        Assert.Equal(["one", "outcome"], _cluster.Machine("A", group.Founding.Id).Entries);
     }
 
     [Fact]
@@ -71,18 +63,10 @@ public sealed class RaftHostTests : IAsyncLifetime
         var group = await _cluster.FoundAsync("A", "B", "C");
         var there = await _cluster.FindAsync("B", group.Founding.Id);
         await _cluster.ProposeAsync(there, "one");
-        // Two whole election times, in which a group that is awake sends at least a heartbeat. A message that was still on
-        // its way may wake a member, which falls asleep again; a group that goes on sending is never silent.
-        var isSilent = false;
-        for (var round = 0; round < 20 && !isSilent; round++)
-        {
-            await AsleepAsync("A", "B", "C");
-            var delivered = _cluster.Network.Delivered;
-            await Task.Delay(_cluster.Options.ElectionTimeMin * 2);
-            isSilent = delivered == _cluster.Network.Delivered;
-        }
-
-        Assert.True(isSilent, "an idle group goes on sending");
+        await AsleepAsync("A", "B", "C");
+        var delivered = _cluster.Network.Delivered;
+        await _cluster.PassAsync(10 * _cluster.Options.IdleTime);
+        Assert.Equal(delivered, _cluster.Network.Delivered);
 
         await _cluster.ProposeAsync(group, "two");
         await _cluster.UntilAsync(() => _cluster.Machine("C", group.Founding.Id).Entries is ["one", "two"], "C has both");
@@ -93,17 +77,15 @@ public sealed class RaftHostTests : IAsyncLifetime
     [InlineData("B")]
     public async Task A_group_that_is_asleep_is_woken_by_one_round_of_votes_and_its_new_leader_has_no_round_in_vain(string waking)
     {
-        // This holds for members that fell asleep together. One that has missed its leader on a busy machine falls asleep alone.
-        await using var cluster = Patient(idleSeconds: 1);
-        var group = await cluster.FoundAsync("A", "B", "C");
-        await cluster.FindAsync("C", group.Founding.Id);
-        var here = await cluster.FindAsync(waking, group.Founding.Id);
-        await cluster.ProposeAsync(here, "one");
-        await cluster.UntilAsync(() => group.Founding.Sites.All(site => cluster.Host(site).AwakeCount == 0), "all are asleep");
-        var (sent, answers) = (new ConcurrentQueue<GroupFrame>(), new ConcurrentQueue<GroupFrame>());
-        cluster.Network.Sent = (from, to, frame) => (from == waking ? sent : answers).Enqueue(frame);
-        await cluster.ProposeAsync(here, "two");
-        cluster.Network.Sent = null;
+        var group = await _cluster.FoundAsync("A", "B", "C");
+        await _cluster.FindAsync("C", group.Founding.Id);
+        var here = await _cluster.FindAsync(waking, group.Founding.Id);
+        await _cluster.ProposeAsync(here, "one");
+        await _cluster.UntilAsync(() => group.Founding.Sites.All(site => _cluster.Host(site).AwakeCount == 0), "all are asleep");
+        var (sent, answers) = (new List<GroupFrame>(), new List<GroupFrame>());
+        _cluster.Network.Sent = (from, to, frame) => (from == waking ? sent : answers).Add(frame);
+        await _cluster.ProposeAsync(here, "two");
+        _cluster.Network.Sent = null;
         Assert.DoesNotContain(sent, frame => frame.Kind == GroupFrameKind.PreVote);
         Assert.Equal(2, sent.Count(frame => frame.Kind == GroupFrameKind.Vote));
         var appends = sent.Where(frame => frame.Kind == GroupFrameKind.Append).Select(frame => frame.Request).ToHashSet();
@@ -128,17 +110,11 @@ public sealed class RaftHostTests : IAsyncLifetime
     {
         var group = await _cluster.FoundAsync("A", "B", "C");
         await _cluster.ProposeAsync(group, "one");
-        var isSilent = false;
-        for (var round = 0; round < 20 && !isSilent; round++)
-        {
-            await AsleepAsync("A", "B", "C");
-            var delivered = _cluster.Network.Delivered;
-            for (var beat = 0; beat < SiteMeetings.MeetingPauseMax; beat++) _cluster.Network.Beat();
-            await Task.Delay(_cluster.Options.ElectionTimeMin);
-            isSilent = delivered == _cluster.Network.Delivered;
-        }
-
-        Assert.True(isSilent, "they are compared again and again");
+        await AsleepAsync("A", "B", "C");
+        var delivered = _cluster.Network.Delivered;
+        for (var beat = 0; beat < SiteMeetings.MeetingPauseMax; beat++) _cluster.Network.Beat();
+        await _cluster.PassAsync(_cluster.Options.ElectionTimeMin);
+        Assert.Equal(delivered, _cluster.Network.Delivered);
     }
 
     // Whoever has more is woken when the two meet, and must not fall asleep over it.
@@ -159,14 +135,14 @@ public sealed class RaftHostTests : IAsyncLifetime
 
             // From here on nothing else may wake the group.
             _cluster.HasHeartbeats = false;
-            Interlocked.Increment(ref lost);
+            lost++;
             throw new IOException("it is lost");
         };
         await _cluster.StartAsync("B");
 
         // Each takes at least an election time.
         var enough = 3 * (int)(_cluster.Options.IdleTime / _cluster.Options.ElectionTimeMin);
-        await _cluster.UntilAsync(() => Volatile.Read(ref lost) >= enough, "it goes on asking for votes");
+        await _cluster.UntilAsync(() => lost >= enough, "it goes on asking for votes");
         _cluster.Network.Sent = null;
         await _cluster.UntilAsync(() => _cluster.Host("B").Find(id)?.Status.Generation == 2 && _cluster.Machine("B", id).Entries is ["one"], "B is given all");
     }
@@ -228,7 +204,7 @@ public sealed class RaftHostTests : IAsyncLifetime
         _cluster.Network.Cut("B", "V", true);
         await _cluster.StartAllAsync("A", "B", "V", "W");
         var asked = 0;
-        _cluster.Network.Sent = (_, _, frame) => Interlocked.Add(ref asked, frame.Kind == GroupFrameKind.HasMet ? 1 : 0);
+        _cluster.Network.Sent = (_, _, frame) => asked += frame.Kind == GroupFrameKind.HasMet ? 1 : 0;
         _cluster.Network.Links = (_, other) => other == "W";
         Assert.Equal("W", await ChooseAsync("V", "W"));
         Assert.Equal(0, asked);
@@ -257,7 +233,7 @@ public sealed class RaftHostTests : IAsyncLifetime
     [Fact]
     public async Task What_the_log_no_longer_holds_comes_as_a_snapshot()
     {
-        await using var cluster = new RaftCluster(4)
+        await using var cluster = new SimulatedCluster(4)
         {
             Options = new GroupOptions
             {
@@ -339,39 +315,37 @@ public sealed class RaftHostTests : IAsyncLifetime
     [InlineData("B")]
     public async Task A_disk_that_becomes_full_has_room_for_what_comes_of_the_operations_that_it_took(string at)
     {
-        await using var cluster = Patient();
-        var group = await cluster.FoundAsync("A", "B", "C");
-        await cluster.ProposeAsync(group, "one");
-        await cluster.RunAsync(group.LeadAsync("A").AsTask());
-        var here = await cluster.FindAsync(at, group.Founding.Id);
-        cluster.Log("A").Capacity = cluster.Log("A").DiskBytes + Bounds.LogReserveSize + (2 << Bounds.LogPageSizeBits) + 20_000;
+        var group = await _cluster.FoundAsync("A", "B", "C");
+        await _cluster.ProposeAsync(group, "one");
+        await _cluster.RunAsync(group.LeadAsync("A").AsTask());
+        var here = await _cluster.FindAsync(at, group.Founding.Id);
+        _cluster.Log("A").Capacity = _cluster.Log("A").DiskBytes + Bounds.LogReserveSize + (2 << Bounds.LogPageSizeBits) + 20_000;
         var taken = 0;
         var refusal = await Assert.ThrowsAsync<GroupException>(async () =>
         {
-            while (taken < 100) taken += await cluster.RunAsync(here.ProposeAsync(new byte[1000], drawsLead: true).AsTask()) > 0 ? 1 : 0;
+            while (taken < 100) taken += await _cluster.RunAsync(here.ProposeAsync(new byte[1000], drawsLead: true).AsTask()) > 0 ? 1 : 0;
         });
         Assert.Equal(GroupError.Full, refusal.Error);
         Assert.InRange(taken, 1, 20);
-        for (var i = 0; i < taken; i++) await cluster.ProposeAsync(here, $"what came of {i}");
-        Assert.Equal($"what came of {taken - 1}", cluster.Machine("A", group.Founding.Id).Entries[^1]);
-        cluster.Log("A").Capacity = long.MaxValue;
-        await cluster.RunAsync(here.ProposeAsync("new"u8.ToArray(), drawsLead: true).AsTask());
+        for (var i = 0; i < taken; i++) await _cluster.ProposeAsync(here, $"what came of {i}");
+        Assert.Equal($"what came of {taken - 1}", _cluster.Machine("A", group.Founding.Id).Entries[^1]);
+        _cluster.Log("A").Capacity = long.MaxValue;
+        await _cluster.RunAsync(here.ProposeAsync("new"u8.ToArray(), drawsLead: true).AsTask());
     }
 
     [Fact]
     public async Task A_leader_whose_disk_is_full_says_so_to_who_asks_it()
     {
-        await using var cluster = Patient();
-        var group = await cluster.FoundAsync("A", "B", "C");
-        var there = await cluster.FindAsync("B", group.Founding.Id);
-        await cluster.RunAsync(group.LeadAsync("A").AsTask());
-        await cluster.ProposeAsync(there, "one");
-        cluster.Log("A").Capacity = cluster.Log("A").DiskBytes + 100;
-        var e = await Assert.ThrowsAsync<GroupException>(() => cluster.ProposeAsync(there, new string('x', 500)));
+        var group = await _cluster.FoundAsync("A", "B", "C");
+        var there = await _cluster.FindAsync("B", group.Founding.Id);
+        await _cluster.RunAsync(group.LeadAsync("A").AsTask());
+        await _cluster.ProposeAsync(there, "one");
+        _cluster.Log("A").Capacity = _cluster.Log("A").DiskBytes + 100;
+        var e = await Assert.ThrowsAsync<GroupException>(() => _cluster.ProposeAsync(there, new string('x', 500)));
         Assert.Equal(GroupError.Full, e.Error);
-        cluster.Log("A").Capacity = long.MaxValue;
-        await cluster.InsistAsync(() => there, "two");
-        await cluster.UntilAsync(() => cluster.Machine("C", group.Founding.Id).Entries is ["one", "two"], "C has both");
+        _cluster.Log("A").Capacity = long.MaxValue;
+        await _cluster.InsistAsync(() => there, "two");
+        await _cluster.UntilAsync(() => _cluster.Machine("C", group.Founding.Id).Entries is ["one", "two"], "C has both");
     }
 
     [Fact]

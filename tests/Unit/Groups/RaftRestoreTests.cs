@@ -4,7 +4,7 @@ using Cheops.Raft.Protocol;
 namespace Cheops.Tests.Unit.Groups;
 
 /// <summary>A member whose log is put back to a backup, after it has committed an entry with one other member.</summary>
-[InRealTime]
+[InSimulatedTime]
 public sealed class RaftRestoreTests
 {
     [Fact]
@@ -37,10 +37,10 @@ public sealed class RaftRestoreTests
         cluster.Network.Sent = (from, to, frame) =>
         {
             if (from == "A" && frame.Kind == GroupFrameKind.Append) throw new IOException("it is lost");
-            if ((from, to, frame.Kind, frame.B) == ("A", "C", GroupFrameKind.Compare, 1)) Volatile.Write(ref hasTold, true);
+            if ((from, to, frame.Kind, frame.B) == ("A", "C", GroupFrameKind.Compare, 1)) hasTold = true;
         };
         await cluster.StartAsync("C");
-        await cluster.UntilAsync(() => Volatile.Read(ref hasTold), "A has told");
+        await cluster.UntilAsync(() => hasTold, "A has told");
         await cluster.CrashAsync("A");
         await cluster.StartAsync("B");
         await Assert.ThrowsAsync<GroupException>(() => cluster.ProposeAsync(cluster.Host("B").Find(id)!, "too early"));
@@ -90,15 +90,15 @@ public sealed class RaftRestoreTests
         bool Reports(string site, string other) => cluster.Machine(site, id).Forks.Contains(other);
     }
 
-    private static RaftCluster Impatient()
+    private static SimulatedCluster Impatient()
     {
-        var cluster = new RaftCluster(7);
+        var cluster = new SimulatedCluster(7);
         cluster.Options = cluster.Options with { ProposeTimeMax = TimeSpan.FromSeconds(1.5) };
         return cluster;
     }
 
     // Afterwards only A is up, and only A has the second entry.
-    private static async Task<GroupId> LoseAcknowledgedAsync(RaftCluster cluster, bool isNoticed, int times = 1)
+    private static async Task<GroupId> LoseAcknowledgedAsync(SimulatedCluster cluster, bool isNoticed, int times = 1)
     {
         var group = await cluster.FoundAsync("A", "B", "C");
         var id = group.Founding.Id;
@@ -118,7 +118,7 @@ public sealed class RaftRestoreTests
         return id;
     }
 
-    private static async Task AssertNothingLostAsync(RaftCluster cluster, GroupId id)
+    private static async Task AssertNothingLostAsync(SimulatedCluster cluster, GroupId id)
     {
         await cluster.InsistAsync(() => cluster.Host("B").Find(id)!, "last");
         foreach (var site in new[] { "A", "B", "C" })

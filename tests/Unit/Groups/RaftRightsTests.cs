@@ -4,7 +4,7 @@ using Cheops.Raft.Protocol;
 namespace Cheops.Tests.Unit.Groups;
 
 /// <summary>Members that bar each other, and removals that not all honour.</summary>
-[InRealTime]
+[InSimulatedTime]
 public sealed class RaftRightsTests
 {
     [Theory]
@@ -13,7 +13,7 @@ public sealed class RaftRightsTests
     [InlineData("C")]
     public async Task A_barred_site_is_removed_whoever_leads(string leader)
     {
-        await using var cluster = new RaftCluster(1);
+        await using var cluster = new SimulatedCluster(1);
         var id = await LedByAsync(cluster, leader, "A", "B", "C");
         cluster.Network.Bars = static (at, site) => (at, site) is ("A", "B");
         await RemovedAsync(cluster, id, "B", "A", "C");
@@ -25,7 +25,7 @@ public sealed class RaftRightsTests
     [Fact]
     public async Task A_site_that_bars_all_others_has_left_although_they_honour_nobody()
     {
-        await using var cluster = new RaftCluster(2);
+        await using var cluster = new SimulatedCluster(2);
         var id = await LedByAsync(cluster, "A", "A", "B", "C");
         cluster.Network.Honours = static (_, _) => false;
         cluster.Network.Bars = static (at, _) => at == "A";
@@ -35,10 +35,10 @@ public sealed class RaftRightsTests
     [Fact]
     public async Task Two_that_bar_each_other_go_on_together_afterwards()
     {
-        await using var cluster = new RaftCluster(3);
+        await using var cluster = new SimulatedCluster(3);
         var id = await LedByAsync(cluster, "A", "A", "B");
         cluster.Network.Bars = static (at, site) => at != site;
-        await cluster.RunAsync(Task.Delay(2 * cluster.Options.IdleTime));
+        await cluster.PassAsync(2 * cluster.Options.IdleTime);
         cluster.Network.Bars = static (_, _) => false;
         await cluster.InsistAsync(() => cluster.Host("B").Find(id)!, "after");
         await cluster.UntilAsync(() => cluster.Machine("A", id).Entries is [.., "after"], "A follows");
@@ -48,7 +48,7 @@ public sealed class RaftRightsTests
     [Fact]
     public async Task A_witness_makes_no_majority_with_a_site_that_its_partner_bars()
     {
-        await using var cluster = new RaftCluster(9);
+        await using var cluster = new SimulatedCluster(9);
         var id = await LedByAsync(cluster, "B", "A", "B");
         await cluster.StartAsync("W");
         await cluster.GiveWitnessAsync(id, "W");
@@ -65,7 +65,7 @@ public sealed class RaftRightsTests
     [Fact]
     public async Task An_unfit_witness_gets_no_further_entry_and_is_removed()
     {
-        await using var cluster = new RaftCluster(4);
+        await using var cluster = new SimulatedCluster(4);
         var id = await LedByAsync(cluster, "A", "A", "B");
         await cluster.StartAsync("W");
         await cluster.GiveWitnessAsync(id, "W");
@@ -80,7 +80,7 @@ public sealed class RaftRightsTests
     [Fact]
     public async Task A_removal_counts_with_the_majority_and_the_disagreement_is_shown()
     {
-        await using var cluster = new RaftCluster(5);
+        await using var cluster = new SimulatedCluster(5);
         var id = await LedByAsync(cluster, "B", "A", "B", "C");
         cluster.Network.Honours = static (_, _) => false;
         var refused = Assert.Single(await cluster.RunAsync(cluster.Host("A").RemoveSiteAsync("C").AsTask()));
@@ -97,7 +97,7 @@ public sealed class RaftRightsTests
     [Fact]
     public async Task The_leader_asks_the_voters_when_a_member_of_an_earlier_release_has_not()
     {
-        await using var cluster = new RaftCluster(6);
+        await using var cluster = new SimulatedCluster(6);
         var id = await LedByAsync(cluster, "B", "A", "B", "C");
         cluster.Network.Honours = static (_, _) => false;
         var members = ((Raft.Groups.ReplicaGroup)cluster.Host("A").Find(id)!).Members;
@@ -110,7 +110,7 @@ public sealed class RaftRightsTests
     [Fact]
     public async Task A_site_may_always_leave()
     {
-        await using var cluster = new RaftCluster(7);
+        await using var cluster = new SimulatedCluster(7);
         var id = await LedByAsync(cluster, "B", "A", "B", "C");
         cluster.Network.Honours = static (_, _) => false;
         await cluster.RunAsync(Task.WhenAll(
@@ -121,7 +121,7 @@ public sealed class RaftRightsTests
     [Fact]
     public async Task Of_two_the_other_does_not_accept_a_removal_that_it_does_not_honour_and_can_be_taken_back()
     {
-        await using var cluster = new RaftCluster(8);
+        await using var cluster = new SimulatedCluster(8);
         var id = await LedByAsync(cluster, "A", "A", "B");
         cluster.Network.Honours = static (_, _) => false;
         Assert.False(Assert.Single(await cluster.RunAsync(cluster.Host("A").RemoveSiteAsync("B").AsTask())).IsDone);
@@ -137,7 +137,7 @@ public sealed class RaftRightsTests
         await cluster.UntilAsync(() => cluster.Machine("B", id).Entries is [.., "after"], "B follows");
     }
 
-    private static async Task<GroupId> LedByAsync(RaftCluster cluster, string leader, params string[] sites)
+    private static async Task<GroupId> LedByAsync(SimulatedCluster cluster, string leader, params string[] sites)
     {
         var id = (await cluster.FoundAsync(sites)).Founding.Id;
         var group = await cluster.FindAsync(leader, id);
@@ -147,6 +147,6 @@ public sealed class RaftRightsTests
         return id;
     }
 
-    private static Task RemovedAsync(RaftCluster cluster, GroupId id, string removed, params string[] at) => cluster.UntilAsync(
+    private static Task RemovedAsync(SimulatedCluster cluster, GroupId id, string removed, params string[] at) => cluster.UntilAsync(
         () => at.All(site => cluster.Host(site).Find(id)!.Status.Removed.SequenceEqual([removed])), $"{removed} is removed");
 }

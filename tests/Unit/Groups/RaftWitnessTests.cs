@@ -6,7 +6,7 @@ using Cheops.Raft.Protocol;
 namespace Cheops.Tests.Unit.Groups;
 
 /// <summary>A witness that has what a site lacks, and leads until the site has it too.</summary>
-[InRealTime]
+[InSimulatedTime]
 public sealed class RaftWitnessTests
 {
     [Fact]
@@ -39,8 +39,8 @@ public sealed class RaftWitnessTests
         var hasLed = false;
         cluster.Network.Sent = (from, _, frame) =>
         {
-            if (from == "W" && frame.Kind == GroupFrameKind.Append) Volatile.Write(ref hasLed, true);
-            if (from != "W" && frame.Kind is GroupFrameKind.PreVote or GroupFrameKind.Vote && !Volatile.Read(ref hasLed)) throw new IOException("it is lost");
+            if (from == "W" && frame.Kind == GroupFrameKind.Append) hasLed = true;
+            if (from != "W" && frame.Kind is GroupFrameKind.PreVote or GroupFrameKind.Vote && !hasLed) throw new IOException("it is lost");
         };
         await cluster.StartAsync(behind);
         await cluster.UntilAsync(() => cluster.Machine(behind, id).Entries.Count >= 101, $"{behind} has all");
@@ -49,8 +49,8 @@ public sealed class RaftWitnessTests
     [Fact]
     public async Task A_group_that_is_asleep_gets_a_witness_and_sleeps_again_when_that_has_all()
     {
-        // No heartbeat wakes a group that fell asleep too early, so a busy machine must not depose the leader.
-        await using var cluster = new RaftCluster(7)
+        // No heartbeat wakes a group that fell asleep too early.
+        await using var cluster = new SimulatedCluster(7)
         {
             HasHeartbeats = false,
             Options = new GroupOptions { ElectionTimeMin = TimeSpan.FromSeconds(5), IdleTime = TimeSpan.FromSeconds(3) },
@@ -75,7 +75,7 @@ public sealed class RaftWitnessTests
     [InlineData(true)]
     public async Task What_one_site_commits_with_a_new_witness_is_not_lost_with_its_disk(bool hearsWhileWaking)
     {
-        await using var cluster = new RaftCluster(8);
+        await using var cluster = new SimulatedCluster(8);
         var group = await cluster.FoundAsync("A", "B");
         var id = group.Founding.Id;
         await cluster.InsistAsync(() => group, "one");
@@ -98,33 +98,31 @@ public sealed class RaftWitnessTests
         cluster.Wipe("A");
         await cluster.StartAsync("A");
         cluster.Network.Cut("A", "B", false);
-        await Task.Delay(TimeSpan.FromSeconds(1));
+        await cluster.PassAsync(TimeSpan.FromSeconds(1));
         Assert.Equal(["one"], cluster.Machine("B", id).Entries);
         if (hearsWhileWaking) await HearOfWitnessWhileWakingAsync(cluster, (ReplicaGroup)there);
         cluster.Network.Cut("B", "W", false);
         await cluster.InsistAsync(() => there, "three");
-        // On a busy machine leaders are lost, and the group may fall asleep before A has all: whoever uses it wakes it.
-        for (var i = 0; i < 1000 && !(cluster.Host("A").Find(id) is not null && cluster.Machine("A", id).Entries.Contains("three")); i++) await cluster.InsistAsync(() => there, "more");
-        foreach (var site in new[] { "A", "B" }) Assert.Equal(["one", "two", "three"], cluster.Machine(site, id).Entries.Distinct().Take(3));
+        await cluster.FindAsync("A", id);
+        await cluster.UntilAsync(() => cluster.Machine("A", id).Entries.Contains("three"), "A has all");
+        foreach (var site in new[] { "A", "B" }) Assert.Equal(["one", "two", "three"], cluster.Machine(site, id).Entries.Distinct());
     }
 
-    // A node that starts reads its voters, and then looks at their links for its election time.
-    private static async Task HearOfWitnessWhileWakingAsync(RaftCluster cluster, ReplicaGroup group)
+    // A node that starts has read its voters before its election is there.
+    private static async Task HearOfWitnessWhileWakingAsync(SimulatedCluster cluster, ReplicaGroup group)
     {
         await group.Node.StopAsync();
-        var waking = Environment.CurrentManagedThreadId;
-        cluster.Network.Looked = () =>
-        {
-            if (Environment.CurrentManagedThreadId != waking) return;
-            cluster.Network.Looked = null;
-            cluster.Network.Cut("B", "W", false);
-            Assert.True(SpinWait.SpinUntil(() => group.Record.Voters.Length == 3, TimeSpan.FromSeconds(30)), "B has not heard of the witness");
-        };
-        await group.Node.WakeAsync(campaigns: true, default);
-        cluster.Network.Looked = null;
+        var start = new TaskCompletionSource();
+        cluster.HeldStarts["B"] = start.Task;
+        var waking = group.Node.WakeAsync(campaigns: true, default).AsTask();
+        cluster.Network.Cut("B", "W", false);
+        await cluster.UntilAsync(() => group.Record.Voters.Length == 3, "B hears of the witness");
+        Assert.False(waking.IsCompleted);
+        start.SetResult();
+        await cluster.RunAsync(waking);
     }
 
-    private static RaftCluster Forgetful() => new(6)
+    private static SimulatedCluster Forgetful() => new(6)
     {
         Options = new GroupOptions
         {
@@ -135,7 +133,7 @@ public sealed class RaftWitnessTests
     };
 
     // One site is down, and lacks what neither the other one's log holds any more nor the witness's.
-    private static async Task<GroupId> LeaveBehindAsync(RaftCluster cluster, string behind, string whole)
+    private static async Task<GroupId> LeaveBehindAsync(SimulatedCluster cluster, string behind, string whole)
     {
         await cluster.StartAllAsync("A", "B", "W");
         var group = await cluster.RunAsync(cluster.Host(whole).FoundAsync(["A", "B"], "W").AsTask());

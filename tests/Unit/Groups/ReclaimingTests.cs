@@ -1,35 +1,19 @@
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Raft;
-using Cheops.Store.Log;
-using Cheops.Tests.Twins;
 
 namespace Cheops.Tests.Unit.Groups;
 
-/// <summary>The log is given back as it fills a small disk, and when it has become idle; what is needed stays.</summary>
-[InRealTime]
+/// <summary>The log is given back as it fills the disk, and when it has become idle; what is needed stays.</summary>
+[InSimulatedTime]
 public sealed class ReclaimingTests : IAsyncLifetime
 {
-    private const int SegmentSizeBits = 16;
-
-    private static readonly OperationLogOptions SmallLog = new()
-    {
-        PageSizeBits = 14,
-        MemorySizeBits = 17,
-        SegmentSizeBits = SegmentSizeBits,
-        InFlightSizeMax = 48 * 1024,
-        ReserveSize = 32 * 1024,
-    };
-
-    private readonly RaftCluster _cluster = new(7)
+    private readonly SimulatedCluster _cluster = new(7)
     {
         Options = new GroupOptions
         {
             ElectionTimeMin = TimeSpan.FromMilliseconds(300),
             IdleTime = TimeSpan.FromMilliseconds(1000),
-
-            // No test here waits it out, and on a busy machine the first elections may fail.
-            ProposeTimeMax = TimeSpan.FromSeconds(60),
             LogSizeKept = 256 * 1024,
         },
     };
@@ -37,81 +21,6 @@ public sealed class ReclaimingTests : IAsyncLifetime
     public Task InitializeAsync() => Task.CompletedTask;
 
     public async Task DisposeAsync() => await _cluster.DisposeAsync();
-
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task A_disk_takes_many_times_its_size(bool isFaster)
-    {
-        // The log that would be kept on a large disk is larger than this one.
-        var options = new GroupOptions { LogSizeKept = 16 * 1024 * 1024 };
-        const int EntrySize = 12_000;
-        using var disk = new MemorySegmentFiles(1 << SegmentSizeBits) { SegmentsMax = 16 };
-        var capacity = isFaster ? 16L << SegmentSizeBits : Bounds.LogReserveSize + (2 << Bounds.LogPageSizeBits) + (1 << 20);
-        await using IOperationLog log = isFaster ? FasterOperationLog.Open(disk, null, SmallLog) : new MemoryOperationLog { Capacity = capacity };
-        var machine = new ListMachine();
-        await using var host = HostOf(log, new GroupLogRecovery(), _ => machine, options);
-        var group = await host.FoundAsync(["A"], null);
-
-        var refused = 0;
-        for (var written = 0L; written < 6 * capacity; written += EntrySize)
-        {
-            for (var tries = 0; !await TryProposeAsync(group, EntrySize); tries++)
-            {
-                refused++;
-                Assert.True(tries < 3, $"after {written} bytes nothing is taken any more: {host.DiskProblem}");
-                await GiveRoomAsync();
-            }
-
-            if (host.IsRoomShort) await GiveRoomAsync();
-        }
-
-        Assert.Equal("", host.DiskProblem);
-        Assert.InRange(refused, 0, 60);
-        Assert.InRange(log.DiskBytes, 1, capacity);
-
-        async Task GiveRoomAsync()
-        {
-            // As the table's checkpoint does.
-            machine.ReplayFrom = machine.Applied[^1].Index + 1;
-            await host.ReclaimAsync();
-        }
-    }
-
-    [Fact]
-    public async Task What_a_small_disk_was_given_back_is_not_missed_after_a_crash()
-    {
-        var options = new GroupOptions { LogSizeKept = 16 * 1024 * 1024 };
-        var disk = new MemorySegmentFiles(1 << SegmentSizeBits) { SegmentsMax = 16 };
-        var log = FasterOperationLog.Open(disk, null, SmallLog);
-        var machine = new ListMachine();
-        var host = HostOf(log, new GroupLogRecovery(), _ => machine, options);
-        var group = await host.FoundAsync(["A"], null);
-        for (var i = 0; i < 300; i++)
-        {
-            if (host.IsRoomShort && machine.Applied.Count > 0)
-            {
-                machine.ReplayFrom = machine.Applied[^1].Index + 1;
-                await host.ReclaimAsync();
-            }
-
-            await group.ProposeAsync(new byte[12_000], drawsLead: true);
-        }
-
-        var (checkpoint, all) = (machine.Applied.Where(one => one.Index < machine.ReplayFrom).ToList(), machine.Applied);
-        Assert.NotEmpty(checkpoint);
-        using var after = disk.Crash(new Random(1));
-        await host.DisposeAsync();
-        await log.DisposeAsync();
-
-        var recovery = new GroupLogRecovery();
-        await using var again = FasterOperationLog.Open(after, recovery.Visit, SmallLog);
-        Assert.Null(again.Recovery.Damage);
-        var restarted = new ListMachine(checkpoint);
-        await using var next = HostOf(again, recovery, _ => restarted, options);
-        await next.Find(group.Founding.Id)!.BarrierAsync();
-        Assert.Equal(all, restarted.Applied);
-    }
 
     [Fact]
     public async Task A_follower_whose_disk_is_full_to_the_brim_gives_back_and_catches_up()
@@ -188,10 +97,7 @@ public sealed class ReclaimingTests : IAsyncLifetime
         },
         what);
 
-    private GroupHost HostOf(IOperationLog log, GroupLogRecovery recovery, Func<GroupFounding, IGroupMachine> machines, GroupOptions options) => new(
-        log, recovery, _cluster.Network.Join("A", "A-1"), machines, new LogRetention(), TimeProvider.System, new Random(1), options);
-
-    private static async Task<bool> TryProposeAsync(IReplicaGroup group, int size)
+    internal static async Task<bool> TryProposeAsync(IReplicaGroup group, int size)
     {
         try
         {

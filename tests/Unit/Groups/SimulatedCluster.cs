@@ -9,12 +9,17 @@ public sealed class SimulatedCluster : RaftCluster
     private readonly FakeTimeProvider _time;
 
     public SimulatedCluster(int seed)
-        : this(seed, SimulatedTime.NewClock())
+        : this(seed, SimulatedTime.NewClock(), [])
     {
     }
 
-    private SimulatedCluster(int seed, FakeTimeProvider time)
-        : base(seed, time, SeededElection.With(time, new Random(seed))) => _time = time;
+    private SimulatedCluster(int seed, FakeTimeProvider time, Dictionary<string, Task> heldStarts)
+        : base(seed, time, SeededElection.With(time, new Random(seed), heldStarts)) => (_time, HeldStarts) = (time, heldStarts);
+
+    /// <summary>The start of an election at a site ends only when the site's task has.</summary>
+    public Dictionary<string, Task> HeldStarts { get; }
+
+    protected override TimeSpan Patience => TimeSpan.FromSeconds(30);
 
     protected override Task PauseAsync() => SimulatedTime.PassAsync(_time, 5, 5);
 }

@@ -9,7 +9,7 @@ public sealed class SimulatedGroupTests : GroupContract
 {
     protected override GroupCluster Make() => new SimulatedCluster(1);
 
-    protected override GroupCluster MakePatient() => new SimulatedCluster(1) { Options = RaftGroupTests.Patient };
+    protected override GroupCluster MakePatient() => new SimulatedCluster(1) { Options = Patient };
 
     [Fact]
     public async Task A_site_whose_log_has_lost_its_end_tells_no_more_entries_as_applied_than_as_committed()

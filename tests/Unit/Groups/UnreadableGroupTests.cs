@@ -7,7 +7,7 @@ using Cheops.Store.Log;
 namespace Cheops.Tests.Unit.Groups;
 
 /// <summary>A member whose log has a record that is whole, and that it cannot read.</summary>
-[InRealTime]
+[InSimulatedTime]
 public sealed class UnreadableGroupTests
 {
     [Theory]
@@ -16,7 +16,7 @@ public sealed class UnreadableGroupTests
     [InlineData((byte)GroupRecordKind.Begin)]
     public async Task Its_group_goes_on_without_it_and_its_other_groups_go_on_with_it(byte kind)
     {
-        await using var cluster = new RaftCluster(1);
+        await using var cluster = new SimulatedCluster(1);
         var (all, pair) = ((await cluster.FoundAsync("A", "B", "C")).Founding.Id, (await cluster.FoundAsync("A", "C")).Founding.Id);
         await cluster.FindAsync("C", all);
         await cluster.FindAsync("C", pair);

@@ -7,12 +7,18 @@ using Xunit.Abstractions;
 
 namespace Cheops.Tests.Unit.Groups;
 
+[InRealTime]
+[Trait("Tier", "full")]
+public sealed class RaftHistoryTests(ITestOutputHelper output) : HistoryContract(new RaftCluster(11), output);
+
+[InSimulatedTime]
+public sealed class SimulatedHistoryTests(ITestOutputHelper output) : HistoryContract(new SimulatedCluster(11), output);
+
 /// <summary>
 /// What callers see of a group of real hosts, while messages are lost, sites crash and are cut off, and leaders change, is
 /// linearizable: many propose and read at once, and the whole history is judged.
 /// </summary>
-[InRealTime]
-public sealed class RaftHistoryTests(ITestOutputHelper output) : IAsyncLifetime
+public abstract class HistoryContract(RaftCluster cluster, ITestOutputHelper output) : IAsyncLifetime
 {
     private const int CallersPerSite = 3;
     private const int Rounds = 14;
@@ -20,7 +26,7 @@ public sealed class RaftHistoryTests(ITestOutputHelper output) : IAsyncLifetime
     private static readonly string[] Sites = ["A", "B", "C"];
     private static readonly TimeSpan CallTimeMax = TimeSpan.FromSeconds(10);
 
-    private readonly RaftCluster _cluster = new(11);
+    private readonly RaftCluster _cluster = cluster;
     private readonly LogHistory _history = new();
     private readonly ConcurrentDictionary<string, Member> _members = new();
     private readonly ConcurrentQueue<(string Site, ListMachine Machine)> _machines = new();
@@ -136,13 +142,13 @@ public sealed class RaftHistoryTests(ITestOutputHelper output) : IAsyncLifetime
     {
         for (var number = 0; !_isOver; number++)
         {
-            await Task.Delay(chance.Next(1, 12));
+            await Task.Delay(TimeSpan.FromMilliseconds(chance.Next(1, 12)), _cluster.Time);
             if (!_members.TryGetValue(site, out var member)) continue;
             var entry = chance.Next(3) == 0 ? null : $"{name}-{number}";
             var call = _history.OnCalled(site, entry);
             try
             {
-                using var bound = new CancellationTokenSource(CallTimeMax);
+                using var bound = new CancellationTokenSource(CallTimeMax, _cluster.Time);
                 _history.OnAnswered(call, entry is null ? await ReadAsync(member, bound.Token) : await member.Group.ProposeAsync(Encoding.ASCII.GetBytes(entry), bound.Token));
                 Interlocked.Increment(ref _answered);
             }
