@@ -46,7 +46,8 @@ internal sealed class Author
     {
         (_parts, _fleet, _files, _state, _start) = (parts, fleet, files, state, parts.Random());
         (_log, Waves) = (new(files, newest), new(parts, fleet, files));
-        (IsUnsettled, _asksAgain) = (files.Read(IntentFile).Length > 0, state.Head is { Statement: not null, IsStable: false });
+        IsUnsettled = files.Read(IntentFile).Length > 0;
+        _asksAgain = state.Head.Statement is not null && (!state.Head.IsStable || parts.IsCopy);
         Chore = new(parts, $"the roll-out of the fleet {fleet.Name}", RunAsync);
         _firstWriteAt = _lastWriteAt = parts.Time.GetTimestamp();
         _hold = Draft.Holds.Count > 0 ? Draft.Holds[0] : null;

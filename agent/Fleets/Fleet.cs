@@ -23,6 +23,7 @@ internal sealed class Fleet
     private volatile Author? _author;
     private volatile Author? _ended;
     private long _offeredAt;
+    private int _hasToldForgotten;
 
     /// <summary>Reads what this site has stored of a fleet.</summary>
     public Fleet(FleetParts parts, Head head, Func<bool> hasHeardNeighbours)
@@ -53,6 +54,9 @@ internal sealed class Fleet
 
     public LostWrites LostWrites { get; }
 
+    /// <summary>Whether this site's disk was lost or has gone back, so that its service may have resources without holdings.</summary>
+    public bool MayHaveForgotten { get; set; }
+
     /// <summary>Whether this site knows what its neighbours know, and has some.</summary>
     public bool HasHeardNeighbours => _hasHeardNeighbours();
 
@@ -76,6 +80,8 @@ internal sealed class Fleet
     /// <summary>Completes when no background work runs, once the agent closes.</summary>
     public Task Ended => Task.WhenAll(_fetch.Ended, Follower.Chore.Ended, Reporter.Chore.Ended, _author?.Chore.Ended ?? Task.CompletedTask);
 
+    private bool HasLostAuthor => _author is null && _head.Author == _parts.Site;
+
     /// <summary>The name of a fleet's file among the heads. A file's name has no dot.</summary>
     public static string FileOf(string name) => Convert.ToHexStringLower(Encoding.ASCII.GetBytes(name));
 
@@ -89,6 +95,7 @@ internal sealed class Fleet
             Offer(state.Head, _parts.Site);
         }
 
+        if (HasLostAuthor) MayHaveForgotten = true;
         Follower.Start();
         Review();
     }
@@ -121,6 +128,8 @@ internal sealed class Fleet
                 _parts.Files("").Write(FileOf(Name), head.Statement!.Written);
                 (_head, _offeredAt, Transfer.Source) = (head, _parts.Time.GetTimestamp(), teller);
             }
+
+            if (HasLostAuthor) MayHaveForgotten = true;
         }
 
         Review();
@@ -143,6 +152,7 @@ internal sealed class Fleet
 
     public void Tick()
     {
+        if (MayHaveForgotten && MayHaveContents(_parts.Site) && Interlocked.Exchange(ref _hasToldForgotten, 1) == 0) TellForgotten();
         _fetch.Tick();
         _author?.Chore.Tick();
         Follower.Chore.Tick();
@@ -182,6 +192,11 @@ internal sealed class Fleet
         Author.Clear(_files);
         _ended = null;
     }
+
+    // A deletion names only an id, so nothing tells such a resource from one of the site's own.
+    private void TellForgotten() => _parts.RaiseIncident(
+        $"{_parts.Site} may have resources of the fleet {Name} without a record, since its data were lost or put back. Those that the "
+        + "fleet has deleted or lost meanwhile stay here. Delete any that the service has and the fleet lacks");
 
     private void NoteDamage()
     {

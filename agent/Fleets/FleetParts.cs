@@ -25,6 +25,12 @@ internal sealed class FleetParts
 
     public Func<string, DriftMode> DriftOf { get; init; } = static _ => DriftMode.Report;
 
+    /// <summary>Whether the agent has started as a member without data, as after <c>cheops restore</c>.</summary>
+    public bool HasBegunEmpty { get; init; }
+
+    /// <summary>Whether the agent has seen that its data are a copy.</summary>
+    public bool IsCopy { get; init; }
+
     /// <summary>Writes a line to the log.</summary>
     public required Action<string> Tell { get; init; }
 

@@ -19,7 +19,11 @@ internal sealed class FleetSite
     /// <summary>Most neighbours that a first write asks whether the name is taken.</summary>
     private const int AskedBeforeFoundingMax = 3;
 
+    /// <summary>For how long at least an agent that has lost data takes each fleet that it hears of for one that it may have had.</summary>
+    private const int RelearnMs = 600_000;
+
     private readonly FleetParts _parts;
+    private readonly long _startedAt;
     private readonly Lock _gate = new();
     private readonly Chore _labels;
 
@@ -30,10 +34,12 @@ internal sealed class FleetSite
     private (long Labels, long Trust) _reviewed;
     private HashSet<string> _neighbours = [];
     private long _announced;
+    private volatile bool _isRelearning;
 
     public FleetSite(FleetParts parts)
     {
         (_parts, News) = (parts, new(parts, this));
+        (_startedAt, _isRelearning) = (parts.Time.GetTimestamp(), parts.HasBegunEmpty || parts.IsCopy);
         _labels = new(parts, "storing labels", () =>
         {
             parts.Labels.Tidy();
@@ -66,7 +72,8 @@ internal sealed class FleetSite
         var files = _parts.Files("");
         foreach (var file in files.Names.Order(StringComparer.Ordinal))
         {
-            if (Head.Read(Statement.Read(StatementKind.Head, files.Read(file))) is { } head) Add(NewFleet(head)).Start();
+            if (Head.Read(Statement.Read(StatementKind.Head, files.Read(file))) is { } head)
+                Add(NewFleet(head, _parts.IsCopy)).Start();
         }
     }
 
@@ -75,6 +82,7 @@ internal sealed class FleetSite
     {
         var neighbours = _parts.Links.Neighbours;
         News.Tick(neighbours);
+        if (_isRelearning && _parts.HasPassed(_startedAt, RelearnMs) && News.IsCurrent) _isRelearning = false;
         if (_parts.Labels.IsUntidy && _labels.IsIdle) _labels.Request();
         _labels.Tick();
         if (!_fleets.IsEmpty) TickFleets(neighbours);
@@ -107,7 +115,7 @@ internal sealed class FleetSite
             {
                 if (_fleets.Count >= FleetsMax) return false;
                 _parts.Files("").Write(Fleet.FileOf(head.Name), head.Statement!.Written);
-                Add(fleet = NewFleet(head)).Start();
+                Add(fleet = NewFleet(head, _isRelearning)).Start();
                 fleet.Transfer.Source = teller;
             }
         }
@@ -140,7 +148,7 @@ internal sealed class FleetSite
             // Of two foundings the earlier wins.
             var epoch = new Epoch(1, -((_parts.NowUnixMs << 16) | (_parts.Random() & 0xFFFF)));
             var head = new Head { Name = name, Service = service, Labels = labels, Author = _parts.Site, Epoch = epoch };
-            var fleet = NewFleet(head);
+            var fleet = NewFleet(head, _isRelearning);
             fleet.Lead(head);
             _parts.Tell($"this site is the author of the new fleet {name}, for the sites with {labels}");
             return Add(fleet);
@@ -166,7 +174,8 @@ internal sealed class FleetSite
             && head.Epoch.Count <= _parts.NowUnixMs / 1000;
     }
 
-    private Fleet NewFleet(Head head) => new(_parts, head, () => News.IsCurrent);
+    private Fleet NewFleet(Head head, bool mayHaveForgotten) =>
+        new(_parts, head, () => News.IsCurrent) { MayHaveForgotten = mayHaveForgotten };
 
     private Fleet Add(Fleet fleet)
     {

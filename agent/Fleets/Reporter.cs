@@ -22,6 +22,9 @@ internal sealed class Reporter
 
     private const int BatchMax = 1_024;
 
+    /// <summary>The highest number that a receipt may name. A thief must not use up the numbers.</summary>
+    private const long FormerMax = long.MaxValue / 2;
+
     private readonly FleetParts _parts;
     private readonly Fleet _fleet;
     private readonly SmallFiles _files;
@@ -36,7 +39,9 @@ internal sealed class Reporter
     {
         (_parts, _fleet, _files) = (parts, fleet, files);
         var reader = new EntryReader(files.Read(FileName));
-        _stored = new(reader.Text(64), Report.Read(ref reader));
+
+        // The disk may have gone back, so each start reports again.
+        _stored = new Signed(reader.Text(64), Report.Read(ref reader)) with { Key = "" };
         Chore = new(parts, $"the report on the fleet {fleet.Name}", SendAsync);
     }
 
@@ -68,25 +73,19 @@ internal sealed class Reporter
         Chore.Tick();
     }
 
-    /// <summary>Responds to <see cref="FleetCall.Reports"/> with the digests of those that the author has stored.</summary>
+    /// <summary>Responds to <see cref="FleetCall.Reports"/> with receipts for those that the author has stored.</summary>
     public async Task<ReadOnlyMemory<byte>?> ServeAsync(string site, List<Statement> reports)
     {
         if (_fleet.Author is { } author)
         {
             var taken = author.Waves.Take(reports);
             author.Chore.Request();
-            return Numbers.Write(new EntryWriter(), taken).Written;
+            return Receipt.WriteAll(taken);
         }
 
         // A neighbour passes on only a site's own report, so none goes round in a circle.
         if (reports is not [var own] || _parts.Trust.NameOf(own.Signer) != site || !IsNeighbour(_fleet.Head.Author)) return Absent.Bytes;
-        return Numbers.Write(new EntryWriter(), Has(await Gather(own), own) ? [own.Digest] : []).Written;
-    }
-
-    private static bool Has(ReadOnlyMemory<byte>? response, Statement report)
-    {
-        var reader = new EntryReader(response ?? default);
-        return Numbers.Read(ref reader, BatchMax).Contains(report.Digest);
+        return Receipt.WriteAll(Receipt.Find(await Gather(own), own, BatchMax) is { } receipt ? [receipt] : []);
     }
 
     private bool IsNeighbour(string site) => _parts.Links.Neighbours.Any(neighbour => neighbour.Name == site);
@@ -106,14 +105,20 @@ internal sealed class Reporter
         if (_parts.Links.Neighbours.Count == 0) return WorkResult.Poll;
 
         // The author may store it although its response is lost.
-        var report = current.Report with { Number = Math.Max(_stored.Report.Number + 1, _parts.NowUnixMs) };
-        Keep(new("", report));
+        var remembered = _stored.Report.Number;
+        var report = current.Report with { Number = Math.Max(remembered + 1, _parts.NowUnixMs) };
+        Keep(report);
         var statement = Statement.Make(StatementKind.Report, report.Write(new EntryWriter()), current.Key, _parts.Trust.Sign);
         foreach (var way in Ways())
         {
-            if (!Has(await SendAsync(way, [statement]), statement)) continue;
-            Keep(current with { Report = report });
-            return WorkResult.Done;
+            if (Receipt.Find(await SendAsync(way, [statement]), statement, BatchMax) is not { Former: <= FormerMax and var former })
+                continue;
+
+            // The author has a report that this site has forgotten. If the clock is behind too, that one still counts.
+            if (former > remembered && former != report.Number) _fleet.MayHaveForgotten = true;
+            if (former > report.Number) Keep(report with { Number = former });
+            else _stored = current with { Report = report };
+            return former > report.Number ? WorkResult.Poll : WorkResult.Done;
         }
 
         _skipped += TriedMax;
@@ -157,11 +162,10 @@ internal sealed class Reporter
         return IsNeighbour(_fleet.Head.Author) ? await SendAsync(_fleet.Head.Author, batch.Reports) : Absent.Bytes;
     }
 
-    // One without a key is not acknowledged. It needs the disk only if it replaces one that was.
-    private void Keep(Signed signed)
+    // One without a key is not acknowledged.
+    private void Keep(Report report)
     {
-        if (signed.Key.Length + _stored.Key.Length > 0)
-            _files.Write(FileName, signed.Report.Write(new EntryWriter().Text(signed.Key)).Written.Span);
-        _stored = signed;
+        _files.Write(FileName, report.Write(new EntryWriter().Text("")).Written.Span);
+        _stored = new("", report);
     }
 }

@@ -47,11 +47,11 @@ internal sealed class WaveKeeper
     public bool StandsStill { get; private set; }
 
     /// <summary>Stores the reports that members have signed.</summary>
-    /// <returns>The digests of those that need not be sent again.</returns>
+    /// <returns>A receipt for each that is meant for this author.</returns>
     /// <exception cref="IOException">They are not durable.</exception>
-    public List<long> Take(List<Statement> statements)
+    public List<Receipt> Take(List<Statement> statements)
     {
-        var (taken, signed) = (new List<long>(), statements.ConvertAll(_parts.Trust.SignerOf));
+        var (taken, signed) = (new List<Receipt>(), statements.ConvertAll(_parts.Trust.SignerOf));
         lock (_gate)
         {
             var reports = _reports;
@@ -60,8 +60,8 @@ internal sealed class WaveKeeper
                 var reader = statement.Open();
                 var report = Report.Read(ref reader);
                 if (site is null || reader.Failed || report.Fleet != _fleet.Name || report.Epoch != _fleet.Head.Epoch) continue;
-                taken.Add(statement.Digest);
                 var known = reports.GetValueOrDefault(site) is { } before && before.Key == statement.Signer ? before : null;
+                taken.Add(new(statement.Digest, known?.Report.Number ?? 0));
                 if (known?.Report.Number >= report.Number) continue;
                 var goesOn = (known?.Report.Edition, known?.Report.State) == (report.Edition, report.State);
                 reports = reports.SetItem(site, new(statement.Signer, report, goesOn ? known!.SinceUnixMs : _parts.NowUnixMs));

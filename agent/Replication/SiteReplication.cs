@@ -158,9 +158,7 @@ internal sealed class SiteReplication : IAsyncDisposable
         var divider = new ShareDivider(context, groups, instance.Operations);
         var reporter = new LocalShareReporter(context, groups, Index, instance, divider);
         _current = new CurrentReplicas(context, Protocol, Index, Ids);
-        Fleets = new SiteFleets(
-            shared, parts.Fleets, new(context, instance, requests, variants), sender, viewer, BroadWrites, parts.DriftOf,
-            line => parts.Warn("Fleet", line));
+        Fleets = new SiteFleets(shared, parts, new(context, instance, requests, variants), sender, viewer, BroadWrites);
         Checking.Sweep.LookedAtFleet = Fleets.Notice;
         var policies = new OperatorPolicies(
             new OperatorPolicy(ReplicationOperator.Eventual, Protocol),

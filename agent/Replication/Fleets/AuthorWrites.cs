@@ -205,7 +205,7 @@ internal sealed class AuthorWrites(
         StepResult result;
         try
         {
-            result = await capture.RecordAsync(author, write, new(record, actor), isMade);
+            result = await capture.RecordAsync(author, write, new(record, actor), isMade, outcome is not { Kind: OutcomeKind.Done });
         }
         catch (CommandException e) when (e.Status < 500)
         {

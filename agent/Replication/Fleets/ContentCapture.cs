@@ -34,9 +34,10 @@ internal sealed class ContentCapture(
     /// <param name="write">The write, whose user reads.</param>
     /// <param name="replica">The resource here, and the user for whom followers act.</param>
     /// <param name="isMade">Whether the write has created it.</param>
+    /// <param name="isInDoubt">Whether the service may not have executed it.</param>
     /// <returns>A step that is done has a warning for the client as its detail.</returns>
     /// <exception cref="IOException">The service cannot be asked now, or the disk fails.</exception>
-    public async Task<StepResult> RecordAsync(Author author, DecodedOperation write, HeldReplica replica, bool isMade)
+    public async Task<StepResult> RecordAsync(Author author, DecodedOperation write, HeldReplica replica, bool isMade, bool isInDoubt)
     {
         var (record, kind) = (replica.Record, context.ResourceOf(replica.Record)!);
         var original = await ReadAsync(write, record);
@@ -51,6 +52,10 @@ internal sealed class ContentCapture(
         var known = author.Draft.Find(address);
         var before = known is null ? null : FleetContent.Decode(author.Fleet.Editions.Read(known.Content));
         var content = await ContentOfAsync(original, write, replica.Actor, isMade ? null : before);
+
+        // Nothing shows that this user may write the resource, and followers would act as that user.
+        if (isInDoubt && before is not null && content with { Actor = before.Actor } is var kept && IsSame(kind, record, before, kept))
+            (content, replica) = (kept, replica with { Actor = before.Actor });
         var needs = NeedsOf(write.Profile, content.Create);
         foreach (var container in needs.Where(static need => need.Reference is null))
             await BringAsync(author, write, replica.Actor, container.Key, container.Kind);

@@ -149,7 +149,9 @@ internal sealed class WorldSite(FleetWorld world, string name, bool isAdmin, boo
                 Random = world.Random.NextInt64,
                 Tell = Note,
                 Warn = Note,
-                RaiseIncident = line => world.Require(Closing.IsCancellationRequested, $"{site.Name} raises no incident: {line}"),
+                RaiseIncident = line => world.Require(
+                    Closing.IsCancellationRequested || (site.Disk > 0 && line.Contains("without a record", StringComparison.Ordinal)),
+                    $"{site.Name} raises no incident: {line}"),
                 Closing = Closing.Token,
             });
             Commands = new(fleets);
