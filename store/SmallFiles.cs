@@ -28,7 +28,7 @@ public sealed class SmallFiles(string? path)
     /// <exception cref="IOException">It cannot be read.</exception>
     public byte[] Read(string name)
     {
-        if (path is null) return _inMemory.GetValueOrDefault(name, []);
+        if (path is null) return _inMemory.TryGetValue(name, out var stored) ? FromStored(stored) : [];
         try
         {
             return FromStored(File.ReadAllBytes(Path.Combine(path, name)));
@@ -45,7 +45,7 @@ public sealed class SmallFiles(string? path)
     {
         if (path is null)
         {
-            _inMemory[name] = content.ToArray();
+            _inMemory[name] = ToStored(content.ToArray());
             return;
         }
 

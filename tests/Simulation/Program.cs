@@ -13,7 +13,7 @@ internal static class Program
     private const string Help = """
         simulate [--seeds N] [--seed S] [--sites N] [--steps N] [--changes 0|1] [--neighbours 0|1] [--herds 0|1] [--merges 0|1]
                  [--real-ids 0|1] [--offers 0|1] [--rights 0|1] [--strong 0|1] [--cascades 0|1] [--slow 0|1] [--mixed 0|1]
-                 [--recovery 0|1] [--restores 0|1] [--no-extras] [--no-shrink]
+                 [--recovery 0|1] [--restores 0|1] [--fleets 0|1] [--no-extras] [--no-shrink]
         simulate --round-trips    counts the round trips of writes
         simulate --coverage       counts in how many of the tests' fixed worlds each operator meets each fault
         simulate --costs          counts what an operation costs
@@ -26,6 +26,7 @@ internal static class Program
           --mixed 1    the same with &, && and &~ at once, changes of operator, only and deep
           --restores 1  lets a site of each mixed world lose its disk, and restores its backup
           --recovery 1  the same with all operators, and a lost disk, an image, a snapshot, a backup, moves, a join or drift
+          --fleets 1   runs worlds of a fleet instead, which have none of the options with 0|1 below
           --no-extras  a seed as it was before clients asked again (in seeds.txt: one without +)
           --changes 1  lets sites come and go in all worlds, 0 in none (default: in some, by the seed)
           --neighbours 1  gives sites a life of their own in all worlds without changes, 0 in none (default: in some, by the seed)
@@ -128,6 +129,9 @@ internal static class Program
                     break;
                 case "--restores" when number is 0 or 1:
                     wishes = wishes with { Restores = number == 1 };
+                    break;
+                case "--fleets" when number is 0 or 1:
+                    wishes = wishes with { Fleets = number == 1 };
                     break;
                 case "--changes" when number is 0 or 1:
                     wishes = wishes with { Changes = number == 1 };

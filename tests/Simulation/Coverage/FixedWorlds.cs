@@ -48,13 +48,15 @@ internal sealed class FixedWorlds(string options, Func<int, Scenario> draw, int 
 
     public static FixedWorlds Recovery { get; } = new("--recovery 1", seed => Scenario.Of(seed, new() { Recovery = true }), 0, 7, 105);
 
+    public static FixedWorlds Fleets { get; } = new("--fleets 1", seed => Scenario.Of(seed, new() { Fleets = true }), 1, 10, 80);
+
     /// <summary>The seeds of the first tier.</summary>
     public TheoryData<int> FirstTier => Between(0, inFirstTier);
 
     /// <summary>The seeds that the full tier adds.</summary>
     public TheoryData<int> FullTier => FullTierFrom(inFirstTier);
 
-    private static FixedWorlds[] All => [Ordinary, Strong, Cascades, Rights, LateWitnesses, Merges, Mixed, Restores, Recovery];
+    private static FixedWorlds[] All => [Ordinary, Strong, Cascades, Rights, LateWitnesses, Merges, Mixed, Restores, Recovery, Fleets];
 
     private IEnumerable<int> Seeds => Enumerable.Range(firstSeed, inFullTier);
 

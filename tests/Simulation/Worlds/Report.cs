@@ -30,6 +30,7 @@ internal static class Report
         foreach (var violation in outcome.Violations.Take(10)) text.Append(CultureInfo.InvariantCulture, $"  broken: {violation.Promise}: {violation.Detail}\n");
         text.Append(CultureInfo.InvariantCulture, $"  the scenario, {scenario.Steps.Length} steps; leader lost {scenario.LeaderLostPerMille}/1000, forgets commit {scenario.ForgetsCommit}, loss {scenario.Loss:0.000}, duplication {scenario.Duplication:0.000}, jitter {scenario.JitterMs} ms:\n");
         if (scenario.Lines is { } slow) text.Append(CultureInfo.InvariantCulture, $"    {slow}\n");
+        if (scenario.Fleet is { } fleet) text.Append(CultureInfo.InvariantCulture, $"    {fleet}, repairs drift {scenario.RepairsDrift}\n");
         if (scenario.Guards is { } guards)
         {
             var (prefixing, narrowing) = (string.Join(", ", guards.Prefixing), string.Join(", ", guards.Narrowing));

@@ -218,6 +218,7 @@ internal sealed class RestService(World world, string site, int number)
     private (int Status, string Body) Execute(Message asked)
     {
         if (world.Stores is { } stores) return stores[site].Answer(asked);
+        if (world.Tills is { } tills) return tills[site].Answer(asked);
         if (world.Ledgers is { } ledgers) return ledgers.Answer(site, asked);
         if ((world.Depots?.Answer(site, asked) ?? world.Farms?.Answer(site, asked) ?? world.Markets?.Answer(site, asked)) is { } other)
             return other;

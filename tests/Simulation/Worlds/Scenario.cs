@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Cheops.Tests.Simulation.Fleets;
 using Cheops.Tests.Simulation.Merging;
 using Cheops.Tests.Simulation.Recovering;
 
@@ -117,6 +118,9 @@ internal sealed record Wishes
     /// <summary>Whether it is a world with all operators, in which one site meets a grave fault and recovers.</summary>
     public bool Recovery { get; init; }
 
+    /// <summary>Whether it is a world of a fleet.</summary>
+    public bool Fleets { get; init; }
+
     /// <summary>Whether what <see cref="Extras"/> adds is there: not in seeds that were kept before it was.</summary>
     public bool HasExtras { get; init; } = true;
 
@@ -165,6 +169,9 @@ internal sealed record Scenario
 
     /// <summary>The accounts of a world of recovery; null in any other.</summary>
     public LedgerScenario? Ledgers { get; init; }
+
+    /// <summary>The fleet of a world that has one; null in any other.</summary>
+    public FleetScenario? Fleet { get; init; }
 
     /// <summary>The ids and paths of things.</summary>
     public Layout Layout { get; init; } = new(IsReal: false);
@@ -240,6 +247,7 @@ internal sealed record Scenario
     public static Scenario Of(int seed, Wishes wishes)
     {
         if (wishes.Recovery) return LedgerScenario.Of(seed, wishes);
+        if (wishes.Fleets) return FleetScenario.Of(seed, wishes);
         if (wishes.Mixed) return MixedScenario.Of(seed, wishes);
         if (wishes.Merges) return MergeScenario.Of(seed, wishes);
         var width = wishes.HasExtras ? Width.Of(seed, ref wishes) : new Width();

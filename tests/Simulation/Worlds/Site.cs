@@ -4,6 +4,7 @@ using System.Text;
 using Cheops.Agent.Api;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Sites;
+using Cheops.Agent.Fleets;
 using Cheops.Agent.Health;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Identity;
@@ -194,11 +195,14 @@ internal sealed partial class Site
     public Channel? Connect(string service = World.Service) => _agent?.Connect(service);
 
     /// <summary>Asks the agent's API; null when no agent runs.</summary>
-    public async Task<ApiAnswer?> AskApiAsync(ApiRequest request)
+    /// <param name="request">The request.</param>
+    /// <param name="section">Makes the part of the API that is asked; null for that of replication.</param>
+    public async Task<ApiAnswer?> AskApiAsync(ApiRequest request, Func<SiteReplication, IApiSection>? section = null)
     {
         // The call runs the agent's code at once, which would let a frozen agent send to other sites.
         while (_agent is { Life.IsStill: true }) await Task.Delay(TimeSpan.FromMilliseconds(100), _world.Clock);
-        return _agent?.Api is { } api ? await _agent.Life.Begin(() => api.AnswerAsync(request).AsTask()) : null;
+        if (_agent?.Api is not { } api) return null;
+        return await _agent.Life.Begin(() => (section?.Invoke(_agent.Replication!) ?? api).AnswerAsync(request).AsTask());
     }
 
     /// <summary>Runs something of the agent in its life.</summary>
@@ -262,6 +266,7 @@ internal sealed partial class Site
                 Warn)
             { StreamHandler = ServeLinkAsync };
             if (_world.Vaults is { } vaults) _mesh.SetPolicy(vaults.PolicyOf(name));
+            if (_world.Tills is { } tills) _mesh.SetPolicy(tills.PolicyOf(name));
             _mesh.SetData(incarnation, seal.PublicKey);
             var services = _world.Services.Select(service => new LocalService(service, profiles.For(service), new UpstreamPool((_, _) => new(Dial()), _deadlines, Clock)))
                 .ToFrozenDictionary(service => service.Name);
@@ -290,7 +295,8 @@ internal sealed partial class Site
 
                 // Worlds are short, so in two of three the keys of finished requests are dropped early.
                 KeySweepPeriod = _world.Scenario.Seed % 3 == 0 ? KeySweep.Period : TimeSpan.FromSeconds(3),
-                Credentials = _world.Vaults?.CredentialsWith(credentials) ?? credentials,
+                Credentials = _world.Tills ?? _world.Vaults?.CredentialsWith(credentials) ?? credentials,
+                Fleets = _world.Tills?.SurroundingsOf(name, disk.Fleets, Clock) ?? FleetSurroundings.None(name, Clock),
                 SiteKeys = _site._disk.SiteKeys,
                 SiteVersions = _world.Stores is null ? SiteKeys.InMemory() : _site._disk.SiteVersions,
                 TakeOverAfter = _world.Scenario.TakeOverAfterMs > 0 ? TimeSpan.FromMilliseconds(_world.Scenario.TakeOverAfterMs) : null,
@@ -317,7 +323,7 @@ internal sealed partial class Site
             });
             _context = new ServerContext(handler, _deadlines, new InterceptionCounters(), Clock, name, Encoding.ASCII.GetBytes($"Cheops-Site: {name}\r\nVia: 1.1 {name}\r\n"), this);
             Api = Replication.Api;
-            _mesh.HoldsReplicants = () => Replication.Index.Any;
+            _mesh.HoldsReplicants = () => Replication.Index.Any && !Replication.Fleets.Site.Any;
             _mesh.Start();
             Replication.BeginServing();
         }
@@ -379,6 +385,7 @@ internal sealed partial class Site
         private void Warn(string message)
         {
             _world.Tell(_site.Name, null, $"warns: {message}");
+            _world.Tills?.OnWarning(_site.Name, message);
             if (message.Contains("   at ", StringComparison.Ordinal)) _world.Violate("no error that nobody expected", $"{_site.Name}: {message}");
 
             // No world takes a keyring away from the log of '&~', or a waiting request's key from all members.

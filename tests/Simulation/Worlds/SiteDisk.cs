@@ -5,6 +5,7 @@ using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Proto.Operations;
 using Cheops.Raft;
 using Cheops.Store.Log;
+using Cheops.Tests.Simulation.Fleets;
 using Cheops.Tests.Twins;
 
 namespace Cheops.Tests.Simulation.Worlds;
@@ -14,7 +15,8 @@ internal sealed record OpenedLog(IOperationLog Log, LogRetention Retention, Grou
 
 /// <summary>A disk as a crash would have left it. Large bodies are not in it.</summary>
 internal sealed record DiskImage(
-    MemoryReplicantTable Table, MemoryOperationLog? Log, MemoryOperationLog? Merges, byte[]? Keyring, Cheops.Store.SmallFiles Files);
+    MemoryReplicantTable Table, MemoryOperationLog? Log, MemoryOperationLog? Merges, byte[]? Keyring, Cheops.Store.SmallFiles Files,
+    FleetFiles Fleets);
 
 /// <summary>What a site's agent keeps: it outlives the agent, without what was not synced when it ended.</summary>
 internal sealed class SiteDisk(World world, Random chance)
@@ -40,6 +42,8 @@ internal sealed class SiteDisk(World world, Random chance)
     public SiteKeys SiteVersions { get; } = SiteKeys.InMemory();
 
     public Cheops.Store.SmallFiles Files { get; private set; } = new(null);
+
+    public FleetFiles Fleets { get; private set; } = new();
 
     public MemoryContentStore Contents { get; private set; } = new(world.Clock);
 
@@ -104,7 +108,7 @@ internal sealed class SiteDisk(World world, Random chance)
     /// <summary>Whether the disk has no room for anything more.</summary>
     public void Fill(bool isFull)
     {
-        _isFull = isFull;
+        Fleets.IsFull = _isFull = isFull;
         Table.Capacity = isFull ? Table.DiskBytes : long.MaxValue;
         if (_log is not null) _log.Capacity = isFull ? _log.DiskBytes : long.MaxValue;
         if (_merges is not null) _merges.Capacity = isFull ? _merges.DiskBytes : long.MaxValue;
@@ -116,6 +120,8 @@ internal sealed class SiteDisk(World world, Random chance)
         _log?.Fail();
         _merges?.Fail();
         _starts++;
+        Fleets.Mend();
+        if (loss == DataLoss.Everything) Fleets = new();
         if (loss == DataLoss.Everything) (_merges, _keyring) = (null, null);
         Table = loss == DataLoss.Everything ? new MemoryReplicantTable { Capacity = Table.Capacity } : Table.Crash(loss == DataLoss.Table ? "a block was not what was written" : null);
         Contents = loss == DataLoss.Everything ? new MemoryContentStore(_clock) : Contents.Crash(chance);
@@ -129,13 +135,14 @@ internal sealed class SiteDisk(World world, Random chance)
     public DiskImage TakeImage()
     {
         var own = world.ChanceFor("image");
-        return new(Table.Copy(), _log?.Copy(own), _merges?.Copy(own), _keyring, CopyOf(Files));
+        return new(Table.Copy(), _log?.Copy(own), _merges?.Copy(own), _keyring, CopyOf(Files), Fleets.Copy());
     }
 
     /// <summary>The disk of an agent that has ended is put back to an image.</summary>
     public void PutBack(DiskImage image)
     {
         (Table, _log, _merges, _keyring, Files) = (image.Table.Copy(), image.Log, image.Merges, image.Keyring, CopyOf(image.Files));
+        Fleets = image.Fleets.Copy();
         Fill(_isFull);
     }
 

@@ -6,6 +6,7 @@ using Cheops.Proto.Operations;
 using Cheops.Raft;
 using Cheops.Tests.Simulation.Checkers;
 using Cheops.Tests.Simulation.Coverage;
+using Cheops.Tests.Simulation.Fleets;
 using Cheops.Tests.Simulation.Merging;
 using Cheops.Tests.Simulation.Recovering;
 using Cheops.Tests.Twins;
@@ -81,12 +82,14 @@ internal sealed partial class World
         if (scenario.Guards is { } guards) (Vaults, profiles) = (new Vaults(this, guards), [.. profiles, Vaults.ProfileOf(guards)]);
         if (scenario.Pantry is not null) (Pantries, profiles) = (new Pantries(this), [.. profiles, Pantries.Profile]);
         if (scenario.Ledgers is { } ledgers) profiles = [.. profiles, (Ledgers = new Ledgers(this, ledgers)).Profile];
+        if (scenario.Fleet is { } fleet) profiles = [.. profiles, (Tills = new Tills(this, fleet)).Profile];
         Profiles = ProfileLoader.Combine([.. profiles.Select(ProfileIn)], out _);
         Depots = scenario.Boxes.IsEmpty ? null : new Depots(this);
         Farms = scenario.Herds.IsEmpty ? null : new Farms(this);
         Services = [Service, .. Depots is null ? (string[])[] : [Depots.Service], .. Farms is null ? (string[])[] : [Farms.Service]];
         if (Stores is not null) Services = Services.Add(Stores.Service);
         if (Ledgers is not null) Services = Services.Add(Ledgers.Service);
+        if (Tills is not null) Services = Services.Add(Tills.Service);
         if (Markets is not null) Services = Services.Add(Markets.Service);
         if (Tallies is not null) Services = Services.Add(Tallies.Service);
         if (Vaults is not null) Services = Services.Add(Vaults.Service);
@@ -145,6 +148,9 @@ internal sealed partial class World
 
     /// <summary>The application of a world of recovery; null in any other.</summary>
     public Ledgers? Ledgers { get; }
+
+    /// <summary>The application of a world of a fleet; null in any other.</summary>
+    public Tills? Tills { get; }
 
     public History History { get; } = new();
 
@@ -297,6 +303,7 @@ internal sealed partial class World
     private Outcome Run()
     {
         if (Stores is not null) return new MergeRun(this, Stores).Run();
+        if (Tills is not null) return new FleetRun(this, Tills).Run();
         if (Ledgers is not null) return new LedgerRun(this, Ledgers).Run();
 
         // 1.
@@ -524,8 +531,8 @@ internal sealed partial class World
         Later(lose.DownMs, site.Start);
     }
 
-    // Done once: when its time has come, or when all is healed.
-    private void Later(int ms, Action act)
+    /// <summary>Does something once: when its time has come, or when all is healed.</summary>
+    public void Later(int ms, Action act)
     {
         var done = false;
         void Once()

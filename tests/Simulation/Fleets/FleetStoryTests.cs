@@ -1,0 +1,113 @@
+using System.Collections.Immutable;
+using Cheops.Tests.Simulation.Worlds;
+
+namespace Cheops.Tests.Simulation.Fleets;
+
+/// <summary>Written worlds of a fleet. Site1 is the author, Site2 the second admin site, and Site3 the shop.</summary>
+public sealed class FleetStoryTests
+{
+    private const string Office = "Site1", Spare = "Site2", Shop = "Site3";
+    private const string Forgotten = "without a record";
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_restored_shop_says_that_it_may_keep_what_was_deleted_meanwhile(bool choosesIds) => Tells(
+        Shop, Forgotten, choosesIds,
+        new TakeBackup(0, Shop), Create(0, 1, "item1"), new LoseDisk(8_000, Shop, DataLoss.Everything, WithService: false, 8_000),
+        Delete(9_000, 2, "item1"));
+
+    [Fact]
+    public void A_restored_author_says_that_it_may_keep_what_it_has_never_published() => Tells(
+        Office, Forgotten, choosesIds: false,
+        new TakeBackup(0, Office), Create(0, 1, "item1"), Create(8_000, 2, "item2"),
+        new LoseDisk(8_500, Office, DataLoss.Everything, WithService: false, 1_000));
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_shop_that_is_put_back_without_its_service_says_so(bool isNoticed) => Tells(
+        Shop, Forgotten, choosesIds: false,
+        Create(0, 1, "item1"), new TakeImage(8_000, Shop), Create(9_000, 2, "item2"),
+        new PutBack(17_000, Shop, WithService: false, isNoticed, 8_000), Delete(18_000, 3, "item2"));
+
+    [Fact]
+    public void An_author_that_is_put_back_unnoticed_without_its_service_says_so() => Tells(
+        Office, Forgotten, choosesIds: false,
+        Create(0, 1, "item1"), new TakeImage(8_000, Office), Create(9_000, 2, "item2"), Create(17_000, 3, "item3"),
+        new PutBack(17_500, Office, WithService: false, IsNoticed: false, 1_000));
+
+    [Fact]
+    public void An_author_that_is_put_back_to_before_it_founded_the_fleet_says_so() => Tells(
+        Office, Forgotten, choosesIds: false,
+        new TakeImage(0, Office), Create(100, 1, "item1"), Create(9_000, 2, "item2"),
+        new PutBack(9_500, Office, WithService: false, IsNoticed: false, 1_000));
+
+    [Fact]
+    public void The_author_hears_a_restored_shop_whose_clock_is_behind() => Passes(
+        choosesIds: false,
+        new TakeBackup(0, Shop), Create(0, 1, "item1"), new ClockJump(8_000, Shop, -3_600_000),
+        new LoseDisk(8_000, Shop, DataLoss.Everything, WithService: true, 1_000));
+
+    [Fact]
+    public void A_shop_that_is_put_back_to_before_its_repair_reports_that_it_differs() => Passes(
+        choosesIds: false,
+        Create(0, 1, "item1"), new DriftAtShop(8_000, 1, Shop, "item1", Slip.Changed), new CheckShop(8_100, Shop),
+        new TakeImage(12_000, Shop),
+        new RepairShop(13_000, Office, Shop), new PutBack(18_000, Shop, WithService: true, IsNoticed: false, 1_000));
+
+    [Fact]
+    public void An_author_that_starts_from_a_copy_asks_for_the_reports_again() => Passes(
+        choosesIds: false,
+        Create(0, 1, "item1"), new TakeImage(9_000, Office), new DriftAtShop(10_000, 1, Shop, "item1", Slip.Changed),
+        new CheckShop(10_100, Shop), new PutBack(15_000, Office, WithService: true, IsNoticed: true, 1_000));
+
+    [Fact]
+    public void A_write_that_a_take_lacks_is_a_conflict_which_can_be_restored() => Tells(
+        Office, "lacks 1 write", choosesIds: true,
+        [
+            Create(0, 1, "item1"),
+            .. new[] { Spare, Shop, "Site4" }.Select(other => new Cut(8_000, Office, other, BothWays: true, 20_000, 0)),
+            Create(9_000, 2, "item2"), new TakeFleet(14_000, Spare), Create(26_000, 3, "item3") with { Site = Spare },
+        ]);
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_write_that_a_crash_interrupts_before_its_execution_leaves_the_resource_its_user(bool choosesIds)
+    {
+        var story = Passes(
+            choosesIds, Create(0, 1, "item1"), new DropWrite(8_000, Office, 2),
+            Create(8_100, 2, "item1") with { Verb = FleetVerb.Change, User = "bob" },
+            new Crash(8_300, Office, 0, 1_000), new JoinFleet(25_000, "Site4", 1)).Story.About(ImmutableHashSet<string>.Empty);
+        Assert.Contains(story, line => line.Contains("its till answers 504 to bob", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void Nobody_is_told_of_a_create_that_an_unnoticed_image_of_the_agent_alone_takes_before_its_edition()
+    {
+        var outcome = World.Run(ScenarioOf(
+            choosesIds: false, Create(0, 1, "item1"), new TakeImage(9_000, Office), Create(10_000, 2, "item2"),
+            new PutBack(10_500, Office, WithService: false, IsNoticed: false, 1_000)));
+        Assert.Equal((FleetRestJudge.Truth, "item2"), (Assert.Single(outcome.Violations).Promise, Assert.Single(outcome.Concerned)));
+    }
+
+    private static Scenario ScenarioOf(bool choosesIds, params Step[] steps) =>
+        FleetScenario.With(1, 4, new(ImmutableSortedDictionary<string, int>.Empty.Add(Shop, 1)) { ChoosesIds = choosesIds }, steps);
+
+    private static WriteFleet Create(int atMs, int number, string item) => new(atMs, number, Office, "ann", FleetVerb.Create, item);
+
+    private static WriteFleet Delete(int atMs, int number, string item) => Create(atMs, number, item) with { Verb = FleetVerb.Delete };
+
+    private static void Tells(string site, string warning, bool choosesIds, params Step[] steps) => Assert.Contains(
+        Passes(choosesIds, steps).Story.About(ImmutableHashSet<string>.Empty),
+        line => line.Contains($" {site}    warns: ", StringComparison.Ordinal) && line.Contains(warning, StringComparison.Ordinal));
+
+    private static Outcome Passes(bool choosesIds, params Step[] steps)
+    {
+        var scenario = ScenarioOf(choosesIds, steps);
+        var outcome = World.Run(scenario);
+        if (!outcome.Violations.IsEmpty) Assert.Fail(Report.Whole(scenario, outcome));
+        return outcome;
+    }
+}
