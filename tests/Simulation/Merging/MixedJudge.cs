@@ -17,6 +17,9 @@ internal sealed class MixedJudge(MergeHistory history, Item item, IReadOnlyList<
     public const string StaysOwn = "an own value stays at its site";
     public const string Needs = "needs come along";
 
+    /// <summary>What the refusal of <c>mode</c> says of replicas that differ.</summary>
+    public const string Differs = "differs from the one at";
+
     private const string Strong = "&&";
 
     // The create counts as the first command.
@@ -88,7 +91,7 @@ internal sealed class MixedJudge(MergeHistory history, Item item, IReadOnlyList<
     // Nobody changes a replica past its agent in these worlds.
     private IEnumerable<string> FalseDifferences() =>
         from mode in _modes
-        where mode.Told.Contains("differs from the one at", StringComparison.Ordinal)
+        where mode.Told.Contains(Differs, StringComparison.Ordinal)
         select $"{mode.Operator} was refused at {mode.AnsweredAtMs} ms: {mode.Told}";
 
     private IEnumerable<string> WrongOwnValues()

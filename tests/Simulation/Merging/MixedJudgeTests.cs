@@ -42,7 +42,7 @@ public sealed class MixedJudgeTests
     [Fact]
     public void No_difference_is_made_up()
     {
-        Mode("&&", 1_000, 409).Told = "the replica at B differs from the one at A";
+        Mode("&&", 1_000, 409).Told = $"the replica at B {MixedJudge.Differs} A";
         Assert.Equal([MixedJudge.NoDrift], Broken());
     }
 

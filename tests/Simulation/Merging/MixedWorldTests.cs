@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Cheops.Tests.Simulation.Coverage;
 using Cheops.Tests.Simulation.Worlds;
 
@@ -132,23 +133,30 @@ public sealed class MixedWorldTests
             .. mishaps.SelectMany(mishap => Enumerable.Range(0, 4).Select(at => new Trouble(6_005 + (15 * at), "Site2", mishap, 200))),
             .. Enumerable.Range(0, 3).Select(after => new CrashAtWrite(5_900, "Site2", 2 * after, 500)),
         ];
-        foreach (var fault in faults) Passes(symbol, Dialect.Cluster, Create, fault, only, sentBack);
+        var stories = faults.Select(fault => Passes(symbol, Dialect.Cluster, Create, fault, only, sentBack))
+            .Select(outcome => string.Join('\n', outcome.Story.About(outcome.Concerned))).ToList();
+        foreach (var status in (string[])["0", "5.."])
+        {
+            Assert.Contains(stories, story =>
+                story.Contains("answers 200 to ann, m2", StringComparison.Ordinal) && Regex.IsMatch(story, $"ann gets {status} for m2"));
+        }
     }
 
     private static AskOfItem Set(int number, int atMs, string site, string what) =>
         new(atMs, number, "item1", site, "ann", Verb.Set, what) { Form = Form.MergePatch };
 
-    private static void Passes(string symbol, Dialect dialect, params Step[] steps)
+    private static Outcome Passes(string symbol, Dialect dialect, params Step[] steps)
     {
         var scenario = Scenario.Of(1, new Wishes { Mixed = true, Sites = 3 });
         Item item = new("item1", Usage.SameFields, scenario.Sites) { Operator = symbol };
         var merges = new MergeScenario(dialect, [item], HasDetour: false) { IsMixed = true };
-        Passes(scenario with { Steps = [.. steps.OrderBy(step => step.AtMs)], Loss = 0, Merges = merges }, "");
+        return Passes(scenario with { Steps = [.. steps.OrderBy(step => step.AtMs)], Loss = 0, Merges = merges }, "");
     }
 
-    private static void Passes(Scenario scenario, string remark)
+    private static Outcome Passes(Scenario scenario, string remark)
     {
         var outcome = World.Run(scenario);
         if (!outcome.Violations.IsEmpty) Assert.Fail($"{remark}\n{Report.Whole(scenario, outcome)}");
+        return outcome;
     }
 }

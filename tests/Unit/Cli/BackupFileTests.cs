@@ -18,6 +18,8 @@ namespace Cheops.Tests.Unit.Cli;
 /// <summary><c>cheops backup</c> and <c>cheops restore</c> with no agent running.</summary>
 public sealed class BackupFileTests : IDisposable
 {
+    private const string NoBackup = "is not a file of";
+    private const string Damaged = "damaged or truncated";
     private const string Profile = """{"name":"mine","services":{"shop":{}}}""";
 
     private readonly string _root = Directory.CreateTempSubdirectory("cheops-backup-").FullName;
@@ -50,8 +52,8 @@ public sealed class BackupFileTests : IDisposable
     }
 
     [Theory]
-    [InlineData("a disk image", "is not a file of")]
-    [InlineData("cheops backup 1\n", "damaged or truncated")]
+    [InlineData("a disk image", NoBackup)]
+    [InlineData("cheops backup 1\n", Damaged)]
     public void A_large_wrong_file_is_refused_with_little_memory(string start, string refusal)
     {
         Put("backup", start);
@@ -109,10 +111,10 @@ public sealed class BackupFileTests : IDisposable
     }
 
     [Theory]
-    [InlineData("cut", "damaged or truncated")]
-    [InlineData("bit", "damaged or truncated")]
+    [InlineData("cut", Damaged)]
+    [InlineData("bit", Damaged)]
     [InlineData("newer", "newer Cheops")]
-    [InlineData("other", "is not a file of")]
+    [InlineData("other", NoBackup)]
     [InlineData("data path", "which no backup has")]
     [InlineData("named path", "which its settings do not name")]
     [InlineData("values", "malformed values")]

@@ -88,7 +88,7 @@ public sealed class CommandLineTests : IDisposable
     [InlineData("run", "the command is missing")]
     [InlineData("run ls", "--scope")]
     [InlineData("run --scope ;; ls", "column 1")]
-    [InlineData("sites --api nowhere", "has no port")]
+    [InlineData("sites --api nowhere", "address:port")]
     [InlineData("operations --limit few", "--limit takes a number from 1")]
     [InlineData("redirect install", "--except-user USER or --except-cgroup PATH")]
     [InlineData("redirect install --except-user a;b", "not a user's name")]

@@ -96,7 +96,7 @@ public sealed class ResponseReadingTests : IDisposable
             _agent.Responses[path] = body;
             var ran = await RunAsync(line);
             Assert.Equal((3, ""), (ran.ExitCode, ran.Output));
-            Assert.Contains("the server is not an agent", ran.Error, StringComparison.Ordinal);
+            Assert.Contains(Wording.NotAnAgent, ran.Error, StringComparison.Ordinal);
         }
     }
 
@@ -110,7 +110,7 @@ public sealed class ResponseReadingTests : IDisposable
             {
                 (_agent.Responses[path], _agent.Width) = (body, width);
                 var ran = await RunAsync(line);
-                Assert.True(ran.ExitCode != 3 || ran.Error.Contains("the server is not an agent", StringComparison.Ordinal), body);
+                Assert.True(ran.ExitCode != 3 || ran.Error.Contains(Wording.NotAnAgent, StringComparison.Ordinal), body);
             }
         }
     }

@@ -10,6 +10,8 @@ namespace Cheops.Tests.Unit.Cli;
 /// <summary>What the long commands ask a scripted agent, of this version or an older one, and what they make of its responses.</summary>
 public sealed class WaitingTests
 {
+    private const string AllInSync = "checked, all in sync";
+    private const string Unchecked = "more replicants are unchecked: raise --limit";
     private const string Add = "replicants add-site a Site2";
     private const string Post = "POST replicants/a/sites?add=Site2&wait=1";
     private const string Accepted = """202 {"progress":"/_cheops/v1/progress/7"}""";
@@ -51,7 +53,7 @@ public sealed class WaitingTests
     {
         var ran = await RunAsync($"{Add} --wait", Accepted, progress);
         Assert.Equal((3, ""), (ran.ExitCode, ran.Output));
-        Assert.Contains("the server is not an agent", ran.Error, StringComparison.Ordinal);
+        Assert.Contains(Wording.NotAnAgent, ran.Error, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -92,7 +94,7 @@ public sealed class WaitingTests
     [InlineData("", "", 1, "0 checked; the time limit")]
     [InlineData(" -o json", Same, 1, "cheops replicants check: the time limit")]
     [InlineData(" --limit 1", Same, 0, "1 checked, all in sync; more replicants are unchecked: raise --limit\n")]
-    [InlineData(" --limit 1 --wait", Same, 0, "more replicants are unchecked: raise --limit\n")]
+    [InlineData(" --limit 1 --wait", Same, 0, $"{Unchecked}\n")]
     [InlineData(" --wait", Same, 1, "this agent cannot check more in one run")]
     public async Task A_check_that_is_cut_short_is_no_success(string options, string checkedOnes, int exitCode, string expected)
     {
@@ -106,7 +108,7 @@ public sealed class WaitingTests
     {
         var page = string.Join(',', Enumerable.Repeat(Same, 1000));
         var ran = await RunAsync("replicants check", $$"""200 {"more":true,"replicants":[{{page}}]}""");
-        Assert.Equal((1, "1000 checked, all in sync; more replicants are unchecked: raise --limit\n"), (ran.ExitCode, ran.Output));
+        Assert.Equal((1, $"1000 {AllInSync}; {Unchecked}\n"), (ran.ExitCode, ran.Output));
     }
 
     [Fact]
@@ -117,7 +119,7 @@ public sealed class WaitingTests
             "replicants check --wait",
             $$"""200 {"more":true,"replicants":[{{page}}]}""",
             $$"""200 {"more":false,"replicants":[{{page}},{{Same}}]}""");
-        Assert.Equal((0, "1001 checked, all in sync\n"), (ran.ExitCode, ran.Output));
+        Assert.Equal((0, $"1001 {AllInSync}\n"), (ran.ExitCode, ran.Output));
         Assert.Contains("limit=100000", ran.Requests, StringComparison.Ordinal);
     }
 
@@ -143,7 +145,7 @@ public sealed class WaitingTests
     public async Task A_check_says_first_what_its_count_leaves_out()
     {
         var ran = await RunAsync("replicants check", """200 {"more":false,"replicants":[],"unlisted":2,"incomplete":"why"}""");
-        Assert.Equal((1, "why\nApart from that: 2 checked, all in sync\n"), (ran.ExitCode, ran.Output));
+        Assert.Equal((1, $"why\nApart from that: 2 {AllInSync}\n"), (ran.ExitCode, ran.Output));
     }
 
     private static string Ended(string response, bool isFinal = true) =>

@@ -26,6 +26,9 @@ internal sealed record Asked(string Head, string Body)
         }
     }
 
+    /// <summary>All <c>Warning</c> headers, one a line; empty without one.</summary>
+    public string Warnings => string.Join('\n', Head.Split("\r\n").Where(line => line.StartsWith("Warning:", StringComparison.Ordinal)));
+
     /// <summary>Whether the one warning is that of a create with <c>+</c>, which is made at the first site alone.</summary>
     public bool WarnsOfOneSiteOnly =>
         Head.Split("\r\nWarning:") is [_, var only] && only.Contains(" are created only at ", StringComparison.Ordinal);
@@ -33,4 +36,8 @@ internal sealed record Asked(string Head, string Body)
     public string? Field(string name) =>
         Head.Split("\r\n").Skip(1).FirstOrDefault(line => line.StartsWith(name + ":", StringComparison.OrdinalIgnoreCase))
             ?[(name.Length + 1)..].Trim();
+
+    /// <summary>Asserts that this is an error of Cheops of a type, in any application's JSON, and that it names each part.</summary>
+    public void AssertProblem(string type, params string[] parts) =>
+        Wording.AssertNames(Content, [$"\"urn:cheops:problem:{type}\"", .. parts]);
 }

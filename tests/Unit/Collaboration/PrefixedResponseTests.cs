@@ -160,7 +160,7 @@ public sealed class PrefixedResponseTests : IAsyncLifetime
         };
         var error = await sites["Site1"].AskAsync("kube", "GET", target, headers);
         var message = (string)JsonNode.Parse(error.Content)!["message"]!;
-        Assert.Contains("no site has the labels region=x", message, StringComparison.Ordinal);
+        error.AssertProblem("scope-not-possible", "region=x");
         Assert.Equal(warns, error.Head.Contains($"Warning: 299 Site1 \"{message}\"", StringComparison.Ordinal));
     }
 

@@ -59,7 +59,7 @@ public sealed class DataDirectoryTests : IDisposable
     {
         using var first = DataDirectory.Open(Path_);
         var error = Assert.Throws<IOException>(() => DataDirectory.Open(Path_));
-        Assert.Contains("in use by another agent", error.Message, StringComparison.Ordinal);
+        Wording.AssertNames(error.Message, Path_, "in use", "CHEOPS_DATA");
     }
 
     [Theory]

@@ -68,11 +68,11 @@ public sealed class NamedPeersTests : IDisposable
             return Task.CompletedTask;
         });
         Assert.Equal((false, true), (named.IsUnproven("Site2"), named.IsUnproven("Site3")));
-        Assert.Contains("in CHEOPS_PEERS has no effect: remove the entry", Assert.Single(_log), StringComparison.Ordinal);
+        Wording.AssertNames(Assert.Single(_log), "Site2", "CHEOPS_PEERS", "invited");
     }
 
     [Theory]
-    [InlineData("member", "Site2", "is an invited site")]
+    [InlineData("member", "Site2", "invited")]
     [InlineData("member", "SITE2", "was proven once")]
     [InlineData("removed", "Site2", "was proven once")]
     [InlineData("left", "Site2", "was proven once")]

@@ -81,7 +81,7 @@ public sealed class ProblemTests
     {
         var json = JsonDocument.Parse(new StatusErrors().Write(Refused)).RootElement;
         Assert.Equal(("Status", "v1", "Failure", 409), (json.GetProperty("kind").GetString(), json.GetProperty("apiVersion").GetString(), json.GetProperty("status").GetString(), json.GetProperty("code").GetInt32()));
-        Assert.Equal("The scope cannot be executed: no site 'Site9'", json.GetProperty("message").GetString());
+        Assert.Equal($"{Refused.Title}: no site 'Site9'", json.GetProperty("message").GetString());
         Assert.Equal(("plan", "Site1", "UnknownSite"), (json.GetProperty("stage").GetString(), json.GetProperty("site").GetString(), json.GetProperty("cause").GetString()));
         Assert.Equal(json.EnumerateObject().Count(), json.EnumerateObject().Select(member => member.Name).Distinct().Count());
     }
@@ -107,7 +107,7 @@ public sealed class ProblemTests
     {
         var document = JsonDocument.Parse(new OpenStackErrors().Write(Refused)).RootElement;
         var error = Assert.Single(document.EnumerateObject()).Value;
-        Assert.Equal((409, "The scope cannot be executed: no site 'Site9'"),
+        Assert.Equal((409, $"{Refused.Title}: no site 'Site9'"),
             (error.GetProperty("code").GetInt32(), error.GetProperty("message").GetString()));
         Assert.Equal(("urn:cheops:problem:scope-not-possible", "UnknownSite", 409), (error.GetProperty("type").GetString(), error.GetProperty("reason").GetString(), error.GetProperty("status").GetInt32()));
     }

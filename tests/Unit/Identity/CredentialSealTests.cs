@@ -94,8 +94,7 @@ public sealed class CredentialSealTests : IDisposable
     public void A_file_that_holds_no_key_is_told_and_left_alone()
     {
         File.WriteAllText(FileOf("damaged"), "none");
-        Assert.Contains("holds no usable key", Assert.Throws<IOException>(() => CredentialSeal.Open(FileOf("damaged"))).Message,
-            StringComparison.Ordinal);
+        Wording.AssertNames(Assert.Throws<IOException>(() => CredentialSeal.Open(FileOf("damaged"))).Message, FileOf("damaged"), "usable");
         Assert.Equal("none", File.ReadAllText(FileOf("damaged")));
     }
 }

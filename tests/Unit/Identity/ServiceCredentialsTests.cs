@@ -118,7 +118,7 @@ public sealed class ServiceCredentialsTests : IDisposable
         Write(OpenRc);
         _status = 401;
         var refused = await Assert.ThrowsAsync<IOException>(() => GetAsync());
-        Assert.Equal("no token: the identity service at http://127.0.1.1:5000 responded with 401", refused.Message);
+        Wording.AssertNames(refused.Message, "http://127.0.1.1:5000", "401");
         Assert.Equal(refused.Message, (await Assert.ThrowsAsync<IOException>(() => GetAsync())).Message);
         Assert.Single(_asked);
         _status = 201;

@@ -32,7 +32,7 @@ public sealed class SiteSecretsTests : IDisposable
 
         var key = File.ReadAllBytes(_data.PathOf("sealing.key"));
         WriteOtherKey(ECCurve.NamedCurves.nistP256);
-        Assert.Contains($"create the credential from {_data.Path}", Refusal(_credentials), StringComparison.Ordinal);
+        Wording.AssertNames(Refusal(_credentials), "create", _data.Path);
         Assert.Equal(key, File.ReadAllBytes(_data.PathOf("sealing.key")));
 
         File.WriteAllBytes(Credential, key);
@@ -44,9 +44,9 @@ public sealed class SiteSecretsTests : IDisposable
         former.ReadExactly(left);
         Assert.Equal(new byte[key.Length], left);
 
-        Assert.Contains("which the agent did not get", Refusal(null), StringComparison.Ordinal);
+        Assert.Contains("did not get", Refusal(null), StringComparison.Ordinal);
         WriteOtherKey(ECCurve.NamedCurves.nistP256);
-        Assert.Contains("load the previous credential", Refusal(_credentials), StringComparison.Ordinal);
+        Assert.Contains("previous credential", Refusal(_credentials), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -63,11 +63,11 @@ public sealed class SiteSecretsTests : IDisposable
         foreach (var text in (string[])["", "password\n", "-----BEGIN CERTIFICATE-----\n"])
         {
             File.WriteAllText(Credential, text);
-            Assert.Contains("holds no P-256 private key", Refusal(_credentials), StringComparison.Ordinal);
+            Assert.Contains("P-256", Refusal(_credentials), StringComparison.Ordinal);
         }
 
         WriteOtherKey(ECCurve.NamedCurves.nistP384);
-        Assert.Contains("holds no P-256 private key", Refusal(_credentials), StringComparison.Ordinal);
+        Assert.Contains("P-256", Refusal(_credentials), StringComparison.Ordinal);
 
         WriteOtherKey(ECCurve.NamedCurves.nistP256);
         using var secrets = new SiteSecrets(_data, _credentials);

@@ -95,7 +95,7 @@ public sealed class StandInFileTests : IDisposable
     }
 
     [Theory]
-    [InlineData("""{ "path": "/v1/me" }""", "'field' is missing")]
+    [InlineData("""{ "path": "/v1/me" }""", "'field'")]
     [InlineData("""{ "path": "v1/me", "field": "name" }""", "is not a path")]
     [InlineData("""{ "path": "/v1/{me}", "field": "name" }""", "is not a path")]
     [InlineData("""{ "path": "/v1/me?a=b", "field": "name" }""", "is not a path")]

@@ -88,7 +88,7 @@ public sealed class TokenUsersTests
     [InlineData(201, "<html>", "not a TokenReview")]
     [InlineData(201, """{"status":{"authenticated":true,"user":{}}}""", "not a TokenReview")]
     [InlineData(201, """{"status":{"authenticated":true,"user":{"username":""}}}""", "names no user")]
-    [InlineData(201, """{"status":{"authenticated":true,"user":{"username":"a\r\nX-Remote-User: b"}}}""", "cannot be carried")]
+    [InlineData(201, """{"status":{"authenticated":true,"user":{"username":"a\r\nX-Remote-User: b"}}}""", Wording.NotCarried)]
     [InlineData(201, """{"status":{"authenticated":true,"user":{"username":"a","extra":{"b":["c\r\nX-Remote-User: b"]}}}}""",
         "cannot be sent in a header")]
     [InlineData(201, """{"status":{"authenticated":"yes"}}""", "not a TokenReview")]

@@ -102,7 +102,7 @@ public sealed class WideUserTests : IAsyncLifetime
     {
         var refused = await AskAsync(new(name, [group]), "GET", Maps, "");
         Assert.Contains(" 401 ", refused.FirstLine, StringComparison.Ordinal);
-        Assert.Contains("cannot be carried", refused.Content, StringComparison.Ordinal);
+        Assert.Contains(Wording.NotCarried, refused.Content, StringComparison.Ordinal);
         Assert.Empty(Seen);
         Assert.Null(StreamHead.Decode(new StreamHead { Service = "kube", User = name, Groups = [group] }.Encode().Span));
     }

@@ -47,8 +47,8 @@ public sealed class AdminsTests : IAsyncLifetime
         Assert.Equal("Site2 Site3", _sites.Of("Site1").Peers);
         Assert.DoesNotContain(_sites.Of("Site1").Occasional, site => site.Name == "Site4");
         Assert.DoesNotContain(first.Key, newcomer.Certificates.Keys);
-        Assert.Contains("invited by Site3, whose invitations are not accepted", ReasonAt("Site1", "Site4"), StringComparison.Ordinal);
-        Assert.Contains("Add the inviter to CHEOPS_ADMINS at Site1", ReasonAt("Site4", "Site1"), StringComparison.Ordinal);
+        Wording.AssertNames(ReasonAt("Site1", "Site4"), "invited by Site3");
+        Wording.AssertNames(ReasonAt("Site4", "Site1"), "CHEOPS_ADMINS at Site1", "cheops invite Site4");
         Assert.Single(_sites.Of("Site1").Log, line => line.StartsWith("Site4: not linked here", StringComparison.Ordinal));
         Assert.DoesNotContain("Site4", _sites.Of("Site1").Proven);
         await Assert.ThrowsAsync<IOException>(async () => await _sites["Site1"].Identities.OfAsync("Site4", calls: false));
@@ -92,8 +92,8 @@ public sealed class AdminsTests : IAsyncLifetime
         Assert.Empty(_sites["Site1"].Gone);
         foreach (var site in (string[])["Site1", "Site2"])
         {
-            Assert.Contains("its removal by Site3 is not accepted here", ReasonAt(site, "Site2"), StringComparison.Ordinal);
-            Assert.Single(_sites.Of(site).Log, line => line.Contains("is not accepted here", StringComparison.Ordinal));
+            Wording.AssertNames(ReasonAt(site, "Site2"), "removal by Site3", "CHEOPS_ADMINS");
+            Assert.Single(_sites.Of(site).Log, line => line.Contains(ReasonAt(site, "Site2"), StringComparison.Ordinal));
         }
 
         // Neither a newcomer with the defaults nor a return to them carries it out.
@@ -173,7 +173,7 @@ public sealed class AdminsTests : IAsyncLifetime
         await StartAsync(hidden: "Site3");
         var request = new EntryWriter().Text("Site4").Number(60_000).Byte(0).Written;
         JoinTalk.ReadGreeting((await _sites.Of("Site3").CallAsync("Site1", MemberCalls.InvitePath, request)).Body, out var refusal);
-        Assert.Contains("Site1 does not accept invitations by Site3", refusal, StringComparison.Ordinal);
+        Assert.Matches("Site1 .*Site3 .*CHEOPS_ADMINS", refusal);
         var (line, late) = (await _sites["Site3"].InviteAsync("Site4", Hour, []), await _sites["Site3"].InviteAsync("Site5", Hour, []));
         Assert.Equal("Site2", Assert.Single(line.All).Inviter);
         await _sites.Of("Site2").RestartAsync();
@@ -184,7 +184,7 @@ public sealed class AdminsTests : IAsyncLifetime
 
         _sites.Of("Site2").Policy = Admins("Site1");
         var refused = await Assert.ThrowsAsync<JoinException>(() => _sites.JoinAsync(late));
-        Assert.Contains("no longer accepts invitations", refused.Message, StringComparison.Ordinal);
+        Wording.AssertNames(refused.Message, "no longer", "CHEOPS_ADMINS");
     }
 
     [Fact]

@@ -50,7 +50,7 @@ public sealed class FewMembersTests
         Assert.Null(sites["Site2"].State);
         Assert.Superset(new HashSet<string> { "Site1", "Site3" }, sites.Of("Site2").Proven);
         await sites.UntilAsync("it is marked", () => sites["Site1"].Gone.Contains("Site2"));
-        Assert.Contains("no other site can be notified", (await Assert.ThrowsAsync<JoinException>(
+        Assert.Contains("--force", (await Assert.ThrowsAsync<JoinException>(
             () => sites["Site3"].LeaveAsync(evenIfAlone: false))).Message, StringComparison.Ordinal);
     }
 
@@ -75,7 +75,7 @@ public sealed class FewMembersTests
 
         sites.Away.UnionWith(["Site1", "Site2"]);
         var refused = await Assert.ThrowsAsync<JoinException>(() => sites["Site3"].InviteAsync("Site5", TimeSpan.FromHours(1), []));
-        Assert.Contains("no site that accepts connections is up", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("accepts connections", refused.Message, StringComparison.Ordinal);
         Assert.Empty(sites["Site3"].State!.Invitations);
     }
 
@@ -115,7 +115,7 @@ public sealed class FewMembersTests
             () => sites["Site1"].InviteAsync("Site3", TimeSpan.FromHours(1), [], again: true))).Message, StringComparison.Ordinal);
         var line = await sites["Site1"].InviteAsync("Site2", TimeSpan.FromHours(1), [], again: true);
         Assert.Null(JoinTalk.ReadWelcome(await sites["Site1"].AnswerNewcomerAsync(line.Id, JoinTalk.Enter, Known.Entry(0, "Site2").Written), out var refusal));
-        Assert.Contains("this is another machine", refusal, StringComparison.Ordinal);
+        Wording.AssertNames(refusal, "another machine", "cheops sites remove Site2");
         var known = sites["Site2"].State!.Own;
         var welcome = JoinTalk.ReadWelcome(await sites["Site1"].AnswerNewcomerAsync(line.Id, JoinTalk.Enter, known.Written), out refusal);
         Assert.True(welcome?.Certificates.Any(one => one.By == line.InviterKey), refusal);

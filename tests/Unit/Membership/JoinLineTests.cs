@@ -70,5 +70,5 @@ public sealed class JoinLineTests
 
     [Fact]
     public void It_is_for_one_name() =>
-        Assert.Contains("is for Site2, but this site is called Site3", Line.MistakeFor("Site3"), StringComparison.Ordinal);
+        Assert.Matches("Site2.*Site3", Line.MistakeFor("Site3"));
 }

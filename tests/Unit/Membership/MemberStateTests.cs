@@ -114,7 +114,7 @@ public sealed class MemberStateTests
     [InlineData("everywhere", "keyword in scopes")]
     [InlineData("2nd", "a letter followed by")]
     [InlineData("a..b", "Call it a.b")]
-    [InlineData("a.", "cannot be linked")]
+    [InlineData("a.", Wording.NotLinkable)]
     [InlineData("a_b.-c-", null)]
     public void Names_are_told_apart(string name, string? mistake)
     {

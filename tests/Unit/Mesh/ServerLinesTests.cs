@@ -115,7 +115,7 @@ public sealed class ServerLinesTests
 
         Assert.Null(Ends(1, "LINK_Site1", ofControl));
         Assert.Null(Ends(2, "BULK_Site1", ofBulk));
-        Assert.StartsWith("Site1 closes each connection at once", Ends(3, "LINK_Site1", ofControl), StringComparison.Ordinal);
+        Assert.Matches("^Site1 .*certificate.*cheops check", Ends(3, "LINK_Site1", ofControl));
     }
 
     [Fact]

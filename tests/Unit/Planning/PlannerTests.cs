@@ -82,8 +82,7 @@ public class PlannerTests
     [Fact]
     public void Everywhere_leaves_out_who_cannot_and_is_a_site_where_one_is_called_so()
     {
-        Assert.Equal("left out: glance at Site5 has version 3.0, but this site has 2.1. Both need the same major version",
-            Assert.Single(Plan("everywhere").Notes));
+        Wording.AssertNames(Assert.Single(Plan("everywhere").Notes), "left out", "glance at Site5", "3.0", "2.1");
         var named = Planner.Plan(new PlanRequest { Service = "glance", Scope = ScopeParserTests.Parse("everywhere") }, [.. Mesh, Sites.Of("everywhere", 9, "glance")]);
         Assert.Equal("everywhere", named.Plan?.ToString());
         Assert.Equal("a site is called everywhere: the scope means that one site, not all sites", Assert.Single(named.Notes));

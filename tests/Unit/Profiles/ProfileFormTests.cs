@@ -47,7 +47,7 @@ public class ProfileFormTests
     [InlineData("""{"collection":"/a/{name+}"}""", "needs 'about'")]
     [InlineData("""{"collection":"/a","item":"/a/{id+}"}""", "idChosenBy")]
     [InlineData("""{"collection":"/a","item":"/a/{id+}","idChosenBy":"client","actions":{"/x":"never"}}""", "no 'actions'")]
-    [InlineData("""{"collection":"/a","read":{"encoding":"base64"}}""", "'field' is missing")]
+    [InlineData("""{"collection":"/a","read":{"encoding":"base64"}}""", "'field'")]
     [InlineData("""{"collection":"/a","write":{"parameters":{"p":"P"}}}""", "go with")]
     [InlineData("""{"collection":"/a","write":"never"}""", "asRead, none")]
     [InlineData("""{"collection":"/a","listsIf":"recurse"}""", "a parameter")]

@@ -31,7 +31,7 @@ public sealed class RegistryProfileTests
 
     [Theory]
     [InlineData("""{"collection": "/a/{b+}/c/{d+}/e"}""", "'{d+}' is not a variable")]
-    [InlineData("""{"collection": "/a/{b+}/{c}/d"}""", "must mark where the variable ends")]
+    [InlineData("""{"collection": "/a/{b+}/{c}/d"}""", "literal segment")]
     [InlineData("""{"collection": "/a", "verbatim": "*/*"}""", "set idChosenBy: client")]
     [InlineData("""{"collection": "/a", "idChosenBy": "client", "verbatim": "json"}""", "is not a media type")]
     [InlineData("""{"collection": "/a", "upload": {"of": "r", "idParameter": "id"}}""", "'r' is not a verbatim kind")]

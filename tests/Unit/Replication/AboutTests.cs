@@ -134,7 +134,7 @@ public sealed class AboutTests : IAsyncLifetime
     [InlineData("\"about\": { \"item\": \"/nowhere/{id}\" }", "is not the item of any resource")]
     [InlineData("\"about\": { \"item\": \"note\" }", "is not the path of an item")]
     [InlineData("\"about\": { \"suffix\": \".txt\" }", "'item' is missing")]
-    [InlineData("\"readAt\": \"/public/{name}\"", "does not have the same variables")]
+    [InlineData("\"readAt\": \"/public/{name}\"", "variables")]
     public void A_mistake_is_reported(string member, string expected)
     {
         var text = $$"""{ "profile": "p", "services": { "s": { "resources": { "r": { "collection": "/r", {{member}} } } } } }""";

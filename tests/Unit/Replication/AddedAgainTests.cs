@@ -34,7 +34,7 @@ public sealed class AddedAgainTests : IAsyncLifetime
         Assert.Equal(202, (await _sites.TellAsync("Site4", MovingSites.SitesOf("web"), HttpMethod.Post, ("add", "Site2"))).Status);
         Assert.Equal("200", MovingSites.Status(await _sites.PutAsync("Site4", "web", "later")));
         await _sites.Sites.UntilAsync("the copy waits, and says why", () => Copies("Site2", SiteStep.Pending, (runner, one) => runner.WhyWaiting(one)).Any(
-            why => why?.Contains("in its former group, Site1 & Site2", StringComparison.Ordinal) == true));
+            why => why?.Contains("former group, Site1 & Site2", StringComparison.Ordinal) == true));
         Assert.DoesNotContain("later", _sites.PodsAt("Site2")["web"], StringComparison.Ordinal);
 
         _sites["Site2"].Fault = null;

@@ -35,8 +35,7 @@ public sealed class AdoptionTests : TwoClusters
         await StatusAsync("Site2", "POST", Maps, Json, ConfigMaps.Object("web", "another"));
         var refused = await AskAsync("Site1", "PATCH", Web, Both + Merge, """{"data":{"of":"now"}}""");
         Assert.Contains(" 409 ", refused.FirstLine, StringComparison.Ordinal);
-        Assert.Contains($"Site2 has a different web of its own (data.of). To adopt it, "
-            + $"run 'cheops replicants add-site {Web} Site2 --replace' at Site1", refused.Content, StringComparison.Ordinal);
+        refused.AssertProblem("other-thing-there", "data.of", $"'cheops replicants add-site {Web} Site2 --replace' at Site1");
         Assert.Equal(("one", "another"), Seen);
         Assert.Equal(409, (await TellAsync("sites", ("add", "Site2"))).Status);
 
@@ -94,7 +93,7 @@ public sealed class AdoptionTests : TwoClusters
         });
         var (status, told) = await TellAsync("sites", ("add", "Site2"));
         Assert.True(status == 200, told);
-        Assert.Matches($"Site2 may lack a recent change .*: run 'cheops replicants repair {Web}' at Site1",
+        Assert.Matches($"Site2 may lack .*'cheops replicants repair {Web}' at Site1",
             JsonNode.Parse(told)!["problem"]?.ToString());
         await Sites.UntilAsync("nothing is under way", () => Clusters.Keys.All(site => Sites[site].Replication!.Groups.All(runner => runner.Read(state => state.Open.All(one => !one.Sites.Any(one.IsOpenAt))))));
         Assert.Equal(("meanwhile", "one"), Seen);
@@ -128,7 +127,7 @@ public sealed class AdoptionTests : TwoClusters
         });
         var answer = await AskAsync("Site1", "PATCH", Web, Both + Merge, """{"data":{"more":"now"}}""");
         Assert.Contains(" 200 ", answer.FirstLine, StringComparison.Ordinal);
-        Assert.Matches($"Warning: 299 - \"Site2 may lack a recent change .*: run 'cheops replicants repair {Web}' at Site1", answer.Head);
+        Assert.Matches($"Warning: 299 - \"Site2 may lack .*'cheops replicants repair {Web}' at Site1", answer.Head);
         await QuietAsync();
         Assert.Equal(("now", "now"), (here.Of("web", "more"), Clusters["Site2"].Of("web", "more")));
     }
@@ -147,7 +146,7 @@ public sealed class AdoptionTests : TwoClusters
         await StatusAsync("Site1", "POST", Maps, Json, ConfigMaps.Object("web", "one", ""","ownerReferences":[{"uid":"u","controller":true}]"""));
         var answer = await AskAsync("Site1", "PATCH", Web, Both + Merge, """{"data":{"of":"now"}}""");
         Assert.Contains(" 200 ", answer.FirstLine, StringComparison.Ordinal);
-        Assert.Contains("Warning: 299 - \"web belongs to Site1 alone, since it has metadata.ownerReferences[].controller=true\"", answer.Head, StringComparison.Ordinal);
+        Wording.AssertNames(answer.Warnings, "web", "Site1 alone", "metadata.ownerReferences[].controller=true");
         var (status, told) = await TellAsync("sites", ("add", "Site2"));
         Assert.Equal(409, status);
         Assert.Contains("web belongs to Site1 alone", told, StringComparison.Ordinal);

@@ -102,7 +102,7 @@ public sealed class ChangeMeaningTests : TwoClusters
     {
         await CreateAsync("&");
         var told = await PatchAsync("Site2", $"[{NewImage}]");
-        Assert.Contains("the replica lacks the element that /spec/containers/0/image means at Site2", told, StringComparison.Ordinal);
+        Assert.Matches("lacks .*/spec/containers/0/image .*Site2", told);
         await HaveAsync("2 web=shop:1", "9 proxy=shop:2 web=shop:1");
     }
 

@@ -12,6 +12,8 @@ namespace Cheops.Tests.Unit.Replication;
 /// <summary>As whom an operation goes on whose user's token a service does not take any more: never as more than this site gives that user.</summary>
 public sealed class CredentialFallbackTests
 {
+    private const string TooOld = "too long ago";
+
     private static readonly DateTimeOffset Expiry = new(2030, 1, 1, 12, 0, 0, TimeSpan.Zero);
 
     private readonly FakeTimeProvider _time = new(Expiry + TimeSpan.FromMinutes(5));
@@ -55,7 +57,7 @@ public sealed class CredentialFallbackTests
     {
         Assert.Equal("X-Auth-Token: expired;X-Service-Token: own;", await FindAsync());
         _time.Advance(TimeSpan.FromMinutes(26));
-        Assert.Contains("too long ago", await FindAsync(), StringComparison.Ordinal);
+        Assert.Contains(TooOld, await FindAsync(), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -70,7 +72,7 @@ public sealed class CredentialFallbackTests
     public async Task It_goes_on_when_the_same_user_asks_again_for_the_same_project()
     {
         _time.Advance(TimeSpan.FromHours(5));
-        Assert.Contains("too long ago", await FindAsync(later: ["of-another", "other-project"]), StringComparison.Ordinal);
+        Assert.Contains(TooOld, await FindAsync(later: ["of-another", "other-project"]), StringComparison.Ordinal);
         Assert.StartsWith("X-Auth-Token: fresh;", await FindAsync(later: ["of-another", "other-project", "fresh"]), StringComparison.Ordinal);
     }
 
@@ -80,7 +82,7 @@ public sealed class CredentialFallbackTests
         _time.Advance(TimeSpan.FromHours(5));
         Assert.Equal("X-Auth-Token: own;", await FindAsync(byPerson: true));
         Assert.Equal("X-Auth-Token: own-for-p;", await FindAsync(OperationOf(OperationKind.Create), byPerson: true));
-        Assert.Contains("would have the wrong owner", await FindAsync(OperationOf(OperationKind.Create), "withdrawn", byPerson: true),
+        Assert.Contains("wrong owner", await FindAsync(OperationOf(OperationKind.Create), "withdrawn", byPerson: true),
             StringComparison.Ordinal);
     }
 

@@ -57,7 +57,7 @@ public class DeclaredResultTests
     {
         await using var pair = await StartAsync(WithTask, asked => Respond(asked, atFirst), asked => Respond(asked, atSecond));
         var response = await pair.AskAsync("PUT", "/items/tea", Both + Json, "{}");
-        Assert.Equal((202, isWarned), (StatusOf(response), response.Head.Contains("its task may still fail", StringComparison.Ordinal)));
+        Assert.Equal((202, isWarned), (StatusOf(response), response.Head.Contains("may still fail", StringComparison.Ordinal)));
 
         static string Respond(Asked asked, int status) => IsPut(asked) ? Answer(202, """{"task":7}""")
             : asked.FirstLine.StartsWith("GET /tasks/7 ", StringComparison.Ordinal) ? Answer(status, """{"state":"done"}""")

@@ -56,7 +56,7 @@ public sealed partial class DividedRequestsTests
         _sites["Site3"].Services["kube"] = static _ => Task.FromResult<string?>(SimulatedSites.Answer(403, "no quota"));
         var large = Seven.Replace("}}", $",\"image\":\"{new string('x', 150_000)}\"}}}}", StringComparison.Ordinal);
         var answer = await _sites.WithTimeAsync(_sites[site].AskAsync("kube", "POST", Deployments, Json + "Scope: Site3 ; Site1 % Site2\r\n", large));
-        Assert.Contains("the request failed at Site3, so it was executed at Site1 % Site2", answer.ToString(), StringComparison.Ordinal);
+        Assert.Matches("failed at Site3.* Site1 % Site2", answer.Warnings);
         await HaveAsync("4 3 -");
         Assert.Equal(150_000, ImageAt("Site2")!.Length);
         await AskAsync(site, "PATCH", Web, Patch + "Scope: Site3 ; Site1 % Site2\r\n", Two);
@@ -103,7 +103,7 @@ public sealed partial class DividedRequestsTests
         await AskAsync("Site1", "POST", Deployments, Json + "Scope: Site1 & Site2\r\n", Seven);
         await _sites.UntilAsync("Site2 knows its replica", () => ReplicasAt("Site2", "web") == "7" && _sites["Site2"].Replication!.Index.Find(new Proto.Operations.ReplicantKey("kube", Deployments, "web")) is not null);
         var answer = await _sites.WithTimeAsync(_sites["Site3"].AskAsync("kube", "PATCH", Web, Patch + "Scope: Site2\r\n", Two));
-        Assert.Contains("web is at Site1 & Site2, but this request changes only Site2", answer.Field("Warning"), StringComparison.Ordinal);
+        Wording.AssertNames(answer.Warnings, "web", "Site1 & Site2", "only Site2");
     }
 
     [Fact]
@@ -111,7 +111,7 @@ public sealed partial class DividedRequestsTests
     {
         foreach (var site in Names[..2]) await AskAsync(site, "POST", Deployments, Json, Seven);
         var answer = await _sites.WithTimeAsync(_sites["Site3"].AskAsync("kube", "DELETE", Web, Json + "Scope: Site1 & Site2\r\n"));
-        Assert.Contains("of its own with that name. Nothing was deleted", answer.Content, StringComparison.Ordinal);
+        answer.AssertProblem("no-replica-here", "its own");
         await HaveAsync("7 7 -");
     }
 

@@ -157,7 +157,7 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
         var record = _sites["Site1"].Replication!.Index.Store.FindAll(_ => true).Single();
         var error = await Assert.ThrowsAsync<CommandException>(
             () => _sites.WithTimeAsync(DivideAsync(record, [new("Site1", 5), new("Site2", 1)], CancellationToken.None)));
-        Assert.Contains("Site2 has not applied its share", error.Message, StringComparison.Ordinal);
+        Wording.AssertNames(error.Message, "Site2", "share", "cheops operations");
     }
 
     private Task<Division> DivideAsync(ReplicantRecord record, ImmutableArray<Named> weights, CancellationToken cancellation)
@@ -451,8 +451,7 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
         var answer = await _sites.WithTimeAsync(_sites["Site2"].AskAsync("kube", "GET", Deployments, Json));
         Assert.InRange(_sites.Time.GetUtcNow() - begun, TimeSpan.FromSeconds(4), TimeSpan.FromSeconds(8));
         Assert.Equal([7, 7, 7], JsonNode.Parse(answer.Content)!["items"]!.AsArray().Select(one => Replicas(one!)));
-        Assert.Contains(
-            "the totals in this list omit Site1, which did not respond within 5 s", answer.Field("Warning"), StringComparison.Ordinal);
+        Wording.AssertNames(answer.Warnings, "totals", "omit Site1", "5 s");
 
         var seen = (string)JsonNode.Parse(answer.Content)!["metadata"]!["resourceVersion"]!;
         var watching = _sites["Site2"].AskAsync("kube", "GET", $"{Deployments}?watch=true&resourceVersion={seen}&timeoutSeconds=7", Json);

@@ -62,7 +62,7 @@ public sealed class FetchTests : IAsyncLifetime, IDisposable
     {
         _here.Capacity = BrokenAt;
         var error = await Assert.ThrowsAsync<IOException>(() => FetchAsync("Site2", "Site3"));
-        Assert.StartsWith("Site1 cannot store the body", error.Message, StringComparison.Ordinal);
+        Assert.StartsWith("Site1 cannot store", error.Message, StringComparison.Ordinal);
         Assert.Empty(_links["Site3"].Begun);
     }
 

@@ -29,7 +29,7 @@ public sealed class FormerSitesTests : IAsyncLifetime
         foreach (var answer in new[] { await _sites.PutAsync("Site2", "web", "new", Both), await _sites.CreateAsync("Site2", "web", Both), await _sites.AskAsync("Site2", "DELETE", $"{MovingSites.Pods}/web", Both) })
         {
             Assert.True(MovingSites.Status(answer) == "409", answer.ToString());
-            Assert.Contains("it is at Site1", answer.Body, StringComparison.Ordinal);
+            Assert.Matches("moved.* Site1", answer.Body);
             Assert.Contains("\"retrySafe\":true", answer.Body.Replace(" ", "", StringComparison.Ordinal), StringComparison.Ordinal);
         }
 
@@ -48,7 +48,7 @@ public sealed class FormerSitesTests : IAsyncLifetime
         await _sites.MoveAsync("Site3", "web", "add", "Site4");
         var answer = await _sites.PutAsync("Site2", "web", "new", Both);
         Assert.True(MovingSites.Status(answer) == "409", answer.ToString());
-        Assert.Contains("it is at Site3 & Site4", answer.Body, StringComparison.Ordinal);
+        Assert.Matches("moved.* Site3 & Site4", answer.Body);
         Assert.Empty(_sites.PodsAt("Site1").Keys.Concat(_sites.PodsAt("Site2").Keys));
     }
 

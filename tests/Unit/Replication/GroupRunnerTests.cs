@@ -329,8 +329,7 @@ public sealed class GroupRunnerTests(ITestOutputHelper output)
         Assert.Empty(runner.Read(state => state.AllHere().ToArray()));
         runner.ReleaseDrained();
         Assert.Single(runner.Read(state => state.Held));
-        Assert.Contains(
-            "and has lost its data of that group", runner.WhyWaiting(runner.Read(state => state.Open.Single())), StringComparison.Ordinal);
+        Wording.AssertNames(runner.WhyWaiting(runner.Read(state => state.Open.Single())), "lost its data", "cheops sites remove");
         all.Gone.Add("Site4");
         runner.ReleaseDrained();
         Assert.Single(runner.Read(state => state.AllHere().ToArray()));

@@ -16,7 +16,7 @@ namespace Cheops.Tests.Unit.Replication;
 public sealed class ItemPathTests : IAsyncLifetime
 {
     private const string Both = "Site1 & Site2";
-    private const string NotAll = $"does not reach all of its sites. Give it the scope {Both}";
+    private const string NotAll = $"all of its sites. Give it the scope {Both}";
     private const string Issues = "/projects/plant/issues";
 
     private const string Profile = """
@@ -252,7 +252,7 @@ public sealed class ItemPathTests : IAsyncLifetime
         Assert.Contains("at Site2", (await CreateAsync(Issues, "shared")).Field("Warning"), StringComparison.Ordinal);
         _two.Add(Issues, "own");
         var deleted = await AskAsync("Site1", "DELETE", $"{Issues}/1");
-        Assert.Contains("at Site2: refused there (409): the path of the replica", deleted.Field("Warning"), StringComparison.Ordinal);
+        Wording.AssertNames(deleted.Warnings, "at Site2: refused", "409", "path");
         Assert.Contains("own", _two.Titles);
     }
 
@@ -359,7 +359,7 @@ public sealed class ItemPathTests : IAsyncLifetime
         _two.IsBusy = static _ => false;
         await _sites.PassAsync(20_000);
         var late = await CreateAsync("/repos/ada/tea/tickets", "late", scope: "");
-        Assert.Contains("Site2 has no replica of the parent", late.Field("Warning"), StringComparison.Ordinal);
+        Wording.AssertNames(late.Warnings, "Site2", "no replica", "parent");
         AssertTitles(["early", "late", "tea"], ["tea"]);
     }
 
@@ -491,7 +491,7 @@ public sealed class ItemPathTests : IAsyncLifetime
         _one.Add("/products", "own");
         _one.Route = path => path switch { "/products/tea" => "/products/1", "/products/own" => "/products/2", _ => path };
 
-        AssertHas("its recorded path is /products/", (await AskAsync("Site1", "DELETE", "/products/tea", status: 422)).Content);
+        (await AskAsync("Site1", "DELETE", "/products/tea", status: 422)).AssertProblem("not-replicable", "recorded path", "/products/");
         await AskAsync("Site1", "DELETE", "/products/own");
         AssertTitles(["tea"], ["tea"]);
     }
@@ -502,7 +502,7 @@ public sealed class ItemPathTests : IAsyncLifetime
         await CreateAsync("/items", "tea");
         _one.Items["/ITEMS/1"] = _one["tea"].DeepClone().AsObject();
 
-        AssertHas("may be another spelling of /items/1", (await AskAsync("Site1", "DELETE", "/ITEMS/1")).Field("Warning"));
+        AssertHas("spelling of /items/1", (await AskAsync("Site1", "DELETE", "/ITEMS/1")).Field("Warning"));
         AssertTitles(["tea"], ["tea"]);
     }
 
@@ -513,7 +513,7 @@ public sealed class ItemPathTests : IAsyncLifetime
         Set(tracker => (tracker.Created, tracker.CreatedStatus) = (_ => (new JsonObject { ["ok"] = true }, ""), 200));
 
         var made = await AskAsync("Site1", "POST", "/notes", Both, """{"title":"note"}""");
-        AssertHas("names no path, so later changes", made.Field("Warning"));
+        AssertHas("no path", made.Field("Warning"));
         AssertHas("\\\"collection\\\": \\\"/notes\\\"", made.Field("Warning"));
         Assert.Null((await AskAsync("Site1", "POST", $"/items/{tea}/stir", Both, """{"title":"once"}""")).Field("Warning"));
     }
@@ -528,7 +528,7 @@ public sealed class ItemPathTests : IAsyncLifetime
         await CreateAsync("/items", "tea");
 
         var warning = (await AskAsync("Site1", "POST", path, body: body, status: 201)).Field("Warning");
-        Assert.Equal(warns, warning?.Contains("/items has replicants, and this request reaches Site1", StringComparison.Ordinal) == true);
+        Assert.Equal(warns, warning?.Contains("reaches Site1 alone", StringComparison.Ordinal) == true);
         Assert.Equal(2, _one.Items.Count);
     }
 
@@ -544,7 +544,7 @@ public sealed class ItemPathTests : IAsyncLifetime
         _sites["Site1"].Services[service] = _ => Task.FromResult<string?>(SimulatedSites.Answer(200, """{"updated":1}"""));
 
         var warning = (await AskAsync("Site1", method, $"{Issues}?state=open", body: """{"title":"all"}""")).Field("Warning");
-        Assert.Equal(warns, warning?.Contains("Send one request for each replicant", StringComparison.Ordinal) == true);
+        Assert.Equal(warns, warning?.Contains("each replicant", StringComparison.Ordinal) == true);
         Assert.DoesNotContain("profile", warning ?? "", StringComparison.Ordinal);
     }
 
@@ -598,7 +598,7 @@ public sealed class ItemPathTests : IAsyncLifetime
             LocalIds = record.LocalIds.SetItem("Site1", "2"),
         });
 
-        AssertHas("the profile does not describe its path", (await AskAsync("Site1", "DELETE", "/items/2", status: 422)).Content);
+        (await AskAsync("Site1", "DELETE", "/items/2", status: 422)).AssertProblem("not-replicable", "does not describe");
     }
 
     // Makes Site1's one record look like one from the time without a profile.

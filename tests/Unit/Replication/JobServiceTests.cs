@@ -8,6 +8,7 @@ namespace Cheops.Tests.Unit.Replication;
 [InSimulatedTime]
 public class JobServiceTests
 {
+    private const string NotTranslated = "not translated";
     private const string Jobs = """
         "jobs": { "collection": "/jobs", "item": "/job/{id}", "id": "name", "idChosenBy": "client", "createdBy": "PUT",
           "siteSpecific": ["reads"] },
@@ -97,7 +98,7 @@ public class JobServiceTests
     {
         await using var pair = await StartAsync(Jobs, _first.Respond, _second.Respond);
         var response = await pair.AskAsync("PUT", "/jobs?namespace=prod", Both + Json, Job(1));
-        Assert.Contains("later changes are not replicated: with ?namespace", response.Head, StringComparison.Ordinal);
+        Wording.AssertNames(response.Warnings, "not replicated", "?namespace");
         await HaveAsync(pair, "prod/web=1", "prod/web=1");
     }
 
@@ -161,7 +162,7 @@ public class JobServiceTests
     public async Task A_deletion_by_a_number_that_no_read_shows_gets_a_warning()
     {
         await using var pair = await StartWithJobAsync();
-        Assert.Contains("is not translated", (await pair.AskAsync("DELETE", "/job/web/hidden/7")).Head, StringComparison.Ordinal);
+        Assert.Contains(NotTranslated, (await pair.AskAsync("DELETE", "/job/web/hidden/7")).Head, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -171,7 +172,7 @@ public class JobServiceTests
     {
         await using var pair = await StartWithJobAsync();
         var response = await pair.AskAsync("PATCH", $"/job/web/notes/{note}", Json, """{"text":"tea"}""");
-        Assert.Equal((200, isWarned), (StatusOf(response), response.Head.Contains("is not translated", StringComparison.Ordinal)));
+        Assert.Equal((200, isWarned), (StatusOf(response), response.Head.Contains(NotTranslated, StringComparison.Ordinal)));
     }
 
     [Theory]
@@ -182,7 +183,7 @@ public class JobServiceTests
         await using var pair = await StartWithJobAsync();
         (_first.Note, _second.Note) = ("tea", atSecond);
         var response = await pair.AskAsync("GET", "/job/web/notes", "Scope: Site1 + Site2\r\n");
-        Assert.Equal((200, isWarned), (StatusOf(response), response.Head.Contains("this list is from one site", StringComparison.Ordinal)));
+        Assert.Equal((200, isWarned), (StatusOf(response), response.Head.Contains("one site only", StringComparison.Ordinal)));
     }
 
     [Theory]

@@ -49,7 +49,7 @@ public sealed class LargeResponseTests
         shops["Site1"].Bulk = Bulk;
         var made = await shops.AskAsync("Site1", "POST", "/v1/names", """{"name":"x"}""", All);
         Assert.Equal((502, "Site1=applied; Site2=applied; Site3=applied"), (Status(made), made.Field("Cheops-Replicas")));
-        Assert.Contains("has executed the request", made.Body, StringComparison.Ordinal);
+        made.AssertProblem("response-not-kept", "executed");
         Assert.Single(shops["Site1"].Changes);
     }
 

@@ -34,7 +34,7 @@ public sealed class LostWhileMovingTests : IAsyncLifetime
         _sites.Lose("Site2");
         await _sites.Sites.UntilAsync("Site1 has noted why it waits", () => _sites.Sites["Site1"].Replication!.Groups.Any(
             runner => runner.Read(state => state.Moving.ToArray()).Any(move => _sites.Sites["Site1"].Replication!.Mover.WhyWaiting(
-                runner, move).Contains("has not finished the earlier", StringComparison.Ordinal))));
+                runner, move).Contains("earlier operations", StringComparison.Ordinal))));
         var told = (await OperationsAsync("Site3")).Single(one => one.GetProperty("kind").GetString() == "move");
         Assert.StartsWith("Site1 completes the move", told.GetProperty("problem").GetString(), StringComparison.Ordinal);
         _sites["Site1"].Fault = null;
@@ -75,7 +75,7 @@ public sealed class LostWhileMovingTests : IAsyncLifetime
 
         // Who is only away may come back with it.
         if (isDecided)
-            Assert.All(Others, site => Assert.Contains("no site that is up has the body",
+            Assert.All(Others, site => Assert.Contains("no site that is up",
             _sites.Sites[site].Replication!.Groups.Select(runner => runner.Problem).Append("").Max(), StringComparison.Ordinal));
         await RemoveAsync("Site2", "Site1");
 
@@ -88,7 +88,7 @@ public sealed class LostWhileMovingTests : IAsyncLifetime
                 var there = operation.GetProperty("sites").GetProperty(site);
                 Assert.Equal("failed", there.GetProperty("step").GetString());
                 Assert.Contains(
-                    "no remaining site has the request's body", there.GetProperty("answer").GetString(), StringComparison.Ordinal);
+                    "no remaining site", there.GetProperty("answer").GetString(), StringComparison.Ordinal);
                 var (status, told) = await _sites.TellAsync("Site2", $"operations/{operation.GetProperty("id").GetString()}/skip", HttpMethod.Post, ("site", site));
                 Assert.True(status == 200, told.ToString());
             }

@@ -58,7 +58,7 @@ public sealed class NoOpWriteFilterTests : TwoClusters
         {
             var answer = await AskAsync("Site1", "PATCH", Web, Merge, ConfigMaps.Object("web", "next"));
             Assert.Equal("Site1=applied; Site2=pending", answer.Field("Cheops-Replicas"));
-            Assert.Contains("configmaps/web at Site2: still in progress there", answer.Field("Warning"), StringComparison.Ordinal);
+            Assert.Contains($"configmaps/web at Site2: {Wording.InProgress}", answer.Field("Warning"), StringComparison.Ordinal);
         }
 
         Assert.Equal(before, Operations);

@@ -123,7 +123,7 @@ public sealed class OrderBetweenGroupsTests : CommandedSites
         await StockAsync(products, shelves);
         var move = await MoveAsync();
         var deleted = await AskAsync(204, "Site1", "DELETE", Old);
-        Assert.Contains($"waits there for earlier changes: products/tea (operation {move})", deleted.Head, StringComparison.Ordinal);
+        Wording.AssertNames(deleted.Warnings, "waits", $"products/tea (operation {move})");
         await Sites.PassAsync(5000);
         Assert.Equal("old, kept", Seen);
         var shown = await CallAsync("Site2", HttpMethod.Get, "");

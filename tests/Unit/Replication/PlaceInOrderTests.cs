@@ -94,7 +94,7 @@ public sealed class PlaceInOrderTests : CommandedSites
     [InlineData("%")]
     public async Task A_put_that_is_queued_behind_a_deletion_is_refused_and_a_later_one_creates(string symbol)
     {
-        Assert.Contains("has just been deleted", (await PutBehindDeletionAsync(symbol, "Site2")).Content, StringComparison.Ordinal);
+        Assert.Contains("just been deleted", (await PutBehindDeletionAsync(symbol, "Site2")).Content, StringComparison.Ordinal);
         Assert.Equal("none, none", Seen(Tea, "shelf"));
 
         await AskAsync(201, "PUT", Tea, "{'shelf':'new','count':4}", "Site2");
@@ -177,7 +177,7 @@ public sealed class PlaceInOrderTests : CommandedSites
         await StockAsync(symbol, service);
         var move = await MoveAsync();
         var deleted = await AskAsync(204, "DELETE", Old);
-        Assert.Contains($"waits there for earlier changes: products/tea (operation {move})", deleted.Head, StringComparison.Ordinal);
+        Wording.AssertNames(deleted.Warnings, "waits", $"products/tea (operation {move})");
         await Sites.PassAsync(40_000);
         Assert.Equal("none, 1", Seen(Old, "height"));
 

@@ -76,9 +76,9 @@ public sealed class RefusedUserTests : RecordedSites
     }
 
     [Theory]
-    [InlineData("PATCH", "Bearer site", "failed", "hides the replica from this user")]
-    [InlineData("DELETE", "Bearer site", "failed", "hides the replica from this user")]
-    [InlineData("DELETE", "", "applied", "or still exists but is hidden from this user")]
+    [InlineData("PATCH", "Bearer site", "failed", "hides the replica")]
+    [InlineData("DELETE", "Bearer site", "failed", "hides the replica")]
+    [InlineData("DELETE", "", "applied", "is hidden")]
     public async Task A_following_site_that_hides_its_replica_is_warned_of(string method, string credential, string step, string warning)
     {
         var tag = await HideTagAtAsync("Site2", credential);

@@ -44,7 +44,7 @@ public sealed class RejoinedSiteTests
     [InlineData("&~")]
     public async Task An_empty_machine_warns_its_clients_until_it_knows_its_former_replicas(string by)
     {
-        const string Unknown = "Site2 was removed and is back without its data";
+        const string Unknown = "Site2 was removed and is back";
         await using var shops = await StartAsync();
         await shops.ChangeAsync("POST", "/v1/names", """{"name":"old","n":0}""", $"Site1 {by} Site2 {by} Site3");
         await shops.Sites.PassAsync(2_000);

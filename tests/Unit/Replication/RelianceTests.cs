@@ -119,7 +119,7 @@ public sealed class RelianceTests : IAsyncLifetime
     {
         _sites.EntryVersion = 7;
         var made = await AskAsync("Site1", "POST", "/orders", Borrowing, Order);
-        Assert.Contains("the agent of Site2 may be too old to pass the scope on", made.Head, StringComparison.Ordinal);
+        Wording.AssertNames(made.Warnings, "scope", "Upgrade Site2");
     }
 
     [Theory]
@@ -133,8 +133,7 @@ public sealed class RelianceTests : IAsyncLifetime
         Assert.Contains("orders/first at Site2 depends on items/pen", await DeletePenAsync(), StringComparison.Ordinal);
 
         var ofStranger = await DeletePenAsync("Authorization: stranger\r\n");
-        Assert.Contains(
-            "a resource at Site2 that could not be read with your credentials depends on items/pen", ofStranger, StringComparison.Ordinal);
+        Assert.Matches("at Site2 .*your credentials.* items/pen", ofStranger);
         Assert.DoesNotContain("first", ofStranger, StringComparison.Ordinal);
         Assert.DoesNotContain("Warning", await DeletePenAsync("Authorization: nobody\r\n"), StringComparison.Ordinal);
 

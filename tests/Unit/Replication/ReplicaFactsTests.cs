@@ -10,8 +10,6 @@ namespace Cheops.Tests.Unit.Replication;
 /// <summary>The warnings that follow from a decision, without any site.</summary>
 public sealed class ReplicaFactsTests
 {
-    private const string UnderWay = "orders/1 at B: still in progress there. Run 'cheops operations' at B to see the result";
-
     private static readonly SiteStatus[] Mesh =
         [new() { Name = "A", IsSelf = true, State = SiteState.Up }, new() { Name = "B", State = SiteState.Up }];
 
@@ -19,7 +17,11 @@ public sealed class ReplicaFactsTests
     public void The_repair_comes_first_then_the_group_then_the_sites()
     {
         var facts = FactsOf(Change(1, atMs: 0)) with { GroupWarnings = ["a conflict"], RepairWarning = "no copy" };
-        Assert.Equal(["no copy", "a conflict", UnderWay], TextsOf(facts));
+        Assert.Collection(
+            TextsOf(facts),
+            text => Assert.Equal("no copy", text),
+            text => Assert.Equal("a conflict", text),
+            text => Wording.AssertNames(text, "orders/1 at B", Wording.InProgress, "'cheops operations' at B"));
     }
 
     [Theory]

@@ -166,7 +166,7 @@ public sealed class ReplicaIdentityTests : CommandedSites
         await StartAsync("Site3");
         await Sites.PassAsync(20_000);
         Assert.Equal(("prod/tea=1", "prod/tea=8"), (_shops["Site2"].State, Third.State));
-        Assert.Contains("keeps its own resource", FailedAt("Site1").Single().ResultAt("Site3")!.Excerpt, StringComparison.Ordinal);
+        Wording.AssertNames(FailedAt("Site1").Single().ResultAt("Site3")!.Excerpt, "Site3", "its own", "tenant");
 
         Third.Items.Clear();
         await Sites.SayAsync("Site3", $"{ReplicationPaths.Operations}/{FailedAt("Site3").Single().Id}/retry");
@@ -338,7 +338,7 @@ public sealed class ReplicaIdentityTests : CommandedSites
         var response = await SendAsync("PATCH", "/v1/items", "X-Tenant: test\r\n", """{"name":"tea","price":8}""");
         Assert.DoesNotContain($"the replicant {Tea}", response.Head, StringComparison.Ordinal);
         response = await SendAsync("PATCH", "/v1/items", tenant, """{"name":"tea","price":9}""");
-        Assert.Contains($"the replicant {Tea} has changed in price", response.Head, StringComparison.Ordinal);
+        Assert.Matches($"the replicant {Tea} .*price", response.Warnings);
     }
 
     [Theory]

@@ -182,7 +182,7 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
 
     // Each of these made an entry that no site could read, its own among them.
     [Theory]
-    [InlineData("PUT", "1025", "the id in its path has more than 1024 bytes")]
+    [InlineData("PUT", "1025", "1024 bytes")]
     [InlineData("PUT", "%FF", "invalid UTF-8")]
     [InlineData("PUT", "a%00b", "control characters")]
     [InlineData("PUT", "%0Ab", "control characters")]
@@ -257,7 +257,7 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
     [Theory]
     [InlineData(
         "busy",
-        "299 - \"pods/kept at Site2: still in progress there. Run 'cheops operations' at Site2 to see the result\"",
+        $"299 - \"pods/kept at Site2: {Wording.InProgress}. Run 'cheops operations' at Site2 to see the result\"",
         "pending")]
     [InlineData("away", "299 - \"pods/kept at Site2: not applied yet: Site2 is down and gets the change when it is up\"", "pending")]
     [InlineData("refuses", "299 - \"pods/kept at Site2: refused there (409): pods \\\"kept\\\" already exists\"", "failed")]
@@ -282,13 +282,12 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
         _clusters["Site2"].Fault = WritesWith("x");
         await AskAsync("Site1", "PATCH", $"{Pods}/kept", Merge, """{"spec":{"x":1}}""");
         await _sites.UntilAsync("it waits",
-            () => _sites["Site2"].Warnings.Any(warning => warning.Contains("the service responded with 500", StringComparison.Ordinal)));
+            () => _sites["Site2"].Warnings.Any(warning => warning.Contains("with 500", StringComparison.Ordinal)));
 
         // The other site decides, and nobody waits.
         var answer = await AskInTimeAsync("Site2", "PATCH", $"{Pods}/kept", scope + Merge, """{"spec":{"x":2}}""");
         Assert.Equal(("200", "Site1=applied; Site2=pending"), (Status(answer), answer.Field("Cheops-Replicas")));
-        Assert.Equal("299 - \"pods/kept at Site2: waits there for an earlier change of this resource. "
-            + "Run 'cheops operations' at Site2 to see why\"", answer.Field("Warning"));
+        Wording.AssertNames(answer.Warnings, "pods/kept at Site2: waits", "this resource", "'cheops operations' at Site2");
         Assert.Equal("200", Status(await AskInTimeAsync("Site1", "PATCH", $"{Pods}/kept", Merge, """{"spec":{"x":3}}""")));
         _clusters["Site2"].Fault = null;
         await QuietAsync();
@@ -353,7 +352,7 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
         var large = $$$"""{"metadata":{"generateName":"web-"},"data":{"x":"{{{new string('x', 300_000)}}}"}}""";
         var answer = await AskAsync("Site1", "POST", Pods, Both + Json, large);
         Assert.Equal("422", Status(answer));
-        Assert.Contains("Give the resource a name", answer.Body, StringComparison.Ordinal);
+        answer.AssertProblem("not-replicable", "a name");
         Assert.Empty(Changes("Site1").Concat(Changes("Site2")));
     }
 
@@ -379,8 +378,8 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
 
     [Theory]
     [InlineData("POST", Pods + "/kept/eviction", "at one site only")]
-    [InlineData("DELETE", Pods, "a whole collection")]
-    [InlineData("POST", "/api/v1/nodes", "belong to their site")]
+    [InlineData("DELETE", Pods, "collection")]
+    [InlineData("POST", "/api/v1/nodes", "visibility: local")]
     public async Task What_cannot_be_replicated_is_refused_with_the_reason(string method, string target, string why)
     {
         await AskAsync("Site1", "POST", Pods, Both + Json, """{"metadata":{"name":"kept"}}""");
@@ -467,7 +466,7 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
         _own.Credential = "Basic somebody-else";
         await AskAsync("Site1", "POST", Pods, Both + Json + "Authorization: Basic user\r\n", Kept);
         await _sites.UntilAsync("it waits",
-            () => _sites["Site2"].Warnings.Any(warning => warning.Contains("refuses the user's credential", StringComparison.Ordinal)));
+            () => _sites["Site2"].Warnings.Any(warning => warning.Contains("user's credential", StringComparison.Ordinal)));
         Assert.Equal("200", Status(await AskAsync("Site1", "DELETE", $"{Pods}/kept", "Authorization: Basic user\r\n")));
         await QuietAsync();
         Assert.DoesNotContain(Changes("Site2"), one => one.Field("Authorization") == "Basic somebody-else");
@@ -482,7 +481,7 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
         _clusters["Site2"].Fault = WritesWith("webhooked");
         await AskAsync("Site1", "POST", Pods, Both + Json, """{"metadata":{"name":"webhooked"}}""");
         await _sites.UntilAsync("it waits",
-            () => _sites["Site2"].Warnings.Any(warning => warning.Contains("the service responded with 500", StringComparison.Ordinal)));
+            () => _sites["Site2"].Warnings.Any(warning => warning.Contains("with 500", StringComparison.Ordinal)));
         var (type, invalid) = ("Content-Type: application/json-patch+json\r\n", """[{"op":"remove","path":"/none"}]""");
         var begun = _sites.Time.GetTimestamp();
         Assert.Equal("422", Status(await AskAsync("Site2", "PATCH", $"{Pods}/kept", type, invalid)));
@@ -531,7 +530,7 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
         foreach (var name in (string[])["a", "b"])
             await AskAsync("Site1", "POST", Pods, Both + Json + "Authorization: Basic user\r\n", $$$"""{"metadata":{"name":"{{{name}}}"}}""");
         await QuietAsync();
-        Assert.Contains("Site2 has never announced its key", Assert.Single(_sites["Site1"].Warnings), StringComparison.Ordinal);
+        Assert.Contains($"Site2 {Wording.NoKeyYet}", Assert.Single(_sites["Site1"].Warnings), StringComparison.Ordinal);
     }
 
     [Fact]

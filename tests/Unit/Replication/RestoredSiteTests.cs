@@ -102,7 +102,7 @@ public sealed class RestoredSiteTests
         await RestoreAroundAsync(shops, () => shops.ChangeAsync("DELETE", X));
 
         var lapse = shops.Sites["Site1"].Replication!.Protocol.Groups.Single().Open(operation => operation.IsLapse).Single();
-        Assert.Contains($"{X} may exist there again", lapse.ResultAt("Site3")!.Excerpt, StringComparison.Ordinal);
+        Assert.Contains($"{X} may exist", lapse.ResultAt("Site3")!.Excerpt, StringComparison.Ordinal);
     }
 
     [Theory]

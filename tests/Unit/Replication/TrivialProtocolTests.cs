@@ -122,7 +122,7 @@ public sealed class TrivialProtocolTests : RecordedSites
         await Sites.PassAsync(5000);
 
         Assert.Equal(("200", "Site1=applied; Site2=applied; Site3=pending"), (StatusOf(response), response.Field("Cheops-Replicas")));
-        Assert.Contains("at Site3: waits there for an earlier change", response.Field("Warning"), StringComparison.Ordinal);
+        Assert.Contains("at Site3: waits", response.Field("Warning"), StringComparison.Ordinal);
         Assert.Equal("101=coffee | 201=coffee | ", Held());
 
         Sites["Site3"].Services["shop"] = At("Site3").RespondAsync;

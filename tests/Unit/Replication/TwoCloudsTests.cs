@@ -117,7 +117,7 @@ public sealed class TwoCloudsTests : IAsyncLifetime
         {
             var refused = await AskAsync("Site1", "nova", "POST", "/v2.1/flavors", body, Both);
             Assert.Contains(" 409 ", refused.FirstLine, StringComparison.Ordinal);
-            Assert.Contains($"Site2 has another resource of that name: {theirs}", refused.Content, StringComparison.Ordinal);
+            refused.AssertProblem("refused-at-a-site", "Site2", $"name: {theirs}");
             Assert.Empty(_clouds["Site1"].Of("flavors"));
         }
 

@@ -226,7 +226,7 @@ public sealed class VerbatimTests : IAsyncLifetime
     {
         Assert.Equal(status, Status(answer));
         Assert.Contains(reason, answer.Content, StringComparison.Ordinal);
-        Assert.Contains("profile lacks a kind with 'upload'", answer.Content, StringComparison.Ordinal);
+        Wording.AssertNames(answer.Content, "profile", "'upload'", "'verbatim'");
     }
 
     private static string Status(Asked answer) => answer.FirstLine.Split(' ').ElementAtOrDefault(1) ?? "";

@@ -28,7 +28,7 @@ public sealed class MirrorCreatorTests : GuardedSites
         Sites["Site2"].MayCreate = static asked => UserOf(asked) == "admin";
         if (isAway) Sites.Down.Add("Site2");
         var made = await MakeAsync(user, headers);
-        Assert.Equal(!isAway, made.Head.Contains("not visible at Site2, where you may not create it", StringComparison.Ordinal));
+        Assert.Equal(!isAway, made.Warnings.Contains("Site2, where you may not", StringComparison.Ordinal));
         await KubeAsync("Site1", "admin", "PATCH", Web, Merge, """{"data":{"of":"two"}}""");
         Sites.Down.Clear();
         await Sites.PassAsync(10_000);

@@ -43,8 +43,8 @@ public sealed class NeededAccessTests
     [InlineData("CHEOPS_ALLOW", "Site2=read,", "is not SITE=write")]
     [InlineData("CHEOPS_ALLOW_SHOP", "*-edge=read", "is neither a site name nor")]
     [InlineData("CHEOPS_ALLOW", "a=read, a=write", "is named twice")]
-    [InlineData("CHEOPS_ALLOW", "a..b=read", "cannot be linked")]
-    [InlineData("CHEOPS_ADMINS", "a,b.", "cannot be linked")]
+    [InlineData("CHEOPS_ALLOW", "a..b=read", Wording.NotLinkable)]
+    [InlineData("CHEOPS_ADMINS", "a,b.", Wording.NotLinkable)]
     [InlineData("CHEOPS_FOREIGN_USERS", "prefix", "is neither same nor prefixed")]
     [InlineData("CHEOPS_ADMINS", "Site1 Site2", "is not a valid site name")]
     public void A_mistake_in_a_setting_is_told_by_its_variable(string variable, string value, string message)

@@ -23,7 +23,7 @@ public sealed class SharedStandInTests : TokenSites
 
     [Theory]
     [InlineData("Site1:alice", "lacks 'all'")]
-    [InlineData("Site1:bob all", "has no line for Site1:alice")]
+    [InlineData("Site1:bob all", $"{Wording.NoLineFor} Site1:alice")]
     public async Task Nobody_else_is_served_and_a_list_says_so(string line, string reason)
     {
         Users("Site2", line);

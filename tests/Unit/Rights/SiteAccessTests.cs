@@ -27,7 +27,7 @@ public sealed class SiteAccessTests : GuardedSites
             var response = await KubeAsync("Site2", "admin", method, target, AtFirst + headers, method == "PATCH" ? "{}" : "");
             Assert.Equal(status, StatusOf(response));
             if (status != 403) continue;
-            Assert.Contains("Site1 allows Site2 only to read kube: CHEOPS_ALLOW at Site1", response.Content, StringComparison.Ordinal);
+            response.AssertProblem("not-allowed", "Site2 only to read", "kube", "CHEOPS_ALLOW at Site1");
             Assert.Equal(hearsGrants ? 0 : 1, opened);
             Assert.Empty(Got("Site1"));
         }
@@ -38,7 +38,7 @@ public sealed class SiteAccessTests : GuardedSites
     {
         Set("Site1", "ALLOW_KUBE=Site3=write");
         var refused = await KubeAsync("Site2", "admin", "GET", Maps, AtFirst);
-        Assert.Contains("Site1 allows Site2 no access to kube: CHEOPS_ALLOW_KUBE at Site1", refused.Content, StringComparison.Ordinal);
+        refused.AssertProblem("not-allowed", "Site2 no access", "kube", "CHEOPS_ALLOW_KUBE at Site1");
         Assert.Equal(200, StatusOf(await ShopAsync("Site2", "admin", "PUT", Tea, AtFirst + Json, "{}")));
         Assert.Equal(200, StatusOf(await KubeAsync("Site3", "admin", "GET", Maps, AtFirst)));
     }
@@ -126,7 +126,7 @@ public sealed class SiteAccessTests : GuardedSites
         };
         var response = await Sites.WithTimeAsync(Sites["Site3"].AskAsync("items", "GET", "/x", "Scope: {items: Site2, shop: Site1}\r\n"));
         Assert.Equal(403, StatusOf(response));
-        Assert.Contains("Site1 allows Site3 no access to shop", response.Content, StringComparison.Ordinal);
+        response.AssertProblem("not-allowed", "Site3 no access", "shop", "at Site1");
         Assert.Empty(Got("Site1"));
     }
 
@@ -171,7 +171,7 @@ public sealed class SiteAccessTests : GuardedSites
 
         Set("Site1");
         Sites.Groups.CutOff("Site1", false);
-        Assert.Contains("changed the resource alone", await FailureAtAsync("Site1"), StringComparison.Ordinal);
+        Wording.AssertNames(await FailureAtAsync("Site1"), "alone", "'retry'", "'skip'");
         await Sites.PassAsync(60_000);
         Assert.Equal("mine", Clusters["Site1"].Of("web"));
     }

@@ -65,13 +65,13 @@ public sealed class StandInTests : TokenSites
     public async Task A_user_without_a_line_is_refused_a_create(string line)
     {
         Users("Site2", line + " all");
-        Has(await CreateAsync(), 403, "CHEOPS_USERS at Site2 has no line for Site1:alice");
+        Has(await CreateAsync(), 403, $"CHEOPS_USERS at Site2 {Wording.NoLineFor} Site1:alice");
         Assert.Null(PriceAt("Site1"));
         Assert.Empty(Got("Site2"));
     }
 
     [Theory]
-    [InlineData("&", "Site1:bob Authorization: Bearer Site2.bob", "has no line for Site1:alice")]
+    [InlineData("&", "Site1:bob Authorization: Bearer Site2.bob", $"{Wording.NoLineFor} Site1:alice")]
     [InlineData("&", "Site1:alice Authorization: Bearer expired", "credential for Site1:alice in CHEOPS_USERS at Site2 is refused")]
     [InlineData("&~", "Site1:bob Authorization: Bearer Site2.bob", "")]
     public async Task A_change_waits_until_the_file_is_mended(string replication, string file, string warning)

@@ -11,7 +11,7 @@ public sealed class UnknownTokenTests : TokenSites
     public async Task A_create_is_refused_with_the_site_and_the_setting(string replication, int unknown, int roundTripMs)
     {
         (Unknown, Sites.RoundTrip) = (unknown, TimeSpan.FromMilliseconds(roundTripMs));
-        Has(await CreateAsync($"Site1 {replication} Site2"), 403, "user-not-taken", "Site2 needs a line for the user in CHEOPS_USERS");
+        Has(await CreateAsync($"Site1 {replication} Site2"), 403, "user-not-taken", "Site2", "CHEOPS_USERS");
         Assert.Null(PriceAt("Site1"));
         Assert.DoesNotContain(Got("Site1"), asked => asked.FirstLine.Contains("/v1/me", StringComparison.Ordinal));
     }
@@ -68,7 +68,7 @@ public sealed class UnknownTokenTests : TokenSites
     [Fact]
     public async Task A_request_for_another_site_and_a_list_name_the_setting()
     {
-        Has(await SendAsync("Site2", $"POST {Things}", "{'name':'tea'}"), 401, "Site2 needs a line for the user in CHEOPS_USERS");
+        Has(await SendAsync("Site2", $"POST {Things}", "{'name':'tea'}"), 401, "Site2 needs", "CHEOPS_USERS");
         Has(await SendAsync("Site1 + Site2", $"GET {Things}"), 200, "omits Site2", "CHEOPS_USERS");
         Assert.Null((await SendAsync("Site2", $"GET {Things}", user: "")).Field("Warning"));
     }

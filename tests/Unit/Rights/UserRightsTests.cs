@@ -68,7 +68,7 @@ public sealed class UserRightsTests : GuardedSites
         var body = $$"""{"price":{{price}},"stock":10}""";
         var response = await ShopAsync("Site1", "ann", "PUT", Tea, Both + Json, body);
         Assert.Equal(200, StatusOf(response));
-        Assert.Contains(isHere ? "Site2 has refused the change" : "at Site2", response.Field("Warning"), StringComparison.Ordinal);
+        Assert.Contains(isHere ? "Site2 has refused" : "at Site2", response.Field("Warning"), StringComparison.Ordinal);
         await ShopAsync("Site1", "ann", "PUT", Tea, Both + Json, body);
 
         Assert.Equal(200, StatusOf(await ShopAsync("Site1", "admin", "DELETE", Tea)));
@@ -171,7 +171,7 @@ public sealed class UserRightsTests : GuardedSites
         Sites.Down.Add("Site2");
         Assert.Equal(201, StatusOf(await KubeAsync("Site1", "ann", "POST", Maps, Both + Json, body)));
         Sites.Down.Clear();
-        Assert.Contains("which the user may not change", await FailureAtAsync("Site2"), StringComparison.Ordinal);
+        Assert.Contains("may not change", await FailureAtAsync("Site2"), StringComparison.Ordinal);
         Assert.Equal(200, StatusOf(await KubeAsync("Site1", "admin", "DELETE", Web)));
         await Sites.PassAsync(30_000);
         Assert.Equal("one", Clusters["Site2"].Of("web"));

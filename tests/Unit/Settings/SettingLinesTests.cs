@@ -44,7 +44,7 @@ public sealed class SettingLinesTests
     [Theory]
     [InlineData("CHEOPS_ALLOW=*=none", "CHEOPS_ALLOW=*=write", "f:3: CHEOPS_ALLOW: this line has no effect, since the environment")]
     [InlineData("", "cheops_allow=*=none", "cheops_allow: nothing reads this variable of the environment; did you mean 'CHEOPS_ALLOW'?")]
-    [InlineData("CHEOPS_DRIFT_SHOP=off", "CHEOPS_DRIFT=repair", "CHEOPS_DRIFT: it has no effect")]
+    [InlineData("CHEOPS_DRIFT_SHOP=off", "CHEOPS_DRIFT=repair", "CHEOPS_DRIFT: it")]
     public void The_environment_is_held_against_the_file(string lines, string environment, string begins) =>
         Assert.StartsWith(begins, Assert.Single(Examine(lines, environment)).ToString(), StringComparison.Ordinal);
 
@@ -57,7 +57,7 @@ public sealed class SettingLinesTests
         Assert.Empty(Examine(lines, environment));
 
     [Theory]
-    [InlineData("CHEOPS_ALLOW_WEB=*=read", "f:3: CHEOPS_ALLOW_WEB: no service has the suffix")]
+    [InlineData("CHEOPS_ALLOW_WEB=*=read", "f:3: CHEOPS_ALLOW_WEB: no service")]
     [InlineData("CHEOPS_TLS_CERT_SHOP=/none/a\nCHEOPS_TLS_KEY_SHOP=/none/b", "f:3: CHEOPS_TLS_CERT: /none/a does not exist")]
     public void An_error_has_its_line(string lines, string begins) =>
         Assert.StartsWith(begins, Examine(lines).First(one => !one.IsWarning).ToString(), StringComparison.Ordinal);

@@ -179,16 +179,14 @@ public sealed class SettingsFilesTests : IDisposable
         Assert.Empty(SettingsFiles.Check(alone with { Site = "" }, [new SettingMistake("CHEOPS_SITE", "required")], _time, ""));
 
         var (bulk, bulkKey) = MakePair("mesh-bulk", Now.AddDays(1), "site1-bulk.cheops.internal");
-        Assert.Contains(
-            $"other sites refuse the certificate in {bulk}: no CA in {cert} has issued it", Check(alone), StringComparison.Ordinal);
+        Wording.AssertNames(Check(alone), $"certificate in {bulk}", $"CA in {cert}");
         var authorities = Write("ca.crt", File.ReadAllText(cert) + "\n" + File.ReadAllText(bulk));
         alone = alone with { Mesh = new MeshSettings { Tls = new MeshTlsSettings(cert, key, authorities) } };
         Assert.Equal("", Check(alone));
         File.Delete(bulkKey);
         Assert.Equal($"CHEOPS_MESH_KEY: {bulkKey} does not exist", Check(alone));
         File.Copy(key, bulkKey);
-        Assert.Contains(
-            $"CHEOPS_MESH_KEY: the key in {bulkKey} does not match the certificate in {bulk}", Check(alone), StringComparison.Ordinal);
+        Wording.AssertNames(Check(alone), $"CHEOPS_MESH_KEY: the key in {bulkKey}", "match", $"certificate in {bulk}");
         MakePair("mesh-bulk", Now.AddDays(-1), "site1.cheops.internal");
         Assert.Contains("is not for site1-bulk.cheops.internal", Check(alone), StringComparison.Ordinal);
         Assert.Contains($"the certificate in {bulk} expired", Check(alone), StringComparison.Ordinal);

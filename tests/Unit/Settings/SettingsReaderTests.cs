@@ -185,7 +185,7 @@ public sealed class SettingsReaderTests
         var listen = ("CHEOPS_MESH_LISTEN", "0.0.0.0:7422");
         var mistake = Assert.Single(Mistakes(listen, ("CHEOPS_PEERS", "Site2")));
         Assert.Equal("CHEOPS_MESH_LISTEN", mistake.Variable);
-        Assert.Contains("not a loopback address", mistake.Message, StringComparison.Ordinal);
+        Assert.Contains("loopback", mistake.Message, StringComparison.Ordinal);
         Assert.Equal(listen.Item2, Read(listen).Mesh.Listen!.ToString());
     }
 

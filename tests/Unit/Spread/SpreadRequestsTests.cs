@@ -158,7 +158,7 @@ public sealed class SpreadRequestsTests : IAsyncLifetime
         foreach (var name in Names) Says(name, "kube", name == "Site1" ? 404 : 200, $"\"{name}\"");
         var answer = await AskAsync("everywhere", $"{Pods}/web");
         Assert.Equal((200, "\"Site2\"", "Site2"), (Status(answer), answer.Body, answer.Field("Cheops-Site")));
-        Assert.Contains("Another one of the same name exists at Site3", answer.Field("Warning"), StringComparison.Ordinal);
+        Assert.Matches("Site2.*same name.* Site3", answer.Warnings);
         Says("Site1", "kube", 200, "\"Site1\"");
         Assert.Equal("\"Site1\"", (await AskAsync("everywhere", $"{Pods}/web")).Body);
     }
@@ -193,7 +193,7 @@ public sealed class SpreadRequestsTests : IAsyncLifetime
         _sites["Site2"].Services["kube"] = asked => Task.FromResult<string?>(Answer(asked.FirstLine.StartsWith("GET", StringComparison.Ordinal) ? 200 : 403, "{}"));
         answer = await AskAsync("everywhere", Pods, method: "DELETE");
         Assert.Equal(502, Status(answer));
-        Assert.Contains("executed at Site1, but not at Site2, whose service responded with 403", answer.Body, StringComparison.Ordinal);
+        answer.AssertProblem("partly-deleted", "executed at Site1", "not at Site2", "403");
     }
 
     [Fact]
@@ -203,8 +203,7 @@ public sealed class SpreadRequestsTests : IAsyncLifetime
         var answer = await AskAsync("Site2 % Site1", Pods, method: "POST", body: "{}");
         Assert.Equal(200, Status(answer));
         Assert.Equal("Site2", answer.Field("Cheops-Plan"));
-        Assert.Contains(
-            "the new resource is only at Site2, and is not visible at Site1", answer.Field("Warning"), StringComparison.Ordinal);
+        Wording.AssertNames(answer.Warnings, "only at Site2", "visible at Site1");
         Assert.Equal(["Site2"], Names.Where(name => _sites[name].Log.Count > 0));
     }
 

@@ -46,7 +46,7 @@ public class SocketOwnerDecisionTests
         using var second = _table.Visit(Begin("items: Site3"), "shop");
         var refused = Match("shop");
         Assert.Equal(MatchKind.Ambiguous, refused.Kind);
-        Assert.Contains("shop has requests of different scopes under way (items: Site2 | items: Site3)", refused.Detail, StringComparison.Ordinal);
+        Wording.AssertNames(refused.Detail, "shop", "(items: Site2 | items: Site3)", "'propagate'");
         Assert.Equal(MatchKind.None, _table.MatchCaller("shop", "keystone", TestProfiles.Set.For("keystone")).Kind);
     }
 

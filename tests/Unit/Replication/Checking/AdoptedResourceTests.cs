@@ -15,7 +15,7 @@ public sealed class AdoptedResourceTests : CheckedShops
     {
         var made = await CreateAsync(by);
         Assert.Contains(
-            Sites["Site2"].Warnings.Where(_ => by == "&~").Append(WarningsOf(made)),
+            Sites["Site2"].Warnings.Where(_ => by == "&~").Append(made.Warnings),
             warning => warning.Contains("Site2 had tea before", StringComparison.Ordinal));
         await SendAsync("PATCH", Tea, "{'price':8}");
         Assert.Equal("8 8 8", Prices());

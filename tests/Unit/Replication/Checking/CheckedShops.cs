@@ -53,7 +53,4 @@ public abstract class CheckedShops : CommandedSites
 
     private static string ProfileWith(string kind) =>
         $$"""{ "profile": "p", "services": { "shop": { "resources": { "resources": {{kind}} } } } }""";
-
-    private protected static string WarningsOf(Asked response) =>
-        string.Join('\n', response.Head.Split("\r\n").Where(line => line.StartsWith("Warning:", StringComparison.Ordinal)));
 }

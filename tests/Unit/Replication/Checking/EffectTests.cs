@@ -1,3 +1,5 @@
+using Cheops.Agent.Replication.Model;
+
 namespace Cheops.Tests.Unit.Replication.Checking;
 
 /// <summary>A change is applied at a site when it has had the same effect there as at the deciding site.</summary>
@@ -12,7 +14,7 @@ public sealed class EffectTests : CheckedShops
         At("Site2").Declines = true;
         var response = await SendAsync("PATCH", Tea, "{'price':8}");
         Assert.Contains("Site2=differs", response.Field("Cheops-Replicas"), StringComparison.Ordinal);
-        Assert.Contains("price", WarningsOf(response), StringComparison.Ordinal);
+        Assert.Contains("price", response.Warnings, StringComparison.Ordinal);
         await Sites.PassAsync(10_000);
         AssertFindings("Site2 wrong /items/tea price");
     }
@@ -52,7 +54,7 @@ public sealed class EffectTests : CheckedShops
         AtAll(shop => shop.MakesKeys = true);
         var response = await CreateAsync();
         Assert.Equal("Site1=applied; Site2=applied; Site3=applied", response.Field("Cheops-Replicas"));
-        Assert.Contains("its own key", WarningsOf(response), StringComparison.Ordinal);
+        Assert.Contains("its own key", response.Warnings, StringComparison.Ordinal);
         await Sites.PassAsync(RoundMs);
         AssertFindings("");
     }
@@ -106,10 +108,10 @@ public sealed class EffectTests : CheckedShops
         At("Site2").Items["tea"]["price"] = 9;
         await Sites.PassAsync(RoundMs);
         AssertFindings("Site2 wrong /items/tea data.price");
-        Assert.Contains("in a form that it does not accept", (await RepairAsync(Tea)).Told, StringComparison.Ordinal);
+        Assert.Contains(ReplicationProblems.OtherForm, (await RepairAsync(Tea)).Told, StringComparison.Ordinal);
         Assert.Equal("""{"price":9,"note":"green"}""", At("Site2").Items["tea"].ToJsonString());
 
-        Assert.Equal("", WarningsOf(await SendAsync("PUT", Tea, "{'price':7,'note':'green'}")));
+        Assert.Equal("", (await SendAsync("PUT", Tea, "{'price':7,'note':'green'}")).Warnings);
         await Sites.PassAsync(10_000);
         AssertFindings("");
     }

@@ -21,7 +21,7 @@ public sealed class ScopedBatchTests() : CheckedShops("""{ "collection": "/items
             return Task.FromResult<string?>(SimulatedSites.Answer(200, "{}"));
         };
         var response = await SendAsync("POST", "/items/_bulk", "[{'name':'tea','price':9}]", $"Scope: Site1 {by} Site2 {by} Site3\r\n");
-        Assert.Contains("at Site1, where the replicant /items/tea has changed in price", WarningsOf(response), StringComparison.Ordinal);
+        Assert.Matches("Site1.* /items/tea .*price", response.Warnings);
         await Sites.PassAsync(2 * RoundMs);
         AssertFindings("Site1 differs /items/tea price");
         Assert.Equal("9 7 7", Prices());

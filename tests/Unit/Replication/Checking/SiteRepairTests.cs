@@ -1,4 +1,5 @@
 using Cheops.Agent.Replication.Checking;
+using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Reconciliation;
 using Cheops.Agent.Settings;
 
@@ -117,7 +118,7 @@ public sealed class SiteRepairTests : CheckedShops
         await CreateAsync();
         At("Site2").Items.Clear();
         var (_, told) = await CommandAsync("mend", "site=Site2");
-        Assert.Contains("in a form that it does not accept", told, StringComparison.Ordinal);
+        Assert.Contains(ReplicationProblems.OtherForm, told, StringComparison.Ordinal);
         Assert.Contains(Tea, told, StringComparison.Ordinal);
         Assert.Empty(At("Site2").Items);
     }
@@ -131,7 +132,7 @@ public sealed class SiteRepairTests : CheckedShops
         await CreateAsync(path: $"{Tea}/leaves/green");
         AtAll(shop => shop.Wraps = true);
         At("Site2").Items.Clear();
-        Assert.Contains($"the resource belongs in {Tea}", (await CommandAsync("mend", "site=Site2")).Told, StringComparison.Ordinal);
+        Assert.Contains($"belongs in {Tea}", (await CommandAsync("mend", "site=Site2")).Told, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -62,7 +62,7 @@ public sealed class SweepTests : CheckedShops
         foreach (var text in (string[])["summary:one", "summary:two"])
         {
             var headers = $"Scope: Site1 {by} Site2 {by} Site3\r\nContent-Type: text/calendar\r\n";
-            Assert.Equal("", WarningsOf(await Sites.WithTimeAsync(Sites["Site1"].AskAsync("shop", "PUT", Tea, headers, text))));
+            Assert.Equal("", (await Sites.WithTimeAsync(Sites["Site1"].AskAsync("shop", "PUT", Tea, headers, text))).Warnings);
             await Sites.PassAsync(RoundMs);
             AssertFindings("");
         }
@@ -107,7 +107,7 @@ public sealed class SweepTests : CheckedShops
     {
         await CreateAsync();
         Sites["Site1"].Drift = DriftMode.Repair;
-        Assert.Contains("/items/tea", WarningsOf(await SendAsync("DELETE", "/trash/tea", headers: scope)), StringComparison.Ordinal);
+        Assert.Contains("/items/tea", (await SendAsync("DELETE", "/trash/tea", headers: scope)).Warnings, StringComparison.Ordinal);
         await Sites.PassAsync(2 * RoundMs);
         AssertFindings("Site1 differs /items/tea");
         Assert.Equal("- 7 7", Prices());
@@ -120,7 +120,7 @@ public sealed class SweepTests : CheckedShops
     {
         await CreateAsync(by);
         Sites["Site1"].Drift = DriftMode.Repair;
-        Assert.Contains("/items/tea", WarningsOf(await SendAsync("PATCH", "/prices/tea", "{'price':9}")), StringComparison.Ordinal);
+        Assert.Contains("/items/tea", (await SendAsync("PATCH", "/prices/tea", "{'price':9}")).Warnings, StringComparison.Ordinal);
         await SendAsync("PATCH", Tea, "{'note':'black'}");
         await Sites.PassAsync(2 * RoundMs);
         AssertFindings("Site1 differs /items/tea price");
@@ -159,7 +159,7 @@ public sealed class SweepTests : CheckedShops
         var all = string.Concat(names.Select(name => type == "application/xml" ? $"<Key>shelf/{name}</Key>" : $",{{'id':'{name}'}}"));
         var response = await Sites.WithTimeAsync(Sites["Site1"].AskAsync(
             "shop", method, path, $"Content-Type: {type}\r\n", body.Replace("*", all, StringComparison.Ordinal).Replace('\'', '"')));
-        Assert.Contains("is now missing. Only a request", WarningsOf(response), StringComparison.Ordinal);
+        Assert.Contains("is now missing. Only a request", response.Warnings, StringComparison.Ordinal);
         await Sites.PassAsync(2 * RoundMs);
         AssertFindings(string.Join("; ", names.Select(static name => $"Site1 differs /items/{name}").Order(StringComparer.Ordinal)));
         Assert.Empty(At("Site1").Items);
@@ -185,7 +185,7 @@ public sealed class SweepTests : CheckedShops
             body = $"{body.Length - 2:x}\r\n{body[..^2]}\r\n2\r\n{body[^2..]}\r\n0\r\n\r\n";
         var response = await Sites.WithTimeAsync(
             Sites["Site1"].AskAsync("shop", "POST", "/batch", $"Content-Type: {type}\r\n{framing}", body));
-        Assert.Contains("is now missing. Only a request", WarningsOf(response), StringComparison.Ordinal);
+        Assert.Contains("is now missing. Only a request", response.Warnings, StringComparison.Ordinal);
         await Sites.PassAsync(2 * RoundMs);
         AssertFindings("Site1 differs /items/tea");
         Assert.Equal("- 7 7", Prices());
@@ -288,10 +288,10 @@ public sealed class SweepTests : CheckedShops
         At("Site2").Items["tea"]["price"] = 9;
         await Sites.PassAsync(RoundMs);
         var read = await SendAsync("GET", Tea, headers: "Scope: Site1 & Site2 & Site3\r\n");
-        Assert.Contains("Site2", WarningsOf(read), StringComparison.Ordinal);
+        Assert.Contains("Site2", read.Warnings, StringComparison.Ordinal);
         Assert.Contains("\"price\":7", read.Content, StringComparison.Ordinal);
-        Assert.Equal("", WarningsOf(await SendAsync("GET", Tea)));
-        Assert.Contains("price", WarningsOf(await SendAsync("PATCH", Tea, "{'note':'black'}")), StringComparison.Ordinal);
+        Assert.Equal("", (await SendAsync("GET", Tea)).Warnings);
+        Assert.Contains("price", (await SendAsync("PATCH", Tea, "{'note':'black'}")).Warnings, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -6,6 +6,8 @@ namespace Cheops.Tests.Unit.Replication.Checking;
 /// <summary>A write without a scope meets a replica that its service shows, and that the agent does not know yet.</summary>
 public sealed class WritesBesideCreatesTests : CheckedShops
 {
+    private const string StillRunning = "still running";
+
     private readonly TaskCompletionSource _released = new();
 
     [Theory]
@@ -48,7 +50,7 @@ public sealed class WritesBesideCreatesTests : CheckedShops
         await CreateAsync(by);
         _released.SetResult();
 
-        Assert.Contains("Retry the request", WarningsOf(await Sites.WithTimeAsync(change)), StringComparison.Ordinal);
+        Assert.Contains("Retry the request", (await Sites.WithTimeAsync(change)).Warnings, StringComparison.Ordinal);
         await Sites.PassAsync(2 * RoundMs);
         AssertFindings("Site2 differs /items/tea price");
         Assert.Equal("7 9 7", Prices());
@@ -60,7 +62,7 @@ public sealed class WritesBesideCreatesTests : CheckedShops
         foreach (var site in Names) Sites[site].Services["shop"] = asked => RespondAsync(site, asked);
         var create = Sites["Site1"].AskAsync("shop", "POST", "/items", Json + "Scope: Site1 & Site2\r\n", """{"name":"tea","price":7}""");
         await Sites.PassAsync(1_000);
-        Assert.Contains("was still running", WarningsOf(await SendAsync("PATCH", Tea, "{'price':9}")), StringComparison.Ordinal);
+        Assert.Contains(StillRunning, (await SendAsync("PATCH", Tea, "{'price':9}")).Warnings, StringComparison.Ordinal);
         _released.SetResult();
         await Sites.WithTimeAsync(create);
     }
@@ -95,12 +97,12 @@ public sealed class WritesBesideCreatesTests : CheckedShops
         var create = CreateOrderAsync(by, async site =>
         {
             if (site != "Site2") return;
-            warnings = WarningsOf(await Sites[site].AskAsync("shop", "PATCH", $"/items/{OrderAt(site)}", Json, """{"price":9}"""));
+            warnings = (await Sites[site].AskAsync("shop", "PATCH", $"/items/{OrderAt(site)}", Json, """{"price":9}""")).Warnings;
         });
         await Sites.WithTimeAsync(create);
         await Sites.PassAsync(2 * RoundMs);
 
-        Assert.Contains("was still running", warnings, StringComparison.Ordinal);
+        Assert.Contains(StillRunning, warnings, StringComparison.Ordinal);
         Assert.Equal(9, (int)At("Site2").Items[OrderAt("Site2")]["price"]!);
     }
 
@@ -114,7 +116,7 @@ public sealed class WritesBesideCreatesTests : CheckedShops
         await Sites.PassAsync(500);
         _released.SetResult();
 
-        Assert.Equal("", WarningsOf(await Sites.WithTimeAsync(change)));
+        Assert.Equal("", (await Sites.WithTimeAsync(change)).Warnings);
         await Sites.WithTimeAsync(create);
     }
 

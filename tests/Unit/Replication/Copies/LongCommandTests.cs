@@ -40,7 +40,7 @@ public sealed class LongCommandTests : CommandedSites
     public async Task A_read_that_outlasts_the_limit_names_wait_and_succeeds_with_it()
     {
         _at["Site1"].DownloadMs = 55_000;
-        await FailsAsync(AddAsync(Image, "Site2"), "not copied or repaired. Retry with --wait", 503);
+        await FailsAsync(AddAsync(Image, "Site2"), "with --wait", 503);
         Assert.Empty(_at["Site2"].Items);
 
         var adding = await BeginAsync($"{Escaped}/sites", "add=Site2");

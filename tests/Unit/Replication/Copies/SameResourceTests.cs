@@ -21,8 +21,8 @@ public sealed class SameResourceTests
     }
 
     [Theory]
-    [InlineData("Site2 ; Site1", "where 1 may be another resource")]
-    [InlineData("Site1 + Site2", "may have its own 1")]
+    [InlineData("Site2 ; Site1", "1 may be another")]
+    [InlineData("Site1 + Site2", "its own 1")]
     public async Task A_change_by_number_warns_of_a_site_that_is_away(string scope, string warning)
     {
         await using var shops = await WithOwnNumbersAsync();

@@ -212,20 +212,20 @@ internal static class GuardCases
                 HasDefaultScope = true,
                 Except = [(Column.Divided, new(201, "", "Site1 +/v1/items/mate")), (Column.Fleet, new(201, "", "Site1 +/v1/items/mate"))],
             },
-        ["site's token"] = new($"PATCH {Tea} {Price}", new(422, "valid only at the site that issued it"))
+        ["site's token"] = new($"PATCH {Tea} {Price}", new(422, "siteTokens"))
         {
             Header = Session,
 
             // An edition has the user's name, and Site2 has no stand-in for it.
             Except = [(Column.Fleet, new(200, "follow in waves", $"Site1 ~{Tea}"))],
         },
-        ["site's token for a collection"] = new("DELETE /v1/items", new(422, "valid only at the site that issued it"))
+        ["site's token for a collection"] = new("DELETE /v1/items", new(422, "siteTokens"))
         {
             Header = Session,
             Scope = "",
             Except = [(Column.Fleet, NotItsScope)],
         },
-        ["site's token for a verbatim resource"] = new("PUT /v1/files/a {}", new(422, "valid only at the site that issued it"))
+        ["site's token for a verbatim resource"] = new("PUT /v1/files/a {}", new(422, "siteTokens"))
         {
             Header = Session,
             Except =
@@ -271,7 +271,7 @@ internal static class GuardCases
                 (Column.Fleet, new(200, null, "Site1 +/v1/files/a")),
             ],
         },
-        ["open task"] = new($"PATCH /v1/jobs/one {Price}", new(202, "its task may still fail", "Site1 ~/v1/jobs/one, Site2 ~/v1/jobs/one"))
+        ["open task"] = new($"PATCH /v1/jobs/one {Price}", new(202, "task may", "Site1 ~/v1/jobs/one, Site2 ~/v1/jobs/one"))
         {
             Given = """POST /v1/jobs {"name":"one","count":4}""",
         },

@@ -247,7 +247,7 @@ public sealed class HandoverTests : StockedSites
         await StallAsync("&~", 6);
         var open = Sites["Site2"].Replication!.Index.Handovers.All[0];
         var skipped = await Sites.WithTimeAsync(CallAsync("Site2", $"operations/{open.Handover.Id}/skip"));
-        Assert.Contains("can no longer be cancelled", skipped["detail"]!.ToString(), StringComparison.Ordinal);
+        Wording.AssertNames(skipped["detail"]!.ToString(), "cancelled", "cheops sites remove");
         await Sites.PassAsync(45_000);
         Assert.Equal(HandoverPhase.Bound, open.Phase);
     }

@@ -13,7 +13,7 @@ public sealed class ModeDriftTests : StockedSites
     {
         await CreateAsync(from);
         Shops[drifted]["tea"]["price"] = 7;
-        await FailsAsync(ModeAsync(to), "differs from the one at Site1 (price). Run ");
+        await FailsAsync(ModeAsync(to), $"{Simulation.Merging.MixedJudge.Differs} Site1 (price)");
         await Sites.PassAsync(2500);
         Assert.Equal($"{from} {from} {from}", Operators());
 

@@ -181,7 +181,7 @@ public sealed class DamageTests : MergingSites
         var scope = $"Site1 {joiner} Site2";
         var longest = $"/{new string('v', ReplicantKey.ReplicantPathSizeMax - "//things/a".Length)}/things/a";
         var refused = await AskAsync("PUT", $"/{new string('v', Bounds.TableKeySizeMax)}/things/a", scope);
-        Assert.Contains($"its path has more than {ReplicantKey.ReplicantPathSizeMax} bytes", refused.Content, StringComparison.Ordinal);
+        refused.AssertProblem("not-replicable", $"{ReplicantKey.ReplicantPathSizeMax} bytes");
         Assert.Empty(Stores["Site1"].Documents);
 
         Assert.Equal("201", await StatusAsync("PUT", longest, scope));
@@ -211,7 +211,7 @@ public sealed class DamageTests : MergingSites
 
         Assert.Equal("201", await StatusAsync("PUT", Other, "Site1 & Site2"));
         await Sites.UntilAsync("the other site follows", () => Stores["Site2"].Documents.ContainsKey(Other));
-        Assert.Contains(Incidents, one => one.Contains("the table of replicants refuses the record", StringComparison.Ordinal));
+        Assert.Contains(Incidents, one => one.Contains("refuses the record", StringComparison.Ordinal));
     }
 
     private DecodedOperation CreateIn(string collection) => new(RecordedCreateIn(collection), ProfileLoader.Combine([], out _));

@@ -84,7 +84,7 @@ public sealed class MergeRightsTests : MergingSites
         Sites.Unheard.Add("Site2");
         Sites["Site2"].Log.Clear();
         await SendAsync(1, "PUT", "{'a':1}", fields: Admin);
-        Assert.Contains("Site2 has never announced", Assert.Single(Sites["Site1"].Warnings), StringComparison.Ordinal);
+        Assert.Contains($"Site2 {Wording.NoKeyYet}", Assert.Single(Sites["Site1"].Warnings), StringComparison.Ordinal);
         Sites.Unheard.Clear();
         await LinkAsync((one, other) => isDirect || one == other || one == "Site3" || other == "Site3");
         var got = Assert.Single(Sites["Site2"].Log, one => one.Asked.Content.Length > 0).Asked;

@@ -253,7 +253,7 @@ public sealed class MergeRuleTests : MergingSites
         await LinkAsync();
         var scope = $"Scope: {string.Join(" && ", Names)}\r\n";
         var response = await Sites.WithTimeAsync(Sites["Site1"].AskAsync("items", "POST", "/v1/things/a/sell", scope, ""));
-        Assert.Contains("is not ordered with", response.Field("Warning"), StringComparison.Ordinal);
+        Wording.AssertNames(response.Warnings, "'&&'", "'&~'", "not ordered");
     }
 
     [Fact]
@@ -385,7 +385,7 @@ public sealed class MergeRuleTests : MergingSites
         await LinkAsync();
         Stores["Site1"].Documents[Item]["a"] = 2;
         var told = await ApiAsync("Site1", HttpMethod.Post, "conflicts/restore");
-        Assert.Contains("already has this value", told["failed"]![0]!["reason"]!.ToString(), StringComparison.Ordinal);
+        Assert.Contains("already has", told["failed"]![0]!["reason"]!.ToString(), StringComparison.Ordinal);
         Assert.Single(await ConflictsAsync("Site1"));
     }
 

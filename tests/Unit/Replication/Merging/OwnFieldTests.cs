@@ -211,7 +211,7 @@ public sealed class OwnFieldTests : MergingSites
     {
         await AskAsync(1, "PUT", "{'price':1,'stock':10,'tax':19}", "Site1 & Site2", 201);
         await AskAsync(1, "PATCH", "{'price':7,'tax':null}", Only);
-        Assert.Equal(isWarned, (await AskAsync(1, method, body, Only)).Head.Contains("has changed no field", StringComparison.Ordinal));
+        Assert.Equal(isWarned, (await AskAsync(1, method, body, Only)).Head.Contains(Wording.NoOwnField, StringComparison.Ordinal));
     }
 
     [Fact]
@@ -219,7 +219,7 @@ public sealed class OwnFieldTests : MergingSites
     {
         await AskAsync(1, "PUT", "{'price':1}", "Site1 & Site2", 201);
         Stores["Site2"].Refuses = static asked => asked.FirstLine.StartsWith("PATCH", StringComparison.Ordinal) ? 500 : 0;
-        Assert.DoesNotContain("no field", (await AskAsync(1, "PATCH", "{'price':7}", Only, 500)).Head, StringComparison.Ordinal);
+        Assert.DoesNotContain(Wording.NoOwnField, (await AskAsync(1, "PATCH", "{'price':7}", Only, 500)).Head, StringComparison.Ordinal);
     }
 
     private async Task DifferAsync(string symbol, string patch = "{'price':7}")

@@ -60,7 +60,7 @@ public sealed class ShelvedRecordTests : MergingSites
         var refused = await Sites.WithTimeAsync(Sites["Site1"].AskAsync(Service, "PATCH", Item, Json, """{"a":2}"""));
 
         Assert.StartsWith("HTTP/1.1 5", refused.FirstLine, StringComparison.Ordinal);
-        Assert.Contains("check the disk, and restart the agent", refused.Body, StringComparison.Ordinal);
+        Wording.AssertNames(refused.Content, "cannot be read", "disk", "restart");
         Assert.All(Names, name => Assert.Equal(1, (int)Stores[name].Documents[Item]["a"]!));
         await CrashAsync("Site1");
         await StartAsync("Site1");

@@ -114,7 +114,7 @@ public sealed class NeedsTests : ThreeClusters
         var told = await CreateAsync(Deep, Deployments, Deployment("""
             "volumes":[{"configMap":{"name":"settings"}},{"secret":{"secretName":"issued"}},{"persistentVolumeClaim":{"claimName":"data"}}]
             """));
-        Says("configmaps/settings is not copied to Site2, where it exists already", told);
+        Assert.Matches("configmaps/settings [^\n]*Site2[^\n]*exists already", told);
         Says("depends on secrets/issued, which Site2 lacks (not copied: a controller has written it", told);
         Says("depends on persistentvolumeclaims/data, which Site2 lacks. A volume's data are not copied", told);
         Assert.Equal("configmaps/settings deployments/web", ObjectsOf(Two));
@@ -246,7 +246,7 @@ public sealed class NeedsTests : ThreeClusters
              "spec":{"storageClassName":"local","accessModes":["ReadWriteOnce"]}}
             """);
         var told = await SendAsync(200, Deep, "PATCH", $"{Core}/persistentvolumeclaims/data", """{"status":{}}""");
-        Assert.True(isNamed == told.Contains("a copy would become the default there", StringComparison.Ordinal), told);
+        Assert.True(isNamed == told.Contains("become the default", StringComparison.Ordinal), told);
         Assert.Equal("persistentvolumeclaims/data", ObjectsOf(Two));
     }
 

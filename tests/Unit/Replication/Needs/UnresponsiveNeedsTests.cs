@@ -9,6 +9,7 @@ namespace Cheops.Tests.Unit.Replication.Needs;
 /// <summary>A service is slow, or fails, while a need is looked up. That says nothing about the need.</summary>
 public sealed class UnresponsiveNeedsTests : ThreeClusters
 {
+    private const string Unread = "could not be read";
     private const string Both = "Site1 & Site2";
     private const string Deep = $"deep({Both})";
     private const string Settings = """ "volumes":[{"configMap":{"name":"settings"}}] """;
@@ -82,7 +83,7 @@ public sealed class UnresponsiveNeedsTests : ThreeClusters
         One.Create($"{Core}/configmaps", Named("settings", """ "data":{"of":"one"} """));
         Two.Create($"{Core}/configmaps", Named("settings", """ "data":{"of":"two"} """));
         Delay("Site2", "/configmaps/settings", times: 1);
-        Says("is not copied to Site2, where it exists already", await CreateAsync(Deep, Deployments, Deployment(Settings)));
+        Says("exists already", await CreateAsync(Deep, Deployments, Deployment(Settings)));
     }
 
     [Theory]
@@ -94,7 +95,7 @@ public sealed class UnresponsiveNeedsTests : ThreeClusters
         One.Create($"{Core}/configmaps", Named("settings"));
         if (status > 0) Fail("Site1", "/configmaps/settings", status);
         else Delay("Site1", "/configmaps/settings", times: 1, ms: 2 * Bounds.SlowProbeTimeMaxMs);
-        Says($"configmaps/settings could not be read ({reason})", await SendAsync(503, Deep, "POST", Deployments, Deployment(Settings)));
+        Says($"configmaps/settings {Unread} ({reason})", await SendAsync(503, Deep, "POST", Deployments, Deployment(Settings)));
         Assert.Equal(("configmaps/settings", ""), (ObjectsOf(One), ObjectsOf(Two)));
 
         await CreateAsync(Deep, Deployments, Deployment(Settings));
@@ -107,7 +108,7 @@ public sealed class UnresponsiveNeedsTests : ThreeClusters
         One.Create($"{Core}/configmaps", Named("settings"));
         await CreateAsync(Both, Deployments, Deployment(Settings));
         Fail("Site1", "/deployments/web", 500);
-        Says("deployments/web could not be read", await SendAsync(503, Deep, "PATCH", $"{Deployments}/web", """{"status":{}}"""));
+        Says($"deployments/web {Unread}", await SendAsync(503, Deep, "PATCH", $"{Deployments}/web", """{"status":{}}"""));
     }
 
     [Theory]
@@ -151,7 +152,7 @@ public sealed class UnresponsiveNeedsTests : ThreeClusters
         Fail("Site1", failing, 500);
         var failed = await TryAddSiteDeeplyAsync($"{Deployments}/web", "Site3");
         Assert.Equal((503, ""), (failed.Status, ObjectsOf(Three)));
-        Says($"{failing} could not be read", JsonNode.Parse(failed.Body.Span)!["detail"]!.ToString());
+        Says($"{failing} {Unread}", JsonNode.Parse(failed.Body.Span)!["detail"]!.ToString());
 
         await AddSiteDeeplyAsync($"{Deployments}/web", "Site3");
         Assert.Equal("configmaps/settings deployments/web", ObjectsOf(Three));

@@ -69,7 +69,7 @@ public sealed class RunWaitTests : JobSites
             Assert.Equal("", await ChangesAsync());
         }
 
-        Assert.Contains("jobs/migrate, which had finished at Site1", (await WaitingAsync()).ToJsonString(), StringComparison.Ordinal);
+        Assert.Matches("jobs/migrate[^\"]*finished at Site1", (await WaitingAsync()).ToJsonString());
         Assert.Contains("waits for jobs/migrate to finish", (await WaitingAsync("Site1")).ToJsonString(), StringComparison.Ordinal);
         EndJob(Second);
         Assert.Equal("DELETE jobs/migrate, DELETE serviceaccounts/hook, PATCH configmaps/web", await ChangesAsync());
@@ -139,7 +139,7 @@ public sealed class RunWaitTests : JobSites
         Assert.Equal("POST configmaps/elsewhere", await ChangesAsync());
 
         var waiting = await WaitingAsync();
-        Assert.Contains("it has failed here", waiting.ToJsonString(), StringComparison.Ordinal);
+        Assert.Contains("failed here", waiting.ToJsonString(), StringComparison.Ordinal);
         Assert.Equal("jobs/migrate", (await CallAsync(site, $"operations/{waiting["id"]}/skip"))["gaveUp"]!.ToString());
         Assert.Equal("PATCH configmaps/web", await ChangesAsync());
     }
@@ -247,7 +247,7 @@ public sealed class RunWaitTests : JobSites
         CutSecond(false);
         await SettleAsync();
         Assert.Equal("", await ChangesAsync());
-        Assert.Contains("run it here yourself", (await WaitingAsync()).ToJsonString(), StringComparison.Ordinal);
+        Assert.Contains("not reached", (await WaitingAsync()).ToJsonString(), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -269,6 +269,6 @@ public sealed class RunWaitTests : JobSites
         await InstallAsync();
         await CreateAsync(Jobs, "migrate");
         EndJob(First);
-        Assert.Contains("Site2 does not wait until", await SetAsync(Web, "2"), StringComparison.Ordinal);
+        Wording.AssertNames(await SetAsync(Web, "2"), "does not wait", "Upgrade Site2");
     }
 }

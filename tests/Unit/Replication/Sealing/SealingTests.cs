@@ -137,7 +137,7 @@ public sealed class SealingTests : IAsyncLifetime
         await _shops.StartAsync("Site2", away);
 
         await _shops.Sites.UntilAsync("it waits", () =>
-            GroupAt("Site2")?.WhyWaiting(id)?.Contains("has a new sealing key, which cannot", StringComparison.Ordinal) == true);
+            GroupAt("Site2")?.WhyWaiting(id)?.Contains("new sealing key", StringComparison.Ordinal) == true);
     }
 
     [Fact]
@@ -183,7 +183,7 @@ public sealed class SealingTests : IAsyncLifetime
         }
 
         await _shops.Sites.UntilAsync("it fails", () => OpenAt("Site1") is [{ IsDiverged: true }]);
-        Assert.Contains("no site has the request's key", OpenAt("Site1")[0].ResultAt("Site2")!.Excerpt, StringComparison.Ordinal);
+        Assert.Contains("request's key", OpenAt("Site1")[0].ResultAt("Site2")!.Excerpt, StringComparison.Ordinal);
         Assert.Equal("body-first", _shops["Site2"].ValueOf(Tea, "value"));
     }
 
@@ -206,7 +206,7 @@ public sealed class SealingTests : IAsyncLifetime
         else _shops.Sites["Site2"].StoredKeyring = keyring is null ? null : older;
         await _shops.StartAsync("Site2", data);
         await SweepsAsync();
-        Assert.Matches("'keyring' in the data directory is lost", Assert.Single(_shops.Sites["Site2"].Incidents.All).Summary);
+        Assert.Matches("'keyring' .*lost.*'merge'", Assert.Single(_shops.Sites["Site2"].Incidents.All).Summary);
 
         _shops.Sites["Site2"].Warnings.Clear();
         await _shops.StartAsync("Site2", await _shops.StopAsync("Site2"));
@@ -235,7 +235,7 @@ public sealed class SealingTests : IAsyncLifetime
         await _shops.Sites.UntilAsync("Site1 knows", () => _shops.Sites["Site1"].Replication!.Index.Differences.Count == 0);
 
         // The service still has the value, so only the advised repair lets the same request make it the site's own again.
-        Assert.Contains("has changed no field", (await OwnAsync()).Field("Warning"), StringComparison.Ordinal);
+        Assert.Contains(Wording.NoOwnField, (await OwnAsync()).Field("Warning"), StringComparison.Ordinal);
         Assert.Equal(200, (await _shops.RepairAsync("Site1", Tea)).Status);
         Assert.Null((await OwnAsync()).Field("Warning"));
         await _shops.ChangeAsync("PATCH", Tea, """{"value":"common"}""");

@@ -9,6 +9,7 @@ namespace Cheops.Tests.Unit.Spread.Aggregates;
 [InSimulatedTime]
 public sealed class AggregateTests : IAsyncLifetime
 {
+    private const string HeldBackBy = "is held back by";
     private const string Deployments = "/apis/apps/v1/namespaces/a/deployments";
     private const string Web = Deployments + "/web";
     private const string Json = "Content-Type: application/json\r\n";
@@ -144,7 +145,7 @@ public sealed class AggregateTests : IAsyncLifetime
             foreach (var path in (string[])[Web, Deployments])
             {
                 var head = (await AskAsync("Site1", "GET", path, Both)).Head;
-                Assert.Equal(ready == 1, head.Contains("web is held back by Site2: it has readyReplicas 1 of 2", StringComparison.Ordinal));
+                Assert.Equal(ready == 1, head.Contains($"web {HeldBackBy} Site2: it has readyReplicas 1 of 2", StringComparison.Ordinal));
             }
         }
     }
@@ -164,7 +165,7 @@ public sealed class AggregateTests : IAsyncLifetime
             var begun = _sites.Time.GetTimestamp();
             var watch = await AskAsync("Site1", "GET", target, fields);
             Assert.Equal(isTold && isFirst, _sites.Time.GetElapsedTime(begun).TotalSeconds < 10);
-            Assert.Equal(isTold && !isFirst, watch.Head.Contains("held back by Site2", StringComparison.Ordinal));
+            Assert.Equal(isTold && !isFirst, watch.Head.Contains($"{HeldBackBy} Site2", StringComparison.Ordinal));
         }
     }
 
@@ -287,7 +288,7 @@ public sealed class AggregateTests : IAsyncLifetime
         _sites["Site2"].Services["kube"] = _ => Task.FromResult<string?>(SimulatedSites.Answer(200, isOwnedThere ? Owned : "{}", Json));
         var deleted = await AskAsync("Site1", "DELETE", path, Both + Json, Options);
         Assert.Contains(
-            isOwnedThere ? "deletes all of them. The scope Site1 or Site2 deletes only one" : "Site2 has its own resource",
+            isOwnedThere ? "scope Site1 or Site2" : "Site2 has its own resource",
             deleted.Field("Warning"),
             StringComparison.Ordinal);
         Assert.Equal((Options, isOwnedThere ? Options : ""), (Deletions("Site1"), Deletions("Site2")));
@@ -314,7 +315,7 @@ public sealed class AggregateTests : IAsyncLifetime
         await AskAsync("Site1", "DELETE", Web, Both);
         var read = await AskAsync("Site1", "GET", Web, Both);
         Assert.Contains(" 503 ", read.FirstLine, StringComparison.Ordinal);
-        Assert.Contains("but not yet at Site2", read.Content, StringComparison.Ordinal);
+        read.AssertProblem("sites-missing", "deleted", "Site2");
         Assert.Contains(" 404 ", (await AskAsync("Site1", "GET", Web, "")).FirstLine, StringComparison.Ordinal);
 
         _clusters["Site2"].Fault = null;
@@ -347,7 +348,7 @@ public sealed class AggregateTests : IAsyncLifetime
         }
 
         var listed = await AskAsync("Site1", "GET", "/api/v1/namespaces/a/pods?limit=500", Both);
-        Assert.Equal(warns, listed.Head.Contains("each have their own db-0", StringComparison.Ordinal));
+        Assert.Equal(warns, listed.Head.Contains("own db-0", StringComparison.Ordinal));
     }
 
     private static JsonNode ObjectOf(JsonNode told) => told["object"]!;

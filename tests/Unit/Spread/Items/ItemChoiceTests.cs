@@ -16,7 +16,7 @@ public sealed class ItemChoiceTests
     [InlineData("404 200 500", false, "Forward Site2", "another site may have its own web")]
     [InlineData("404 replica replica", true, "Relay Site2", null)]
     [InlineData("404 replica replica", false, "ForwardToMember Site2", null)]
-    [InlineData("404 404 403", true, "Relay Site3", "which may have the resource")]
+    [InlineData("404 404 403", true, "Relay Site3", Wording.MayHaveIt)]
     [InlineData("404 404 500", true, "Relay Site1", "the resource may be at a site that could not be searched")]
     [InlineData("404 404 500", false, "Refuse", null)]
     [InlineData("404 404 404", false, "Create", null)]
@@ -46,7 +46,7 @@ public sealed class ItemChoiceTests
     [Theory]
     [InlineData("web", "404 404 200", "Relay Site1", "Site3 has one of its own")]
     [InlineData(Uuid, "404 404 200", "Forward Site3", null)]
-    [InlineData("web", "404 403 404", "Relay Site2", "which may have the resource")]
+    [InlineData("web", "404 403 404", "Relay Site2", Wording.MayHaveIt)]
     [InlineData("web", "404 500 404", "Relay Site1", null)]
     [InlineData(Uuid, "404 500 404", "Relay Site1", "this search omits Site2")]
     public void Among_replicas_a_404_stands_unless_the_id_means_one_resource(string id, string statuses, string expected, string? warning)

@@ -132,7 +132,7 @@ public sealed class UnjoinedReadsTests : ListingSites
     }
 
     [Theory]
-    [InlineData(403, 403, "may have the resource")]
+    [InlineData(403, 403, Wording.MayHaveIt)]
     [InlineData(200, 404, "Site2 has one")]
     [InlineData(404, 404, null)]
     public async Task A_read_among_replicatingSites_tells_what_the_other_site_says(int there, int status, string? warning)

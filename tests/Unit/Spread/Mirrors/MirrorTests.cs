@@ -100,7 +100,7 @@ public sealed class MirrorTests : IAsyncLifetime
 
         var read = await AskAsync("Site2", "GET", $"{Maps}/a");
         Assert.Equal((200, changed.Content), (Status(read), read.Content));
-        Assert.Contains("a cached copy from Site1, as of 2000-01-01", read.Field("Warning"), StringComparison.Ordinal);
+        Wording.AssertNames(read.Warnings, "cached", "Site1", "2000-01-01");
         Assert.Equal("a@Site1", await ListAsync("Site2", $"{Maps}?limit=500"));
         Assert.Equal("", await ListAsync("Site2", $"{Maps}?labelSelector=b"));
         var created = _clusters["Site2"].Add($"{Maps}/b").Meta("creationTimestamp");
@@ -153,7 +153,7 @@ public sealed class MirrorTests : IAsyncLifetime
         var read = await AskAsync("Site2", "GET", $"{Maps}/a");
         Assert.InRange(_sites.Time.GetUtcNow() - begun, TimeSpan.Zero, TimeSpan.FromSeconds(8));
         Assert.Equal(200, Status(read));
-        Assert.Contains("a cached copy from Site1, as of", read.Field("Warning"), StringComparison.Ordinal);
+        Wording.AssertNames(read.Warnings, "cached", "Site1");
     }
 
     [Fact]
