@@ -148,18 +148,39 @@ internal sealed class Reach(MembersParts parts, KeptMembership kept, Cancellatio
         try
         {
             using var certificate = SiteAuthority.Pair(given.Control, linkKey);
-            await using var call = await LeafCall.ConnectAsync(
-                at.Host, at.Port, certificate, authority => SiteEntry.KeyOf(authority) == key, closing);
-            return true;
-        }
-        catch (LeafException e)
-        {
-            // It is the site, though it has no answer for this one.
-            return e.Failure is LeafFailure.NoAgent or LeafFailure.Refused;
+            return await IsThereAsync(ConnectAsync, parts.Time, closing);
+
+            async Task ConnectAsync()
+            {
+                await using var call = await LeafCall.ConnectAsync(
+                    at.Host, at.Port, certificate, authority => SiteEntry.KeyOf(authority) == key, closing);
+            }
         }
         catch (CryptographicException)
         {
             return false;
+        }
+    }
+
+    /// <summary>Whether connecting finds the site. It asks just when it has got links, and restarts its server for each new one.</summary>
+    internal static async Task<bool> IsThereAsync(Func<Task> connect, TimeProvider time, CancellationToken closing)
+    {
+        for (var begun = time.GetTimestamp(); ;)
+        {
+            try
+            {
+                await connect();
+                return true;
+            }
+            catch (LeafException e)
+            {
+                // It is the site, though it has no answer for this one.
+                if (e.Failure is LeafFailure.NoAgent or LeafFailure.Refused) return true;
+                var isOver = closing.IsCancellationRequested || time.GetElapsedTime(begun).TotalMilliseconds >= Timeouts.ServerRestartMs;
+                if (isOver || !e.IsTransient) return false;
+            }
+
+            await Task.Delay(TimeSpan.FromMilliseconds(Bounds.JoinRoundPauseMs), time, CancellationToken.None);
         }
     }
 }

@@ -48,6 +48,9 @@ public static class Timeouts
     /// <summary>Milliseconds within which a service must take a connection, or answer when none of its requests ends.</summary>
     internal const int ServiceLookTimeMaxMs = 2_000;
 
+    /// <summary>How long an address that refuses connections is tried, since the server behind it may be restarting.</summary>
+    internal const int ServerRestartMaxMs = 4_000;
+
     /// <summary>The milliseconds that are added. It is no setting: agents refuse a <c>CHEOPS_</c> variable that they do not know.</summary>
     public const string SlackVariable = "TEST_CHEOPS_SLACK_MS";
 
@@ -83,6 +86,8 @@ public static class Timeouts
     internal static int RemoteMs => RemoteTimeMaxMs + SlackMs;
 
     internal static int ReplicaWaitMs => Bounds.ReplicaWaitMaxMs + SlackMs;
+
+    internal static int ServerRestartMs => ServerRestartMaxMs + SlackMs;
 
     internal static int ServiceLookMs => ServiceLookTimeMaxMs + SlackMs;
 
