@@ -62,8 +62,8 @@ internal interface IReplicants
     /// <summary>The other sites of such a replicant that had no replica. A resource of that name there outlives it.</summary>
     string[] SitesOutliving(string service, ReadOnlySpan<byte> path) => [];
 
-    /// <summary>Notes that a user was shown one site's representation as the whole: held by other sites, failed, or neither.</summary>
-    void NoteShown(Replicant replicant, string user, ReadOnlyMemory<byte> own, bool isHeld, bool hasFailed)
+    /// <summary>Notes that a user was shown the state of all sites. The user is null where nobody has established the name.</summary>
+    void NoteShown(Replicant replicant, string? user, ShownAggregate shown)
     {
     }
 
@@ -115,3 +115,10 @@ internal sealed class NoReplicants : IReplicants
 
     public string Describe(Replicant replicant) => "";
 }
+
+/// <summary>What a read of several sites has shown of one resource.</summary>
+/// <param name="Own">The representation of one site.</param>
+/// <param name="Combined">What the user got.</param>
+/// <param name="IsHeld">Whether other sites have set it back in any field.</param>
+/// <param name="HasFailed">Whether it shows a failure.</param>
+internal readonly record struct ShownAggregate(ReadOnlyMemory<byte> Own, ReadOnlyMemory<byte> Combined, bool IsHeld, bool HasFailed);

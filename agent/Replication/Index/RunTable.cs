@@ -72,6 +72,9 @@ internal sealed class Run(ReplicantKey key, OperationId id, string resource)
     /// <summary>The user whose last read of all sites has shown it unfinished, though it has ended here; null for none.</summary>
     public string? UnfinishedFor { get; set; }
 
+    /// <summary>Whether a read of all sites has shown its success. Reads overtake each other, so no other read takes that back.</summary>
+    public bool WasShownSucceeded { get; set; }
+
     /// <summary>The user whom a read of all sites has shown its failure, at whichever site; null for none.</summary>
     public string? FailedFor { get; set; }
 

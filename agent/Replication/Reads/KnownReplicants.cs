@@ -70,12 +70,16 @@ internal sealed class KnownReplicants(
         replicant.Record is { } record && index.Notes.FindingOn(record) is { } finding ? finding.WarningFor(record.Key) : null;
 
     /// <inheritdoc/>
-    public void NoteShown(Replicant replicant, string user, ReadOnlyMemory<byte> own, bool isHeld, bool hasFailed)
+    public void NoteShown(Replicant replicant, string? user, ShownAggregate shown)
     {
         if (replicant.Record is not { } record || index.Store.Runs.Find(record.Key) is not { } run) return;
-        if (hasFailed) (run.FailedFor, run.UnfinishedFor) = (user, null);
-        else if (context.ResourceOf(record) is { } kind && RequestMarks.AnyIn(kind, kind.SucceededIf, own))
-            run.UnfinishedFor = isHeld ? user : null;
+        if (!shown.HasFailed && ShowsSuccess(shown.Combined)) run.WasShownSucceeded = true;
+        if (user is null) return;
+        if (shown.HasFailed) (run.FailedFor, run.UnfinishedFor) = (user, null);
+        else if (ShowsSuccess(shown.Own)) run.UnfinishedFor = shown.IsHeld ? user : null;
+
+        bool ShowsSuccess(ReadOnlyMemory<byte> body) =>
+            context.ResourceOf(record) is { } kind && RequestMarks.AnyIn(kind, kind.SucceededIf, body);
     }
 
     /// <inheritdoc/>

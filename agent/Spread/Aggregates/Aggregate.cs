@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Cheops.Agent.Applications;
 using Cheops.Agent.Profiles;
+using Cheops.Agent.Requests;
 using Cheops.Agent.Spread.Asking;
 using Cheops.Agent.Spread.Pages;
 using Cheops.Agent.Translation.Ids;
@@ -73,8 +74,8 @@ internal sealed class Aggregate(ServiceProfile profile, byte[] path, ImmutableAr
     /// <summary>Whether the share of a site that is left out holds up no client that waits, as with replicas.</summary>
     public bool GoesOnWithoutAbsent { get; init; }
 
-    /// <summary>Gets the combined representation, <see cref="IsHeld"/>, and whether the aggregate has failed; null for nobody.</summary>
-    public Action<ReadOnlyMemory<byte>, bool, bool>? Shown { get; init; }
+    /// <summary>Is told what <see cref="Combine"/> has shown; null for nobody.</summary>
+    public Action<ShownAggregate>? Shown { get; init; }
 
     /// <summary>Whether this site's index has it.</summary>
     public bool IsKnown { get; init; }
@@ -163,9 +164,10 @@ internal sealed class Aggregate(ServiceProfile profile, byte[] path, ImmutableAr
         AddOtherSites(aggregate, cells, site, rules, columns);
         if (rules is not null) Explain(cells ?? aggregate, StatusAtEach(before, site), rules);
         IsHeld |= Division is null && !JsonNode.DeepEquals(before, shown);
-        Shown?.Invoke(own, IsHeld, rules?.HasFailed(aggregate) == true);
         if (site != here) Identify(aggregate);
-        return JsonNode.DeepEquals(before, shown) ? own : Encoding.UTF8.GetBytes(shown.ToJsonString());
+        var combined = JsonNode.DeepEquals(before, shown) ? own : Encoding.UTF8.GetBytes(shown.ToJsonString());
+        Shown?.Invoke(new(own, combined, IsHeld, rules?.HasFailed(aggregate) == true));
+        return combined;
     }
 
     /// <summary>A site's representation with the identity of this site's replica, and nothing else of the aggregate.</summary>

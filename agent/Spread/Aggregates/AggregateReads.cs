@@ -117,8 +117,10 @@ internal sealed class AggregateReads(
         replicant?.Record?.Identities.GetValueOrDefault(site) is { } own and not ResourceIdentity.ByName ? own : "";
 
     // Replication remembers what a user was shown of a run, such as a Job.
-    private Action<ReadOnlyMemory<byte>, bool, bool>? RunListenerFor(in PlannedRequest request, byte[] path, Replicant known) =>
-        request.User is { Name: var user } && request.Profile.Paths.Match(path).Resource is { Runs: true }
-            ? (body, isHeld, hasFailed) => replicants.NoteShown(known, user, body, isHeld, hasFailed)
-            : null;
+    private Action<ShownAggregate>? RunListenerFor(in PlannedRequest request, byte[] path, Replicant known)
+    {
+        if (request.Profile.Paths.Match(path).Resource is not { Runs: true }) return null;
+        var user = request.User?.Name;
+        return shown => replicants.NoteShown(known, user, shown);
+    }
 }

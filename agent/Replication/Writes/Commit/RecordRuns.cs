@@ -48,7 +48,8 @@ internal sealed class RecordRuns(ReplicationContext context, GroupRegistry group
     }
 
     // Its user has waited for all sites in vain, and goes on without its end.
-    private static bool IsGivenUp(WriteContext write, Run run) => write.NamesSites && write.Operation.User == run.UnfinishedFor;
+    private static bool IsGivenUp(WriteContext write, Run run) =>
+        write.NamesSites && write.Operation.User == run.UnfinishedFor && !run.WasShownSucceeded;
 
     // Newest first, but a run that the write itself changes is never left out. A run may also need the permissions that its own release
     // has granted outside its container.

@@ -26,7 +26,12 @@ public abstract class JobSites : CommandedSites
 
     protected FakeKubernetes Second => _clusters["Site2"];
 
+    protected FakeKubernetes Third => _clusters["Site3"];
+
     protected string Scope { get; set; } = "Site1 & Site2";
+
+    /// <summary>The header line that names the user; empty for nobody.</summary>
+    protected string Credential { get; set; } = "";
 
     /// <summary>The writes that Site2 has executed since the last call.</summary>
     protected string TakeWritesOfSecond() => string.Join(", ", Second.TakeWrites());
@@ -62,7 +67,7 @@ public abstract class JobSites : CommandedSites
     private async Task<string> SendAsync(string method, string path, string body, string site = "Site1")
     {
         var fields = (method == "PATCH" ? "Content-Type: application/merge-patch+json\r\n" : Json)
-            + (Scope.Length > 0 ? $"Scope: {Scope}\r\n" : "");
+            + (Scope.Length > 0 ? $"Scope: {Scope}\r\n" : "") + Credential;
         var answer = await Sites.WithTimeAsync(Sites[site].AskAsync("kube", method, path, fields, body.Replace('\'', '"')));
         Assert.True(answer.FirstLine.StartsWith("HTTP/1.1 20", StringComparison.Ordinal), $"{method} {path}: {answer}");
         return answer.Head;
