@@ -18,6 +18,7 @@ TITLES = {
     'operators': 'Changes of 1,000 replicants of 256 bytes at three sites; latency and rate are {of}, the rest is of one run:',
     'replicants': 'With many replicants and groups, {of}; after updates, from one run and over its sites; and without the leader:',
     'small_box': 'On a small box, in one run:',
+    'memory': 'The most resident memory of an agent, in one run:',
     'micro': 'Single operations (BenchmarkDotNet, {of}):',
 }
 
@@ -42,7 +43,7 @@ The largest gap comes first. For a proxy, the peer is the better of HAProxy and 
 
 {results}
 '''
-COMPARED = [part for part in TITLES if part != 'micro']
+COMPARED = [part for part in TITLES if part not in ('memory', 'micro')]
 
 
 def told(*command):

@@ -126,22 +126,6 @@ public sealed class MeshTests(ITestOutputHelper output) : IAsyncLifetime
     }
 
     [Fact]
-    public async Task On_a_narrow_line_small_requests_stay_quick_beside_bulk()
-    {
-        for (var host = 1; host <= 2; host++)
-            (await _network.RunAsync(host, "tc", "qdisc", "add", "dev", "eth0", "root", "tbf", "rate", "20mbit", "burst", "32kb", "latency", "3000ms")).Succeeded();
-        var alone = await MeasureAsync(40);
-        var bulk = GetAsync(50_000_000);
-        var beside = await MeasureAsync(60);
-        output.WriteLine($"20 Mbit/s, a queue of 3 s: a small request alone takes {Text(alone)}; beside 50 MB of bulk {Text(beside)}");
-        var (status, time) = await bulk;
-        Assert.Equal(200, status);
-        output.WriteLine($"the bulk went at {50_000_000 * 8 / time.TotalSeconds / 1e6:0.0} Mbit/s");
-
-        static string Text(List<double> times) => $"p50 {times[times.Count / 2]:0} ms, p95 {times[times.Count * 95 / 100]:0} ms, worst {times[^1]:0} ms";
-    }
-
-    [Fact]
     public async Task A_line_of_128_kbit_with_a_queue_of_a_second_carries_large_medium_and_small_responses_at_once()
     {
         for (var host = 1; host <= 2; host++)

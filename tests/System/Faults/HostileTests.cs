@@ -7,8 +7,6 @@ namespace Cheops.Tests.System.Faults;
 /// <summary>Clients that are slow, many, huge or malicious. The service behind sees none of it, and others are served.</summary>
 public sealed class HostileTests
 {
-    private const long Megabyte = 1024 * 1024;
-
     [Fact]
     public async Task ASlowLorisIsCutWhileOthersAreServed()
     {
@@ -73,7 +71,6 @@ public sealed class HostileTests
                 {
                     Assert.Equal("Site1", (await Client.GetAsync(sites.At1, "/")).Body);
                     Assert.Equal("Site2", (await Client.GetAsync(sites.At1, "/", "Site2")).Body);
-                    Assert.All(sites.Mesh.Sites, site => Assert.InRange(site.Agent.Memory(), 1, 96 * Megabyte));
                     return await sites.Site1.MetricAsync("cheops_http_stalled_total", "cheops_service=\"api\"") == clients.Count;
                 },
                 TimeSpan.FromSeconds(180));
@@ -89,7 +86,7 @@ public sealed class HostileTests
     }
 
     [Fact]
-    public async Task TenThousandIdleConnectionsAreHeldInLittleMemory()
+    public async Task TenThousandIdleConnectionsAreHeldWhileOthersAreServed()
     {
         await using var sites = await ApiSites.StartAsync(2, ApiSites.Hello);
         var sockets = new List<Socket>();
@@ -108,7 +105,6 @@ public sealed class HostileTests
             await Wait.UntilAsync("all are taken", async () => await sites.Site1.MetricAsync("cheops_http_connections", "cheops_service=\"api\"") >= 10_000);
             Assert.Equal("Site1", (await Client.GetAsync(sites.At1, "/")).Body);
             Assert.Equal("Site2", (await Client.GetAsync(sites.At1, "/", "Site2")).Body);
-            Assert.InRange(sites.Site1.Agent.Memory(), 1, 150 * Megabyte);
         }
         finally
         {

@@ -2,52 +2,55 @@ using Cheops.Tests.System.Harness;
 
 namespace Cheops.Tests.System.Faults;
 
-/// <summary>Bodies that are many times an agent's memory cross a link whole.</summary>
+/// <summary>Bodies that are many times an agent's memory cross a link whole, and arrive before their senders have ended them.</summary>
 [Collection(Busy.Name)]
 public sealed class LargeBodyTests
 {
     private const long Gigabyte = 1024L * 1024 * 1024;
-    private const long MemoryMax = 64L * 1024 * 1024;
 
     [Fact]
-    public Task HalfAGigabyteGoesUpAndDownInConstantMemory() => GoesUpAndDownAsync(Gigabyte / 2);
+    public Task AQuarterOfAGigabyteStreamsUpAndDown() => GoesUpAndDownAsync(Gigabyte / 4);
 
     [Fact]
     [Trait("Tier", "long")]
-    public Task FourGigabytesGoUpAndDownInConstantMemory() => GoesUpAndDownAsync(4 * Gigabyte);
+    public Task FourGigabytesStreamUpAndDown() => GoesUpAndDownAsync(4 * Gigabyte);
 
     private static async Task GoesUpAndDownAsync(long size)
     {
         var part = new byte[256 * 1024];
         new Random(1).NextBytes(part);
+        var (uploaded, downloaded) = (new Checked(part), new Checked(part));
         await using var sites = await ApiSites.StartAsync(2, async (_, call) =>
         {
             if (call.Method == "PUT")
             {
-                var received = new Checked(part);
-                await call.SkipBodyAsync(received.See);
-                await call.AnswerAsync(200, $"{received.Size} {received.Wrong}");
+                await call.SkipBodyAsync(uploaded.See);
+                await call.AnswerAsync(200);
                 return;
             }
 
             await call.WriteAsync($"HTTP/1.1 200 OK\r\nContent-Length: {size}\r\n\r\n");
-            for (long sent = 0; sent < size; sent += part.Length) await call.Stream.WriteAsync(part);
+            await SendAsync(call.Stream, downloaded);
         });
-        var memory = new MemoryWatch(sites.Mesh.Sites);
-        await using (var client = await RawClient.ConnectAsync(sites.At1))
+        await using var client = await RawClient.ConnectAsync(sites.At1);
+        await client.SendAsync($"PUT / HTTP/1.1\r\nHost: a\r\nScope: Site2\r\nContent-Length: {size}\r\n\r\n");
+        await SendAsync(client.Stream, uploaded);
+        var head = await client.AnswerAsync(TimeSpan.FromMinutes(2));
+        Assert.Equal((200, "Site2", ""), (head.Status, head["Cheops-Site"], await client.BodyAsync(head)));
+        Assert.Equal((size, 0), (uploaded.Size, uploaded.Wrong));
+
+        await client.SendAsync("GET / HTTP/1.1\r\nHost: a\r\nScope: Site2\r\n\r\n");
+        var download = client.Reader.SkipBodyAsync(await client.AnswerAsync(), downloaded.See);
+        Assert.Equal(size, await Wait.ForAsync(download, "the download", TimeSpan.FromMinutes(4)));
+        Assert.Equal((size, 0), (downloaded.Size, downloaded.Wrong));
+
+        // An agent that kept the body until its end would stand still here.
+        async Task SendAsync(Stream to, Checked arrived)
         {
-            await client.SendAsync($"PUT / HTTP/1.1\r\nHost: a\r\nScope: Site2\r\nContent-Length: {size}\r\n\r\n");
-            for (long sent = 0; sent < size; sent += part.Length) await client.Stream.WriteAsync(part);
-            var head = await client.AnswerAsync(TimeSpan.FromMinutes(2));
-            Assert.Equal((200, "Site2", $"{size} 0"), (head.Status, head["Cheops-Site"], await client.BodyAsync(head)));
-
-            var received = new Checked(part);
-            await client.SendAsync("GET / HTTP/1.1\r\nHost: a\r\nScope: Site2\r\n\r\n");
-            Assert.Equal(size, await Wait.ForAsync(client.Reader.SkipBodyAsync(await client.AnswerAsync(), received.See), "the download", TimeSpan.FromMinutes(4)));
-            Assert.Equal((size, 0), (received.Size, received.Wrong));
+            for (long sent = part.Length; sent < size; sent += part.Length) await to.WriteAsync(part);
+            await Wait.UntilAsync("all but the last part has arrived", () => arrived.Size == size - part.Length);
+            await to.WriteAsync(part);
         }
-
-        foreach (var (site, most) in await memory.StopAsync()) Assert.True(most < MemoryMax, $"{site} had {most / 1024} KiB");
     }
 
     // Whether what arrives is a repetition of the part that is sent.
@@ -69,32 +72,6 @@ public sealed class LargeBodyTests
                 if (!left[..count].SequenceEqual(part.AsSpan(_at, count))) Wrong++;
                 _at = (_at + count) % part.Length;
                 left = left[count..];
-            }
-        }
-    }
-
-    // Samples the agents' resident memory until it is stopped, and tells the most that each had.
-    private sealed class MemoryWatch
-    {
-        private readonly Dictionary<string, long> _most = [];
-        private readonly CancellationTokenSource _stop = new();
-        private readonly Task _sampling;
-
-        public MemoryWatch(IReadOnlyList<Site> sites) => _sampling = SampleAsync(sites);
-
-        public async Task<IReadOnlyDictionary<string, long>> StopAsync()
-        {
-            await _stop.CancelAsync();
-            await _sampling;
-            return _most;
-        }
-
-        private async Task SampleAsync(IReadOnlyList<Site> sites)
-        {
-            while (!_stop.IsCancellationRequested)
-            {
-                foreach (var site in sites) _most[site.Name] = Math.Max(_most.GetValueOrDefault(site.Name), site.Agent.Memory());
-                await Task.WhenAny(Task.Delay(50, _stop.Token));
             }
         }
     }

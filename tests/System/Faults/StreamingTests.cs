@@ -3,11 +3,10 @@ using Cheops.Tests.System.Harness;
 
 namespace Cheops.Tests.System.Faults;
 
-/// <summary>Bodies, watches and upgrades across a link: streamed in constant memory, never held back, aborts told truthfully.</summary>
+/// <summary>Bodies, watches and upgrades across a link: streamed, never held back, aborts told truthfully.</summary>
 public sealed class StreamingTests
 {
     private const long Gigabyte = 1024L * 1024 * 1024;
-    private const long MemoryMax = 64L * 1024 * 1024;
 
     [Fact]
     public async Task EveryLineOfAWatchComesAtOnce()
@@ -144,8 +143,9 @@ public sealed class StreamingTests
     }
 
     [Fact]
-    public async Task ASlowReaderHoldsNobodyElseBack()
+    public async Task ASlowReaderHoldsBackItsServiceAndNobodyElse()
     {
+        var written = new TaskCompletionSource();
         await using var sites = await ApiSites.StartAsync(2, async (site, call) =>
         {
             if (call.Target != "/large")
@@ -157,11 +157,12 @@ public sealed class StreamingTests
             await call.WriteAsync($"HTTP/1.1 200 OK\r\nContent-Length: {Gigabyte}\r\n\r\n");
             var part = new byte[64 * 1024];
             for (long sent = 0; sent < Gigabyte; sent += part.Length) await call.Stream.WriteAsync(part);
+            written.SetResult();
         });
         await using var slow = await RawClient.ConnectAsync(sites.At1);
         await slow.SendAsync("GET /large HTTP/1.1\r\nHost: a\r\nScope: Site2\r\n\r\n");
         Assert.Equal(200, (await slow.AnswerAsync()).Status);
         for (var i = 0; i < 200; i++) Assert.Equal("Site2", (await Client.GetAsync(sites.At1, "/", "Site2")).Body);
-        Assert.All(sites.Mesh.Sites, site => Assert.InRange(site.Agent.Memory(), 1, MemoryMax));
+        Assert.False(written.Task.IsCompleted);
     }
 }

@@ -16,7 +16,6 @@ internal sealed partial class Daemon : IAsyncDisposable
     public const int SigStop = 19;
     public const int SigCont = 18;
     private const int LogLengthMax = 4 * 1024 * 1024;
-    private const long ExecutablePagesSize = 18 * 1024 * 1024;
 
     private readonly Process _process;
     private readonly StringBuilder _log = new();
@@ -96,26 +95,6 @@ internal sealed partial class Daemon : IAsyncDisposable
     public int[] Children() => [.. Directory.EnumerateDirectories("/proc")
         .Select(directory => int.TryParse(Path.GetFileName(directory), out var pid) ? pid : 0)
         .Where(pid => pid > 0 && ParentOf(pid) == Pid)];
-
-    /// <summary>Resident memory in bytes. The executable's unchanged pages count up to the size that an agent uses of them.</summary>
-    /// <remarks>The kernel maps those 18 MiB, or all of the file, depending on how the page cache holds it.</remarks>
-    public long Memory()
-    {
-        var executable = new FileInfo($"/proc/{Pid}/exe").LinkTarget!;
-        var (all, ofExecutable, isOfExecutable) = (0L, 0L, false);
-        foreach (var line in File.ReadLines($"/proc/{Pid}/smaps"))
-        {
-            var words = line.Split(' ', StringSplitOptions.RemoveEmptyEntries);
-            if (!words[0].EndsWith(':')) isOfExecutable = line.EndsWith(executable, StringComparison.Ordinal);
-            if (words is not ["Rss:" or "Anonymous:", var size, "kB"]) continue;
-
-            var bytes = 1024 * long.Parse(size, global::System.Globalization.CultureInfo.InvariantCulture);
-            if (words[0] == "Rss:") all += bytes;
-            if (isOfExecutable) ofExecutable += words[0] == "Rss:" ? bytes : -bytes;
-        }
-
-        return all - Math.Max(0, ofExecutable - ExecutablePagesSize);
-    }
 
     public async ValueTask DisposeAsync()
     {

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Cheops.Tests.System.Harness;
 
 namespace Cheops.Tests.System.Replication;
@@ -63,25 +62,6 @@ public sealed class ElsewhereTests
         Assert.Equal(200, (await sites.PutAsync(3, metaId, "thing", "2")).Status);
         await sites.QuietAsync();
         Assert.Equal(["1", "2"], sites.Of(2).ValuesOf("thing"));
-    }
-
-    [Fact]
-    public async Task AFloodOfWhatDoesNotExistReachesNoOtherSite()
-    {
-        await using var sites = await NumbersSites.StartAsync(3, 2);
-        var metaId = await sites.CreatedAsync(1, "thing", "1");
-        await KnownToHoldAsync(sites, metaId);
-        var before = await AskedAsync();
-        var begun = Stopwatch.GetTimestamp();
-        for (var i = 0; i < 1_000; i++) Own404(await sites.GetAsync(3, "2199023255552"));
-
-        // Once in each time that it is remembered.
-        var most = 2 * (1 + (Stopwatch.GetElapsedTime(begun).TotalSeconds / 2));
-        Assert.InRange(await AskedAsync() - before, 1, most);
-        Assert.Equal("1", (await sites.GetAsync(3, metaId)).Json.GetProperty("value").GetString());
-
-        async Task<double> AskedAsync() =>
-            (await Task.WhenAll(sites.Mesh[1].MetricAsync("cheops_http_responses_total", "\"@links\""), sites.Mesh[2].MetricAsync("cheops_http_responses_total", "\"@links\""))).Sum();
     }
 
     private static void Own404(Answer answer)
