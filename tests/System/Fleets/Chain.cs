@@ -4,10 +4,10 @@ using Cheops.Tests.System.Harness;
 
 namespace Cheops.Tests.System.Fleets;
 
-/// <summary>An office, and the shops that have joined it, each with a <see cref="Shelf"/>.</summary>
+/// <summary>An office, and the shops that have joined it, each with a <see cref="ShelfService"/>.</summary>
 public abstract class Chain : IAsyncLifetime
 {
-    private readonly Dictionary<Site, Shelf> _shelves = [];
+    private readonly Dictionary<Site, ShelfService> _shelves = [];
 
     private protected Site Office { get; private set; } = null!;
 
@@ -22,7 +22,7 @@ public abstract class Chain : IAsyncLifetime
         }
     }
 
-    private protected Shelf At(Site site) => _shelves[site];
+    private protected ShelfService At(Site site) => _shelves[site];
 
     private protected string Logs() => string.Join("\n", _shelves.Keys.Select(site => $"==== {site.Name}\n{site.Log}"));
 

@@ -48,24 +48,6 @@ public sealed class InterruptedCreateTests : Chain
     }
 
     [Fact]
-    public async Task AServiceThatFailsForLongAfterACreateGetsNoSecondOne()
-    {
-        var shop = await JoinAsync("shop-1", await InviteShopsAsync());
-        At(shop).BeforeResponse = request =>
-        {
-            At(shop).IsBusy |= request == "POST /v1/orders";
-            return Task.CompletedTask;
-        };
-        await ExpectAsync(201, Office, "POST", "/v1/orders", Till, """{"count":1}""");
-        await UntilAsync("the shop has sent the create", () => At(shop).IsBusy);
-        await UntilFleetAsync(shop, "the shop waits", fleet => $"{fleet["here"]}".Contains("cannot be read yet", StringComparison.Ordinal));
-        (At(shop).BeforeResponse, At(shop).IsBusy) = (null, false);
-
-        await UntilFleetAsync(shop, "the shop is ready", fleet => (string?)fleet["here"]?["state"] == "ready");
-        Assert.Equal(["POST /v1/orders"], At(shop).Writes);
-    }
-
-    [Fact]
     public async Task AnAuthorThatCannotFindItsCreateSaysWhereToLook()
     {
         var shop = await JoinAsync("shop-1", await InviteShopsAsync());

@@ -9,7 +9,7 @@ public sealed class MergeTreeTests() : HostsTest(5)
 
     private static readonly (string, string) Shop = ("CHEOPS_SERVICES", "shop@127.0.0.1:8082=http://127.0.0.1:8083");
 
-    private readonly Shelf[] _shelves = new Shelf[6];
+    private readonly ShelfService[] _shelves = new ShelfService[6];
 
     [Fact]
     public async Task AChangeOpensNoLinkReachesASleeperAndGoesAroundALostHub()
@@ -39,7 +39,7 @@ public sealed class MergeTreeTests() : HostsTest(5)
         }
     }
 
-    private Shelf ShelfAt(int host) => new("127.0.0.1", 100 * host, 8083, () => _network.NewSocket(host));
+    private ShelfService ShelfAt(int host) => new("127.0.0.1", 100 * host, 8083, () => _network.NewSocket(host));
 
     // The hubs have the last names, which must not matter.
     private async Task JoinAsync()

@@ -1,21 +1,13 @@
 using System.Collections.Concurrent;
-using System.Net.Sockets;
 using System.Text.Json.Nodes;
-using Cheops.Tests.System.Harness;
 
-namespace Cheops.Tests.System.Fleets;
+namespace Cheops.Tests.Twins;
 
 /// <summary>A plain REST service. An item has the name that it is posted with, and an order gets a number. A code is unique.</summary>
 /// <remarks>A deletion takes along what is below its resource, and what names that as its <c>order</c> or <c>item</c>.</remarks>
-internal sealed class Shelf : IAsyncDisposable
+public class Shelf(TimeProvider time, int firstNumber)
 {
-    private readonly RestService _service;
-    private int _number;
-
-    public Shelf(string address, int firstNumber, int port = 0, Func<Socket>? newSocket = null) =>
-        (_service, _number) = (new(AnswerAsync, address, port, newSocket), firstNumber);
-
-    public string Url => _service.Url;
+    private int _number = firstNumber;
 
     public ConcurrentDictionary<string, JsonObject> Things { get; } = new();
 
@@ -60,25 +52,21 @@ internal sealed class Shelf : IAsyncDisposable
         _number = lastNumber;
     }
 
-    public ValueTask DisposeAsync() => _service.DisposeAsync();
-
-    private async Task AnswerAsync(RestCall call)
+    public async Task<(int Status, string Json)> AnswerAsync(string method, string target, string? authorization, string text)
     {
-        var (path, text) = (call.Target.Split('?')[0], await call.BodyAsync());
-        var user = Tokens is null
-            ? ""
-            : Tokens.GetValueOrDefault(call.Head["Authorization"]?.Replace("Bearer ", "", StringComparison.Ordinal) ?? "");
+        var path = target.Split('?')[0];
+        var user = Tokens is null ? "" : Tokens.GetValueOrDefault(authorization?.Replace("Bearer ", "", StringComparison.Ordinal) ?? "");
         var body = text.Length > 0 ? JsonNode.Parse(text) as JsonObject : null;
-        if (user is not null && call.Method is not ("GET" or "HEAD")) Writes.Enqueue($"{call.Method} {path} {user}".Trim());
-        if (BeforeEffect is { } first) await first($"{call.Method} {path}");
-        var (status, answer) = IsBusy || BusyFor == $"{call.Method} {path}" ? (503, null)
+        if (user is not null && method is not ("GET" or "HEAD")) Writes.Enqueue($"{method} {path} {user}".Trim());
+        if (BeforeEffect is { } first) await first($"{method} {path}");
+        var (status, answer) = IsBusy || BusyFor == $"{method} {path}" ? (503, null)
             : user is null ? (401, null)
-            : call.Method == "GET" && ReadsRefused.TryGetValue(path, out var refusal) ? (refusal, null)
+            : method == "GET" && ReadsRefused.TryGetValue(path, out var refusal) ? (refusal, null)
             : path == "/whoami" ? (200, new JsonObject { ["name"] = user })
             : (int?)body?["price"] > PriceMax ? (422, new JsonObject { ["message"] = "too expensive" })
-            : Do(call.Method, path, body);
-        if (BeforeResponse is { } hook) await hook($"{call.Method} {path}");
-        await call.AnswerJsonAsync(status, answer?.ToJsonString() ?? "{}");
+            : Do(method, path, body);
+        if (BeforeResponse is { } hook) await hook($"{method} {path}");
+        return (status, answer?.ToJsonString() ?? "{}");
     }
 
     private static bool GoesWith(string path, JsonObject thing, string deleted) =>
@@ -93,7 +81,7 @@ internal sealed class Shelf : IAsyncDisposable
         if (method == "POST")
         {
             body!["id"] = body["name"]?.DeepClone() ?? Interlocked.Increment(ref _number);
-            body["created_at"] = HasTimes ? DateTimeOffset.UtcNow.ToString("O") : null;
+            body["created_at"] = HasTimes ? time.GetUtcNow().ToString("O") : null;
             if (Padding > 0) body["padding"] = new string('x', Padding);
             if (DefaultPrice is { } price) body["price"] ??= price;
             return Things.TryAdd($"{path}/{body["id"]}", body) ? (201, body) : (409, null);
