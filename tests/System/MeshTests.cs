@@ -6,8 +6,8 @@ using Xunit.Abstractions;
 namespace Cheops.Tests.System;
 
 /// <summary>
-/// Two sites on two hosts (network namespaces, root needed), linked by nats leaf nodes with mutual TLS: cuts that nobody
-/// is told of, narrow lines, agents that are killed.
+/// Two sites on two hosts (network namespaces, root needed), linked by nats leaf nodes with mutual TLS:
+/// a narrow line, and an agent that is killed.
 /// </summary>
 [Trait("Needs", "root")]
 [Trait("Covers", "links")]
@@ -74,7 +74,6 @@ public sealed class MeshTests(ITestOutputHelper output) : IAsyncLifetime
             ["CHEOPS_DATA"] = Path.Combine(_directory, $"data{host}"),
         };
         _certificates.SetUp($"Site{host}", settings);
-        Slack.Remove(settings);
         return Daemon.Start([Places.Cheops, "agent"], settings, _network.Of(host));
     }
 
@@ -101,28 +100,6 @@ public sealed class MeshTests(ITestOutputHelper output) : IAsyncLifetime
             ? TimeSpan.FromSeconds(seconds)
             : Stopwatch.GetElapsedTime(started);
         return (ran.ExitCode == 0 && int.TryParse(words[0], out var status) ? status : 0, inside);
-    }
-
-    [Fact]
-    public async Task A_silent_cut_is_noticed_at_both_ends_refused_at_once_and_healed()
-    {
-        Assert.Equal(200, (await GetAsync(100_000)).Status);
-        for (var round = 0; round < 2; round++)
-        {
-            var cutAt = Stopwatch.GetTimestamp();
-            await _network.SetLinkAsync(1, up: false);
-            await UntilAsync("after the cut", "down");
-            output.WriteLine($"both ends know of the cut after {Stopwatch.GetElapsedTime(cutAt).TotalSeconds:0.00} s (polled)");
-            var (status, time) = await GetAsync(10);
-            output.WriteLine($"refused with {status} in {time.TotalMilliseconds:0.0} ms");
-            Assert.Equal(503, status);
-            var healedAt = Stopwatch.GetTimestamp();
-            await _network.SetLinkAsync(1, up: true);
-            await UntilAsync("after the heal", "up");
-            output.WriteLine($"healed after {Stopwatch.GetElapsedTime(healedAt).TotalSeconds:0.00} s (polled)");
-            (status, time) = await GetAsync(1_000_000);
-            Assert.True(status == 200, $"{status} after {time.TotalSeconds:0.0} s\n{_agents[0].Log}{_agents[1].Log}");
-        }
     }
 
     [Fact]

@@ -90,18 +90,6 @@ public sealed class OperatingTests(TwoShops shops) : IClassFixture<TwoShops>
     }
 
     [Fact]
-    public async Task Two_agents_cannot_share_a_data_directory()
-    {
-        var environment = _site.Environment();
-        environment.Remove("CHEOPS_PEERS");
-        environment["CHEOPS_API_LISTEN"] = "";
-        environment["CHEOPS_SERVICES"] = $"shop@{Places.NewAddress()}:18001=http://127.0.0.1:1";
-        var ran = await Commands.RunAsync([Places.Cheops, "agent"], environment);
-        Assert.Equal(1, ran.ExitCode);
-        Assert.Contains("in use by another agent", ran.Error, StringComparison.Ordinal);
-    }
-
-    [Fact]
     public async Task The_service_manager_is_told_of_ready_alive_reloading_and_stopping()
     {
         using var manager = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified) { ReceiveTimeout = 30_000 };

@@ -10,8 +10,5 @@ internal static class Slack
     public const int Ms = 5_000;
 
     /// <summary>Gives a site the product's own time-outs, for a test of those, or one that accepts every response.</summary>
-    public static void Remove(Site site) => Remove(site.Surroundings);
-
-    /// <inheritdoc cref="Remove(Site)"/>
-    public static void Remove(Dictionary<string, string> environment) => environment[Variable] = "0";
+    public static void Remove(Site site) => site.Surroundings[Variable] = "0";
 }

@@ -121,6 +121,9 @@ public sealed class CommandTests
         await sites.AssertReplicatedAsync("odd", NumbersSites.MetaIdOf(created), 1, 2, 3);
         Assert.Equal(22, sites.Of(2).Made);
 
+        var cut = await sites.Mesh[2].CheopsAsync("operations", "--all", "--limit", "1");
+        Assert.Contains("there are more operations", cut.Succeeded().Output, StringComparison.Ordinal);
+
         // What is well needs no person, and what is not known is told as such.
         var again = await sites.Mesh[2].CheopsAsync("operations", "retry", id);
         Assert.Equal(1, again.ExitCode);

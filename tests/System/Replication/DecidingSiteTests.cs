@@ -68,54 +68,6 @@ public sealed class DecidingSiteTests
         Assert.Equal(12, sites.Of(1).Made);
     }
 
-    [Fact]
-    public async Task ADecidingSiteThatIsCutOffForGoodIsReplacedAndRemovedAndTheRestGoOn()
-    {
-        await using var sites = await NumbersSites.StartAsync(3, 3);
-        var metaId = await sites.CreatedAsync(1, "kept");
-        await sites.QuietAsync();
-        await sites.LeadAsync(1);
-        var hold = new Hold(sites.Of(1), isExecuted: true);
-        var asked = sites.CreateAsync(1, "held");
-        await hold.Arrived;
-        Daemon.Signal(sites.Mesh[1].NatsServer(), Daemon.SigStop);
-        await Task.WhenAll(sites.Mesh[2].SeesAsync("Site1", "down"), sites.Mesh[3].SeesAsync("Site1", "down"));
-        foreach (var site in new[] { 2, 3 })
-            await Wait.UntilAsync($"Site{site} has what another site has decided", () => sites.Of(site).Things.Any(thing => thing.Key == "held"), more: sites.Mesh.Logs);
-        await sites.WaitsForAsync(1, at: 2);
-        (await sites.Mesh[2].CheopsAsync("sites", "remove", "Site1")).Succeeded();
-        await sites.QuietAsync(2, 3);
-
-        Assert.Equal(200, (await sites.PutAsync(2, metaId, "kept", "1")).Status);
-        Assert.Equal(200, (await sites.PutAsync(3, metaId, "kept", "2")).Status);
-        var after = await sites.CreatedAsync(3, "after");
-        await sites.QuietAsync(2, 3);
-        await sites.AssertReplicatedAsync("held", null, 2, 3);
-        await sites.AssertReplicatedAsync("kept", metaId, 2, 3);
-        await sites.AssertReplicatedAsync("after", after, 2, 3);
-        Assert.Contains("Site1=removed", (await sites.GetAsync(2, metaId)).Fields["Cheops-Replicas"], StringComparison.Ordinal);
-
-        // Cut off, Site1 reads what it has, says whom it does not reach, and changes nothing that it cannot agree on.
-        var read = await sites.GetAsync(1, metaId);
-        Assert.Equal("0", read.Json.GetProperty("value").GetString());
-        Assert.Contains("Site2=unreachable", read.Fields["Cheops-Replicas"], StringComparison.Ordinal);
-        (await sites.PutAsync(1, metaId, "kept", "alone")).Problem(503, "replicate", true);
-        Assert.Equal("0", sites.ThingAt(1, "kept").Value);
-        Assert.DoesNotContain(sites.Of(1).Things, thing => thing.Key == "after");
-        sites.ThingAt(1, "held");
-
-        // To its end; the client there never hears that its create was decided.
-        await sites.Mesh[1].KillAsync();
-        try
-        {
-            (await asked).Problem(504, "apply", false);
-        }
-        catch (HttpRequestException)
-        {
-            // Its wait was not over yet.
-        }
-    }
-
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

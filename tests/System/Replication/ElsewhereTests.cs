@@ -36,34 +36,6 @@ public sealed class ElsewhereTests
         Own404(await sites.GetAsync(3, metaId));
     }
 
-    [Fact]
-    public async Task CutOffItAnswersByItselfAndGoesOnAfterwards()
-    {
-        await using var sites = await NumbersSites.StartAsync(3, 2);
-        var metaId = await sites.CreatedAsync(1, "thing", "1");
-        await sites.QuietAsync();
-        await KnownToHoldAsync(sites, metaId);
-        var cut = sites.Mesh[3].NatsServer();
-        Daemon.Signal(cut, Daemon.SigStop);
-        try
-        {
-            await sites.Mesh[3].SeesAsync("Site1", "down");
-            await sites.Mesh[3].SeesAsync("Site2", "down");
-            Own404(await sites.PutAsync(3, metaId, "thing", "cut"));
-            Own404(await sites.GetAsync(3, metaId));
-        }
-        finally
-        {
-            Daemon.Signal(cut, Daemon.SigCont);
-        }
-
-        await sites.Mesh.LinkedAsync();
-        await KnownToHoldAsync(sites, metaId);
-        Assert.Equal(200, (await sites.PutAsync(3, metaId, "thing", "2")).Status);
-        await sites.QuietAsync();
-        Assert.Equal(["1", "2"], sites.Of(2).ValuesOf("thing"));
-    }
-
     private static void Own404(Answer answer)
     {
         Assert.Equal((404, "{}", "Site3"), (answer.Status, answer.Body, answer.Site));

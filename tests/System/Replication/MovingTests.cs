@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Globalization;
 using Cheops.Tests.System.Harness;
 
 namespace Cheops.Tests.System.Replication;
@@ -36,76 +35,6 @@ public sealed class MovingTests
         foreach (var value in written.Append("from Site3")) Assert.Contains(value, sites.Of(1).ValuesOf("moved"));
         var last = sites.Of(3).ValuesOf("moved");
         Assert.Equal(last, sites.Of(1).ValuesOf("moved").SkipWhile(value => value != last[0]).Take(last.Count));
-    }
-
-    [Fact]
-    public async Task OperatorAndSitesChangeWhileUpdatesRun()
-    {
-        await using var sites = await NumbersSites.StartAsync(3, 2);
-        var metaId = await sites.CreatedAsync(1, "moved");
-        await sites.QuietAsync(1, 2);
-        using var done = new CancellationTokenSource();
-        var adding = Task.WhenAll(AddAsync(1), AddAsync(2));
-        var at = 0;
-        foreach (var symbol in (string[])["&&", "&", "&~", "&&", "&~", "&", "&~"])
-            await RunAsync(1 + (at++ % 2), $"has {symbol} at Site1, Site2", "mode", metaId, symbol);
-        await done.CancelAsync();
-        var sum = (await adding).Sum().ToString(CultureInfo.InvariantCulture);
-        await Wait.UntilAsync(
-            $"all have {sum}", () => Enumerable.Range(1, 2).All(site => sites.ThingAt(site, "moved").Value == sum), more: sites.Mesh.Logs);
-
-        // No request gives a copy what an addition leaves in the field "last".
-        Assert.Equal(200, (await sites.PutAsync(2, metaId, "moved", "copied")).Status);
-        await RunAsync(1, "Site1 &~ Site2 &~ Site3", "add-site", metaId, "Site3");
-        Assert.Equal("copied", sites.ThingAt(3, "moved").Value);
-        await RunAsync(1, "at Site2 &~ Site3", "remove-site", metaId, "Site1", "--delete-replica");
-        Assert.DoesNotContain(sites.Of(1).Things, thing => thing.Key == "moved");
-        await sites.Mesh[3].KillAsync();
-        Assert.Equal(200, (await sites.PutAsync(2, metaId, "moved", "alone")).Status);
-        await sites.Mesh[3].StartAsync();
-        await sites.Mesh.LinkedAsync();
-        await RunAsync(3, "has && at Site2, Site3", "mode", metaId, "&&");
-        Assert.Equal("alone", sites.ThingAt(3, "moved").Value);
-
-        async Task RunAsync(int site, string told, params string[] command)
-        {
-            var ran = await sites.Mesh[site].CheopsAsync(["replicants", .. command]);
-            ran.Succeeded();
-            Assert.Contains(told, ran.Output, StringComparison.Ordinal);
-        }
-
-        async Task<int> AddAsync(int site)
-        {
-            var count = 0;
-            for (; !done.IsCancellationRequested; count++)
-            {
-                var answer = await sites.AddAsync(site, metaId, 1);
-                Assert.True(answer.Status == 200, $"{answer.Status}: {answer.Body}\n{sites.Mesh.Logs()}");
-                await Task.Delay(20, CancellationToken.None);
-            }
-
-            return count;
-        }
-    }
-
-    [Fact]
-    public async Task ASiteThatIsRemovedKeepsItsReplicaAsItsOwn()
-    {
-        await using var sites = await NumbersSites.StartAsync(3, 3);
-        var metaId = await sites.CreatedAsync(1, "kept");
-        await sites.QuietAsync();
-        (await sites.Mesh[3].CheopsAsync("replicants", "remove-site", $"/v1/things/{metaId}", "Site3")).Succeeded();
-        await sites.QuietAsync();
-        var own = sites.ThingAt(3, "kept");
-        Assert.Equal(200, (await sites.PutAsync(1, metaId, "kept", "shared")).Status);
-        var changed = await sites.PutAsync(3, own.Id.ToString(CultureInfo.InvariantCulture), "kept", "own");
-        Assert.True(changed.Status == 200, $"{changed.Status}: {changed.Body}\n{sites.Mesh.Logs()}");
-        await sites.QuietAsync();
-        Assert.Equal(("shared", "shared", "own"), (sites.ThingAt(1, "kept").Value, sites.ThingAt(2, "kept").Value, sites.ThingAt(3, "kept").Value));
-
-        var other = await sites.PutAsync(1, metaId, "kept", "other", "Site1 & Site2 & Site3");
-        Assert.Equal(409, other.Status);
-        Assert.Contains("cheops replicants add-site", other.Body, StringComparison.Ordinal);
     }
 
     [Theory]

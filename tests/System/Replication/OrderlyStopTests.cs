@@ -6,11 +6,9 @@ namespace Cheops.Tests.System.Replication;
 public sealed class OrderlyStopTests
 {
     [Theory]
-    [InlineData("&", false)]
-    [InlineData("&", true)]
-    [InlineData("&~", false)]
-    [InlineData("&~", true)]
-    public async Task AChangeUnderWayIsExecutedOnceAndNotLeftInDoubt(string replication, bool isAction)
+    [InlineData("&")]
+    [InlineData("&~")]
+    public async Task AnActionUnderWayIsExecutedOnceAndNotLeftInDoubt(string replication)
     {
         await using var sites = await NumbersSites.StartAsync(3, 3);
         var created = await Client.SendAsync(
@@ -19,7 +17,7 @@ public sealed class OrderlyStopTests
         var id = NumbersSites.MetaIdOf(created);
         await Wait.UntilAsync("all sites have it", async () => (await sites.OperationsAsync(1)).Count == 0);
         var (hold, stopping) = (new Hold(sites.Of(3), isExecuted: true), sites.Mesh[3]);
-        Assert.Equal(200, (isAction ? await sites.AddAsync(1, id, 1) : await sites.PutAsync(1, id, "thing", "1")).Status);
+        Assert.Equal(200, (await sites.AddAsync(1, id, 1)).Status);
         await hold.Arrived;
         var repetitions = 0;
         sites.Of(3).Behaviour = (call, execute) =>

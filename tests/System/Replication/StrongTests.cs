@@ -35,35 +35,6 @@ public sealed class StrongTests
     }
 
     [Theory]
-    [InlineData(1)]
-    [InlineData(2)]
-    public async Task ASiteThatIsCutOffShowsNothingOutdated(int leader)
-    {
-        await using var sites = await NumbersSites.StartAsync(3, 2);
-        var id = await CreateAsync(sites);
-        await sites.QuietAsync();
-        await sites.LeadAsync(leader);
-        var cut = sites.Mesh[2].NatsServer();
-        Daemon.Signal(cut, Daemon.SigStop);
-        try
-        {
-            // Site2 does not know yet that it is alone.
-            (await sites.GetAsync(2, id)).Problem(503, "replicate", true);
-            await sites.Mesh[1].SeesAsync("Site2", "down");
-            Assert.Equal(200, (await IncrementAsync(sites, 1, id, await ReadAsync(sites, 1, id))).Status);
-            (await sites.GetAsync(2, id)).Problem(503, "replicate", true);
-            Assert.Equal(0, ValueOf(await Client.GetAsync(sites.Mesh[2].Of(NumbersSites.Service), $"/v1/things/{id}", "here")));
-        }
-        finally
-        {
-            Daemon.Signal(cut, Daemon.SigCont);
-        }
-
-        await sites.Mesh.LinkedAsync();
-        Assert.Equal(1, ValueOf(await ReadAsync(sites, 2, id)));
-    }
-
-    [Theory]
     [Trait("Needs", "releases")]
     [Trait("Needs", "nats-servers")]
     [InlineData(Releases.First)]

@@ -48,6 +48,27 @@ public sealed class ClientWaitTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Other_changes_pass_one_whose_response_comes_after_the_bound_and_that_response_counts()
+    {
+        var response = new TaskCompletionSource();
+        _sites["Site1"].Services["kube"] = async asked =>
+        {
+            var answer = await _clusters["Site1"].AnswerAsync(asked);
+            if (asked.Content.Contains("\"late\"", StringComparison.Ordinal)) await response.Task;
+            return answer;
+        };
+        Assert.Contains(" 504 ", (await CreateAsync("late")).Answer.FirstLine, StringComparison.Ordinal);
+        Assert.Equal("Site1=applied; Site2=applied", (await CreateAsync("passes")).Answer.Field("Cheops-Replicas"));
+        await _sites.PassAsync(30_000);
+        Assert.Equal(["POST pods/first", "POST pods/passes"], _clusters["Site2"].TakeWrites());
+
+        response.SetResult();
+        await _sites.PassAsync(AgreeingMs);
+        Assert.Equal(["POST pods/late"], _clusters["Site2"].TakeWrites());
+        Assert.Equal(["POST pods/first", "POST pods/late", "POST pods/passes"], _clusters["Site1"].TakeWrites());
+    }
+
+    [Fact]
     public async Task At_another_site_it_is_answered_after_the_short_wait_for_others()
     {
         HangAt("Site2");
