@@ -39,15 +39,15 @@ public sealed class AdminsTests() : HostsTest(4)
         var invited = (await CheopsAsync(3, "invite", "Site4")).Succeeded();
         Assert.Contains("Site4 will not be linked with Site1, Site2", invited.Error, StringComparison.Ordinal);
         Assert.Contains("CHEOPS_ADMINS at Site1", (await CheopsAsync(4, "join", invited.Output.Trim())).Output, StringComparison.Ordinal);
-        await SaysOfAsync(1, "Site4", "invited by Site3, whose invitations are not accepted");
+        await SaysOfAsync(1, "Site4", "Site3", "CHEOPS_ADMINS");
         Assert.Contains("CHEOPS_ADMINS", await WhoAsync(4, "Site1"), StringComparison.Ordinal);
         Assert.NotEqual("Site4", await WhoAsync(1, "Site4"));
 
         var removed = await CheopsAsync(3, "sites", "remove", "Site2", "--force");
         Assert.Equal(1, removed.ExitCode);
         Assert.Contains("Site2 stays a member at Site1", removed.Error, StringComparison.Ordinal);
-        await SaysOfAsync(1, "Site2", "its removal by Site3 is not accepted here");
-        await SaysOfAsync(2, "Site2", "its removal by Site3 is not accepted here");
+        await SaysOfAsync(1, "Site2", "removal", "Site3", "CHEOPS_ADMINS");
+        await SaysOfAsync(2, "Site2", "removal", "Site3", "CHEOPS_ADMINS");
 
         // A widening links the newcomer, and carries no old removal out.
         await SetAdminsAsync(1, "Site1,Site3");

@@ -123,7 +123,7 @@ public sealed class BackupTests : ShopSites
 
     private async Task RestoreAsync()
     {
-        Assert.Contains("is not empty", (await Mesh[2].CheopsAsync("restore", Backup)).Error, StringComparison.Ordinal);
+        (await Mesh[2].CheopsAsync("restore", Backup)).Failed(1, Data);
         Directory.Delete(Data, recursive: true);
         (await Mesh[2].CheopsAsync("restore", Backup)).Succeeded();
         await Mesh[2].StartAsync();

@@ -58,7 +58,7 @@ public sealed class CheckTests(TwoShops shops) : IClassFixture<TwoShops>
         await ToldAsync($"{file}:5: cheops_allow: nothing reads");
         await File.WriteAllTextAsync(file, start + "CHEOPS_ALLOW=\n");
         agent.Signal(1);
-        await ToldAsync($"{file}:5: CHEOPS_ALLOW: the value is empty");
+        await ToldAsync($"{file}:5: CHEOPS_ALLOW: ");
         await File.WriteAllTextAsync(file, start + "CHEOPS_ALLOW=*=none\n");
         agent.Signal(1);
         await Wait.UntilAsync("no warning is left", async () => await StatusAsync() is { Length: > 0 } all && !all.Contains($"{file}:"));

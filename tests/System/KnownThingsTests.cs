@@ -48,7 +48,7 @@ public sealed class KnownThingsTests : IAsyncLifetime
         await _mesh[2].ReadyAsync();
         var read = await Client.GetAsync(_mesh[2].Of("shop"), "/things/7");
         Assert.Equal((200, """{"id":"7","v":2}"""), (read.Status, read.Body));
-        Assert.Contains("a cached copy from Site1, as of", read.Fields["Warning"], StringComparison.Ordinal);
+        Assert.Matches("cached.*Site1", read.Fields["Warning"]);
         Assert.Equal("""{"things":[{"id":"7","v":2}]}""", (await Client.GetAsync(_mesh[2].Of("shop"), "/things")).Body);
         (await Client.SendAsync(HttpMethod.Put, _mesh[2].Of("shop"), "/things/7", null, "{}")).Problem(503, "forward", true);
     }

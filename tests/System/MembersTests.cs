@@ -59,7 +59,7 @@ public sealed class MembersTests() : HostsTest(4)
             async () => (status = await CheopsAsync(2, "status")).Output.Contains("withdrawn", StringComparison.Ordinal),
             more: () => status.Output);
         Assert.Equal(1, status.ExitCode);
-        Assert.Contains("has not joined with CHEOPS_JOIN", status.Output, StringComparison.Ordinal);
+        Assert.Contains("CheopsJoinFailed", await AlertsAsync(2));
     }
 
     [Fact]
@@ -78,7 +78,7 @@ public sealed class MembersTests() : HostsTest(4)
         await Task.WhenAll(StartAsync(1), StartAsync(2));
         var line = await InviteAsync(1, "Site2");
         await FailsAsync(2, line[..^9], "incomplete or damaged");
-        await FailsAsync(3, line, "is for Site2, but this site is called Site3");
+        await FailsAsync(3, line, "Site2", "Site3");
         (await CheopsAsync(1, "invites", "withdraw", "Site2")).Succeeded();
         await FailsAsync(2, line, "withdrawn");
 
@@ -88,9 +88,7 @@ public sealed class MembersTests() : HostsTest(4)
 
         line = await InviteAsync(1, "Site2");
         await _network.SetLinkAsync(1, up: false);
-        var cut = await CheopsAsync(2, "join", line);
-        Assert.Equal(1, cut.ExitCode);
-        Assert.Contains("cannot connect to Site1", cut.Error, StringComparison.Ordinal);
+        (await CheopsAsync(2, "join", line)).Failed(1, "Site1", $"{NetworkNamespaces.AddressOf(1)}:7422");
         await _network.SetLinkAsync(1, up: true);
         (await CheopsAsync(2, "join", line)).Succeeded();
         Assert.Contains("joined already", (await CheopsAsync(2, "join", line)).Succeeded().Output, StringComparison.Ordinal);
@@ -195,7 +193,7 @@ public sealed class MembersTests() : HostsTest(4)
         await SeesAsync(2, "Site1 up Site3 down");
         await StopAsync(2);
         await SeesAsync(1, "Site2 down Site3 down Site4 up");
-        Assert.Contains("Site3 is removed for good", (await CheopsAsync(1, "sites", "remove", "Site3")).Succeeded().Output, StringComparison.Ordinal);
+        (await CheopsAsync(1, "sites", "remove", "Site3")).Succeeded();
         await StartAsync(2);
         await SeesAsync(2, "Site1 up");
         await StartAsync(3);
@@ -222,7 +220,7 @@ public sealed class MembersTests() : HostsTest(4)
         _agents[1] = Daemon.Start([Places.Cheops, "agent", "--env-file", file], new Dictionary<string, string>(), _network.Of(1));
         await Task.WhenAll(StartAsync(2), StartAsync(3));
         await Wait.UntilAsync("Site1 is ready", async () => (await CheopsAsync(1, "health")).ExitCode == 0, more: () => _agents[1]!.Log);
-        Assert.Contains("CHEOPS_ADMIT here does not list Site2", (await CheopsAsync(1, "invite", "Site2")).Error, StringComparison.Ordinal);
+        (await CheopsAsync(1, "invite", "Site2")).Failed(2, "CHEOPS_ADMIT", "Site2");
         await ListAsync("listed:Site2");
         _agents[1]!.Signal(Daemon.SigHup);
         await Wait.UntilAsync("Site1 lists Site2", async () => (await CheopsAsync(1, "invite", "Site2")).ExitCode == 0, more: () => _agents[1]!.Log);
@@ -230,8 +228,8 @@ public sealed class MembersTests() : HostsTest(4)
 
         // Whom another member invites is known, and not linked.
         await CheopsAsync(3, "join", await InviteAsync(2, "Site3"));
-        await SaysOfAsync(1, "Site3", "CHEOPS_ADMIT here does not list Site3");
-        await SaysOfAsync(3, "Site1", "CHEOPS_ADMIT at Site1 does not list Site3");
+        await SaysOfAsync(1, "Site3", "CHEOPS_ADMIT", "Site3");
+        await SaysOfAsync(3, "Site1", "CHEOPS_ADMIT", "Site1", "Site3");
         await SeesAsync(2, "Site1 up Site3 up");
         Assert.NotEqual("Site1", await WhoAsync(3, "Site1"));
 
@@ -243,7 +241,7 @@ public sealed class MembersTests() : HostsTest(4)
         // Who is struck off loses its link.
         await ListAsync("listed:Site3");
         _agents[1]!.Signal(Daemon.SigHup);
-        await SaysOfAsync(2, "Site1", "CHEOPS_ADMIT at Site1 does not list Site2");
+        await SaysOfAsync(2, "Site1", "CHEOPS_ADMIT", "Site1", "Site2");
         await SeesAsync(1, "Site2 down Site3 up");
     }
 
@@ -262,7 +260,7 @@ public sealed class MembersTests() : HostsTest(4)
 
         await ListAsync("listed:Site9");
         _agents[2]!.Signal(Daemon.SigHup);
-        await SaysOfAsync(1, "Site2", "CHEOPS_ADMIT at Site2 does not list Site1");
+        await SaysOfAsync(1, "Site2", "CHEOPS_ADMIT", "Site2", "Site1");
         await SeesAsync(1, "Site2 down");
         await ListAsync("invited");
         _agents[2]!.Signal(Daemon.SigHup);

@@ -83,8 +83,8 @@ public sealed class OperatingTests(TwoShops shops) : IClassFixture<TwoShops>
         Assert.Equal(2, ran.ExitCode);
         var mistakes = new[]
         {
-            "CHEOPS_SERVICES: ", "CHEOPS_LOGG: no such variable; did you mean 'CHEOPS_LOG'?", "CHEOPS_MESH_LISTEN: ",
-            "CHEOPS_PROFILES: no profile 'openstck' is built in", "CHEOPS_NATS_SERVER: ",
+            "CHEOPS_SERVICES: ", "CHEOPS_LOGG: ", "'CHEOPS_LOG'", "CHEOPS_MESH_LISTEN: ",
+            "CHEOPS_PROFILES: ", "'openstck'", "CHEOPS_NATS_SERVER: ",
         };
         foreach (var name in mistakes) Assert.Contains(name, ran.Error, StringComparison.Ordinal);
     }

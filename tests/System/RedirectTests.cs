@@ -128,7 +128,7 @@ public sealed class RedirectTests : IAsyncLifetime
         {
             var status = await CheopsAsync("status");
             Assert.Equal(1, status.ExitCode);
-            Assert.Contains("the rules of 'cheops redirect install' are gone", status.Output, StringComparison.Ordinal);
+            Assert.Contains("CheopsRedirectionLost", (await CheopsAsync("status", "-o", "json")).Alerts());
             Assert.Contains("cheops replicants check", status.Output, StringComparison.Ordinal);
         }
     }

@@ -90,10 +90,8 @@ public sealed class ReloadTests : IAsyncLifetime
         await site.StartAsync();
         site.Reload("CHEOPS_ALLOW", "*=wirte");
         site.Settings.Remove("CHEOPS_ALLOW");
-        await Wait.UntilAsync("the status names the error", async () =>
-            (await site.CheopsAsync("status")).Output.Contains("the last reload has failed", StringComparison.Ordinal));
+        await Wait.UntilAsync("the status names the error", async () => await site.AlertsAsync() is ["CheopsReloadFailed"]);
         site.Reload("CHEOPS_ALLOW", "*=write");
-        await Wait.UntilAsync("the alert ends", async () =>
-            !(await site.CheopsAsync("status")).Output.Contains("the last reload", StringComparison.Ordinal));
+        await Wait.UntilAsync("the alert ends", async () => await site.AlertsAsync() is []);
     }
 }

@@ -36,8 +36,8 @@ public sealed class SiteAccessTests
         Assert.False(items.IsCompleted);
         Assert.Equal(200, (await Client.GetAsync(mesh[2].Of("shop"), "/v1/items", "Site1")).Status);
         var refused = await Client.GetAsync(mesh[2].Of("shop"), "/v1/tokens", "Site1");
-        Assert.Equal(403, refused.Status);
-        Assert.Contains("CHEOPS_ALLOW at Site1 would need Site2=write for credentials", refused.Body, StringComparison.Ordinal);
+        Assert.Equal((403, "not-allowed"), (refused.Status, refused.ErrorType));
+        Assert.Matches("CHEOPS_ALLOW .*Site1 .*Site2=write", refused.Body);
         Assert.Contains("allowed here: read", (await mesh[1].CheopsAsync("sites")).Output, StringComparison.Ordinal);
         Assert.Contains("credentials are refused at Site1", await ExplainAsync("Site1"), StringComparison.Ordinal);
         Assert.Contains("no change is allowed: Site1 allows Site2 only", await ExplainAsync("Site1 & Site2"), StringComparison.Ordinal);

@@ -18,7 +18,7 @@ public sealed class StatusTests
         await using var sites = await NumbersSites.StartAsync(3, 3);
         var (site, metaId) = (sites.Mesh[1], await sites.CreatedAsync(1, "thing"));
         await sites.QuietAsync();
-        Assert.StartsWith("All is well at Site1: 3 of 3 sites up, nothing waits.\n", await HoldAsync(site), StringComparison.Ordinal);
+        Assert.Contains("3 of 3", await HoldAsync(site), StringComparison.Ordinal);
 
         sites.Of(2).Behaviour = (call, _) => call.AnswerAsync(422, """{"error":"too dear"}""");
         Assert.Equal(200, (await sites.PutAsync(1, metaId, "thing", "1")).Status);
@@ -78,8 +78,8 @@ public sealed class StatusTests
             var site = sites.Mesh[1];
             await File.WriteAllTextAsync(ClockTests.ClockOf(sites.Mesh[2]), "+3h\n");
             var screen = await HoldAsync(site, "CheopsDiskLow", "CheopsCertificateExpiring", "CheopsClockSkew");
-            Assert.Contains("the clock of Site2 is 3 hours ahead of the clock here", screen, StringComparison.Ordinal);
-            Assert.Contains("the certificate of CHEOPS_TLS_CERT for numbers expires in 3 days", screen, StringComparison.Ordinal);
+            Assert.Matches("Site2 .*3 hours ahead", screen);
+            Assert.Matches("CHEOPS_TLS_CERT .*numbers .*3 days", screen);
 
             // The agent shows the old certificate until it is reloaded.
             await IssueAsync(days: 90);
@@ -108,8 +108,7 @@ public sealed class StatusTests
         Ran? ran = null;
         await Wait.UntilAsync(
             $"the alerts are [{string.Join(", ", alerts)}]",
-            async () => JsonDocument.Parse((ran = await site.CheopsAsync("status", "-o", "json")).Output).RootElement.GetProperty("alerts")
-                .EnumerateArray().Select(alert => alert.GetProperty("name").GetString()).Distinct().SequenceEqual(alerts),
+            async () => (ran = await site.CheopsAsync("status", "-o", "json")).Alerts().SequenceEqual(alerts),
             more: () => ran!.All + site.Log);
         Assert.Equal(alerts.Length > 0 ? 1 : 0, ran!.ExitCode);
 

@@ -27,13 +27,14 @@ public sealed class UnattendedTests() : HostsTest(2)
         Assert.Equal("Site1", await WhoAsync(1, "here"));
         var status = await CheopsAsync(1, "status", "-o", "wide");
         Assert.Equal(1, status.ExitCode);
+        Assert.Contains("CheopsAddressAbsent", await AlertsAsync(1));
         foreach (var setting in (string[])["SERVICES", "SCOPED_LISTENERS", "MESH_LISTEN"])
-            Assert.Contains($"lacks the address 10.77.0.51 of CHEOPS_{setting}", status.Output, StringComparison.Ordinal);
+            Assert.Matches($"10.77.0.51.*CHEOPS_{setting}", status.Output);
         Assert.Contains("fd77::51 of CHEOPS_SERVICES is not an address", _agents[1]!.Log, StringComparison.Ordinal);
 
         await AddressAsync("add", "10.77.0.51/24");
         await AddressAsync("add", "fd77::51/64");
-        await StatusAsync(1, "All is well");
+        await IsWellAsync(1);
         Assert.Equal("Site1", await CurlAsync("10.77.0.51:8080/who"));
         Assert.Equal("Site1", await CurlAsync("[fd77::51]:8080/who"));
         Assert.Equal("Site2", await CurlAsync("10.77.0.51:8082/who"));
@@ -72,7 +73,7 @@ public sealed class UnattendedTests() : HostsTest(2)
         await StopAsync(1);
         await File.WriteAllBytesAsync(members, after);
         await StartAsync(1);
-        await StatusAsync(2, "All is well at Site2: 2 of 2");
+        await IsWellAsync(2);
     }
 
     [Fact]
@@ -93,7 +94,7 @@ public sealed class UnattendedTests() : HostsTest(2)
         await StatusAsync(2, "a change of CHEOPS_DRIFT, CHEOPS_TRUSTED_PROXIES needs a restart");
 
         Reload(("CHEOPS_JOIN", await InviteAsync(1, "Site2")));
-        await StatusAsync(2, "All is well at Site2: 2 of 2");
+        await IsWellAsync(2);
 
         void Write(params (string, string)[] more) => File.WriteAllLines(file, SettingsOf(2, more).Select(one => $"{one.Key}={one.Value}"));
 
@@ -127,7 +128,7 @@ public sealed class UnattendedTests() : HostsTest(2)
         (await CheopsAsync(1, "sites", "remove", "Site2", "--force")).Succeeded();
         (await CheopsAsync(2, "join", await InviteAsync(1, "Site2"))).Succeeded();
         (await CheopsAsync(2, "incidents", "dismiss", "--all")).Succeeded();
-        await StatusAsync(2, "All is well at Site2: 2 of 2");
+        await IsWellAsync(2);
 
         async Task RestoreAsync()
         {
@@ -142,6 +143,12 @@ public sealed class UnattendedTests() : HostsTest(2)
         (await _network.RunAsync(1, "ip", "address", verb, address, "dev", "eth0")).Succeeded();
 
     private async Task<string> CurlAsync(string url) => (await _network.RunAsync(1, "curl", "-gs", "-m", "20", $"http://{url}")).Output;
+
+    private async Task IsWellAsync(int host)
+    {
+        await SeesAsync(host, $"Site{3 - host} up");
+        await Wait.UntilAsync("no alert holds", async () => await AlertsAsync(host) is [], more: () => _agents[host]!.Log);
+    }
 
     private Task StatusAsync(int host, string text)
     {

@@ -78,7 +78,7 @@ public sealed partial class KubernetesReplicationTests
 
         // Neither does a server-side apply take it.
         applied = await sites.RunWithAsync(ConfigMap("shop-banner", "ours"), 1, "user", Both, "apply", "--server-side", "-f", "-");
-        Assert.Contains("Site2 has a different shop-banner of its own", applied.Error, StringComparison.Ordinal);
+        Assert.Matches("Site2 .*shop-banner", applied.Error);
         Assert.Null(await FieldAsync(1, "configmap", "shop-banner", "{.metadata.name}"));
         Assert.Equal("theirs", await FieldAsync(2, "configmap", "shop-banner", "{.data.value}"));
 

@@ -29,7 +29,7 @@ public sealed partial class KubernetesReplicationTests
             await sites.Mesh[2].SeesAsync("Site1", "down");
             var read = (await sites.RunAsync(2, "admin", "", "get", "configmap", "colours", "-o", "jsonpath={.data.sky}")).Succeeded();
             Assert.Equal("grey", read.Output);
-            Assert.Contains("a cached copy from Site1, as of", read.Error, StringComparison.Ordinal);
+            Assert.Matches("cached.*Site1", read.Error);
             Assert.Matches(@"colours +<unknown> +<unknown> +Site1\s", (await sites.RunAsync(2, "admin", "", "get", "configmaps")).Succeeded().Output);
             Assert.Contains("exists only at Site1", (await sites.RunAsync(2, "admin", "", "label", "configmap", "colours", "a=b")).Error,
                 StringComparison.Ordinal);

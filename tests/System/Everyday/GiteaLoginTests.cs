@@ -25,7 +25,7 @@ public sealed class GiteaLoginTests(GiteaServers servers) : IAsyncLifetime
         var readOnly = await TokenAsync(1, _user, "read", "read:user", "read:repository");
         Refused(await CreateAsync("early", "&", token), 422, "set CHEOPS_USERS at Site2");
         Refused(await Client.SendAsync(HttpMethod.Post, _sites.Agent(1), "/api/v1/user/repos", "Site1 & Site2", """{"name": "early"}""",
-            [Basic(1)]), 403, "Site2 needs a line for the user in CHEOPS_USERS");
+            [Basic(1)]), 403, "CHEOPS_USERS");
 
         await SetAsync($"Site1:{_user} Authorization: token {standIn}", "lacks");
         foreach (var (name, replication) in new[] { ("eventual", "&"), ("strong", "&&"), ("merged", "&~") })

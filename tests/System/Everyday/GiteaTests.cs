@@ -135,9 +135,9 @@ public sealed class GiteaTests(GiteaServers servers) : IAsyncLifetime
         var token = (await SendAsync(1, null, "POST", "/users/boss/tokens", new { name = _name, scopes = (string[])["all"] })).Text("sha1");
         var withToken = await Client.PostAsync(
             _sites.Agent(1), $"/api/v1/repos/boss/{_name}/issues", """{"title": "a"}""", null, ("Authorization", $"token {token}"));
-        Assert.Contains("is valid only at the site", withToken.Json.Text("message"), StringComparison.Ordinal);
+        Assert.Contains("siteTokens", withToken.Json.Text("message"), StringComparison.Ordinal);
         withToken = await Client.PostAsync(_sites.Agent(1), $"/api/v1/repos/boss/{_name}/issues?token={token}", """{"title": "a"}""", null);
-        Assert.Contains("is valid only at the site", withToken.Json.Text("message"), StringComparison.Ordinal);
+        Assert.Contains("siteTokens", withToken.Json.Text("message"), StringComparison.Ordinal);
 
         // A repository of that name has commits of its own, however equal its fields are.
         await DirectAsync(2, "POST", "/user/repos", new { name = $"{_name}-own" });

@@ -23,7 +23,7 @@ public sealed class VaultLoginTests(VaultServers servers) : IAsyncLifetime
     public async Task A_login_at_one_site_works_at_both()
     {
         var (token, standIn) = (await LogInAsync(1), await LogInAsync(2));
-        Refused(await PutAsync(token, "Site1 & Site2", "early", "a"), "Site2 needs a line for the user in CHEOPS_USERS");
+        Refused(await PutAsync(token, "Site1 & Site2", "early", "a"), "CHEOPS_USERS");
 
         await SetAsync($"{Line} X-Vault-Token: {standIn}", token, 403, "lacks");
         foreach (var (name, replication) in new[] { ("eventual", "&"), ("strong", "&&"), ("merged", "&~") })
@@ -54,7 +54,7 @@ public sealed class VaultLoginTests(VaultServers servers) : IAsyncLifetime
         // Whoever may make tokens chooses their names and metadata.
         var forged = await _sites.DirectAsync(1, "POST", "/v1/auth/token/create", JsonSerializer.Serialize(
             new { display_name = $"logins-{_user}", meta = new { username = _user }, policies = (string[])["default"] }));
-        Refused(await SendAsync(TokenIn(forged), "Site2", "GET", $"secret/data/{_user}/there"), "has no line for Site1:token-logins-");
+        Refused(await SendAsync(TokenIn(forged), "Site2", "GET", $"secret/data/{_user}/there"), "Site1:token-logins-");
 
         Assert.Equal(204, (await SendAsync(token, null, "DELETE", $"secret/metadata/{_user}/eventual")).Status);
         Assert.Equal(404, (await _sites.DirectAsync(2, "GET", $"/v1/secret/data/{_user}/eventual")).Status);

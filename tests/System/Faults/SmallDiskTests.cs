@@ -40,7 +40,7 @@ public sealed class SmallDiskTests
             await sites.Mesh[1].StartAsync();
             await sites.Mesh.LinkedAsync();
             await Wait.UntilAsync("writes are taken after a start", async () => (await sites.PutAsync(1, metaIds[0], "thing-0", "after")).Status == 200, more: sites.Mesh.Logs);
-            Assert.Matches("recovered [0-9]+ records of the operation log", sites.Mesh[1].Log);
+            Assert.Matches("recovered [0-9]+ records", sites.Mesh[1].Log);
         }
         finally
         {

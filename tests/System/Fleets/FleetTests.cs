@@ -56,8 +56,7 @@ public sealed class FleetTests : Chain
         Assert.Contains(
             "at office, the author", await ExpectAsync(403, shop, "PATCH", Tea, Till, """{"price":9}"""), StringComparison.Ordinal);
         foreach (var (site, scope) in new[] { (Office, null), (shop, null), (shop, "here"), (spare, "shop-1"), (Office, "office & spare") })
-            Assert.Contains("belongs to the fleet till", await ExpectAsync(409, site, "PATCH", Tea, scope, """{"price":9}"""),
-                StringComparison.Ordinal);
+            Assert.Matches("(?s)fleet-refused.*till", await ExpectAsync(409, site, "PATCH", Tea, scope, """{"price":9}"""));
         await ExpectAsync(409, shop, "DELETE", Tea, null);
         await ExpectAsync(409, shop, "DELETE", "/v1/items", null);
         await ExpectAsync(404, spare, "GET", Tea, null);
@@ -103,9 +102,8 @@ public sealed class FleetTests : Chain
         var halted = await Office.CheopsAsync("fleets", "till", "--wait");
         Assert.True(halted.ExitCode == 1 && halted.Output.Contains("of that name, which differs in price", StringComparison.Ordinal),
             halted.All);
-        Assert.Contains("roll-out of the fleet till has stopped", (await Office.CheopsAsync("status")).Output, StringComparison.Ordinal);
-        var repaired = await RunAsync(Office, "replicants", "repair", "--site", "shop-1");
-        Assert.Contains("fleet till: in sync with edition", repaired, StringComparison.Ordinal);
+        Assert.Contains("CheopsFleetStopped", await Office.AlertsAsync());
+        Assert.Contains("till", await RunAsync(Office, "replicants", "repair", "--site", "shop-1"), StringComparison.Ordinal);
         await UntilFleetAsync(Office, "the roll-out goes on", fleet => (string?)fleet["state"] == "stable");
         Assert.Equal("1", At(canary)[Tea, "price"]);
         Assert.Single(At(shop).Writes);
@@ -116,9 +114,9 @@ public sealed class FleetTests : Chain
         Assert.Equal("1", At(shop)[Tea, "price"]);
         await RunAsync(Office, "fleets", "proceed", "till");
         await UntilAsync("the last wave has it", () => At(shop)[Tea, "price"] == "50");
-        Assert.Equal("1 checked, all in sync", await RunAsync(shop, "replicants", "check"));
-        Assert.Contains(
-            "does not have all of the fleet", (await canary.CheopsAsync("replicants", "check")).Output, StringComparison.Ordinal);
+        Assert.Equal(1, (int)JsonNode.Parse(await RunAsync(shop, "replicants", "check", "-o", "json"))!["checked"]!);
+        var incomplete = await canary.CheopsAsync("replicants", "check");
+        Assert.True(incomplete.ExitCode == 1 && incomplete.Output.Contains("cheops fleets till", StringComparison.Ordinal), incomplete.All);
 
         // A start has the sweep look at once.
         await shop.EndAsync();

@@ -71,7 +71,7 @@ public sealed class HelmFleetTests(KubernetesChain sites) : IClassFixture<Kubern
         await AssertHasAsync(Canary, "till:1", nodePort: 30100);
         Assert.Null(await _at[Spare].ReadAsync(Space));
         var refused = await sites.RunAsync(Canary, "admin", "", "delete", "namespace", "till", "--wait=false");
-        Assert.Contains("belongs to the fleet till", refused.Error, StringComparison.Ordinal);
+        Assert.Contains("fleet(till)", refused.Error, StringComparison.Ordinal);
     }
 
     private async Task FailAndRollBackAsync()

@@ -62,8 +62,7 @@ public sealed class LabelTests : Chain
 
         Assert.Contains("cannot set labels", (await south.CheopsAsync("sites", "label", "shop-2", "region=north")).Error,
             StringComparison.Ordinal);
-        Assert.Contains(
-            "did you mean", (await Office.CheopsAsync("sites", "label", "shop-22", "a=b")).Error, StringComparison.OrdinalIgnoreCase);
+        (await Office.CheopsAsync("sites", "label", "shop-22", "a=b")).Failed(2, "'shop-2'");
 
         await ExpectAsync(201, north, "POST", "/v1/items", null, """{"name":"fish"}""");
         await ExpectAsync(201, south, "POST", "/v1/items", null, """{"name":"wine"}""");
@@ -71,8 +70,7 @@ public sealed class LabelTests : Chain
         Assert.True(listed.Contains("fish", StringComparison.Ordinal) && !listed.Contains("wine", StringComparison.Ordinal), listed);
         Assert.Contains("wine", await ExpectAsync(200, Office, "GET", "/v1/items", "sites(kind=shop)"), StringComparison.Ordinal);
         await ExpectAsync(200, Office, "GET", "/v1/items/fish", "fastest(sites(kind=shop, region=north))");
-        Assert.Contains(
-            "no site has the labels", await ExpectAsync(422, Office, "GET", "/v1/items", "sites(region=east)"), StringComparison.Ordinal);
+        Assert.Matches("(?s)scope-not-possible.*region=east", await ExpectAsync(422, Office, "GET", "/v1/items", "sites(region=east)"));
 
         // A box that replaces another by name keeps that one's labels.
         await north.EndAsync();

@@ -14,6 +14,9 @@ internal sealed record Answer(int Status, string Body, IReadOnlyDictionary<strin
 
     public JsonElement Json => JsonDocument.Parse(Body).RootElement;
 
+    /// <summary>The type of the error, without the prefix that all have.</summary>
+    public string ErrorType => Json.GetProperty("type").GetString()!.Split(':')[^1];
+
     /// <summary>Checks that Cheops itself refused or failed the request, and tells the problem document.</summary>
     public JsonElement Problem(int status, string stage, bool retrySafe)
     {

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Text.Json;
 
 namespace Cheops.Tests.System.Harness;
 
@@ -13,6 +14,17 @@ internal sealed record Ran(int ExitCode, string Output, string Error)
         Assert.True(ExitCode == 0, All);
         return this;
     }
+
+    /// <summary>Fails the test unless the command ended with this code, and its error has each of these names and values.</summary>
+    public void Failed(int exitCode, params string[] names) =>
+        Assert.True(ExitCode == exitCode && names.All(name => Error.Contains(name, StringComparison.Ordinal)), All);
+
+    /// <summary>The names of the alerts that <c>cheops status -o json</c> has printed.</summary>
+    public string[] Alerts() =>
+    [
+        .. JsonDocument.Parse(Output).RootElement.GetProperty("alerts").EnumerateArray()
+            .Select(static alert => alert.GetProperty("name").GetString()!).Distinct(),
+    ];
 }
 
 /// <summary>Runs commands to their end.</summary>

@@ -70,12 +70,10 @@ public abstract class HostsTest(int hosts) : IAsyncLifetime
 
     private protected async Task<string> InviteAsync(int host, string site, params string[] more) => (await CheopsAsync(host, ["invite", site, .. more])).Succeeded().Output.TrimEnd('\n');
 
-    private protected async Task FailsAsync(int host, string line, string why)
-    {
-        var ran = await CheopsAsync(host, "join", line);
-        Assert.Equal(2, ran.ExitCode);
-        Assert.Contains(why, ran.Error, StringComparison.Ordinal);
-    }
+    private protected async Task FailsAsync(int host, string line, params string[] why) =>
+        (await CheopsAsync(host, "join", line)).Failed(2, why);
+
+    private protected async Task<string[]> AlertsAsync(int host) => (await CheopsAsync(host, "status", "-o", "json")).Alerts();
 
     private protected Task SeesAsync(int host, string others)
     {
@@ -94,10 +92,11 @@ public abstract class HostsTest(int hosts) : IAsyncLifetime
             more: () => $"{last}\n{AllLogs}");
     }
 
-    private protected Task SaysOfAsync(int host, string site, string reason) => Wait.UntilAsync(
-        $"Site{host} says of {site}: {reason}",
+    private protected Task SaysOfAsync(int host, string site, params string[] reason) => Wait.UntilAsync(
+        $"Site{host} says of {site}: {string.Join(", ", reason)}",
         async () => (await CheopsAsync(host, "sites")).Output.Split('\n')
-            .Any(line => line.StartsWith(site + " ", StringComparison.Ordinal) && line.Contains(reason, StringComparison.Ordinal)),
+            .Any(line => line.StartsWith(site + " ", StringComparison.Ordinal)
+                && reason.All(word => line[site.Length..].Contains(word, StringComparison.Ordinal))),
         more: () => _agents[host]!.Log);
 
     private string AllLogs => $"{string.Join('\n', _logs)}\n{string.Join('\n', _agents.Select((agent, number) => $"==== Site{number}\n{agent?.Log}"))}";

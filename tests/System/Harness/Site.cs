@@ -163,6 +163,9 @@ internal sealed class Site(string name, string address) : IAsyncDisposable
     /// <summary>Runs <c>cheops</c> with this site's settings.</summary>
     public Task<Ran> CheopsAsync(params string[] arguments) => Commands.RunAsync([Places.Cheops, .. arguments], Environment());
 
+    /// <summary>The names of the alerts that hold.</summary>
+    public async Task<string[]> AlertsAsync() => (await CheopsAsync("status", "-o", "json")).Alerts();
+
     public async ValueTask DisposeAsync()
     {
         if (_agent is not null) await _agent.DisposeAsync();

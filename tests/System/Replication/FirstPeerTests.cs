@@ -67,7 +67,7 @@ public sealed class FirstPeerTests : IAsyncLifetime
         Assert.True(made.Status == 201, $"{made.Status}: {made.Body}\n{first.Log}\n----\n{second.Log}");
         await Wait.UntilAsync("Site2 has its replica", () => _services[1].Things.Any(thing => thing.Key == "shared"), more: () => $"{first.Log}\n----\n{second.Log}");
         Assert.DoesNotContain(_services[1].Things, thing => thing.Key == "local");
-        Assert.DoesNotContain("votes in no group until", first.Log, StringComparison.Ordinal);
+        Assert.DoesNotContain("event=DataDamaged", first.Log, StringComparison.Ordinal);
     }
 
     private static string FileOf(Site site) => Path.Combine(site.Directory, "agent.env");

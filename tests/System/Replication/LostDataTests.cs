@@ -32,7 +32,7 @@ public sealed class LostDataTests
         await sites.Mesh.LinkedAsync();
         await sites.QuietAsync();
         Assert.NotEqual(incarnation, IncarnationOf(sites.Mesh[3]));
-        Assert.Contains("this site votes in no group until", sites.Mesh[3].Log, StringComparison.Ordinal);
+        Assert.Contains("event=DataDamaged", sites.Mesh[3].Log, StringComparison.Ordinal);
         await LetInAsync(sites);
         foreach (var (key, id) in ids) await sites.AssertReplicatedAsync(key, id, 1, 2, 3);
         Assert.Equal(made + Meanwhile, sites.Of(3).Made);

@@ -9,6 +9,9 @@ public sealed class NarrowingTests : IAsyncDisposable
     private const string Allow = "CHEOPS_ALLOW";
     private const string Letters = "letters";
 
+    // Patterns of the setting, its site and the value that is needed.
+    private const string Reason = "CHEOPS_ALLOW .*Site1 .*Site2=write";
+
     private readonly List<NumbersService> _letters = [];
 
     public async ValueTask DisposeAsync()
@@ -27,21 +30,20 @@ public sealed class NarrowingTests : IAsyncDisposable
         await NarrowAsync(sites, 1, Allow, "Site2=read", 2);
         await LogsAsync(sites, 1, $"/v1/things/{id}");
 
-        const string Reason = "CHEOPS_ALLOW at Site1 would need Site2=write";
         AssertRefused(await sites.PutAsync(2, id, "kept", "from2"), Reason);
         AssertRefused(await sites.CreateAsync(2, "new"), Reason);
         AssertRefused(await sites.CreateAsync(1, "new"), Reason);
         sites.AssertNowhere("new");
         var added = await sites.Mesh[1].CheopsAsync("replicants", "repair", $"/v1/things/{id}");
-        Assert.True(added.ExitCode == 1 && added.Error.Contains(Reason, StringComparison.Ordinal), added.All);
+        added.Failed(1, "CHEOPS_ALLOW", "Site1", "Site2=write");
 
         var alone = await sites.PutAsync(1, id, "kept", "alone");
         Assert.True(alone.Status == 200, alone.Body);
-        Assert.Contains("at Site1 alone", alone.Fields["Warning"], StringComparison.Ordinal);
+        Assert.Matches("Site1.*CHEOPS_ALLOW", alone.Fields["Warning"]);
         Assert.Equal(["0"], sites.Of(2).ValuesOf("kept"));
         Assert.Contains("Site2=not-allowed", (await sites.GetAsync(1, id)).Fields["Cheops-Replicas"], StringComparison.Ordinal);
         Assert.Contains("(not allowed: ", (await sites.Mesh[1].CheopsAsync("replicants")).Output, StringComparison.Ordinal);
-        Assert.Contains(Reason, (await sites.Mesh[2].CheopsAsync("groups")).Output, StringComparison.Ordinal);
+        Assert.Matches(Reason, (await sites.Mesh[2].CheopsAsync("groups")).Output);
 
         (await sites.Mesh[2].CheopsAsync("replicants", "remove-site", $"/v1/things/{own}", "Site2", "--keep-replica")).Succeeded();
         Assert.Equal(200, (await sites.PutAsync(2, $"{sites.ThingAt(2, "own").Id}", "own", "mine")).Status);
@@ -71,10 +73,9 @@ public sealed class NarrowingTests : IAsyncDisposable
         await sites.LeadAsync(2);
         await NarrowAsync(sites, 1, Allow, "Site2=read,Site3=write", 2, 3);
 
-        const string Reason = "CHEOPS_ALLOW at Site1 would need Site2=write";
         var changed = await sites.PutAsync(1, id, "kept", "a-secret");
         Assert.True(changed.Status == 200, $"{changed.Body}\n{sites.Mesh.Logs()}");
-        Assert.Contains(Reason, changed.Fields["Warning"], StringComparison.Ordinal);
+        Assert.Matches(Reason, changed.Fields["Warning"]);
         AssertRefused(await sites.CreateAsync(3, "new"), Reason);
         AssertRefused(await sites.PutAsync(2, id, "kept", "from2"), Reason);
         await sites.QuietAsync(1, 3);
@@ -111,7 +112,7 @@ public sealed class NarrowingTests : IAsyncDisposable
         var id = await sites.CreatedAsync(1, "kept");
         await sites.QuietAsync();
         await NarrowAsync(sites, 1, "CHEOPS_ALLOW_NUMBERS", "Site2=read,Site3=write", 2, 3);
-        AssertRefused(await sites.CreateAsync(3, "new"), "CHEOPS_ALLOW_NUMBERS at Site1 would need Site2=write");
+        AssertRefused(await sites.CreateAsync(3, "new"), "CHEOPS_ALLOW_NUMBERS .*Site1 .*Site2=write");
         var changed = await sites.PutAsync(1, id, "kept", "a-secret");
         Assert.Equal(200, changed.Status);
         var letter = await Client.PostAsync(sites.Mesh[2].Of(Letters), "/v1/things", """{"key":"letter","value":"0"}""", sites.Scope);
@@ -177,7 +178,7 @@ public sealed class NarrowingTests : IAsyncDisposable
         };
 
         var stopped = await sites.PutAsync(1, id, "kept", "stopped");
-        AssertRefused(stopped, "CHEOPS_ALLOW at Site1 would need Site3=write");
+        AssertRefused(stopped, "CHEOPS_ALLOW .*Site1 .*Site3=write");
         Assert.True(stopped.Json.GetProperty("retrySafe").GetBoolean());
         await Wait.UntilAsync("Site1 goes on", async () => (await sites.PutAsync(1, id, "kept", "1")).Status == 200, more: sites.Mesh.Logs);
         await sites.QuietAsync(1, 2);
@@ -197,7 +198,7 @@ public sealed class NarrowingTests : IAsyncDisposable
         };
 
         var stopped = await sites.PutAsync(1, id, "kept", "stopped");
-        Assert.EndsWith("operation-undecided", stopped.Json.GetProperty("type").GetString(), StringComparison.Ordinal);
+        Assert.Equal("operation-undecided", stopped.ErrorType);
         Assert.False(stopped.Json.GetProperty("retrySafe").GetBoolean());
     }
 
@@ -304,7 +305,7 @@ public sealed class NarrowingTests : IAsyncDisposable
         });
         await sites.CreatedAsync(1, "kept");
         await WitnessIsAsync(sites, null);
-        AssertRefused(await sites.CreateAsync(3, "new"), "CHEOPS_ALLOW at Site2 would need Site3=write");
+        AssertRefused(await sites.CreateAsync(3, "new"), "CHEOPS_ALLOW .*Site2 .*Site3=write");
         sites.AssertNowhere("new");
     }
 
@@ -354,14 +355,14 @@ public sealed class NarrowingTests : IAsyncDisposable
         });
         var id = await sites.CreatedAsync(3, "kept");
         var refused = await sites.Mesh[3].CheopsAsync("sites", "remove", "Site2", "--force");
-        Assert.True(refused.ExitCode == 1 && refused.All.Contains("is refused at Site1, Site2", StringComparison.Ordinal), refused.All);
+        Assert.True(refused.ExitCode == 1 && refused.All.Contains("Site1, Site2", StringComparison.Ordinal), refused.All);
         Assert.Contains("CHEOPS_ADMINS", (await sites.Mesh[1].CheopsAsync("groups")).Output, StringComparison.Ordinal);
         Assert.Equal(200, (await sites.PutAsync(3, id, "kept", "1")).Status);
         await sites.QuietAsync();
         await sites.AssertReplicatedAsync("kept", id, 1, 2, 3);
 
         await NarrowAsync(sites, 3, Allow, "Site1=write", 1, 2);
-        AssertRefused(await sites.PutAsync(3, id, "kept", "2"), "CHEOPS_ADMINS there does not list Site3");
+        AssertRefused(await sites.PutAsync(3, id, "kept", "2"), "CHEOPS_ADMINS .*Site3");
         sites.Mesh[3].Reload(Allow, null);
         await Wait.UntilAsync("all go on", async () => (await sites.PutAsync(2, id, "kept", "3")).Status == 200, more: sites.Mesh.Logs);
         (await sites.Mesh[1].CheopsAsync("sites", "remove", "Site3", "--force")).Succeeded();
@@ -407,8 +408,8 @@ public sealed class NarrowingTests : IAsyncDisposable
     private static void AssertRefused(Answer answer, string reason)
     {
         Assert.True(answer.Status == 403, $"{answer.Status}: {answer.Body}");
-        Assert.EndsWith("not-allowed", answer.Json.GetProperty("type").GetString(), StringComparison.Ordinal);
-        Assert.Contains(reason, answer.Json.GetProperty("detail").GetString(), StringComparison.Ordinal);
+        Assert.Equal("not-allowed", answer.ErrorType);
+        Assert.Matches(reason, answer.Json.GetProperty("detail").GetString());
     }
 
     private static async Task<bool> HoldsAsync(Site site, Answer change) =>

@@ -17,10 +17,8 @@ public sealed class RemovedSiteTests
         var there = NumbersSites.MetaIdOf(made);
         await sites.QuietAsync();
 
-        var mistaken = await sites.Mesh[1].CheopsAsync("sites", "remove", "Site33");
-        Assert.True(mistaken.ExitCode == 2 && mistaken.Error.Contains("did you mean 'Site3'?", StringComparison.Ordinal), mistaken.All);
-        var up = await sites.Mesh[1].CheopsAsync("sites", "remove", "Site3");
-        Assert.True(up.ExitCode == 1 && up.Error.Contains("Site3 is up", StringComparison.Ordinal), up.All);
+        (await sites.Mesh[1].CheopsAsync("sites", "remove", "Site33")).Failed(2, "'Site3'");
+        (await sites.Mesh[1].CheopsAsync("sites", "remove", "Site3")).Failed(1, "Site3", "--force");
 
         await sites.Mesh[3].KillAsync();
         await Task.WhenAll(new[] { 1, 2, 4 }.Select(site => sites.Mesh[site].SeesAsync("Site3", "down")));

@@ -135,9 +135,7 @@ public sealed class SealedDiskTests : ShopSites
         Assert.StartsWith("outside ", await File.ReadAllTextAsync(key), StringComparison.Ordinal);
 
         await Mesh[1].EndAsync();
-        var without = await Mesh[1].CheopsAsync("agent");
-        Assert.True(without.ExitCode == 1, without.All);
-        Assert.Contains("'sealing.key', which the agent did not get", without.All, StringComparison.Ordinal);
+        (await Mesh[1].CheopsAsync("agent")).Failed(1, "'sealing.key'");
     }
 
     private static string Body(string word) => $$"""{"stock":4,"note":"{{Secret}}-{{word}}"}""";
