@@ -20,7 +20,12 @@ public sealed class StatusTests
         await sites.QuietAsync();
         Assert.Contains("3 of 3", await HoldAsync(site), StringComparison.Ordinal);
 
-        sites.Of(2).Behaviour = (call, _) => call.AnswerAsync(422, """{"error":"too dear"}""");
+        // A replica that lacked the change would raise a second alert whenever the sweep came to it.
+        sites.Of(2).Behaviour = (call, execute) =>
+        {
+            execute();
+            return call.AnswerAsync(422, """{"error":"too dear"}""");
+        };
         Assert.Equal(200, (await sites.PutAsync(1, metaId, "thing", "1")).Status);
         var screen = await HoldAsync(site, "CheopsOperationFailed");
         Assert.DoesNotContain("too dear", screen, StringComparison.Ordinal);
