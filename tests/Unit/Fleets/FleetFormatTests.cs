@@ -69,6 +69,19 @@ public sealed class FleetFormatTests
     }
 
     [Fact]
+    public void Receipts_pass_between_this_agent_and_one_that_knows_only_their_digests()
+    {
+        var report = Head.Statement!;
+        var written = Receipt.WriteAll([new(1, 5), new(report.Digest, 7)]);
+        var earlier = new EntryReader(written);
+
+        Assert.Equal([1, report.Digest], Numbers.Read(ref earlier, 2).ToArray());
+        Assert.Equal(7, Receipt.Find(written, report, 2)!.Former);
+        Assert.Equal(0, Receipt.Find(Numbers.Write(new EntryWriter(), [1, report.Digest]).Written, report, 2)!.Former);
+        Assert.Null(Receipt.Find(Receipt.WriteAll([new(1, 5)]), report, 2));
+    }
+
+    [Fact]
     public void What_is_written_is_read_and_what_is_cut_off_is_not()
     {
         var written = Head.Statement!.Written.ToArray();
