@@ -90,8 +90,8 @@ internal sealed class FleetAdministrator(World world, Tills tills, FleetClients 
             wave => ((int)wave!["sites"]!, (string?)wave["state"] != "waiting")),
         fleet["sites"]!.AsArray().ToDictionary(one => (string)one!["site"]!, one => (string)one!["state"]!));
 
-    private static IApiSection FleetsApiOf(SiteReplication replication) =>
-        new FleetsApi(replication.Fleets.Site.Parts.Trust, replication.Fleets.Site.Parts.Labels, () => replication.Fleets.Commands);
+    private static FleetsApi FleetsApiOf(SiteReplication replication) =>
+        new(replication.Fleets.Site.Parts.Trust, replication.Fleets.Site.Parts.Labels, () => replication.Fleets.Commands);
 
     private int? WaveOf(string site) => world.SiteNamed(site).Replication?.Fleets.Site.Parts.Labels.Of(site) is { } labels
         && labels["kind"] == "shop"
