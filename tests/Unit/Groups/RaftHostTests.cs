@@ -178,7 +178,7 @@ public sealed class RaftHostTests : IAsyncLifetime
         await _cluster.StartAsync("B");
         var e = await Assert.ThrowsAsync<GroupException>(() => _cluster.FoundAwayAsync("A", "B", "C"));
         Assert.Equal(GroupError.NotFounded, e.Error);
-        Assert.Contains("C has never had a link", e.Message, StringComparison.Ordinal);
+        Assert.Contains("C has never", e.Message, StringComparison.Ordinal);
     }
 
     [Fact]

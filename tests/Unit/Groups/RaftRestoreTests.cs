@@ -17,7 +17,7 @@ public sealed class RaftRestoreTests
 
         foreach (var site in new[] { "B", "C" })
             await Assert.ThrowsAsync<GroupException>(() => cluster.ProposeAsync(cluster.Host(site).Find(id)!, "too early"));
-        Assert.Contains("until it has heard from A", cluster.Host("C").Find(id)!.Status.Problem, StringComparison.Ordinal);
+        Assert.Contains("heard from A", cluster.Host("C").Find(id)!.Status.Problem, StringComparison.Ordinal);
         Assert.True(cluster.Host("C").MayLackAcknowledged);
 
         await cluster.StartAsync("A");

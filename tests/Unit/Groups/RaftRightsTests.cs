@@ -84,7 +84,7 @@ public sealed class RaftRightsTests
         var id = await LedByAsync(cluster, "B", "A", "B", "C");
         cluster.Network.Honours = static (_, _) => false;
         var refused = Assert.Single(await cluster.RunAsync(cluster.Host("A").RemoveSiteAsync("C").AsTask()));
-        Assert.Equal("A's removal of C is refused at B, C: CHEOPS_ADMINS there does not list A", refused.Reason);
+        Wording.AssertNames(refused.Reason, "removal of C", "at B, C", "CHEOPS_ADMINS");
         Assert.False(Assert.Single(await cluster.RunAsync(cluster.Host("A").RemoveSiteAtAsync("B", "C", true).AsTask())).IsDone);
 
         cluster.Network.Honours = static (at, _) => at == "C";

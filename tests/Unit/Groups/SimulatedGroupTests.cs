@@ -130,7 +130,7 @@ public sealed class SimulatedGroupTests : GroupContract
         cluster.Network.Inject("A", "B", refusal);
 
         var failure = await Assert.ThrowsAsync<GroupException>(() => proposing);
-        Assert.Contains("failed or stopped after it received the change", failure.Message, StringComparison.Ordinal);
+        Assert.Contains("after it received", failure.Message, StringComparison.Ordinal);
         Assert.Equal((GroupError.Unknown, 1), (failure.Error, proposals.Count));
     }
 

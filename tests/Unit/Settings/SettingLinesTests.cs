@@ -7,6 +7,7 @@ namespace Cheops.Tests.Unit.Settings;
 /// <summary>Every line of a file of settings takes effect, or is reported with its number.</summary>
 public sealed class SettingLinesTests
 {
+    private const string Overridden = "this line has no effect, since";
     private const string Start = "CHEOPS_SITE=Site1\nCHEOPS_SERVICES=shop@127.0.0.1:8080=http://127.0.0.1:8081\n";
     private const string Traces = "OTEL_EXPORTER_OTLP_ENDPOINT=http://collector:4318";
 
@@ -21,8 +22,8 @@ public sealed class SettingLinesTests
     [InlineData("CHEOPS_ALLOW=*=read\nCHEOPS_ALLOW_SHOP=\"\"", "f:4: CHEOPS_ALLOW_SHOP: the value is empty", "*=write")]
     [InlineData("CHEOPS_ADMINS= # nobody", "f:3: CHEOPS_ADMINS: the value is empty", "write Site1")]
     [InlineData("CHEOPS_ADMIT=", "f:3: CHEOPS_ADMIT: the value is empty", "listed")]
-    [InlineData("CHEOPS_SERVICES=web@127.0.0.1:80=http://web", "f:2: CHEOPS_SERVICES: this line has no effect, since f:3", "commas")]
-    [InlineData("CHEOPS_LOG=\\\nwarn\nCHEOPS_LOG=info", "f:3: CHEOPS_LOG: this line has no effect, since f:5", "remove one")]
+    [InlineData("CHEOPS_SERVICES=web@127.0.0.1:80=http://web", $"f:2: CHEOPS_SERVICES: {Overridden} f:3", "commas")]
+    [InlineData("CHEOPS_LOG=\\\nwarn\nCHEOPS_LOG=info", $"f:3: CHEOPS_LOG: {Overridden} f:5", "remove one")]
     [InlineData("CHEOPS_DATA=/srv/a \\\nCHEOPS_ALLOW=SECRET", "f:3: CHEOPS_DATA: CHEOPS_ALLOW= is part of this value", "own")]
     [InlineData("CHEOPS_DRIFT=repair\nCHEOPS_DRIFT_SHOP=off", "f:3: CHEOPS_DRIFT: it has no effect", "each service has its own")]
     [InlineData("CHEOPS_FOREIGN_USERS=prefixed", "f:3: CHEOPS_FOREIGN_USERS: it has no effect", "asserts no users to shop")]
@@ -42,7 +43,7 @@ public sealed class SettingLinesTests
     }
 
     [Theory]
-    [InlineData("CHEOPS_ALLOW=*=none", "CHEOPS_ALLOW=*=write", "f:3: CHEOPS_ALLOW: this line has no effect, since the environment")]
+    [InlineData("CHEOPS_ALLOW=*=none", "CHEOPS_ALLOW=*=write", $"f:3: CHEOPS_ALLOW: {Overridden} the environment")]
     [InlineData("", "cheops_allow=*=none", "cheops_allow: nothing reads this variable of the environment; did you mean 'CHEOPS_ALLOW'?")]
     [InlineData("CHEOPS_DRIFT_SHOP=off", "CHEOPS_DRIFT=repair", "CHEOPS_DRIFT: it")]
     public void The_environment_is_held_against_the_file(string lines, string environment, string begins) =>
