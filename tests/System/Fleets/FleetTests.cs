@@ -114,7 +114,7 @@ public sealed class FleetTests : Chain
         Assert.Equal("1", At(shop)[Tea, "price"]);
         await RunAsync(Office, "fleets", "proceed", "till");
         await UntilAsync("the last wave has it", () => At(shop)[Tea, "price"] == "50");
-        Assert.Equal(1, (int)JsonNode.Parse(await RunAsync(shop, "replicants", "check", "-o", "json"))!["checked"]!);
+        Assert.Equal(1, (int)JsonNode.Parse(await RunAsync(shop, "replicants", "check", "-o", "json"))!["unlisted"]!);
         var incomplete = await canary.CheopsAsync("replicants", "check");
         Assert.True(incomplete.ExitCode == 1 && incomplete.Output.Contains("cheops fleets till", StringComparison.Ordinal), incomplete.All);
 
