@@ -91,7 +91,7 @@ public enum Allowance
     NoReplica,
 
     /// <summary>A site leaves out a change whose number names another resource there.</summary>
-    /// <remarks>The operation is <c>failed</c> until a person skips it.</remarks>
+    /// <remarks>The operation is <c>failed</c> until a person skips it, or a later change that fits replaces it.</remarks>
     Unfit,
 
     /// <summary>One site of a divided resource may have a share or not, since its move has had no clear end.</summary>

@@ -86,7 +86,8 @@ public sealed class OfferJudge(Allowances allowances)
         var last = earlier.LastOrDefault(one => one.Act != OfferAct.Change && HasHappened(one));
         var hasNoReplica = deed.Act != OfferAct.Make && last is not null && IsDone(site, last.Id) == (last.Act == OfferAct.Remove);
         var isRemoved = _deeds.Skip(at + 1).Any(one => one.Offer == deed.Offer && one.Act == OfferAct.Remove && HasHappened(one));
-        return allowances.Excuse(Allowance.Unfit, deed.Id, deed.Unfit.Contains(site) && _reported.Contains((site, deed.Id)))
+        var isReplaced = _deeds.Skip(at + 1).Any(one => one.Offer == deed.Offer && !one.Unfit.Contains(site) && HasHappened(one));
+        return allowances.Excuse(Allowance.Unfit, deed.Id, deed.Unfit.Contains(site) && (isReplaced || _reported.Contains((site, deed.Id))))
             || allowances.Excuse(Allowance.NoReplica, deed.Id, hasNoReplica)
             || allowances.Excuse(Allowance.RemovedLater, deed.Id, isRemoved);
     }

@@ -38,6 +38,16 @@ public sealed class OfferJudgeTests
     }
 
     [Fact]
+    public void What_does_not_fit_needs_no_person_once_a_change_that_fits_has_replaced_it()
+    {
+        Add("o1", OfferAct.Make, Told.Accepted, "A", unfit: ["B"]);
+        Add("o2", OfferAct.Change, Told.Accepted, "A", unfit: ["B"]);
+        AssertBroken("each site gets its own revision");
+        Add("o3", OfferAct.Change, Told.Accepted, "AB");
+        AssertBroken();
+    }
+
+    [Fact]
     public void A_create_that_a_site_lacks_excuses_only_the_changes_of_that_offer()
     {
         Add("o1", OfferAct.Make, Told.Accepted, "A", unfit: ["B"]);
