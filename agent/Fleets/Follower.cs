@@ -76,7 +76,9 @@ internal sealed class Follower
     {
         using var turn = await _fleet.TakeTurnAsync();
         var (head, author) = (_fleet.Head, _fleet.Author);
-        if (author is null && !_fleet.Matches(_parts.Site))
+
+        // An author that has ended before its first edition has nothing to be ready for.
+        if (author is null && (!_fleet.Matches(_parts.Site) || Target().IsNone))
         {
             foreach (var held in Progress.State == FollowState.NotHeard ? [] : _fleet.Holdings.All.Where(static one => one.Exists))
                 _parts.Resources.Release(head, held);

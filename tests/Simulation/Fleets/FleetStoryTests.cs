@@ -71,6 +71,12 @@ public sealed class FleetStoryTests
             Create(9_000, 2, "item2"), new TakeFleet(14_000, Spare), Create(26_000, 3, "item3") with { Site = Spare },
         ]);
 
+    [Fact]
+    public void The_later_of_two_founders_is_not_ready_while_it_waits_for_its_wave() => Tells(
+        Spare, "lacks 1 write", choosesIds: false,
+        new LabelSite(0, Office, Spare, FleetScenario.LastWave), Create(3_060, 1, "item1") with { IsBad = true },
+        Create(3_370, 2, "item2") with { Site = Spare });
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
