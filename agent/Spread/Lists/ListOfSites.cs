@@ -157,6 +157,7 @@ internal sealed class ListOfSites(string site, SiteClient siteClient, IReplicant
         var once = new ShownOnce(shared, ranked, read, mayShare, held, site)
         {
             FindsNamesakes = Asking.Resource is { IsFoundAnywhere: true } && !Lists.Order.IsEmpty,
+            IsGoneHereAsync = IsGoneHereAsync,
         };
         var merger = new ListMerger(read, RulesFor(page, ranked, once, aggregates));
         var body = new HeldBody(
@@ -168,6 +169,12 @@ internal sealed class ListOfSites(string site, SiteClient siteClient, IReplicant
         if (ListChoice.WarningOfOtherArrays(_joined, Lists) is { } unjoined)
             ReadResponder.Add(request.Exchange, ResponseNote.Warning(site, unjoined));
         return await SendAsync(merger, body, page);
+    }
+
+    private async Task<bool> IsGoneHereAsync(byte[] item)
+    {
+        using var asked = new AskedSite(site, await siteClient.AskAsync(request, site, new Question(item)));
+        return asked.Status is 404 or 410;
     }
 
     // Nothing says by which parameter a header's token is sent back. A client that has set a limit expects no whole list.

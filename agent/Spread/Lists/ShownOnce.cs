@@ -32,6 +32,9 @@ internal sealed class ShownOnce(
     /// <summary>Whether people go on to ask for the elements by name.</summary>
     public bool FindsNamesakes { get; init; }
 
+    /// <summary>Asks whether this site's service lacks the resource at a path.</summary>
+    public required Func<byte[], Task<bool>> IsGoneHereAsync { get; init; }
+
     /// <summary>The warning that two sites have different elements of one name; null while none was found.</summary>
     public string? OfNamesakes { get; private set; }
 
@@ -103,6 +106,10 @@ internal sealed class ShownOnce(
 
         // A site that has deleted its replica has no record of it.
         if (own is { IsReadToEnd: true }) return false;
+
+        // The other site has not heard of a new replica here, or this site has lost the record of its removal. Only the service knows.
+        var isDisputed = shared.ToldOf(list) is { } told && !told.Sites.Contains(site);
+        if (isDisputed && shared.PathOf(list, metaId) is { } path && await IsGoneHereAsync(path)) return false;
         return string.CompareOrdinal(site, list.Site) < 0 || await shared.FindAsync(list) is not null;
     }
 
