@@ -52,7 +52,7 @@ internal enum NoteMarks
     /// <summary>A user has written headers with it that the service keeps, and a copy does not send.</summary>
     WithHeaders = 8192,
 
-    /// <summary>An operation below the replica, which no profile describes, may have been an action that has changed it.</summary>
+    /// <summary>An operation below the replica may have been an action that has changed it, and no effect has said how.</summary>
     MaybeActedOn = 16384,
 
     /// <summary>The service shows the JSON of the last PUT byte for byte, as an object store does.</summary>

@@ -20,6 +20,9 @@ internal sealed record Judgement(Finding? Finding)
     /// </summary>
     public bool IsPostponed { get; init; }
 
+    /// <summary>Whether the finding stands only since its other site, which is up, could not be compared.</summary>
+    public bool MayEndSoon { get; init; }
+
     /// <summary>The comparison; null when no two sites were compared by their baselines.</summary>
     public Verdict? Verdict { get; init; }
 
@@ -93,7 +96,7 @@ internal sealed class ReplicaJudge
         var renewed = finding is null && IsConclusive(own, judgement, looks, group) ? Renewed(own, judgement.Verdict, lastWrite) : null;
         Record(key, earlier, finding, () => visit.IsCrossed ? null : renewed);
         if (tellsOthers) await TellAsync(key, looks, earlier, finding);
-        return judgement with { Finding = finding };
+        return judgement with { Finding = finding, MayEndSoon = LacksLookOfOther(finding, judgement, looks) };
     }
 
     /// <summary>A verdict just after an operation. Its other sites learn a moment later than this one that it is finished.</summary>
@@ -124,6 +127,10 @@ internal sealed class ReplicaJudge
     private static bool AwaitsBusySite(Finding? finding, Judgement judgement, SiteLook[] looks) =>
         finding is not null && judgement is { Finding: null, Compared.Length: > 1 }
         && Array.Exists(looks, look => look.Site == finding.Other && look.State == LookState.Busy);
+
+    // To a site whose clock is ahead, one that is busy for a moment looks like one that stays behind.
+    private bool LacksLookOfOther(Finding? finding, Judgement judgement, SiteLook[] looks) => judgement.Finding is null
+        && Array.Exists(looks, look => look.Site == finding?.Other && look.State == LookState.Unknown && _context.IsUp(look.Site));
 
     // Whether an operation has crossed the verdict is asked under the lock that its own note needs.
     private void Record(ReplicantKey key, Finding? earlier, Finding? finding, Func<ReplicaNote?> renewed)

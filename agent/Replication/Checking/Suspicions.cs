@@ -83,12 +83,12 @@ internal sealed class Suspicions
     private async Task<WorkResult> JudgeAsync(ReplicantKey key)
     {
         await Scheduling.Yield();
-        var isPostponed = (await _judge.JudgeAsync(key)).IsPostponed;
+        var isOpen = await _judge.JudgeAsync(key) is { IsPostponed: true } or { MayEndSoon: true };
         lock (_gate)
         {
             // The sweep takes over from a suspicion that has waited as long as its own pause.
             _pauses.Remove(key, out var lastMs);
-            if (isPostponed && lastMs < Bounds.SamplePauseMs && _waiting.Count < WaitingMax)
+            if (isOpen && lastMs < Bounds.SamplePauseMs && _waiting.Count < WaitingMax)
                 Raise(key, _pauses[key] = Pauses.After(lastMs));
         }
 

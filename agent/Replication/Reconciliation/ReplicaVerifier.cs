@@ -182,6 +182,10 @@ internal sealed class ReplicaVerifier
 
             // Agents of earlier releases take each site's own values for differences.
             if (!replica.HasLapsed) others = others.RemoveAll(static other => other.IsOfOldAgent);
+
+            // Each service counts the writes in its own way, so a count alone does not show that a replica is behind.
+            if (!replica.HasLapsed && !isAhead && resource is not null)
+                others = others.RemoveAll(other => DiffersOnlyIn(other, ReplicaContents.CountersIn(resource, content)));
         }
 
         // A replica that lacks an operation is no measure: a repair from it would undo an acknowledged change.
@@ -190,6 +194,9 @@ internal sealed class ReplicaVerifier
         await ReportOthersBehindAsync(group, replica, record, others);
         return null;
     }
+
+    private static bool DiffersOnlyIn(ReplicaObservation other, IEnumerable<FieldPath> fields) =>
+        other.Condition == ReplicaCondition.Differs && !other.Detail.Split(", ").Except(fields.Select(static field => field.Text)).Any();
 
     // This site has changed the replica alone, so those that differ from it are the ones that are behind.
     private async Task ReportOthersBehindAsync(

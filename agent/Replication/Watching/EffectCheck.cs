@@ -351,9 +351,14 @@ internal sealed class EffectCheck(
             followed = RulesFor(result, baseline).Follow(effect, result.IsCreate);
         }
 
+        var hasMoved = !result.IsCreate && followed.Baseline.MovedIn(result.After.Fields!).Count > 0;
         result.Note = result.Note with { Fields = followed.Baseline.Fields };
-        result.IsSuspect = followed.Differing.Count > 0 || effect.Fields.Any(static field => field.Role == EffectRole.Uncompared)
-            || (!result.IsCreate && followed.Baseline.MovedIn(result.After.Fields!).Count > 0);
+        result.IsSuspect = hasMoved || followed.Differing.Count > 0
+            || effect.Fields.Any(static field => field.Role == EffectRole.Uncompared);
+
+        // An action names no fields, so its effect has only those that the deciding site watches. A crash may have left that one none.
+        if (hasMoved && followed.Differing.Count == 0 && RequestForm.BelowOf(result.Operation.Profile, result.Operation).Length > 0)
+            result.Note = result.Note.With(NoteMarks.MaybeActedOn);
         if (followed.Differing.Count > 0)
         {
             result.Note = result.Note with { Suspected = ReplicaFields.Display(followed.Differing) };
