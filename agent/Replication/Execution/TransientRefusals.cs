@@ -28,6 +28,9 @@ internal sealed class TransientRefusals(ReplicationContext context, InstanceClie
     {
         var operation = attempt.Operation;
         if (operation.Profile.Trial?.MayPass(refusal.Body.Span) == true) return true;
+
+        // It has failed before, and the agents come back to it with backoff. Waiting here too would keep it pending most of the time.
+        if (refusal.Status == 404 && attempt.Job.IsConfirmed && operation.Kind == OperationKind.Create) return false;
         if (MayBeOfStartup(refusal))
             return refusal.Status != 403 || (client.WhyNotAllowed(operation) is null && !await IsDeniedAsync(attempt, refusal));
 

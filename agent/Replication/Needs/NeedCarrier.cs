@@ -79,6 +79,7 @@ internal sealed class NeedCarrier(
 
     /// <summary>Brings what a plan has queued. It stops at the first required resource that does not arrive.</summary>
     /// <exception cref="GroupException">Some sites cannot agree now.</exception>
+    /// <exception cref="IOException">A required resource cannot be read for the sites that are down.</exception>
     public async Task CarryAsync(NeedPlan plan, CancellationToken cancellation)
     {
         foreach (var cargo in plan.Queue)
@@ -93,6 +94,11 @@ internal sealed class NeedCarrier(
             catch (CommandException e)
             {
                 (status, failure) = (e.Status == 403 ? 403 : 422, e.Message);
+            }
+            catch (IOException) when (cargo.IsRequired && found.Lacking.Count == 0)
+            {
+                // No site is known to lack it, but the write would fail for good at an absent one that does.
+                throw;
             }
             catch (Exception e) when (e is OperationCanceledException or (IOException and not GroupException))
             {

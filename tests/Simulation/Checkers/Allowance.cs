@@ -68,7 +68,7 @@ public enum Allowance
     /// <remarks>The conflict has the document, a request, or a field that was changed.</remarks>
     ConflictWithContainer,
 
-    /// <summary>A replica differs, since its site refuses a value, has the name itself, or a disk with its values was lost.</summary>
+    /// <summary>A replica differs, since its site refuses a value, has the name itself, or lost data of it or its container.</summary>
     /// <remarks>The API says <c>differs</c>, <c>missing</c> or <c>failed</c>.</remarks>
     ToldApart,
 

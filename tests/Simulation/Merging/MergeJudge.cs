@@ -174,9 +174,12 @@ internal sealed class MergeJudge
     private bool MayStayApart(string site)
     {
         var refuses = _item.Usage == Usage.Taken || _originals.Exists(write => write.After.ContainsKey(Stores.Unwanted));
-        var hasForgotten = CreatesBeforeLoss(site).Any() || (_item.Usage == Usage.Limits && HasForgotten);
+        var hasForgotten = CreatesBeforeLoss(site).Any() || (_item.Usage == Usage.Limits && HasForgotten) || HasForgottenContainer(site);
         return Excuse(Allowance.ToldApart, $"{_item.Name} {site}", hasForgotten || (refuses && site == _item.Sites[^1]));
     }
+
+    private bool HasForgottenContainer(string site) => _history.Writes.Exists(write => write.Site == site && write.Effect == Effect.Delete
+        && write.Item == _item.Container && write.AtMs <= _history.LostAtMs.GetValueOrDefault(site, -1));
 
     private IEnumerable<string> Losses() =>
         from write in Acknowledged

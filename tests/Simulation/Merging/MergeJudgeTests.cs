@@ -26,6 +26,19 @@ public sealed class MergeJudgeTests
         AssertExcused(Allowance.ToldApart, b => b with { IsToldApart = true });
     }
 
+    [Theory]
+    [InlineData("B", -5, true)]
+    [InlineData("B", -1, false)]
+    [InlineData("A", -5, false)]
+    public void A_replica_is_missing_only_where_the_deletion_of_its_container_was_lost(string deletedAt, int atMs, bool isExcused)
+    {
+        _item = _item with { Container = "room" };
+        _history.Writes.Insert(0, _history.Writes[0] with { Site = deletedAt, Item = "room", Request = "m0", Effect = Effect.Delete });
+        _history.Writes[0] = _history.Writes[0] with { AtMs = atMs };
+        _history.LostAtMs["B"] = -2;
+        Assert.Equal(isExcused, !Broken(b => b with { IsToldApart = true }).Contains(MergeJudge.Equal));
+    }
+
     [Fact]
     public void Sites_list_the_same()
     {
