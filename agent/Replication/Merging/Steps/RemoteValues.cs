@@ -1,3 +1,4 @@
+using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Baselines;
 using Cheops.Agent.Replication.Differences;
 using Cheops.Agent.Replication.Documents;
@@ -28,6 +29,9 @@ internal sealed class RemoteValues(StepParts parts)
 {
     /// <summary>How long a site sends another site's request as it came, before it fits one to its replica.</summary>
     private const int MergeRepeatMaxMs = 2_000;
+
+    /// <summary>Most values of a refused reassertion that a site tries one by one.</summary>
+    private const int SinglyWrittenMax = 16;
 
     private readonly RecordStore _store = parts.Store;
     private readonly string _site = parts.Site;
@@ -108,12 +112,36 @@ internal sealed class RemoteValues(StepParts parts)
         var write = Plan([change], isSent);
         if (write.Values.Count == 0) return attempt.Pass(edit => Merged(attempt, edit));
 
-        var result = await FitAsync(attempt, request, read => write = Plan([change], isSent, read));
-        return await JudgeAsync(attempt, result, write.Values);
+        return await WriteWinnersAsync(attempt, read => Plan([change], isSent, read), write);
 
         ValueWrite Plan(List<Change> changes, bool restoresWinners = false, Document? held = null) =>
             _store.Read(() => WritePlans.OfChanges(slot.Record, _site, changes, restoresWinners, IsHidden(replica.Replicant, held)));
     }
+
+    // Two sites that each refuse the other's values as a whole may agree only on some of each. So a site takes what it can of a
+    // reassertion, which is no user's request, before it answers. Its answer has all the fields, so that a failure elsewhere becomes void.
+    private async Task<bool> WriteWinnersAsync(ChangeAttempt attempt, Func<Document, ValueWrite> plan, ValueWrite write)
+    {
+        var result = await FitAsync(attempt, attempt.Request!, read => write = plan(read));
+        var (all, left) = (write.Values, write.Values.ToList());
+        if (attempt.Change.Kind != ChangeKind.Reassertion || !IsInvalid(result?.Refusal) || left.Count is < 2 or > SinglyWrittenMax
+            || !left.TrueForAll(static value => value.Kind == FieldKind.Leaf))
+        {
+            return await JudgeAsync(attempt, result, all);
+        }
+
+        foreach (var value in all)
+        {
+            if (await FitAsync(attempt, attempt.Request!, read => Only(value, plan(read))) is { IsDone: true }) left.Remove(value);
+        }
+
+        return await JudgeAsync(attempt, left.Count == 0 ? new() : result, all);
+
+        ValueWrite Only(Field value, ValueWrite whole) =>
+            WritePlans.Without(attempt.Slot.Record, _site, whole, whole.Values.FindAll(other => other != value), attempt.Change.Manager);
+    }
+
+    private static bool IsInvalid(BufferedResponse? refusal) => refusal is { Status: 400 or 409 or 422 };
 
     // A request may repeat fields that its user has not changed, and would undo a client's write by a filter at this site.
     private async ValueTask<bool> MayRepeatAsItCameAsync(ChangeAttempt attempt, bool isWhole)
@@ -223,7 +251,7 @@ internal sealed class RemoteValues(StepParts parts)
             throw new IOException($"the service responded with {refusal.Status}");
 
         var refused = new ServiceResult(refusal.Status, "", Excerpts.Of(refusal));
-        var isInvalid = refusal.Status is 400 or 409 or 422;
+        var isInvalid = IsInvalid(refusal);
         if (isInvalid && attempt.Unapplied is null && HasOthersLeft(attempt)) return attempt.Pass(Merge, UnappliedState.Deferred, refused);
 
         // Only the site itself can tell a lost replica from one that is hidden from this user.
