@@ -17,6 +17,16 @@ public sealed record KnownId(string Site, string LocalId, string? Thing, bool Is
 /// <summary>Whether all has come to rest, and what tables say then.</summary>
 public static class RestJudge
 {
+    // A site bears with refusals for 40 s before an operation is in doubt, and as long again after a person's retry.
+    private const int SkipMs = 90_000;
+
+    // Agents that make ever new operations fail must not get ever more time.
+    private const int SkipsMax = 6;
+
+    /// <summary>How much longer a world may take to come to rest. A replicant's operations fail one after the other.</summary>
+    /// <param name="skipped">The operations that a person has skipped so far.</param>
+    public static int GraceMs(IEnumerable<string> skipped) => Math.Min(skipped.Distinct().Count(), SkipsMax) * SkipMs;
+
     /// <summary>Whether all sites of a group have applied all that any of them has, and have nothing left to do.</summary>
     public static bool IsAtRest(IReadOnlyCollection<GroupProgress> group) =>
         group.Select(one => one.Last).Distinct().Count() == 1 && group.All(one => one.Applied == one.Last && one is { Open: 0, Moving: 0 });

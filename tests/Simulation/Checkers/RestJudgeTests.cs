@@ -6,6 +6,15 @@ public sealed class RestJudgeTests
     private static readonly GroupProgress Done = new(7, 7, 0, 0);
 
     [Fact]
+    public void Only_a_few_operations_that_a_person_has_skipped_give_a_world_more_time()
+    {
+        Assert.Equal(0, RestJudge.GraceMs([]));
+        Assert.Equal(2 * RestJudge.GraceMs(["a"]), RestJudge.GraceMs(["a", "b"]));
+        Assert.Equal(90_000, RestJudge.GraceMs(["a", "a"]));
+        Assert.Equal(540_000, RestJudge.GraceMs(Enumerable.Range(0, 100).Select(number => $"{number}")));
+    }
+
+    [Fact]
     public void A_group_whose_sites_have_done_all_is_at_rest()
     {
         Assert.True(RestJudge.IsAtRest([Done, Done]));

@@ -43,6 +43,9 @@ public sealed record SafeDeed(string Id, string Safe, SafeAct Act, Sender User, 
 
     /// <summary>Its method.</summary>
     public string Method { get; init; } = "PATCH";
+
+    /// <summary>Whether the safe has <c>&amp;&amp;</c>, so that a site passes on a read for which its replica is not current.</summary>
+    public bool IsStrong { get; init; }
 }
 
 /// <summary>A request that a service has got.</summary>
@@ -179,9 +182,9 @@ public sealed class RightsJudge(SiteRights rights)
         : !got.Changes || deed is { Act: SafeAct.Change, NamesSites: true }
             || (deed.Act is SafeAct.Make or SafeAct.Change && deed.Sites.Any(site => !_done.Contains((site, deed.Id))));
 
-    // A site that retries for another cannot prove where the user has entered, and its own name then comes first.
+    // A site that retries for another, or passes a read on, cannot prove where the user has entered. Its own name then comes first.
     private bool IsSentAs(SafeDeed deed, SafeRequest got) => got.Sender == SenderAt(deed, got.Site)
-        || (got.Deed.Length == 0 && rights.Prefixing.Contains(got.Site)
+        || ((got.Deed.Length == 0 || deed is { Act: SafeAct.Read, IsStrong: true }) && rights.Prefixing.Contains(got.Site)
             && deed.Sites.Any(other => got.Sender == Prefixed(Prefixed(deed.User, deed.Entry), other)));
 
     private bool MayTie(SafeDeed deed, string site) =>

@@ -141,6 +141,7 @@ internal static class Person
     {
         var answer = await site.AskApiAsync(new ApiRequest(
             HttpMethod.Post, $"/_cheops/v1/operations/{id}/{how}", ImmutableDictionary<string, string>.Empty, MayChange: true));
+        if (how == "skip") world.Skipped.Add($"{id} at {site.Name}");
         world.Tell(site.Name, null, $"a person finds {what} and says {how}: {answer?.Status}");
     }
 

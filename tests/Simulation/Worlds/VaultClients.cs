@@ -32,6 +32,7 @@ internal sealed partial class VaultClients(World world, Vaults vaults, Guards gu
         var deed = new SafeDeed($"s{ask.Number}", ask.Safe, act, Vaults.Users[ask.User], ask.Site, guards.Safes[ask.Safe], ask.NamesSites)
         {
             Method = ask.Method,
+            IsStrong = guards.OperatorOf(ask.Safe) == "&&",
         };
         vaults.Judge.OnAsked(deed);
         _waiting++;

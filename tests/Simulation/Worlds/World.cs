@@ -168,6 +168,9 @@ internal sealed partial class World
 
     public Story Story { get; } = new();
 
+    /// <summary>The operations that a person has skipped, each with its site.</summary>
+    public List<string> Skipped { get; } = [];
+
     public Places Places { get; }
 
     public static Profile ProfileIn(string text) =>
@@ -327,7 +330,8 @@ internal sealed partial class World
 
         // 4.
         var healedAt = NowMs;
-        RunUntil(healedAt + RestMaxMs, () => AreQuiet && IsAtRest && Farms is not { IsInOrder: false });
+        RunUntil(long.MaxValue, () => (AreQuiet && IsAtRest && Farms is not { IsInOrder: false })
+            || NowMs - healedAt >= RestMaxMs + RestJudge.GraceMs(Skipped));
         if (IsAtRest) GoOn();
         if (IsAtRest && _violations.Count == 0 && Places.Lost.Count == 0 && Scenario is { Lines: { } slow, Sites.Length: <= 9 })
             CountRoundTrips(slow);

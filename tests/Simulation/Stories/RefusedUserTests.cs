@@ -1,0 +1,44 @@
+using System.Collections.Immutable;
+using Cheops.Tests.Simulation.Worlds;
+
+namespace Cheops.Tests.Simulation.Stories;
+
+/// <summary>Worlds with rights in which the agents are right, and a judge could take them for wrong.</summary>
+public sealed class RefusedUserTests
+{
+    // From --rights 1: 47423 at cd6f7aa1.
+    [Fact]
+    public void A_strong_read_that_a_site_passes_on_names_that_site_before_its_user()
+    {
+        var guards = GuardsOf(["Site2", "Site3"], "&&") with { IsAsserted = true, Prefixing = ["Site2", "Site3"] };
+        var create = new AskOfSafe(1_000, 1, "safe1", "Site2", Vaults.Root, "POST", NamesSites: true);
+        var stories = guards.Safes["safe1"].Select(lagging =>
+        {
+            var change = create with { AtMs = 4_000, Number = 2, Site = lagging == "Site2" ? "Site3" : "Site2", Method = "PATCH" };
+            var read = create with { AtMs = 6_000, Number = 3, Site = "Site1", Method = "GET" };
+            Step[] steps = [create, new Trouble(3_900, lagging, Mishap.Refuses, 8_000), change, read, Later(read)];
+            return Telling.Passes(Scenario.Of(1, Telling.Calm with { Rights = true }) with { Guards = guards }, steps);
+        }).ToList();
+        Assert.Matches("answers 200 to cheops:Site[23]:cheops:Site1:root", string.Concat(stories));
+
+        static AskOfSafe Later(AskOfSafe ask) => ask with { AtMs = 11_000, Number = 4 };
+    }
+
+    // From --rights 1: 47223 at cd6f7aa1. The seed gives the user the role at Site2 that may PATCH, and not read.
+    [Fact]
+    public void Changes_that_are_each_in_doubt_at_a_site_without_a_replica_end_when_a_person_has_skipped_them()
+    {
+        var create = new AskOfSafe(1_000, 1, "safe1", "Site1", Vaults.Root, "POST", NamesSites: true);
+        var changes = Enumerable.Range(2, 3).Select(at => new AskOfSafe(at * 1_000, at, "safe1", "Site1", "gate", "PATCH", false));
+        Step[] steps = [create, new LoseSafe(1_900, "Site2", "safe1"), .. changes, new Crash(6_000, "Site2", 1, 500)];
+        var scenario = Scenario.Of(47223, Telling.Calm with { Rights = true }) with { Guards = GuardsOf(["Site1", "Site2", "Site3"], "&") };
+        var story = Telling.Passes(scenario, [.. steps, create with { AtMs = 9_000, Number = 9, Method = "GET" }]);
+        Assert.Equal(3, story.Split("a person finds PATCH on safe1 failed and says skip: 200").Length - 1);
+    }
+
+    private static Guards GuardsOf(ImmutableArray<string> sites, string symbol) =>
+        new(ImmutableSortedDictionary<string, ImmutableArray<string>>.Empty.Add("safe1", sites), false, false, [], "", [])
+        {
+            Operators = ImmutableDictionary<string, string>.Empty.Add("safe1", symbol),
+        };
+}
