@@ -3,6 +3,7 @@ using Xunit.Abstractions;
 using Xunit.Sdk;
 
 [assembly: TestFramework("Cheops.Tests.Unit.Running.UnitTestFramework", "Cheops.Tests.Unit")]
+[assembly: Cheops.Tests.OnThePool]
 
 namespace Cheops.Tests.Unit.Running;
 
