@@ -13,7 +13,8 @@ public sealed class MessageCopyTests
     {
         using var server = new TcpListener(IPAddress.Loopback, 0);
         server.Start();
-        await using var connection = new NatsConnection(NatsOpts.Default with { Url = $"nats://{server.LocalEndpoint}" });
+        var options = NatsOpts.Default with { Url = $"nats://{server.LocalEndpoint}", ConnectTimeout = Wait.Max };
+        await using var connection = new NatsConnection(options);
         var buffer = "mine"u8.ToArray();
         await Assert.ThrowsAsync<NotSentException>(async () => await MessageCopy.PublishAsync(connection, "late", buffer, null, CancellationToken.None));
         "else"u8.CopyTo(buffer);

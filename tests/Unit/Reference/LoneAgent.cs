@@ -5,6 +5,7 @@ using Cheops.Agent.Hosting;
 using Cheops.Agent.Settings;
 using Cheops.Agent.Support;
 using Microsoft.Extensions.Logging.Abstractions;
+using Microsoft.Extensions.Time.Testing;
 
 namespace Cheops.Tests.Unit.Reference;
 
@@ -37,12 +38,14 @@ internal sealed class LoneAgent : IAsyncDisposable
                 BatchSize = 8,
             },
         };
-        _agent = new(new AgentContext { Settings = settings, Log = NullLoggerFactory.Instance, Time = TimeProvider.System, Data = _data });
+        _agent = new(new AgentContext { Settings = settings, Log = NullLoggerFactory.Instance, Time = Time, Data = _data });
 
         // The agent gives its API only to its listener.
         var dashboard = _agent.GetType().GetMethod("MakeApi", Private)!.Invoke(_agent, null)!;
         Api = PartOf<AgentApi>(PartOf<ApiHandler>(dashboard));
     }
+
+    public FakeTimeProvider Time { get; } = new(DateTimeOffset.UtcNow);
 
     public AgentApi Api { get; }
 

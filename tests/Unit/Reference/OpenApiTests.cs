@@ -87,6 +87,13 @@ public sealed class OpenApiTests
         ApiConformance.Checked(
             HttpMethod.Post, ApiRoutes.V1 + "groups/x/lead/x", new(200, "application/json", Encoding.UTF8.GetBytes(body))));
 
-    private static async Task<ApiAnswer> AskAsync(LoneAgent agent, HttpMethod method, string target) =>
-        ApiConformance.Checked(method, target, await agent.Api.AnswerAsync(method, Encoding.ASCII.GetBytes(target), mayChange: true));
+    private static async Task<ApiAnswer> AskAsync(LoneAgent agent, HttpMethod method, string target)
+    {
+        var answering = agent.Api.AnswerAsync(method, Encoding.ASCII.GetBytes(target), mayChange: true).AsTask();
+
+        // The take of a fleet waits ten heartbeats for a neighbour.
+        while (target.Contains("/take", StringComparison.Ordinal) && await Task.WhenAny(answering, Task.Delay(1)) != answering)
+            agent.Time.Advance(TimeSpan.FromMilliseconds(Proto.Bounds.HeartbeatMs));
+        return ApiConformance.Checked(method, target, await answering.WaitAsync(TimeSpan.FromMinutes(3)));
+    }
 }

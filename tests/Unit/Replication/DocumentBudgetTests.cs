@@ -96,11 +96,16 @@ public sealed class DocumentBudgetTests
         }
     }
 
+    [Fact]
+    public Task Large_documents_at_once_all_succeed_within_the_budget() => CreateLargeAsync("&");
+
     [Theory]
-    [InlineData("&")]
+    [Trait("Tier", "full")]
     [InlineData("&&")]
     [InlineData("&~")]
-    public async Task Large_documents_at_once_all_succeed_within_the_budget(string joint)
+    public Task So_they_do_with_the_other_operators(string joint) => CreateLargeAsync(joint);
+
+    private static async Task CreateLargeAsync(string joint)
     {
         await using var shops = await RestorableShops.StartAsync();
         var scope = $"Scope: Site1 {joint} Site2\r\n{Json}";

@@ -228,10 +228,12 @@ public sealed class GroupStateTests
 
     // Sites take the log at their own pace and do what it asks of them; what they record is appended in any order.
     [Fact]
-    public void Every_site_carries_out_each_accepted_operation_once_in_log_order()
-    {
-        Gen.Int[0, int.MaxValue].Sample(seed => Mesh.Run(seed), iter: 2_000);
-    }
+    public void Every_site_carries_out_each_accepted_operation_once_in_log_order() =>
+        Gen.Int[0, int.MaxValue].Sample(seed => Mesh.Run(seed), iter: 200);
+
+    [Fact]
+    [Trait("Tier", "full")]
+    public void So_it_does_for_many_more_seeds() => Gen.Int[0, int.MaxValue].Sample(seed => Mesh.Run(seed), iter: 2_000);
 
     private sealed class Mesh(int seed)
     {

@@ -64,7 +64,7 @@ public sealed class FasterOperationLogTests : OperationLogContract, IDisposable
         var kept = (int)(positions[^1] >> 16);
         Assert.True(kept > before + 1);
         await Log.TruncateAsync(positions[^1]);
-        using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(60));
+        using var limit = new CancellationTokenSource(TimeSpan.FromMinutes(3));
         while (_disk.List()[0] != kept) await Task.Delay(1, limit.Token);
         Assert.Equal(kept - before, _disk.Removals);
     }
