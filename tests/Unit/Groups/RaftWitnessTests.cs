@@ -93,6 +93,7 @@ public sealed class RaftWitnessTests
         cluster.Network.Sent = null;
         await cluster.InsistAsync(() => group, "two");
         Assert.Equal(1, there.Status.Generation);
+        var term = there.Status.Term;
 
         await cluster.CrashAsync("A");
         cluster.Wipe("A");
@@ -100,6 +101,7 @@ public sealed class RaftWitnessTests
         cluster.Network.Cut("A", "B", false);
         await cluster.PassAsync(TimeSpan.FromSeconds(1));
         Assert.Equal(["one"], cluster.Machine("B", id).Entries);
+        Assert.Equal(term, there.Status.Term);
         if (hearsWhileWaking) await HearOfWitnessWhileWakingAsync(cluster, (ReplicaGroup)there);
         cluster.Network.Cut("B", "W", false);
         await cluster.InsistAsync(() => there, "three");
