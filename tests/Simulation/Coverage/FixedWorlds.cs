@@ -56,16 +56,18 @@ internal sealed class FixedWorlds(string options, Func<int, Scenario> draw, int 
     /// <summary>The seeds that the full tier adds.</summary>
     public TheoryData<int> FullTier => FullTierFrom(inFirstTier);
 
-    private static FixedWorlds[] All => [Ordinary, Strong, Cascades, Rights, LateWitnesses, Merges, Mixed, Restores, Recovery, Fleets];
+    // The other kinds meet a pair only by chance, so the table must be whole without them.
+    private static FixedWorlds[] Covering => [Recovery, Restores, Rights, Fleets];
 
     private IEnumerable<int> Seeds => Enumerable.Range(firstSeed, inFullTier);
 
-    /// <summary>What the worlds of the full tier meet, and the reports of those that fail.</summary>
+    /// <summary>What the full tier's worlds of recovery, restores, rights and fleets meet, and the reports of those that fail.</summary>
     public static (CoverageTable Table, List<string> Failures) Cover()
     {
         var (table, failures) = (new CoverageTable(), new ConcurrentQueue<string>());
         var worlds = Partitioner.Create(
-            All.SelectMany(kind => kind.Seeds, (kind, seed) => (Kind: kind, Seed: seed)), EnumerablePartitionerOptions.NoBuffering);
+            Covering.SelectMany(kind => kind.Seeds, (kind, seed) => (Kind: kind, Seed: seed)),
+            EnumerablePartitionerOptions.NoBuffering);
         Parallel.ForEach(worlds, new() { MaxDegreeOfParallelism = Environment.ProcessorCount }, world =>
         {
             var (failure, met) = world.Kind.ResultOf(world.Seed);
