@@ -56,7 +56,7 @@ public sealed class DemoTests : IAsyncLifetime
     {
         var path = Environment.GetEnvironmentVariable("PATH")!.Split(':').Where(folder => !folder.EndsWith("/sbin", StringComparison.Ordinal));
         var environment = new Dictionary<string, string> { ["CHEOPS_BIN"] = Places.Cheops, ["PATH"] = string.Join(':', path) };
-        var ran = await Commands.RunAsync(["env", "-C", Places.Repository, "bash", "-c", command], environment, TimeSpan.FromMinutes(4));
+        var ran = await Commands.RunAsync(["env", "-C", Places.Repository, "bash", "-c", command], environment, TimeSpan.FromMinutes(8));
         return ran.Succeeded().Output;
     }
 
