@@ -1,7 +1,5 @@
-using System.Diagnostics;
 using System.Text.Json;
 using Cheops.Tests.System.Harness;
-using Xunit.Abstractions;
 
 namespace Cheops.Tests.System;
 
@@ -11,7 +9,7 @@ namespace Cheops.Tests.System;
 /// </summary>
 [Trait("Needs", "root")]
 [Trait("Covers", "links")]
-public sealed class MeshTests(ITestOutputHelper output) : IAsyncLifetime
+public sealed class MeshTests : IAsyncLifetime
 {
     private readonly string _directory = Places.NewDirectory();
     private readonly List<Daemon> _services = [];
@@ -90,16 +88,12 @@ public sealed class MeshTests(ITestOutputHelper output) : IAsyncLifetime
         async () => await StateAsync(1) == state && await StateAsync(2) == state,
         more: () => _agents[0].Log + _agents[1].Log);
 
-    private async Task<(int Status, TimeSpan Time)> GetAsync(int size)
+    private async Task<int> GetAsync(int size)
     {
         var url = $"http://{NetworkNamespaces.AddressOf(1)}:18080/{size}";
-        var started = Stopwatch.GetTimestamp();
-        var ran = await _network.RunAsync(1, "curl", "-s", "-o", "/dev/null", "-w", "%{http_code} %{time_total}", "--max-time", "120", "-H", "Scope: Site2", url);
-        var words = ran.Output.Split(' ');
-        var inside = words.Length == 2 && double.TryParse(words[1], global::System.Globalization.CultureInfo.InvariantCulture, out var seconds)
-            ? TimeSpan.FromSeconds(seconds)
-            : Stopwatch.GetElapsedTime(started);
-        return (ran.ExitCode == 0 && int.TryParse(words[0], out var status) ? status : 0, inside);
+        var ran = await _network.RunAsync(
+            1, "curl", "-s", "-o", "/dev/null", "-w", "%{http_code}", "--max-time", "120", "-H", "Scope: Site2", url);
+        return ran.ExitCode == 0 && int.TryParse(ran.Output, out var status) ? status : 0;
     }
 
     [Fact]
@@ -108,24 +102,10 @@ public sealed class MeshTests(ITestOutputHelper output) : IAsyncLifetime
         for (var host = 1; host <= 2; host++)
             (await _network.RunAsync(host, "tc qdisc add dev eth0 root tbf rate 128kbit burst 2kb latency 1s".Split(' '))).Succeeded();
         var load = Task.WhenAll(Enumerable.Repeat(20_000, 5).Append(120_000).Select(size => GetAsync(size)));
-        var small = await MeasureAsync(10);
-        var all = await load;
-        output.WriteLine($"220 kB took {all[^1].Time.TotalSeconds:0.0} s; small requests {small[5]:0} ms, at worst {small[^1]:0} ms");
-        Assert.True(all.All(one => one.Status == 200), $"{_agents[0].Log}{_agents[1].Log}");
-    }
-
-    private async Task<List<double>> MeasureAsync(int count)
-    {
-        var times = new List<double>();
-        for (var i = 0; i < count; i++)
-        {
-            var (status, time) = await GetAsync(100);
-            Assert.True(status == 200, $"{status}\n{_agents[0].Log}{_agents[1].Log}");
-            times.Add(time.TotalMilliseconds);
-        }
-
-        times.Sort();
-        return times;
+        var statuses = new List<int>();
+        for (var small = 0; small < 10; small++) statuses.Add(await GetAsync(100));
+        statuses.AddRange(await load);
+        Assert.True(statuses.All(status => status == 200), $"{string.Join(' ', statuses)}\n{_agents[0].Log}{_agents[1].Log}");
     }
 
     [Fact]
@@ -137,11 +117,11 @@ public sealed class MeshTests(ITestOutputHelper output) : IAsyncLifetime
         await _agents[1].WaitAsync();
         await Wait.UntilAsync("its nats-server ends with it", async () => (await ServersAsync()).Count == 0);
         await Wait.UntilAsync("the other site knows", async () => await StateAsync(1) == "down", more: () => _agents[0].Log);
-        Assert.Equal(503, (await GetAsync(10)).Status);
+        Assert.Equal(503, await GetAsync(10));
         await _agents[1].DisposeAsync();
         _agents[1] = StartAgent(2);
         await UntilAsync("after the start", "up");
-        Assert.Equal(200, (await GetAsync(100_000)).Status);
+        Assert.Equal(200, await GetAsync(100_000));
     }
 
     // The servers in host 2's namespace that run on this test's configuration.

@@ -38,8 +38,6 @@ internal sealed class RestService : IAsyncDisposable
 
     public string Url => $"http://{Address}:{Port}";
 
-    public int Connections => _connections.Count;
-
     /// <summary>Closes every connection and stops listening, as a service that crashed.</summary>
     public async ValueTask DisposeAsync()
     {
