@@ -19,7 +19,8 @@ public static class Corpus
     public static IEnumerable<byte[]> Of(IFuzzTarget target)
     {
         var assembly = Assembly.GetExecutingAssembly();
-        foreach (var name in assembly.GetManifestResourceNames().Where(name => name.StartsWith($"Corpus/{target.Name}/", StringComparison.Ordinal)).Order(StringComparer.Ordinal))
+        foreach (var name in assembly.GetManifestResourceNames()
+            .Where(name => name.StartsWith($"Corpus/{target.Name}/", StringComparison.Ordinal)).Order(StringComparer.Ordinal))
         {
             using var stream = assembly.GetManifestResourceStream(name)!;
             var bytes = new byte[stream.Length];
@@ -37,7 +38,8 @@ public static class Corpus
     {
         var coverage = new Coverage();
         foreach (var seed in target.Seeds) TakesNew(seed);
-        var kept = inputs.Where(input => input.Length <= KeptSizeMax).OrderBy(input => input.Length).Where(TakesNew).Take(KeptCountMax).ToList();
+        var kept =
+            inputs.Where(input => input.Length <= KeptSizeMax).OrderBy(input => input.Length).Where(TakesNew).Take(KeptCountMax).ToList();
         Directory.CreateDirectory(directory);
         foreach (var file in Directory.EnumerateFiles(directory, "*.bin")) File.Delete(file);
         foreach (var input in kept) File.WriteAllBytes(Path.Combine(directory, NameOf(input)), input);

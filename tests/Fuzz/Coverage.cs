@@ -37,7 +37,9 @@ internal sealed unsafe class Coverage
         Trace.PrevLocation = 0;
     }
 
-    /// <summary>Whether the input since <see cref="Begin"/> took a branch, or took one about as often, as none did before it; notes what it took.</summary>
+    /// <summary>
+    /// Whether the input since <see cref="Begin"/> took a branch, or took one about as often, as none did before it; notes what it took.
+    /// </summary>
     public bool Take()
     {
         var isNew = false;

@@ -63,7 +63,8 @@ public sealed class Fuzzer
         return Report(executionsMax, null, []);
     }
 
-    private FuzzReport Report(long executions, Exception? crash, byte[] input) => new(executions, _outcomes.Count, _coverage.Edges, crash, input);
+    private FuzzReport Report(long executions, Exception? crash, byte[] input) =>
+        new(executions, _outcomes.Count, _coverage.Edges, crash, input);
 
     private byte[] Next()
     {
@@ -77,7 +78,9 @@ public sealed class Fuzzer
     {
         while (true)
         {
-            var input = _random.Next(2) == 0 ? _corpus[_random.Next(_corpus.Count)] : _corpus[_random.Next(Math.Max(0, _corpus.Count - 64), _corpus.Count)];
+            var input = _random.Next(2) == 0
+                ? _corpus[_random.Next(_corpus.Count)]
+                : _corpus[_random.Next(Math.Max(0, _corpus.Count - 64), _corpus.Count)];
             if (input.Length < 1024 || _random.Next(input.Length / 256) == 0) return input;
         }
     }

@@ -36,6 +36,7 @@ public sealed class FuzzException(string message) : Exception(message)
     /// <summary>Demands that two things are equal.</summary>
     public static void Equal<T>(T expected, T actual, string what)
     {
-        if (!EqualityComparer<T>.Default.Equals(expected, actual)) throw new FuzzException($"{what}: expected <{expected}>, was <{actual}>");
+        if (!EqualityComparer<T>.Default.Equals(expected, actual))
+            throw new FuzzException($"{what}: expected <{expected}>, was <{actual}>");
     }
 }

@@ -4,7 +4,8 @@ namespace Cheops.Tests.Fuzz;
 internal sealed class Mutator(Random random, IReadOnlyList<byte[]> words)
 {
     private static readonly byte[] Interesting =
-        [0, 1, 9, 10, 11, 12, 13, 0x1F, (byte)' ', (byte)'"', (byte)',', (byte)'/', (byte)'0', (byte)':', (byte)';', (byte)'=', (byte)'\\', (byte)'_', 0x7E, 0x7F, 0x80, 0xFF];
+        [0, 1, 9, 10, 11, 12, 13, 0x1F, (byte)' ', (byte)'"', (byte)',', (byte)'/', (byte)'0', (byte)':', (byte)';', (byte)'=', (byte)'\\',
+            (byte)'_', 0x7E, 0x7F, 0x80, 0xFF];
 
     /// <summary>Changes <paramref name="input"/> in one to eight ways, perhaps with parts of <paramref name="other"/>.</summary>
     public byte[] Mutate(byte[] input, byte[] other)

@@ -56,9 +56,12 @@ internal static class FuzzCommand
         var fuzzer = new Fuzzer(target, options.Seed, more);
         var report = fuzzer.Run(long.MaxValue, () => watch.Elapsed.TotalSeconds < options.Seconds);
         var rate = (report.Executions / watch.Elapsed.TotalSeconds).ToString("N0", CultureInfo.InvariantCulture);
-        Console.WriteLine($"{target.Name,-10} seed {options.Seed}: {report.Executions} executions, {rate}/s, {report.Edges} pairs of branches, {report.Outcomes} outcomes");
+        Console.WriteLine($"{target.Name,-10} seed {options.Seed}: {report.Executions} executions, {rate}/s, "
+            + $"{report.Edges} pairs of branches, {report.Outcomes} outcomes");
         if (report.Crash is not null) return Save(target, options, report);
-        if (options.Keep is not null) Console.WriteLine($"{target.Name,-10} {Corpus.Write(target, fuzzer.Kept, Path.Combine(options.Keep, target.Name))} inputs kept");
+        if (options.Keep is not null)
+            Console.WriteLine(
+                $"{target.Name,-10} {Corpus.Write(target, fuzzer.Kept, Path.Combine(options.Keep, target.Name))} inputs kept");
         return 0;
     }
 

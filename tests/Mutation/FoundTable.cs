@@ -50,7 +50,8 @@ internal sealed class FoundTable
         [
             "# What finds planted faults",
             "",
-            $"Written by `scripts/mutate --table`: {rows.Count(row => row.IsFound)} of {rows.Count} faults are found, each by the first of its layers of tests that fails.",
+            $"Written by `scripts/mutate --table`: {rows.Count(row => row.IsFound)} of {rows.Count} faults are found, "
+                + $"each by the first of its layers of tests that fails.",
             "",
             "| what is wrong then | in | found by | test |",
             "|---|---|---|---|",
@@ -62,7 +63,8 @@ internal sealed class FoundTable
     // | NAME | `FILE` | LAYER | TEST |
     private static Found? Read(string line) => line.Split(" | ") switch
     {
-        [['|', ' ', .. var name], ['`', .. var file, '`'], var layer, var rest] => new Found(name, file, layer == NotFound ? "" : layer, rest.TrimEnd('|', ' ')),
+        [['|', ' ', .. var name], ['`', .. var file, '`'], var layer, var rest] =>
+            new Found(name, file, layer == NotFound ? "" : layer, rest.TrimEnd('|', ' ')),
         _ => null,
     };
 }

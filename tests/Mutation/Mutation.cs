@@ -48,7 +48,8 @@ internal sealed record Mutation(string Name, string File, TestLayer[] Layers, st
     private Mutation With(string line) => line.Split(' ', 2) switch
     {
         ["in", var file] => this with { File = file },
-        ["by", var layer] when layer.Split(' ', 2) is [var project, var names] => this with { Layers = [.. Layers, new TestLayer(project, names.Split('|'))] },
+        ["by", var layer] when layer.Split(' ', 2) is [var project, var names] =>
+            this with { Layers = [.. Layers, new TestLayer(project, names.Split('|'))] },
         ["-", var before] => this with { Before = [.. Before, before.Trim()] },
         ["+", var after] => this with { After = [.. After, after.Trim()] },
         _ => throw new FormatException($"not understood: {line}"),
@@ -62,7 +63,8 @@ internal sealed record Mutation(string Name, string File, TestLayer[] Layers, st
         var places = Enumerable.Range(0, Math.Max(0, lines.Length - Before.Length + 1))
             .Where(at => Before.Index().All(line => lines[at + line.Index].Trim() == line.Item))
             .ToArray();
-        if (places is not [var place]) throw new FormatException($"'{Name}': its lines stand {places.Length} times in {File}, not once: bring the list up to date");
+        if (places is not [var place])
+            throw new FormatException($"'{Name}': its lines stand {places.Length} times in {File}, not once: bring the list up to date");
         var indentation = lines[place][..(lines[place].Length - lines[place].TrimStart().Length)];
         return string.Join('\n', [.. lines[..place], .. After.Select(line => indentation + line), .. lines[(place + Before.Length)..]]);
     }

@@ -68,7 +68,10 @@ internal static class MutationCommand
     }
 
     private static List<Mutation> Load(string source) =>
-        [.. Directory.EnumerateFiles(Path.Combine(source, "tests", "Mutation", "Mutations"), "*.txt").Order(StringComparer.Ordinal).SelectMany(file => Mutation.Read(File.ReadLines(file)))];
+        [
+            .. Directory.EnumerateFiles(Path.Combine(source, "tests", "Mutation", "Mutations"), "*.txt").Order(StringComparer.Ordinal)
+                .SelectMany(file => Mutation.Read(File.ReadLines(file))),
+        ];
 
     private static int Try(string source, List<Mutation> all, List<Mutation> chosen, Options options)
     {
@@ -85,7 +88,8 @@ internal static class MutationCommand
             var found = search.Find(mutation, [.. options.LayersOf(mutation)]);
             table?.Put(found);
             Console.WriteLine(string.Create(CultureInfo.InvariantCulture,
-                $"{index + 1,3}/{left.Count}  {(found.IsFound ? "found " : found.IsBroken ? "BROKEN" : "MISSED")}  {mutation.Name,-72}  {found.Layer,-11}  {found.Test}  ({watch.Elapsed.TotalSeconds:F0} s)"));
+                $"{index + 1,3}/{left.Count}  {(found.IsFound ? "found " : found.IsBroken ? "BROKEN" : "MISSED")}  {mutation.Name,-72}  "
+                    + $"{found.Layer,-11}  {found.Test}  ({watch.Elapsed.TotalSeconds:F0} s)"));
             results.Add(found);
         }
 
@@ -142,10 +146,12 @@ internal sealed record Options(string[] Parts, bool IsList, string? Layer, strin
 
     /// <summary>Whether a mutation is to be tried, or told of.</summary>
     public bool Chooses(Mutation mutation) =>
-        (Parts.Length == 0 || Parts.Any(part => mutation.Name.Contains(part, StringComparison.OrdinalIgnoreCase))) && LayersOf(mutation).Any();
+        (Parts.Length == 0 || Parts.Any(part => mutation.Name.Contains(part, StringComparison.OrdinalIgnoreCase)))
+        && LayersOf(mutation).Any();
 
     /// <summary>The layers that are tried for it.</summary>
-    public IEnumerable<TestLayer> LayersOf(Mutation mutation) => mutation.Layers.Where(layer => Layer is null || string.Equals(layer.Project, Layer, StringComparison.OrdinalIgnoreCase));
+    public IEnumerable<TestLayer> LayersOf(Mutation mutation) =>
+        mutation.Layers.Where(layer => Layer is null || string.Equals(layer.Project, Layer, StringComparison.OrdinalIgnoreCase));
 }
 
 /// <summary>Tells why the list of mutations, or the source as it is, cannot be used.</summary>

@@ -77,7 +77,8 @@ internal static class Program
         Console.Write(Report.Allowed(allowed));
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"{seeds} seeds, {failed} failed; {simulated.TotalMinutes:0} min simulated in {watch.Elapsed.TotalSeconds:0} s, {simulated / watch.Elapsed:0} times as fast as real time"));
+            $"{seeds} seeds, {failed} failed; {simulated.TotalMinutes:0} min simulated in {watch.Elapsed.TotalSeconds:0} s, "
+                + $"{simulated / watch.Elapsed:0} times as fast as real time"));
         return failed == 0 ? 0 : 1;
     }
 
@@ -106,7 +107,8 @@ internal static class Program
                 continue;
             }
 
-            if (i + 1 == args.Length || !int.TryParse(args[i + 1], NumberStyles.None, CultureInfo.InvariantCulture, out var number)) return false;
+            if (i + 1 == args.Length || !int.TryParse(args[i + 1], NumberStyles.None, CultureInfo.InvariantCulture, out var number))
+                return false;
             switch (args[i++])
             {
                 case "--seeds" when number > 0:

@@ -16,7 +16,9 @@ public static class ContentHost
         return bytes;
     }
 
-    /// <summary>Keeps body after body until it is killed, half of them with their hash known, and tells of each when it is durable.</summary>
+    /// <summary>
+    /// Keeps body after body until it is killed, half of them with their hash known, and tells of each when it is durable.
+    /// </summary>
     internal static async Task<int> KeepAsync(string directory)
     {
         await using var store = new FileContentStore(directory, TimeProvider.System);
@@ -75,7 +77,8 @@ public static class ContentHost
     private static async Task KeepAsync(FileContentStore store, byte[] body)
     {
         await using var writer = store.Create();
-        for (var at = 0; at < body.Length; at += PieceSize) await writer.AppendAsync(body.AsMemory(at, Math.Min(PieceSize, body.Length - at)));
+        for (var at = 0; at < body.Length; at += PieceSize)
+            await writer.AppendAsync(body.AsMemory(at, Math.Min(PieceSize, body.Length - at)));
         await writer.CompleteAsync();
     }
 }

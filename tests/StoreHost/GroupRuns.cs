@@ -9,7 +9,9 @@ namespace Cheops.Tests.StoreHost;
 /// <summary>What the process does with groups, for tests to kill and measure.</summary>
 public static class GroupRuns
 {
-    /// <summary>Checks that every number in <paramref name="acknowledged"/> is there once, then proposes further ones until it is killed.</summary>
+    /// <summary>
+    /// Checks that every number in <paramref name="acknowledged"/> is there once, then proposes further ones until it is killed.
+    /// </summary>
     /// <param name="directory">Where the logs are.</param>
     /// <param name="acknowledged">The numbers up to this one were proposed; a file names those that were acknowledged.</param>
     public static async Task<int> ProposeAsync(string directory, string acknowledged)
@@ -17,7 +19,9 @@ public static class GroupRuns
         await using var sites = GroupSites.Open(directory);
         var group = await FoundAsync(sites);
         var id = group.Founding.Id;
-        var there = File.Exists(acknowledged) ? (await File.ReadAllLinesAsync(acknowledged)).Select(l => long.Parse(l, CultureInfo.InvariantCulture)).ToList() : [];
+        var there = File.Exists(acknowledged)
+            ? (await File.ReadAllLinesAsync(acknowledged)).Select(l => long.Parse(l, CultureInfo.InvariantCulture)).ToList()
+            : [];
         await group.BarrierAsync();
         foreach (var number in there)
         {
@@ -28,7 +32,8 @@ public static class GroupRuns
 
         await Console.Out.WriteLineAsync($"open {sites.Machine("A", id).Count}");
         var next = there.Count == 0 ? 0 : there.Max() + 1000;
-        await Task.WhenAll(Enumerable.Range(0, 8).Select(writer => WriteAsync(sites.Hosts[GroupSites.Names[writer % 3]].Find(id) ?? group, () => Interlocked.Increment(ref next))));
+        await Task.WhenAll(Enumerable.Range(0, 8).Select(writer =>
+            WriteAsync(sites.Hosts[GroupSites.Names[writer % 3]].Find(id) ?? group, () => Interlocked.Increment(ref next))));
         return 0;
     }
 
@@ -47,7 +52,9 @@ public static class GroupRuns
             times.Sort();
             await Console.Out.WriteLineAsync(string.Create(
                 CultureInfo.InvariantCulture,
-                $"at {(proposer == "A" ? "the leader" : "a follower")}, {writers} writers: {times.Count * 1000.0 / end.ElapsedMilliseconds:F0}/s, p50 {times[times.Count / 2]:F2} ms, p99 {times[times.Count * 99 / 100]:F2} ms"));
+                $"at {(proposer == "A" ? "the leader" : "a follower")}, {writers} writers: "
+                + $"{times.Count * 1000.0 / end.ElapsedMilliseconds:F0}/s, "
+                + $"p50 {times[times.Count / 2]:F2} ms, p99 {times[times.Count * 99 / 100]:F2} ms"));
         }
 
         return 0;

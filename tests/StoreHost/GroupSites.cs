@@ -43,7 +43,8 @@ public sealed class GroupSites : IAsyncDisposable
         _logs.Add(log);
         var transport = _transports[name] = new Transport(this, name);
         Hosts[name] = new GroupHost(
-            log, recovery, transport, founding => _machines[(name, founding.Id)] = new CountingMachine(), new LogRetention(), TimeProvider.System, new Random(), options);
+            log, recovery, transport, founding => _machines[(name, founding.Id)] = new CountingMachine(), new LogRetention(),
+            TimeProvider.System, new Random(), options);
         foreach (var other in Names.Where(o => o != name)) transport.PeerChanged?.Invoke(other);
         foreach (var other in _transports.Values) other.PeerChanged?.Invoke(name);
     }
@@ -97,7 +98,8 @@ public sealed class CountingMachine : IGroupMachine
 
     public ValueTask ReplayedAsync(long seenUntil) => ValueTask.CompletedTask;
 
-    public IAsyncEnumerable<ReadOnlyMemory<byte>> CaptureAsync(CancellationToken cancellation = default) => throw new NotSupportedException();
+    public IAsyncEnumerable<ReadOnlyMemory<byte>> CaptureAsync(CancellationToken cancellation = default) =>
+        throw new NotSupportedException();
 
     public ValueTask RestoreAsync(long index, IAsyncEnumerable<ReadOnlyMemory<byte>> pieces, CancellationToken cancellation = default) =>
         throw new NotSupportedException();

@@ -15,12 +15,14 @@ return args switch
     ["table-fill", var directory] => await TableHost.FillAsync(directory),
     ["table-bench", var directory, var keys] => await TableBench.OpenAsync(directory, int.Parse(keys, CultureInfo.InvariantCulture)),
     ["table-updates", var directory, var updates, var keys] =>
-        await TableBench.UpdateAsync(directory, int.Parse(updates, CultureInfo.InvariantCulture), int.Parse(keys, CultureInfo.InvariantCulture)),
+        await TableBench.UpdateAsync(
+            directory, int.Parse(updates, CultureInfo.InvariantCulture), int.Parse(keys, CultureInfo.InvariantCulture)),
     ["contents", var directory] => await ContentHost.KeepAsync(directory),
     ["contents-fill", var directory] => await ContentHost.FillAsync(directory),
     ["groups", var directory, var acknowledged] => await GroupRuns.ProposeAsync(directory, acknowledged),
     ["groups-bench", var directory, var writers, var milliseconds] =>
-        await GroupRuns.BenchAsync(directory, int.Parse(writers, CultureInfo.InvariantCulture), int.Parse(milliseconds, CultureInfo.InvariantCulture)),
+        await GroupRuns.BenchAsync(
+            directory, int.Parse(writers, CultureInfo.InvariantCulture), int.Parse(milliseconds, CultureInfo.InvariantCulture)),
     _ => 64,
 };
 
@@ -115,6 +117,7 @@ static async Task<int> Bench(string directory, int writers, int milliseconds)
     var perSecond = counts.Aggregate(0UL, (a, b) => a + b) / watch.Elapsed.TotalSeconds;
     await Console.Out.WriteLineAsync(string.Create(
         CultureInfo.InvariantCulture,
-        $"{log.Recovery.Records} records opened in {opened.TotalMilliseconds:F0} ms; {writers} writers: {perSecond:F0} durable records/s; RSS {Environment.WorkingSet / 1048576} MB"));
+        $"{log.Recovery.Records} records opened in {opened.TotalMilliseconds:F0} ms; {writers} writers: {perSecond:F0} durable records/s; "
+            + $"RSS {Environment.WorkingSet / 1048576} MB"));
     return 0;
 }

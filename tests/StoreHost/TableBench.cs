@@ -23,12 +23,14 @@ internal static class TableBench
         {
             for (var i = 0; i < keys; i++) table.Put(Key(i), HostTable.Value(i, ValueSize));
             await table.CheckpointAsync(HostTable.Mark(1));
-            await TellAsync($"{keys} keys written in {watch.Elapsed.TotalSeconds:F1} s; RSS {Megabytes(Environment.WorkingSet)} MiB; disk {Megabytes(table.DiskBytes)} MiB");
+            await TellAsync($"{keys} keys written in {watch.Elapsed.TotalSeconds:F1} s; RSS {Megabytes(Environment.WorkingSet)} MiB; "
+                + $"disk {Megabytes(table.DiskBytes)} MiB");
             return table.Damage is null ? 0 : 1;
         }
 
         await TellAsync(
-            $"{table.Count} keys opened in {opened.TotalMilliseconds:F0} ms {table.Damage}; RSS {Megabytes(Environment.WorkingSet)} MiB ({Megabytes(before)} before); disk {Megabytes(table.DiskBytes)} MiB");
+            $"{table.Count} keys opened in {opened.TotalMilliseconds:F0} ms {table.Damage}; RSS {Megabytes(Environment.WorkingSet)} MiB "
+            + $"({Megabytes(before)} before); disk {Megabytes(table.DiskBytes)} MiB");
         LookUp(table, (int)table.Count);
         return 0;
     }
@@ -54,7 +56,8 @@ internal static class TableBench
 
         Tell(string.Create(
             CultureInfo.InvariantCulture,
-            $"not there: {missing.TotalNanoseconds / Rounds:F0} ns, {allocated} bytes allocated, {found} of {Rounds} doubtful; read: {watch.Elapsed.TotalMicroseconds * 10 / Rounds:F1} us; RSS {Megabytes(Environment.WorkingSet)} MiB"));
+            $"not there: {missing.TotalNanoseconds / Rounds:F0} ns, {allocated} bytes allocated, {found} of {Rounds} doubtful; read: "
+                + $"{watch.Elapsed.TotalMicroseconds * 10 / Rounds:F1} us; RSS {Megabytes(Environment.WorkingSet)} MiB"));
     }
 
     /// <summary>Updates few keys often, with values of changing size, and tells what disk that takes.</summary>
@@ -72,11 +75,13 @@ internal static class TableBench
         }
 
         await TellAsync(
-            $"{updates} updates of {keys} keys in {watch.Elapsed.TotalSeconds:F1} s; disk {Megabytes(table.DiskBytes)} MiB, at most {Megabytes(most)} MiB; RSS {Megabytes(Environment.WorkingSet)} MiB");
+            $"{updates} updates of {keys} keys in {watch.Elapsed.TotalSeconds:F1} s; disk {Megabytes(table.DiskBytes)} MiB, "
+            + $"at most {Megabytes(most)} MiB; RSS {Megabytes(Environment.WorkingSet)} MiB");
         return 0;
     }
 
-    private static byte[] Key(int index) => Encoding.ASCII.GetBytes($"R0123456789abcdef/shop/orders/{index.ToString("D30", CultureInfo.InvariantCulture)}");
+    private static byte[] Key(int index) =>
+        Encoding.ASCII.GetBytes($"R0123456789abcdef/shop/orders/{index.ToString("D30", CultureInfo.InvariantCulture)}");
 
     private static string Megabytes(long bytes) => (bytes / 1048576.0).ToString("F1", CultureInfo.InvariantCulture);
 

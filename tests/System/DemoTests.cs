@@ -54,7 +54,8 @@ public sealed class DemoTests : IAsyncLifetime
     // In the shell of a user who is not root: Debian gives them no sbin in PATH.
     private static async Task<string> TypeAsync(string command)
     {
-        var path = Environment.GetEnvironmentVariable("PATH")!.Split(':').Where(folder => !folder.EndsWith("/sbin", StringComparison.Ordinal));
+        var path =
+            Environment.GetEnvironmentVariable("PATH")!.Split(':').Where(folder => !folder.EndsWith("/sbin", StringComparison.Ordinal));
         var environment = new Dictionary<string, string> { ["CHEOPS_BIN"] = Places.Cheops, ["PATH"] = string.Join(':', path) };
         var ran = await Commands.RunAsync(["env", "-C", Places.Repository, "bash", "-c", command], environment, TimeSpan.FromMinutes(8));
         return ran.Succeeded().Output;
@@ -66,7 +67,9 @@ public sealed class DemoTests : IAsyncLifetime
     private static async Task NothingRunsAsync()
     {
         Assert.Empty(Directory.EnumerateFiles(Path.Combine(Places.Repository, ".work", "demo", "run")));
-        foreach (var address in from site in Enumerable.Range(1, 3) from port in (int[])[7070, 7422, 9080, 9081] select $"127.0.{site}.1/{port}")
-            await Wait.UntilAsync($"nothing listens at {address}", async () => (await Commands.ShellAsync($": </dev/tcp/{address}")).ExitCode != 0);
+        foreach (var address in
+            from site in Enumerable.Range(1, 3) from port in (int[])[7070, 7422, 9080, 9081] select $"127.0.{site}.1/{port}")
+            await Wait.UntilAsync(
+                $"nothing listens at {address}", async () => (await Commands.ShellAsync($": </dev/tcp/{address}")).ExitCode != 0);
     }
 }

@@ -13,8 +13,10 @@ public sealed class JoinedListTests : IAsyncLifetime
 
     public async Task InitializeAsync() => _mesh = await Mesh.StartAsync(3, site =>
     {
-        var things = string.Join(',', Enumerable.Range(0, Count).Select(i => $$"""{"id":"{{site.Name}}-{{i}}","text":"{{new string('x', 500)}}"}"""));
-        var service = new RestService(call => call.AnswerJsonAsync(200, call.Target == "/long" ? $"[{things}]" : $$"""{"things":[{"id":"{{site.Name}}"}]}"""));
+        var things = string.Join(
+            ',', Enumerable.Range(0, Count).Select(i => $$"""{"id":"{{site.Name}}-{{i}}","text":"{{new string('x', 500)}}"}"""));
+        var service = new RestService(
+            call => call.AnswerJsonAsync(200, call.Target == "/long" ? $"[{things}]" : $$"""{"things":[{"id":"{{site.Name}}"}]}"""));
         _services.Add(service);
         site.Services.Add(new FrontedService("shop", service.Url, 18001));
     });
@@ -29,7 +31,8 @@ public sealed class JoinedListTests : IAsyncLifetime
     private async Task<Answer> WholeAsync(string path)
     {
         Answer answer = null!;
-        await Wait.UntilAsync($"all sites answer {path}", async () => (answer = await Client.GetAsync(_mesh[1].Of("shop"), path, null, ("Cheops-Partial", "refuse"))).Status == 200);
+        await Wait.UntilAsync($"all sites answer {path}", async () =>
+            (answer = await Client.GetAsync(_mesh[1].Of("shop"), path, null, ("Cheops-Partial", "refuse"))).Status == 200);
         return answer;
     }
 

@@ -70,7 +70,8 @@ public sealed class JoiningTests
         await Wait.UntilAsync("the lease is taken", () => lease.Log.Contains("leased", StringComparison.Ordinal), more: () => lease.Log);
 
         (await second.CheopsAsync("join", line)).Succeeded();
-        await Wait.UntilAsync("Site1 opens the trust store", () => lease.Log.Contains("opened", StringComparison.Ordinal), more: () => first.Log);
+        await Wait.UntilAsync(
+            "Site1 opens the trust store", () => lease.Log.Contains("opened", StringComparison.Ordinal), more: () => first.Log);
 
         await Task.WhenAll(first.SeesAsync("Site2", "up"), second.SeesAsync("Site1", "up"));
         await ReachesAsync(first, "Site2");

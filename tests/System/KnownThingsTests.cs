@@ -3,7 +3,9 @@ using Cheops.Tests.System.Harness;
 
 namespace Cheops.Tests.System;
 
-/// <summary>What is made for two sites and lives at the first, through two agents: also once its site is gone and the other was started again.</summary>
+/// <summary>
+/// What is made for two sites and lives at the first, through two agents: also once its site is gone and the other was started again.
+/// </summary>
 public sealed class KnownThingsTests : IAsyncLifetime
 {
     private readonly List<RestService> _services = [];
@@ -17,7 +19,8 @@ public sealed class KnownThingsTests : IAsyncLifetime
             var body = await call.BodyAsync();
             var path = call.Method == "POST" ? $"{call.Target}/7" : call.Target;
             if (call.Method is "POST" or "PUT") things[path] = body;
-            if (call.Target.EndsWith("/things", StringComparison.Ordinal) && call.Method == "GET") await call.AnswerJsonAsync(200, $$"""{"things":[{{string.Join(',', things.Values)}}]}""");
+            if (call.Target.EndsWith("/things", StringComparison.Ordinal) && call.Method == "GET")
+                await call.AnswerJsonAsync(200, $$"""{"things":[{{string.Join(',', things.Values)}}]}""");
             else if (things.TryGetValue(path, out var thing)) await call.AnswerJsonAsync(200, thing);
             else await call.AnswerJsonAsync(404, "{}");
         });

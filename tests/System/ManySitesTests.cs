@@ -40,7 +40,11 @@ public sealed class ManySitesTests : IAsyncLifetime
     private string Logs() => string.Join("\n", _sites.Select(site => $"==== {site.Name}\n{site.Log}"));
 
     private static async Task<string[]> InStateAsync(Site site, string state) =>
-        [.. (await site.SitesAsync()).Values.Where(one => !one.GetProperty("self").GetBoolean() && one.GetProperty("state").GetString() == state).Select(one => one.GetProperty("name").GetString()!)];
+        [
+            .. (await site.SitesAsync()).Values
+                .Where(one => !one.GetProperty("self").GetBoolean() && one.GetProperty("state").GetString() == state)
+                .Select(one => one.GetProperty("name").GetString()!),
+        ];
 
     private Task UntilAsync(string what, Func<Site, Task<bool>> holds) =>
         Wait.UntilAsync(what, async () => (await Task.WhenAll(_sites.Select(holds))).All(one => one), more: Logs);
@@ -80,7 +84,8 @@ public sealed class ManySitesTests : IAsyncLifetime
             (await _sites[next].CheopsAsync("join", line)).Succeeded();
         }
 
-        await UntilAsync("each is linked with five others", async site => (await InStateAsync(site, "up")).Length == Count - 3 && (await InStateAsync(site, "idle")).Length == 2);
+        await UntilAsync("each is linked with five others", async site =>
+            (await InStateAsync(site, "up")).Length == Count - 3 && (await InStateAsync(site, "idle")).Length == 2);
         var one = _sites[^1];
         var idle = (await InStateAsync(one, "idle"))[0];
         var other = _sites.Single(site => site.Name == idle);
@@ -95,9 +100,11 @@ public sealed class ManySitesTests : IAsyncLifetime
         await ValueAsync("1");
 
         // Then all is quiet: what was made for it has gone, and the replicas are changed all the same.
-        await UntilAsync("the links that nobody uses are gone", async site => (await InStateAsync(site, "idle")).Length == 2 && await site.MetricAsync("cheops_relayed_links") == 0);
+        await UntilAsync("the links that nobody uses are gone", async site =>
+            (await InStateAsync(site, "idle")).Length == 2 && await site.MetricAsync("cheops_relayed_links") == 0);
         var id = NumbersSites.MetaIdOf(made);
-        var changed = await Client.SendAsync(HttpMethod.Put, other.Of(NumbersSites.Service), $"/v1/things/{id}", null, """{"key":"both","value":"2"}""");
+        var changed = await Client.SendAsync(
+            HttpMethod.Put, other.Of(NumbersSites.Service), $"/v1/things/{id}", null, """{"key":"both","value":"2"}""");
         Assert.True(changed.Status == 200, $"{changed.Status} {changed.Body}\n{Logs()}");
         await ValueAsync("2");
 

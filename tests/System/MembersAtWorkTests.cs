@@ -4,7 +4,9 @@ using Cheops.Tests.System.Replication;
 
 namespace Cheops.Tests.System;
 
-/// <summary>What happens to sites on hosts of their own while they work: certificates and keys change, clocks are wrong, versions differ.</summary>
+/// <summary>
+/// What happens to sites on hosts of their own while they work: certificates and keys change, clocks are wrong, versions differ.
+/// </summary>
 [Trait("Needs", "root")]
 [Trait("Covers", "links")]
 public sealed class MembersAtWorkTests() : HostsTest(3)
@@ -16,7 +18,8 @@ public sealed class MembersAtWorkTests() : HostsTest(3)
     {
         // One of them has a clock that is wrong, and was told so.
         Assert.True(File.Exists(ClockLibrary), $"{ClockLibrary} is missing: apt-get install faketime");
-        (string, string)[] ahead(string hours) => [("LD_PRELOAD", ClockLibrary), ("FAKETIME", $"+{hours}h"), ("FAKETIME_DONT_FAKE_MONOTONIC", "1")];
+        (string, string)[] ahead(string hours) =>
+            [("LD_PRELOAD", ClockLibrary), ("FAKETIME", $"+{hours}h"), ("FAKETIME_DONT_FAKE_MONOTONIC", "1")];
         await Task.WhenAll(StartAsync(1), StartAsync(2));
         (await CheopsAsync(2, "join", await InviteAsync(1, "Site2"))).Succeeded();
         var line = await InviteAsync(2, "Site3");
@@ -43,7 +46,8 @@ public sealed class MembersAtWorkTests() : HostsTest(3)
         var before = await File.ReadAllTextAsync(Path.Combine(_directory, "data1", "nats-members", "site.crt"));
         for (var round = 0; round < 2; round++)
         {
-            for (var host = 1; host <= 3; host++) Assert.Equal("the certificates were renewed\n", (await CheopsAsync(host, "mesh", "renew")).Succeeded().Output);
+            for (var host = 1; host <= 3; host++)
+                Assert.Equal("the certificates were renewed\n", (await CheopsAsync(host, "mesh", "renew")).Succeeded().Output);
         }
 
         Volatile.Write(ref isOver, true);
@@ -60,10 +64,13 @@ public sealed class MembersAtWorkTests() : HostsTest(3)
             more: () => $"{_agents[1]!.Log}\n----\n{_agents[2]!.Log}");
         await SeesAsync(2, "Site1 up Site3 up");
         await StopAsync(3);
-        var thief = Directory.CreateDirectory(Path.Combine(_directory, "thief"), UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute).FullName;
+        var thief = Directory.CreateDirectory(
+            Path.Combine(_directory, "thief"), UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute).FullName;
         await File.WriteAllBytesAsync(Path.Combine(thief, "members"), stolen);
         await StartAsync(3, ("CHEOPS_SITE", "Site2"), ("CHEOPS_DATA", thief));
-        await Wait.UntilAsync("it is refused", () => _agents[3]!.Log.Contains("this site was removed from the mesh by Site2", StringComparison.Ordinal), more: () => _agents[3]!.Log);
+        await Wait.UntilAsync(
+            "it is refused", () => _agents[3]!.Log.Contains("this site was removed from the mesh by Site2", StringComparison.Ordinal),
+            more: () => _agents[3]!.Log);
         Assert.Equal("Site2", await WhoAsync(1, "Site2"));
     }
 
@@ -76,7 +83,8 @@ public sealed class MembersAtWorkTests() : HostsTest(3)
         await File.WriteAllTextAsync(profile, NumbersSites.Profile);
         await using var one = new NumbersService("127.0.0.1", 8083, () => _network.NewSocket(1));
         await using var two = new NumbersService("127.0.0.1", 8083, () => _network.NewSocket(2));
-        var certificates = await MeshCertificates.IssueAsync(_directory, ("Site1", NetworkNamespaces.AddressOf(1)), ("Site2", NetworkNamespaces.AddressOf(2)));
+        var certificates = await MeshCertificates.IssueAsync(
+            _directory, ("Site1", NetworkNamespaces.AddressOf(1)), ("Site2", NetworkNamespaces.AddressOf(2)));
         Dictionary<string, string> settings(int site, int peer)
         {
             var all = SettingsOf(
@@ -99,9 +107,11 @@ public sealed class MembersAtWorkTests() : HostsTest(3)
 
         foreach (var host in new[] { 1, 2 })
         {
-            var made = (await _network.RunAsync(host, "curl", "-s", "-m", "20", "-H", "Scope: numbers: Site1 & Site2", "http://127.0.0.1:8082/v1/things", "-d", $$"""{"key":"by{{host}}","value":"1"}""")).Output;
+            var made = (await _network.RunAsync(host, "curl", "-s", "-m", "20", "-H", "Scope: numbers: Site1 & Site2",
+                "http://127.0.0.1:8082/v1/things", "-d", $$"""{"key":"by{{host}}","value":"1"}""")).Output;
             Assert.Contains($"by{host}", made, StringComparison.Ordinal);
-            await Wait.UntilAsync("both have it", () => one.ValuesOf($"by{host}").Count + two.ValuesOf($"by{host}").Count == 2, more: () => $"{_agents[1]!.Log}\n----\n{_agents[2]!.Log}");
+            await Wait.UntilAsync("both have it", () => one.ValuesOf($"by{host}").Count + two.ValuesOf($"by{host}").Count == 2, more: () =>
+                $"{_agents[1]!.Log}\n----\n{_agents[2]!.Log}");
         }
     }
 }

@@ -31,15 +31,18 @@ public sealed class MembersTests() : HostsTest(4)
         await Task.WhenAll(StartAsync(1), StartAsync(2), StartAsync(3), StartAsync(4, image));
         await SeesAsync(2, "Site1 up Site3 up Site4 up");
         await SeesAsync(4, "Site1 up Site2 up Site3 up");
-        foreach (var file in Directory.EnumerateFiles(Path.Combine(_directory, "data2"), "*", SearchOption.AllDirectories).Where(file => file.Contains("members", StringComparison.Ordinal)))
+        foreach (var file in Directory.EnumerateFiles(Path.Combine(_directory, "data2"), "*", SearchOption.AllDirectories)
+            .Where(file => file.Contains("members", StringComparison.Ordinal)))
             Assert.Equal(UnixFileMode.UserRead | UnixFileMode.UserWrite, File.GetUnixFileMode(file));
     }
 
     [Fact]
     public async Task Join_says_that_there_is_no_link_when_the_port_for_links_is_taken()
     {
-        await using var holder = Daemon.Start(["python3", "-m", "http.server", "7422", "--directory", _directory], new Dictionary<string, string>(), _network.Of(2));
-        await Wait.UntilAsync("the port is taken", async () => (await _network.RunAsync(2, "curl", "-s", "http://127.0.0.1:7422/")).ExitCode == 0);
+        await using var holder = Daemon.Start(
+            ["python3", "-m", "http.server", "7422", "--directory", _directory], new Dictionary<string, string>(), _network.Of(2));
+        await Wait.UntilAsync(
+            "the port is taken", async () => (await _network.RunAsync(2, "curl", "-s", "http://127.0.0.1:7422/")).ExitCode == 0);
         await Task.WhenAll(StartAsync(1), StartAsync(2));
         var joined = await CheopsAsync(2, "join", await InviteAsync(1, "Site2"));
         Assert.Contains("Site2 has joined. There is no link to Site1 yet", joined.Output, StringComparison.Ordinal);
@@ -83,7 +86,8 @@ public sealed class MembersTests() : HostsTest(4)
         await FailsAsync(2, line, "withdrawn");
 
         line = await InviteAsync(1, "Site2", "--for", "1s");
-        await Wait.UntilAsync("the invitation expires", async () => (await CheopsAsync(1, "invites")).Output.Contains("expired", StringComparison.Ordinal));
+        await Wait.UntilAsync(
+            "the invitation expires", async () => (await CheopsAsync(1, "invites")).Output.Contains("expired", StringComparison.Ordinal));
         await FailsAsync(2, line, "expired");
 
         line = await InviteAsync(1, "Site2");
@@ -101,7 +105,8 @@ public sealed class MembersTests() : HostsTest(4)
     }
 
     private async Task<string> NumbersAsync(int host, string scope, params string[] more) =>
-        (await _network.RunAsync(host, ["curl", "-s", "-m", "20", "-H", $"Scope: numbers: {scope}", "http://127.0.0.1:8082/v1/things", .. more])).Output;
+        (await _network.RunAsync(
+            host, ["curl", "-s", "-m", "20", "-H", $"Scope: numbers: {scope}", "http://127.0.0.1:8082/v1/things", .. more])).Output;
 
     private async Task<string> ThroughAsync(int host, string other)
     {
@@ -117,7 +122,11 @@ public sealed class MembersTests() : HostsTest(4)
         await File.WriteAllTextAsync(profile, NumbersSites.Profile);
         await using var two = new NumbersService("127.0.0.1", 8083, () => _network.NewSocket(2));
         await using var three = new NumbersService("127.0.0.1", 8083, () => _network.NewSocket(3));
-        var numbers = new[] { ("CHEOPS_SERVICES", "shop@127.0.0.1:8080=http://127.0.0.1:8081,numbers@127.0.0.1:8082=http://127.0.0.1:8083"), ("CHEOPS_PROFILES", profile) };
+        var numbers = new[]
+        {
+            ("CHEOPS_SERVICES", "shop@127.0.0.1:8080=http://127.0.0.1:8081,numbers@127.0.0.1:8082=http://127.0.0.1:8083"),
+            ("CHEOPS_PROFILES", profile),
+        };
         await Task.WhenAll(_network.PutBehindNatAsync(2), _network.PutBehindNatAsync(3));
         await Task.WhenAll(StartAsync(1), StartAsync(2, numbers), StartAsync(3, numbers), StartAsync(4));
         foreach (var host in new[] { 2, 3 }) (await CheopsAsync(host, "join", await InviteAsync(1, $"Site{host}"))).Succeeded();
@@ -135,7 +144,9 @@ public sealed class MembersTests() : HostsTest(4)
         {
             Assert.Equal(
                 ["Site1 by ", "Site2 by Site1", "Site3 by Site1", "Site4 by Site2"],
-                known.RootElement.GetProperty("sites").EnumerateArray().Select(one => $"{one.GetProperty("name")} by {(one.TryGetProperty("invitedBy", out var by) ? by : "")}").Order(StringComparer.Ordinal));
+                known.RootElement.GetProperty("sites").EnumerateArray()
+                    .Select(one => $"{one.GetProperty("name")} by {(one.TryGetProperty("invitedBy", out var by) ? by : "")}")
+                    .Order(StringComparer.Ordinal));
         }
 
         // Share, replicate, list.
@@ -158,7 +169,9 @@ public sealed class MembersTests() : HostsTest(4)
         });
         _agents[middle[^1] - '0']!.Signal(Daemon.SigKill);
         var next = middle == "Site1" ? "Site4" : "Site1";
-        await Wait.UntilAsync($"{next} takes the place of {middle}", async () => await ThroughAsync(2, "Site3") == next && await ThroughAsync(3, "Site2") == next, more: () => _agents[2]!.Log + _agents[3]!.Log);
+        await Wait.UntilAsync($"{next} takes the place of {middle}",
+            async () => await ThroughAsync(2, "Site3") == next && await ThroughAsync(3, "Site2") == next,
+            more: () => _agents[2]!.Log + _agents[3]!.Log);
         Volatile.Write(ref isOver, true);
         await load;
         Assert.Equal("Site3", await WhoAsync(2, "Site3"));
@@ -169,7 +182,8 @@ public sealed class MembersTests() : HostsTest(4)
     [Fact]
     public async Task Who_was_removed_stays_out_and_is_told_beside_a_site_that_settings_name()
     {
-        var certificates = await MeshCertificates.IssueAsync(_directory, ("Site1", NetworkNamespaces.AddressOf(1)), ("Site4", NetworkNamespaces.AddressOf(4)));
+        var certificates = await MeshCertificates.IssueAsync(
+            _directory, ("Site1", NetworkNamespaces.AddressOf(1)), ("Site4", NetworkNamespaces.AddressOf(4)));
         var named = (int site, int peer) =>
         {
             var settings = new Dictionary<string, string>
@@ -215,7 +229,8 @@ public sealed class MembersTests() : HostsTest(4)
     {
         // Settings in a file are read again by a reload.
         var file = Path.Combine(_directory, "site1.env");
-        Task ListAsync(string admit) => File.WriteAllLinesAsync(file, SettingsOf(1, ("CHEOPS_ADMIT", admit)).Select(setting => $"{setting.Key}={setting.Value}"));
+        Task ListAsync(string admit) =>
+            File.WriteAllLinesAsync(file, SettingsOf(1, ("CHEOPS_ADMIT", admit)).Select(setting => $"{setting.Key}={setting.Value}"));
         await ListAsync("listed");
         _agents[1] = Daemon.Start([Places.Cheops, "agent", "--env-file", file], new Dictionary<string, string>(), _network.Of(1));
         await Task.WhenAll(StartAsync(2), StartAsync(3));
@@ -223,7 +238,8 @@ public sealed class MembersTests() : HostsTest(4)
         (await CheopsAsync(1, "invite", "Site2")).Failed(2, "CHEOPS_ADMIT", "Site2");
         await ListAsync("listed:Site2");
         _agents[1]!.Signal(Daemon.SigHup);
-        await Wait.UntilAsync("Site1 lists Site2", async () => (await CheopsAsync(1, "invite", "Site2")).ExitCode == 0, more: () => _agents[1]!.Log);
+        await Wait.UntilAsync(
+            "Site1 lists Site2", async () => (await CheopsAsync(1, "invite", "Site2")).ExitCode == 0, more: () => _agents[1]!.Log);
         (await CheopsAsync(2, "join", await InviteAsync(1, "Site2"))).Succeeded();
 
         // Whom another member invites is known, and not linked.
@@ -281,7 +297,8 @@ public sealed class MembersTests() : HostsTest(4)
         Directory.Delete(Path.Combine(_directory, "data2"), recursive: true);
         foreach (var data in new[] { "data2", "data4" })
         {
-            Directory.CreateDirectory(Path.Combine(_directory, data), UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+            Directory.CreateDirectory(
+                Path.Combine(_directory, data), UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
             await File.WriteAllBytesAsync(Path.Combine(_directory, data, "members"), backup);
         }
 
@@ -293,7 +310,9 @@ public sealed class MembersTests() : HostsTest(4)
 
         await StartAsync(4, ("CHEOPS_SITE", "Site2"));
         foreach (var agent in new[] { _agents[2]!, _agents[4]! })
-            await Wait.UntilAsync("it is told", () => Task.FromResult(agent.Log.Contains("two machines run as Site2", StringComparison.Ordinal)), more: () => $"{_agents[1]!.Log}\n----\n{_agents[2]!.Log}\n----\n{_agents[4]!.Log}");
+            await Wait.UntilAsync(
+                "it is told", () => Task.FromResult(agent.Log.Contains("two machines run as Site2", StringComparison.Ordinal)),
+                more: () => $"{_agents[1]!.Log}\n----\n{_agents[2]!.Log}\n----\n{_agents[4]!.Log}");
 
         // The first one keeps its links, and the copy gets none.
         await SaysOfAsync(4, "Site1", "it is linked with another machine");

@@ -20,7 +20,8 @@ public sealed class MeshTests : IAsyncLifetime
     public async Task InitializeAsync()
     {
         _network = await NetworkNamespaces.MakeAsync(2);
-        _certificates = await MeshCertificates.IssueAsync(_directory, ("Site1", NetworkNamespaces.AddressOf(1)), ("Site2", NetworkNamespaces.AddressOf(2)));
+        _certificates = await MeshCertificates.IssueAsync(
+            _directory, ("Site1", NetworkNamespaces.AddressOf(1)), ("Site2", NetworkNamespaces.AddressOf(2)));
         await File.WriteAllTextAsync(
             Path.Combine(_directory, "service.py"),
             """
@@ -44,7 +45,8 @@ public sealed class MeshTests : IAsyncLifetime
         for (var host = 1; host <= 2; host++)
         {
             var address = NetworkNamespaces.AddressOf(host);
-            _services.Add(Daemon.Start(["python3", Path.Combine(_directory, "service.py"), address], new Dictionary<string, string>(), _network.Of(host)));
+            _services.Add(Daemon.Start(
+                ["python3", Path.Combine(_directory, "service.py"), address], new Dictionary<string, string>(), _network.Of(host)));
             _agents[host - 1] = StartAgent(host);
         }
 
@@ -56,7 +58,8 @@ public sealed class MeshTests : IAsyncLifetime
 
     private Task ServesAsync(int host) => Wait.UntilAsync(
         $"the service at Site{host} answers",
-        async () => (await _network.RunAsync(host, "curl", "-s", "--max-time", "2", $"http://{NetworkNamespaces.AddressOf(host)}:8080/1")).ExitCode == 0,
+        async () => (await _network.RunAsync(
+            host, "curl", "-s", "--max-time", "2", $"http://{NetworkNamespaces.AddressOf(host)}:8080/1")).ExitCode == 0,
         more: () => _services[host - 1].Log);
 
     private Daemon StartAgent(int host)
@@ -77,10 +80,12 @@ public sealed class MeshTests : IAsyncLifetime
 
     private async Task<string> StateAsync(int at)
     {
-        var ran = await _network.RunAsync(at, "curl", "-s", "--max-time", "2", $"http://{NetworkNamespaces.AddressOf(at)}:7070/_cheops/v1/sites");
+        var ran = await _network.RunAsync(
+            at, "curl", "-s", "--max-time", "2", $"http://{NetworkNamespaces.AddressOf(at)}:7070/_cheops/v1/sites");
         if (ran.ExitCode != 0) return "";
         using var document = JsonDocument.Parse(ran.Output);
-        return document.RootElement.GetProperty("sites").EnumerateArray().Single(site => site.GetProperty("name").GetString() == $"Site{3 - at}").GetProperty("state").GetString()!;
+        return document.RootElement.GetProperty("sites").EnumerateArray()
+            .Single(site => site.GetProperty("name").GetString() == $"Site{3 - at}").GetProperty("state").GetString()!;
     }
 
     private Task UntilAsync(string what, string state) => Wait.UntilAsync(
@@ -128,7 +133,12 @@ public sealed class MeshTests : IAsyncLifetime
     private async Task<List<string>> ServersAsync()
     {
         var pids = await Commands.RunAsync(["ip", "netns", "pids", _network.Of(2)]);
-        return [.. pids.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Where(pid => CommandLineOf(pid).Contains(_directory, StringComparison.Ordinal) && CommandLineOf(pid).Contains("nats-server.conf", StringComparison.Ordinal))];
+        return
+        [
+            .. pids.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries).Where(
+                pid => CommandLineOf(pid).Contains(_directory, StringComparison.Ordinal)
+                    && CommandLineOf(pid).Contains("nats-server.conf", StringComparison.Ordinal)),
+        ];
     }
 
     private static string CommandLineOf(string pid)

@@ -14,9 +14,13 @@ public sealed class MovedSiteTests() : HostsTest(3)
 
     private async Task AllAreLinkedAsync()
     {
-        foreach (var (host, next, others) in new[] { (1, "Site2", "Site2 up Site3 up"), (2, "Site3", "Site1 up Site3 up"), (3, "Site1", "Site1 up Site2 up") })
+        foreach (var (host, next, others) in new[]
         {
-            await Wait.UntilAsync($"Site{host} reaches {next}", async () => await WhoAsync(host, next) == next, more: () => string.Join("\n----\n", _agents.Select(agent => agent?.Log)));
+            (1, "Site2", "Site2 up Site3 up"), (2, "Site3", "Site1 up Site3 up"), (3, "Site1", "Site1 up Site2 up"),
+        })
+        {
+            await Wait.UntilAsync($"Site{host} reaches {next}", async () => await WhoAsync(host, next) == next, more: () =>
+                string.Join("\n----\n", _agents.Select(agent => agent?.Log)));
             await SeesAsync(host, others);
         }
     }

@@ -54,7 +54,8 @@ public sealed class OperatingTests(TwoShops shops) : IClassFixture<TwoShops>
         var text = (await _site.CheopsAsync("scope", "explain", "around(here, 10s) ; Site2", "--service", "shop")).Succeeded().Output;
         Assert.Contains("Site2", text, StringComparison.Ordinal);
         Assert.Matches("(?m)^latency +Site1 - Site2: ", text);
-        using var json = JsonDocument.Parse((await _site.CheopsAsync("scope", "explain", "Site2", "-s", "shop", "-o", "json")).Succeeded().Output);
+        using var json = JsonDocument.Parse(
+            (await _site.CheopsAsync("scope", "explain", "Site2", "-s", "shop", "-o", "json")).Succeeded().Output);
         Assert.Equal("Site1", json.RootElement.GetProperty("site").GetString());
         var wrong = await _site.CheopsAsync("scope", "explain", "Site2 &", "-s", "shop");
         Assert.Equal(2, wrong.ExitCode);
@@ -156,7 +157,8 @@ public sealed class OperatingTests(TwoShops shops) : IClassFixture<TwoShops>
     public async Task A_refused_request_is_one_line_of_the_log_without_its_secrets()
     {
         var path = $"/geheim{Random.Shared.Next().ToString(CultureInfo.InvariantCulture)}";
-        var answer = await Client.SendAsync(HttpMethod.Get, Shop, $"{path}?token=verraten", "Site9", null, ("Authorization", "Bearer verraten"));
+        var answer = await Client.SendAsync(
+            HttpMethod.Get, Shop, $"{path}?token=verraten", "Site9", null, ("Authorization", "Bearer verraten"));
         Assert.Equal(422, answer.Status);
         await Wait.UntilAsync("the line is there", () => _site.Log.Contains(path, StringComparison.Ordinal));
         var line = Assert.Single(_site.Log.Split('\n'), one => one.Contains(path, StringComparison.Ordinal));
@@ -199,7 +201,8 @@ public sealed class OperatingTests(TwoShops shops) : IClassFixture<TwoShops>
         var ran = (await _site.CheopsAsync("run", "--scope", "shop: Site2", "--", "curl", "-s", $"{Shop}v1?a=%2F")).Succeeded();
         Assert.Equal("""{"site":"Site2","target":"/v1?a=%2F","scope":"shop: Site2"}""", ran.Output);
         Assert.Equal("", ran.Error);
-        var posted = (await _site.CheopsAsync("run", "--scope", "Site2", "curl", "-s", "-H", "Expect: 100-continue", "-H", "Transfer-Encoding: chunked", "-d", "x=1", Shop.ToString())).Succeeded();
+        var posted = (await _site.CheopsAsync("run", "--scope", "Site2", "curl", "-s", "-H", "Expect: 100-continue", "-H",
+            "Transfer-Encoding: chunked", "-d", "x=1", Shop.ToString())).Succeeded();
         Assert.Contains("\"site\":\"Site2\"", posted.Output, StringComparison.Ordinal);
     }
 
@@ -218,7 +221,9 @@ public sealed class OperatingTests(TwoShops shops) : IClassFixture<TwoShops>
     public async Task Run_passes_signals_on()
     {
         await using var run = Daemon.Start(
-            [Places.Cheops, "run", "--scope", "Site2", "--", "bash", "-c", "trap 'echo got TERM; exit 9' TERM; echo started; while :; do sleep 0.05; done"], new Dictionary<string, string>());
+            [Places.Cheops, "run", "--scope", "Site2", "--", "bash", "-c",
+                "trap 'echo got TERM; exit 9' TERM; echo started; while :; do sleep 0.05; done"],
+            new Dictionary<string, string>());
         await Wait.UntilAsync("it started", () => run.Log.Contains("started", StringComparison.Ordinal));
         run.Signal(Daemon.SigTerm);
         Assert.Equal(9, await run.WaitAsync());
@@ -230,7 +235,8 @@ public sealed class OperatingTests(TwoShops shops) : IClassFixture<TwoShops>
     {
         Assert.Equal(127, (await Commands.RunAsync([Places.Cheops, "run", "--scope", "Site2", "--", "no-such-command"])).ExitCode);
         Assert.Equal(126, (await Commands.RunAsync([Places.Cheops, "run", "--scope", "Site2", "--", "/etc/passwd"])).ExitCode);
-        Assert.Equal(127, (await Commands.RunAsync([Places.Cheops, "run", "--scope", "Site2", "--", "/none/kubectl", "--server", "http://x"])).ExitCode);
+        Assert.Equal(127,
+            (await Commands.RunAsync([Places.Cheops, "run", "--scope", "Site2", "--", "/none/kubectl", "--server", "http://x"])).ExitCode);
     }
 
     [Fact]
@@ -238,8 +244,10 @@ public sealed class OperatingTests(TwoShops shops) : IClassFixture<TwoShops>
     {
         // A kubectl that only tells its line, and the server of its kubeconfig when it is asked for it.
         var kubectl = Path.Combine(_site.Directory, "kubectl");
-        await Commands.WriteScriptAsync(kubectl, "#!/bin/sh\nif [ \"$1 $2\" = 'config view' ]; then echo \"https://h:6443/base/\"; echo \"$*\" > \"$0.asked\"; exit; fi\nprintf '%s\\n' \"$@\"\n");
-        var ran = (await Commands.RunAsync([Places.Cheops, "run", "--scope", "kube: Site1 & Site2", kubectl, "--context", "c", "get", "pods"])).Succeeded();
+        await Commands.WriteScriptAsync(kubectl, "#!/bin/sh\nif [ \"$1 $2\" = 'config view' ]; then echo \"https://h:6443/base/\"; "
+            + "echo \"$*\" > \"$0.asked\"; exit; fi\nprintf '%s\\n' \"$@\"\n");
+        var ran = (await Commands.RunAsync(
+            [Places.Cheops, "run", "--scope", "kube: Site1 & Site2", kubectl, "--context", "c", "get", "pods"])).Succeeded();
         Assert.Equal("--context\nc\n--server=https://h:6443/base/@kube%3A%20Site1%20%26%20Site2\nget\npods\n", ran.Output);
         Assert.Contains("--context c", await File.ReadAllTextAsync(kubectl + ".asked"), StringComparison.Ordinal);
     }
@@ -248,7 +256,8 @@ public sealed class OperatingTests(TwoShops shops) : IClassFixture<TwoShops>
     public async Task Run_gives_openstack_its_plugin_and_becomes_it()
     {
         var openstack = Path.Combine(_site.Directory, "openstack");
-        await Commands.WriteScriptAsync(openstack, "#!/bin/sh\necho \"$PYTHONPATH\"\necho \"$OS_CHEOPS_SCOPE\"\necho \"$$\"\ntest -f \"${PYTHONPATH%%:*}/cheops_scope.py\" && exit 5\n");
+        await Commands.WriteScriptAsync(openstack, "#!/bin/sh\necho \"$PYTHONPATH\"\necho \"$OS_CHEOPS_SCOPE\"\necho \"$$\"\n"
+            + "test -f \"${PYTHONPATH%%:*}/cheops_scope.py\" && exit 5\n");
         var home = new Dictionary<string, string> { ["XDG_CACHE_HOME"] = Path.Combine(_site.Directory, "cache"), ["PYTHONPATH"] = "/mine" };
         var ran = await Commands.RunAsync([Places.Cheops, "run", "--scope", "{glance: Site2}", openstack, "image", "list"], home);
         Assert.Equal(5, ran.ExitCode);
@@ -290,7 +299,12 @@ public sealed class OperatingTests(TwoShops shops) : IClassFixture<TwoShops>
                 except session.Refused:
                     print('raised')
             """);
-        var home = new Dictionary<string, string> { ["XDG_CACHE_HOME"] = Path.Combine(_site.Directory, "cache"), ["PYTHONPATH"] = library.Parent!.FullName, ["PYTHONDONTWRITEBYTECODE"] = "1" };
+        var home = new Dictionary<string, string>
+        {
+            ["XDG_CACHE_HOME"] = Path.Combine(_site.Directory, "cache"),
+            ["PYTHONPATH"] = library.Parent!.FullName,
+            ["PYTHONDONTWRITEBYTECODE"] = "1",
+        };
         var ran = await Commands.RunAsync([Places.Cheops, "run", "--scope", "Site1 & Site2", openstack], home);
         Assert.Equal("Site1 & Site2\nSite1 & Site2\nraised\n", ran.Output);
         Assert.Equal("Warning: images/a at Site2: \"no\", still\nWarning: b\nWarning: refused\n", ran.Error);

@@ -10,7 +10,8 @@ public sealed class ProofTests() : HostsTest(3)
     private string Logs() => string.Join("\n----\n", _agents.Select(agent => agent?.Log));
 
     private async Task<string> RowAsync(int host, string site) =>
-        (await CheopsAsync(host, "sites")).Output.Split('\n').FirstOrDefault(line => line.StartsWith(site + " ", StringComparison.Ordinal), "");
+        (await CheopsAsync(host, "sites")).Output.Split('\n')
+            .FirstOrDefault(line => line.StartsWith(site + " ", StringComparison.Ordinal), "");
 
     private async Task<string> ThingsAsync(int host, string path, params string[] more) =>
         (await _network.RunAsync(host, ["curl", "-s", "-m", "20", $"http://127.0.0.1:8082/v1/things{path}", .. more])).Output;
@@ -22,7 +23,8 @@ public sealed class ProofTests() : HostsTest(3)
         await File.WriteAllTextAsync(profile, NumbersSites.Profile);
         await using var one = new NumbersService("127.0.0.1", 8083, () => _network.NewSocket(1));
         await using var two = new NumbersService("127.0.0.1", 8083, () => _network.NewSocket(2));
-        var certificates = await MeshCertificates.IssueAsync(_directory, [.. Enumerable.Range(1, 3).Select(host => ($"Site{host}", NetworkNamespaces.AddressOf(host)))]);
+        var certificates = await MeshCertificates.IssueAsync(
+            _directory, [.. Enumerable.Range(1, 3).Select(host => ($"Site{host}", NetworkNamespaces.AddressOf(host)))]);
         (string, string)[] named(int host, params int[] peers)
         {
             var all = new Dictionary<string, string>
@@ -40,7 +42,8 @@ public sealed class ProofTests() : HostsTest(3)
         await Task.WhenAll(SeesAsync(1, "Site2 up Site3 up"), SeesAsync(2, "Site1 up Site3 up"));
         Assert.EndsWith("unproven", await RowAsync(1, "Site2"), StringComparison.Ordinal);
         var made = await ThingsAsync(1, "", "-H", "Scope: numbers: Site1 & Site2", "-d", """{"key":"both","value":"1"}""");
-        await Wait.UntilAsync("both have it", () => one.ValuesOf("both").Count + two.ValuesOf("both").Count == 2, more: () => made + Logs());
+        await Wait.UntilAsync(
+            "both have it", () => one.ValuesOf("both").Count + two.ValuesOf("both").Count == 2, more: () => made + Logs());
 
         // Two commands, and nothing is edited.
         (await CheopsAsync(2, "join", await InviteAsync(1, "Site2"))).Succeeded();
@@ -56,12 +59,14 @@ public sealed class ProofTests() : HostsTest(3)
             },
             more: () => made + Logs());
 
-        // With the certificate of the common authority alone, Site2 is still taken by Site3, and by Site1 neither directly nor through Site3.
+        // With the certificate of the common authority alone, Site2 is still taken by Site3, and by Site1 neither directly nor through
+        // Site3.
         await Task.WhenAll(StopAsync(1), StopAsync(2), StopAsync(3));
         var members = Path.Combine(_directory, "data2", "members");
         File.Move(members, members + ".aside");
         await Task.WhenAll(StartAsync(1, named(1, 2, 3)), StartAsync(2, named(2, 1, 3)), StartAsync(3, named(3, 1, 2)));
-        await Wait.UntilAsync("Site2 tries through Site3", () => _agents[3]!.Log.Contains("Site2 and Site1 are linked through this site", StringComparison.Ordinal), more: Logs);
+        await Wait.UntilAsync("Site2 tries through Site3",
+            () => _agents[3]!.Log.Contains("Site2 and Site1 are linked through this site", StringComparison.Ordinal), more: Logs);
         await Wait.UntilAsync(
             "Site2 is told", () => _agents[2]!.Log.Contains("Site2 must prove its name", StringComparison.Ordinal), more: Logs);
         for (var tries = 0; tries < 10; tries++) Assert.DoesNotMatch("^Site", await WhoAsync(2, "Site1"));

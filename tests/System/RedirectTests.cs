@@ -51,7 +51,8 @@ public sealed class RedirectTests : IAsyncLifetime
         // An agent that starts first reports the service as down until its next probe, and 'status' then exits with 1.
         await Wait.UntilAsync("the service listens", async () => await AskAsync(1) == "via nobody", more: () => _service.Log);
         _agent = StartAgent();
-        await Wait.UntilAsync("the agent serves", async () => (await AskAsync(1, "10.77.0.1:18080")) == "via 1.1 Site-1 (shop)", more: () => _agent.Log + _service.Log);
+        await Wait.UntilAsync("the agent serves", async () => (await AskAsync(1, "10.77.0.1:18080")) == "via 1.1 Site-1 (shop)", more: () =>
+            _agent.Log + _service.Log);
         Assert.Equal("via nobody", await AskAsync(1));
         Assert.Equal("via nobody", await AskAsync(2));
     }
@@ -184,7 +185,8 @@ public sealed class RedirectTests : IAsyncLifetime
         Assert.Equal("items via 1.1 Site-1 (items)", await AskAsync(2, "10.77.0.1:8081"));
 
         // A neighbour that sends to host 1 what is meant for loopback addresses.
-        (await _network.RunAsync(2, "sh", "-c", "echo 1 > /proc/sys/net/ipv4/conf/all/route_localnet && ip addr del 127.0.0.1/8 dev lo && ip route add 127.0.0.1 via 10.77.0.1 src 10.77.0.2")).Succeeded();
+        (await _network.RunAsync(2, "sh", "-c", "echo 1 > /proc/sys/net/ipv4/conf/all/route_localnet && ip addr del 127.0.0.1/8 dev lo && "
+            + "ip route add 127.0.0.1 via 10.77.0.1 src 10.77.0.2")).Succeeded();
         Assert.Equal(28, (await _network.RunAsync(2, "curl", "-s", "--max-time", "1", "http://127.0.0.1:7070/healthz")).ExitCode);
 
         // The kernel's setting is on as long as a site's rules need it.
@@ -199,7 +201,8 @@ public sealed class RedirectTests : IAsyncLifetime
         Assert.Equal("", await RulesAsync());
     }
 
-    private async Task<string> RouteLocalAsync() => (await _network.RunAsync(1, "cat", "/proc/sys/net/ipv4/conf/all/route_localnet")).Succeeded().Output;
+    private async Task<string> RouteLocalAsync() =>
+        (await _network.RunAsync(1, "cat", "/proc/sys/net/ipv4/conf/all/route_localnet")).Succeeded().Output;
 
     [Fact]
     public async Task Rules_may_send_several_services_to_one_listener_which_tells_them_apart()
@@ -219,15 +222,18 @@ public sealed class RedirectTests : IAsyncLifetime
         Assert.Equal("via 1.1 Site-1 (shop)", await AskAsync(2, "10.77.0.1:18080"));
     }
 
-    private static string WithoutCounters(string rules) => global::System.Text.RegularExpressions.Regex.Replace(rules, "packets [0-9]+ bytes [0-9]+", "");
+    private static string WithoutCounters(string rules) =>
+        global::System.Text.RegularExpressions.Regex.Replace(rules, "packets [0-9]+ bytes [0-9]+", "");
 
     [Fact]
     public async Task Held_rules_go_when_the_command_ends_and_others_stay()
     {
         (await _network.RunAsync(1, "nft", "add table inet other")).Succeeded();
-        await using (var hold = Daemon.Start([Places.Cheops, "redirect", "install", "--except-user", AgentUser, "--hold"], _environment, _network.Of(1)))
+        await using (var hold = Daemon.Start(
+            [Places.Cheops, "redirect", "install", "--except-user", AgentUser, "--hold"], _environment, _network.Of(1)))
         {
-            await Wait.UntilAsync("the rules are in place", () => hold.Log.Contains("10.77.0.1:18080", StringComparison.Ordinal), more: () => hold.Log);
+            await Wait.UntilAsync(
+                "the rules are in place", () => hold.Log.Contains("10.77.0.1:18080", StringComparison.Ordinal), more: () => hold.Log);
             Assert.Equal("via 1.1 Site-1 (shop)", await AskAsync(2));
             hold.Signal(Daemon.SigTerm);
             Assert.Equal(0, await hold.WaitAsync());
@@ -241,7 +247,9 @@ public sealed class RedirectTests : IAsyncLifetime
     public async Task Without_the_right_nothing_is_changed_and_it_is_said()
     {
         var ran = await Commands.RunAsync(
-            ["ip", "netns", "exec", _network.Of(1), "setpriv", "--reuid", AgentUser, "--clear-groups", Places.Cheops, "redirect", "install", "--except-user", AgentUser], _environment);
+            ["ip", "netns", "exec", _network.Of(1), "setpriv", "--reuid", AgentUser, "--clear-groups", Places.Cheops, "redirect", "install",
+                "--except-user", AgentUser],
+            _environment);
         Assert.Equal(1, ran.ExitCode);
         Assert.Contains("must run as root", ran.Error, StringComparison.Ordinal);
         Assert.Equal("", await RulesAsync());

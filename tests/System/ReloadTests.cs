@@ -51,7 +51,8 @@ public sealed class ReloadTests : IAsyncLifetime
     private Task<Answer> AskAsync(Site at, string scope) => Client.GetAsync(at.Of("shop"), "/", scope);
 
     private Task AnswersAsync(Site at, string scope) => Wait.UntilAsync(
-        $"{at.Name} reaches {scope}", async () => (await AskAsync(at, scope)).Status == 200, more: () => string.Join("\n----\n", _agents.Select(agent => agent.Log)));
+        $"{at.Name} reaches {scope}", async () => (await AskAsync(at, scope)).Status == 200,
+        more: () => string.Join("\n----\n", _agents.Select(agent => agent.Log)));
 
     [Fact]
     public async Task ASiteJoinsAndLeavesWhileTheOthersRun()
@@ -77,7 +78,8 @@ public sealed class ReloadTests : IAsyncLifetime
 
         Write(one, two);
         first.Signal(Daemon.SigHup);
-        await Wait.UntilAsync("Site3 is no site of Site1's", async () => (await AskAsync(one, "Site3")).Status == 422, more: () => first.Log);
+        await Wait.UntilAsync(
+            "Site3 is no site of Site1's", async () => (await AskAsync(one, "Site3")).Status == 422, more: () => first.Log);
         await AnswersAsync(one, "Site2");
         Assert.Contains("event=PeersChanged", first.Log, StringComparison.Ordinal);
     }

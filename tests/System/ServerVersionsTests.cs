@@ -147,7 +147,8 @@ public sealed class ServerVersionsTests : IAsyncLifetime
         string[] Files() =>
             [.. data.GetFileSystemInfos("*", SearchOption.AllDirectories).Select(file => $"{file} {file.LastWriteTime:O}").Order()];
         var before = Files();
-        Assert.Contains("\n1 invited site, with mutual TLS\n", (await two.CheopsAsync("check")).Succeeded().Output, StringComparison.Ordinal);
+        Assert.Contains(
+            "\n1 invited site, with mutual TLS\n", (await two.CheopsAsync("check")).Succeeded().Output, StringComparison.Ordinal);
 
         var picky = Path.Combine(_directory, "picky");
         (await Commands.ShellAsync($"""

@@ -24,7 +24,8 @@ public sealed class ThreeSites : IAsyncLifetime
             var handedOn = call.Target.Split('?').Last();
             var fields = call.Head[handedOn] is { } value ? new[] { (handedOn, value) } : [];
             var back = await Client.GetAsync(site.Of("back"), "/", null, fields);
-            await call.AnswerJsonAsync(call.Method == "POST" ? 201 : 200, $$"""{"site":"{{site.Name}}","back":{{back.Body}},"prefix":"{{call.Head["X-Forwarded-Prefix"]}}","target":"{{call.Target}}"}""");
+            await call.AnswerJsonAsync(call.Method == "POST" ? 201 : 200, $$"""{"site":"{{site.Name}}","back":{{back.Body}}"""
+                + $$""","prefix":"{{call.Head["X-Forwarded-Prefix"]}}","target":"{{call.Target}}"}""");
         });
     });
 
@@ -138,9 +139,11 @@ public sealed class SharingTests(ThreeSites sites) : IClassFixture<ThreeSites>
         var plan = (await _mesh[1].CheopsAsync("scope", "explain", "around(here, 10s) ; Site1", "--service", "front")).Succeeded().Output;
         Assert.Contains("latency", plan, StringComparison.Ordinal);
         Assert.Equal(2, (await _mesh[1].CheopsAsync("scope", "explain", "Site1 ;", "--service", "front")).ExitCode);
-        var ran = (await _mesh[1].CheopsAsync("run", "--scope", "front: Site2", "--", "curl", "-s", _mesh[1].Of("front").ToString())).Succeeded();
+        var ran =
+            (await _mesh[1].CheopsAsync("run", "--scope", "front: Site2", "--", "curl", "-s", _mesh[1].Of("front").ToString())).Succeeded();
         Assert.Contains("\"site\":\"Site2\"", ran.Output, StringComparison.Ordinal);
-        Assert.Equal("200", (await Client.GetAsync(_mesh[1].Of("front"), "/", "around(here, 10s)")).Status.ToString(global::System.Globalization.CultureInfo.InvariantCulture));
+        Assert.Equal("200", (await Client.GetAsync(_mesh[1].Of("front"), "/", "around(here, 10s)")).Status
+            .ToString(global::System.Globalization.CultureInfo.InvariantCulture));
     }
 
     private static string? Text(Answer answer, string name) => answer.Json.GetProperty(name).GetString();

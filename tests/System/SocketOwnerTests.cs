@@ -49,7 +49,9 @@ public sealed class SocketOwnerTests : IAsyncLifetime
         });
         foreach (var site in _mesh.Sites)
         {
-            foreach (var service in site.Services) await Wait.UntilAsync($"{service.Name} answers", async () => (await Client.GetAsync(new Uri(service.Instance), "/up", null)).Status == 200);
+            foreach (var service in site.Services)
+                await Wait.UntilAsync(
+                    $"{service.Name} answers", async () => (await Client.GetAsync(new Uri(service.Instance), "/up", null)).Status == 200);
         }
     }
 
@@ -58,7 +60,8 @@ public sealed class SocketOwnerTests : IAsyncLifetime
         // What "up" asks need not wait.
         File.WriteAllText(Path.Combine(_directory, "up.go"), "");
         _services.Add(Daemon.Start(
-            ["python3", Path.Combine(_directory, "service.py"), site.Address, $"{port - 10_000}", site.Name, back, _directory], new Dictionary<string, string>()));
+            ["python3", Path.Combine(_directory, "service.py"), site.Address, $"{port - 10_000}", site.Name, back, _directory],
+            new Dictionary<string, string>()));
         site.Services.Add(new FrontedService(name, $"http://{site.Address}:{port - 10_000}", port));
     }
 
@@ -78,7 +81,8 @@ public sealed class SocketOwnerTests : IAsyncLifetime
 
     private void Go(string name) => File.WriteAllText(Path.Combine(_directory, name + ".go"), "");
 
-    private static string? BackOf(Answer answer) => answer.Json.GetProperty("back").TryGetProperty("site", out var site) ? site.GetString() : null;
+    private static string? BackOf(Answer answer) =>
+        answer.Json.GetProperty("back").TryGetProperty("site", out var site) ? site.GetString() : null;
 
     [Fact]
     public async Task OneScopeUnderWayIsTheCallersAlsoInManyRequests()

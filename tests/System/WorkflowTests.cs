@@ -15,9 +15,11 @@ public sealed class WorkflowTests(ThreeSites sites) : IClassFixture<ThreeSites>
             await Task.WhenAll(Enumerable.Range(0, 200).Select(async i =>
             {
                 var (at, front, back) = (1 + (i % 3), 1 + (i / 3 % 3), 1 + (i / 9 % 3));
-                var answer = await Client.GetAsync(sites.Mesh[at].Of("front"), $"/{i}?{handedOn}", $"{{front: Site{front}, back: Site{back}}}");
+                var answer = await Client.GetAsync(
+                    sites.Mesh[at].Of("front"), $"/{i}?{handedOn}", $"{{front: Site{front}, back: Site{back}}}");
                 Assert.True(answer.Status == 200, answer.Body);
-                Assert.Equal(($"Site{front}", $"Site{back}"), (answer.Json.GetProperty("site").GetString()!, answer.Json.GetProperty("back").GetProperty("site").GetString()!));
+                Assert.Equal(($"Site{front}", $"Site{back}"),
+                    (answer.Json.GetProperty("site").GetString()!, answer.Json.GetProperty("back").GetProperty("site").GetString()!));
             }));
         }
     }

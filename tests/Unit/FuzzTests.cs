@@ -31,7 +31,8 @@ public sealed class FuzzTests(ITestOutputHelper output)
         const int seed = 1;
         var report = new Fuzzer(FuzzTargets.All.Single(target => target.Name == name), seed).Run(executions);
         output.WriteLine($"{name}: seed {seed}, {report.Executions} executions, {report.Outcomes} different outcomes");
-        Assert.True(report.Crash is null, $"seed {seed}, execution {report.Executions}: {report.Crash?.Message}\ninput (base64): {Convert.ToBase64String(report.CrashInput)}");
+        Assert.True(report.Crash is null, $"seed {seed}, execution {report.Executions}: {report.Crash?.Message}\n"
+            + $"input (base64): {Convert.ToBase64String(report.CrashInput)}");
         Assert.True(report.Outcomes > 5, "the inputs reach too little");
     }
 }

@@ -12,12 +12,19 @@ public class HeadBenchmarks
 
     private readonly byte[] _usual =
     [
-        .. "POST /v2.1/servers HTTP/1.1\r\nHost: nova.site1.example:8774\r\nUser-Agent: python-novaclient\r\nAccept: application/json\r\nAccept-Encoding: gzip, deflate\r\n"u8,
-        .. "Connection: keep-alive\r\nContent-Type: application/json\r\nContent-Length: 312\r\nX-Auth-Token: gAAAAABm8Zz0c2VjcmV0LXRva2VuLW9mLWEtdXNlci10aGF0LWlzLWxvbmc\r\n"u8,
-        .. "X-OpenStack-Request-ID: req-5f7a1c5e-3a1f-4a35-9c0d-cb1f2b9d6a11\r\nOpenStack-API-Version: compute 2.90\r\ntraceparent: 00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01\r\n\r\n"u8,
+        .. "POST /v2.1/servers HTTP/1.1\r\nHost: nova.site1.example:8774\r\nUser-Agent: python-novaclient\r\nAccept: application/json\r\n"u8
+            + "Accept-Encoding: gzip, deflate\r\n"u8,
+        .. "Connection: keep-alive\r\nContent-Type: application/json\r\nContent-Length: 312\r\n"u8
+            + "X-Auth-Token: gAAAAABm8Zz0c2VjcmV0LXRva2VuLW9mLWEtdXNlci10aGF0LWlzLWxvbmc\r\n"u8,
+        .. "X-OpenStack-Request-ID: req-5f7a1c5e-3a1f-4a35-9c0d-cb1f2b9d6a11\r\nOpenStack-API-Version: compute 2.90\r\n"u8
+            + "traceparent: 00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01\r\n\r\n"u8,
     ];
 
-    private readonly byte[] _answer = [.. "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: 128\r\nDate: Tue, 24 Nov 2026 10:00:00 GMT\r\nConnection: keep-alive\r\n\r\n"u8];
+    private readonly byte[] _answer =
+    [
+        .. "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: 128\r\nDate: Tue, 24 Nov 2026 10:00:00 GMT\r\n"u8
+            + "Connection: keep-alive\r\n\r\n"u8,
+    ];
 
     private readonly RequestHead _request = new();
     private readonly RequestHead _parsed = new();
@@ -78,7 +85,8 @@ public class ChunkedBenchmarks
     {
         var decoder = new ChunkedDecoder();
         var total = 0;
-        for (var at = 0; decoder.Step(_body.AsSpan(at), out var consumed, out _, out var length, out _) != ChunkedStep.Done; at += consumed) total += length;
+        for (var at = 0; decoder.Step(_body.AsSpan(at), out var consumed, out _, out var length, out _) != ChunkedStep.Done; at += consumed)
+            total += length;
         decoder.Reset();
         return total;
     }

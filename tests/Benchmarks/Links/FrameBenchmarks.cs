@@ -3,13 +3,26 @@ using Cheops.Proto.Links;
 
 namespace Cheops.Tests.Benchmarks.Links;
 
-/// <summary>What the frames between agents cost: a header with each piece of a body, an opening with each request, a heartbeat each second.</summary>
+/// <summary>
+/// What the frames between agents cost: a header with each piece of a body, an opening with each request, a heartbeat each second.
+/// </summary>
 [MemoryDiagnoser]
 public class FrameBenchmarks
 {
     private const int PieceSize = 16 * 1024;
 
-    private readonly Frame _piece = new() { Kind = FrameKind.Data, Epoch = 1, FromSession = 2, ToSession = 3, TimeToLiveMs = 5000, SentAtMs = 6, Stream = 7, Offset = 1 << 20, Sequence = 9 };
+    private readonly Frame _piece = new()
+    {
+        Kind = FrameKind.Data,
+        Epoch = 1,
+        FromSession = 2,
+        ToSession = 3,
+        TimeToLiveMs = 5000,
+        SentAtMs = 6,
+        Stream = 7,
+        Offset = 1 << 20,
+        Sequence = 9,
+    };
     private readonly byte[] _message = new byte[Frame.HeaderSize + PieceSize];
 
     private readonly StreamHead _opening = new()
@@ -30,7 +43,8 @@ public class FrameBenchmarks
         AgentVersion = "0.5.0",
         Incarnation = "0af7651916cd43dd8448eb211c80319c",
         Services = new HeartbeatStatus().Services.Add("glance", "2.16").Add("keystone", "3.14").Add("nova", "2.95"),
-        RoundTrips = new HeartbeatStatus().RoundTrips.AddRange(Enumerable.Range(2, 10).Select(site => KeyValuePair.Create($"Site{site}", 1000L * site))),
+        RoundTrips = new HeartbeatStatus().RoundTrips
+            .AddRange(Enumerable.Range(2, 10).Select(site => KeyValuePair.Create($"Site{site}", 1000L * site))),
     };
 
     private readonly byte[] _openingBytes;
@@ -52,7 +66,9 @@ public class FrameBenchmarks
 
     /// <summary>The payload stays where it is.</summary>
     [Benchmark]
-    public int ReadFrame() => Frame.Read(_message, out _, out var payload) == FrameStatus.Understood ? payload.Length : throw new InvalidOperationException("the frame is not understood");
+    public int ReadFrame() => Frame.Read(_message, out _, out var payload) == FrameStatus.Understood
+        ? payload.Length
+        : throw new InvalidOperationException("the frame is not understood");
 
     [Benchmark]
     public int WriteOpening() => _opening.Encode().Length;

@@ -34,7 +34,8 @@ internal sealed class LinkBench : IAsyncDisposable
             {
                 var bare = await RateAsync(atOnce, bench.BareRequestAsync);
                 var stream = await RateAsync(atOnce, bench.StreamRequestAsync);
-                Console.WriteLine($"{$"128 B and back, {atOnce} at once, µs each",-44}{1e6 / bare,12:0}{1e6 / stream,12:0}{bare / stream,8:0.00}");
+                Console.WriteLine(
+                    $"{$"128 B and back, {atOnce} at once, µs each",-44}{1e6 / bare,12:0}{1e6 / stream,12:0}{bare / stream,8:0.00}");
             }
 
             var copied = await bench.CopyBareAsync(megabytes);
@@ -112,7 +113,8 @@ internal sealed class LinkBench : IAsyncDisposable
 
     private static async Task ServeBareAsync(NatsConnection connection)
     {
-        await foreach (var message in connection.SubscribeAsync<byte[]>("bench.*")) await message.ReplyAsync(message.Data!.Length > 128 ? [] : message.Data);
+        await foreach (var message in connection.SubscribeAsync<byte[]>("bench.*"))
+            await message.ReplyAsync(message.Data!.Length > 128 ? [] : message.Data);
     }
 
     // The subscription crosses the leaf link some time after it was made.

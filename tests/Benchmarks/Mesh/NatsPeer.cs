@@ -69,7 +69,8 @@ internal static class NatsPeer
         var times = await AskForAsync(connection, subject, time, atOnce);
         var rate = times.Length / Stopwatch.GetElapsedTime(started).TotalSeconds;
         Array.Sort(times);
-        Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $$"""{"p50_s": {{times[times.Length / 2].TotalSeconds}}, "per_second": {{rate}}}"""));
+        Console.WriteLine(string.Create(
+            CultureInfo.InvariantCulture, $$"""{"p50_s": {{times[times.Length / 2].TotalSeconds}}, "per_second": {{rate}}}"""));
     }
 
     private static async Task<TimeSpan[]> AskForAsync(NatsConnection connection, string subject, TimeSpan time, int atOnce)

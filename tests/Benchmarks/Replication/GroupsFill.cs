@@ -50,7 +50,8 @@ internal sealed class GroupsFill : IAsyncDisposable
     private static IEnumerable<ImmutableArray<string>> Sets() =>
         from others in Enumerable.Range(1, (1 << (SitesCount - 1)) - 1)
         where BitOperations.PopCount((uint)others) >= 2
-        select Enumerable.Range(0, SitesCount - 1).Where(bit => (others >> bit & 1) == 1).Select(bit => Name(bit + 2)).Append(Name(1)).Order(StringComparer.Ordinal).ToImmutableArray();
+        select Enumerable.Range(0, SitesCount - 1).Where(bit => (others >> bit & 1) == 1).Select(bit => Name(bit + 2)).Append(Name(1))
+            .Order(StringComparer.Ordinal).ToImmutableArray();
 
     private static string Name(int site) => "Site" + site.ToString(CultureInfo.InvariantCulture);
 
@@ -64,7 +65,8 @@ internal sealed class GroupsFill : IAsyncDisposable
         _directories.Add(data);
         _logs.Add(log);
         _hosts.Add(new GroupHost(
-            log, recovery, transport, _ => new NoMachine(), new LogRetention(), TimeProvider.System, new Random(site), new GroupOptions { IdleTime = TimeSpan.FromSeconds(2) }));
+            log, recovery, transport, _ => new NoMachine(), new LogRetention(), TimeProvider.System, new Random(site),
+            new GroupOptions { IdleTime = TimeSpan.FromSeconds(2) }));
     }
 
     // On a busy machine a member does not always answer within its bound.
@@ -106,9 +108,11 @@ internal sealed class GroupsFill : IAsyncDisposable
 
         public void Forgot(long until) => throw new NotSupportedException();
 
-        public IAsyncEnumerable<ReadOnlyMemory<byte>> CaptureAsync(CancellationToken cancellation = default) => throw new NotSupportedException();
+        public IAsyncEnumerable<ReadOnlyMemory<byte>> CaptureAsync(CancellationToken cancellation = default) =>
+            throw new NotSupportedException();
 
-        public ValueTask RestoreAsync(long index, IAsyncEnumerable<ReadOnlyMemory<byte>> pieces, CancellationToken cancellation = default) =>
+        public ValueTask RestoreAsync(
+            long index, IAsyncEnumerable<ReadOnlyMemory<byte>> pieces, CancellationToken cancellation = default) =>
             throw new NotSupportedException();
     }
 

@@ -43,7 +43,8 @@ internal static class ReplicantsFill
         await table.CheckpointAsync(CheckpointMark.Write([(group, 1)]));
         var nanoseconds = LookUp(replicants, count);
         Console.WriteLine(string.Create(
-            CultureInfo.InvariantCulture, $"{{\"replicants\":{count},\"keys\":{table.Count},\"disk_mib\":{table.DiskBytes / 1048576.0:0.0},\"lookup_ns\":{nanoseconds:0}}}"));
+            CultureInfo.InvariantCulture, $"{{\"replicants\":{count},\"keys\":{table.Count},\"disk_mib\":{table.DiskBytes / 1048576.0:0.0},"
+                + $"\"lookup_ns\":{nanoseconds:0}}}"));
     }
 
     private static ReplicantRecord Record(GroupId group, int number, bool idsOfService) => new()
@@ -62,7 +63,8 @@ internal static class ReplicantsFill
     // Different paths, as many as are there, so that the processor's caches hold no more than they would.
     private static double LookUp(ResourceIndex replicants, int count)
     {
-        var paths = Enumerable.Range(0, 100_000).Select(i => System.Text.Encoding.ASCII.GetBytes("/items/" + Id(9, i * (count / 100_000)))).ToArray();
+        var paths = Enumerable.Range(0, 100_000)
+            .Select(i => System.Text.Encoding.ASCII.GetBytes("/items/" + Id(9, i * (count / 100_000)))).ToArray();
         var found = 0;
         var rounds = new List<double>();
         for (var round = 0; round < 20; round++)
@@ -74,7 +76,9 @@ internal static class ReplicantsFill
         }
 
         rounds.Sort();
-        return found < paths.Length ? rounds[rounds.Count / 2] : throw new InvalidOperationException("resources that are not replicated are found");
+        return found < paths.Length
+            ? rounds[rounds.Count / 2]
+            : throw new InvalidOperationException("resources that are not replicated are found");
     }
 
     private sealed class IdleGroups : IGroupProgress

@@ -20,7 +20,10 @@ public class ScopeBenchmarks
     private readonly ScopeCache _cache = new();
     private readonly Planner _planner = new("Site1", ["glance", "nova"], EmptyReplicantIndex.Instance);
     private readonly ImmutableArray<SiteStatus> _sites =
-        [.. Enumerable.Range(1, 20).Select(i => new SiteStatus { Name = $"Site{i}", State = SiteState.Unknown, IsSelf = i == 1, RoundTrip = TimeSpan.FromMilliseconds(i) })];
+        [
+            .. Enumerable.Range(1, 20).Select(i =>
+                new SiteStatus { Name = $"Site{i}", State = SiteState.Unknown, IsSelf = i == 1, RoundTrip = TimeSpan.FromMilliseconds(i) }),
+        ];
 
     private readonly PathMatcher _paths = BuiltInProfiles.Find("kubernetes")!.Services["kube"].Paths;
     private readonly WorkflowTable _workflows;
@@ -50,7 +53,8 @@ public class ScopeBenchmarks
     public Plan? PlanUnscoped() => _planner.Plan(new PlanRequest { Service = "glance", Path = "/v2/images/1"u8 }, _sites).Plan;
 
     [Benchmark]
-    public Plan? PlanScoped() => _planner.Plan(new PlanRequest { Service = "glance", Scope = _scope, Path = "/v2/images/1"u8 }, _sites).Plan;
+    public Plan? PlanScoped() =>
+        _planner.Plan(new PlanRequest { Service = "glance", Scope = _scope, Path = "/v2/images/1"u8 }, _sites).Plan;
 
     [Benchmark]
     public Workflow? MatchCarriedId() => _workflows.Match(_carried).Workflow;
@@ -63,7 +67,8 @@ public class ScopeBenchmarks
 
     private sealed class Given(IEnumerable<OutgoingField> fields) : IFieldSource
     {
-        private readonly Dictionary<string, byte[]> _fields = fields.ToDictionary(field => field.Name, field => Encoding.ASCII.GetBytes(field.Value));
+        private readonly Dictionary<string, byte[]> _fields = fields.ToDictionary(
+            field => field.Name, field => Encoding.ASCII.GetBytes(field.Value));
 
         public ReadOnlySpan<byte> Find(string name) => _fields.GetValueOrDefault(name);
     }

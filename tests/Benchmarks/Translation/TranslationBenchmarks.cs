@@ -31,7 +31,8 @@ public class TranslationBenchmarks
     public bool Target()
     {
         _output.ResetWrittenCount();
-        return new TargetTranslator(Glance, Direction.ToMeta, _ids).TryTranslate("/v2/images/00000007-0000-4000-8000-000000000000/file"u8, _output);
+        return new TargetTranslator(Glance, Direction.ToMeta, _ids)
+            .TryTranslate("/v2/images/00000007-0000-4000-8000-000000000000/file"u8, _output);
     }
 
     [Benchmark]
@@ -41,7 +42,8 @@ public class TranslationBenchmarks
     {
         _output.ResetWrittenCount();
         var translator = new JsonTranslator(Glance, Glance.Resources["images"], Direction.ToMeta, ids);
-        for (var at = 0; at < _list.Length; at += PieceSize) translator.Feed(_list.AsSpan(at, Math.Min(PieceSize, _list.Length - at)), _output);
+        for (var at = 0; at < _list.Length; at += PieceSize)
+            translator.Feed(_list.AsSpan(at, Math.Min(PieceSize, _list.Length - at)), _output);
         translator.Complete(_output);
         return _output.WrittenCount;
     }
@@ -53,11 +55,16 @@ public class TranslationBenchmarks
         {
             var id = string.Create(CultureInfo.InvariantCulture, $"{i:x8}-0000-4000-8000-000000000000");
             image.Append(i == 0 ? "" : ", ").Append(CultureInfo.InvariantCulture, $$"""
-                {"name": "image {{i}}", "disk_format": "qcow2", "container_format": "bare", "visibility": "public", "size": 52428800, "virtual_size": null,
-                "status": "active", "checksum": "64d7c1cd2b6f60c92c14662941cb7913", "protected": false, "min_ram": 0, "min_disk": 0, "owner": "5ef70662f8b34079a6eddb8da9d75fe8",
-                "os_hidden": false, "os_hash_algo": "sha512", "os_hash_value": "a7f3e1c0d8b94c2f83a1a7f3e1c0d8b94c2f83a1a7f3e1c0d8b94c2f83a1a7f3e1c0d8b94c2f83a1a7f3e1c0d8b94c2f83a1a7f3e1c0d8b94c2f83a1",
+                {"name": "image {{i}}", "disk_format": "qcow2", "container_format": "bare", "visibility": "public", "size": 52428800,
+                  "virtual_size": null,
+                "status": "active", "checksum": "64d7c1cd2b6f60c92c14662941cb7913", "protected": false, "min_ram": 0, "min_disk": 0,
+                  "owner": "5ef70662f8b34079a6eddb8da9d75fe8",
+                "os_hidden": false, "os_hash_algo": "sha512",
+                "os_hash_value":
+                "a7f3e1c0d8b94c2f83a1a7f3e1c0d8b94c2f83a1a7f3e1c0d8b94c2f83a1a7f3e1c0d8b94c2f83a1a7f3e1c0d8b94c2f83a1a7f3e1c0d8b94c2f83a1",
                 "id": "{{id}}", "created_at": "2026-05-30T14:30:27Z", "updated_at": "2026-05-30T14:30:28Z", "tags": ["a", "b"],
-                "self": "/v2/images/{{id}}", "file": "/v2/images/{{id}}/file", "schema": "/v2/schemas/image", "locations": [], "direct_url": "file:///var/lib/glance/images/{{id}}"}
+                "self": "/v2/images/{{id}}", "file": "/v2/images/{{id}}/file", "schema": "/v2/schemas/image", "locations": [],
+                  "direct_url": "file:///var/lib/glance/images/{{id}}"}
                 """);
         }
 
@@ -75,7 +82,8 @@ public class TranslationBenchmarks
             return resource == "images";
         }
 
-        public bool TryToMeta(string service, string resource, ReadOnlySpan<byte> localId, out string metaId) => TryToLocal(service, resource, localId, out metaId);
+        public bool TryToMeta(string service, string resource, ReadOnlySpan<byte> localId, out string metaId) =>
+            TryToLocal(service, resource, localId, out metaId);
 
         public bool HasAny(string service) => true;
     }
@@ -88,7 +96,8 @@ public class TranslationBenchmarks
             return false;
         }
 
-        public bool TryToMeta(string service, string resource, ReadOnlySpan<byte> localId, out string metaId) => TryToLocal(service, resource, localId, out metaId);
+        public bool TryToMeta(string service, string resource, ReadOnlySpan<byte> localId, out string metaId) =>
+            TryToLocal(service, resource, localId, out metaId);
 
         public bool HasAny(string service) => false;
     }

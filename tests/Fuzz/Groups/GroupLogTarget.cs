@@ -32,24 +32,31 @@ internal sealed class GroupLogTarget : IFuzzTarget
 
     public IEnumerable<byte[]> Seeds =>
     [
-        [.. Record(GroupRecordKind.Founding, 0, 0, Founding), .. Record(GroupRecordKind.Vote, 0, 1, "A"u8), .. Entry(1, 1), .. Entry(2, 1), .. Entry(3, 2), .. Entry(2, 3), .. Record(GroupRecordKind.Commit, 2, 0, [])],
-        [.. Entry(1, 1), .. Record(GroupRecordKind.Restoring, 9, 3, []), .. Record(GroupRecordKind.Snapshot, 9, 3, []), .. Entry(10, 3), .. Entry(11, 4)],
+        [.. Record(GroupRecordKind.Founding, 0, 0, Founding), .. Record(GroupRecordKind.Vote, 0, 1, "A"u8), .. Entry(1, 1), .. Entry(2, 1),
+            .. Entry(3, 2), .. Entry(2, 3), .. Record(GroupRecordKind.Commit, 2, 0, [])],
+        [.. Entry(1, 1), .. Record(GroupRecordKind.Restoring, 9, 3, []), .. Record(GroupRecordKind.Snapshot, 9, 3, []), .. Entry(10, 3),
+            .. Entry(11, 4)],
         // The oldest part of the log is gone: what is still needed of it was written again.
-        [.. Entry(6, 2), .. Again(4, 1), .. Again(5, 2), .. Record(GroupRecordKind.Begin, 3, 1, []), .. Again(6, 2), .. Record(GroupRecordKind.Met, 0, 0, Met)],
-        [.. Record(GroupRecordKind.Entry, 1, 1, LoggedEntry.Make(1, EntryKind.Roster, 0, Founding).Bytes.Span), .. Record((GroupRecordKind)100, 1, 1, []), .. Record((GroupRecordKind)200, 1, 1, [])],
+        [.. Entry(6, 2), .. Again(4, 1), .. Again(5, 2), .. Record(GroupRecordKind.Begin, 3, 1, []), .. Again(6, 2),
+            .. Record(GroupRecordKind.Met, 0, 0, Met)],
+        [.. Record(GroupRecordKind.Entry, 1, 1, LoggedEntry.Make(1, EntryKind.Roster, 0, Founding).Bytes.Span),
+            .. Record((GroupRecordKind)100, 1, 1, []), .. Record((GroupRecordKind)200, 1, 1, [])],
     ];
 
     public IReadOnlyList<byte[]> Words { get; } =
     [
-        Record(GroupRecordKind.Founding, 0, 0, Founding), Record(GroupRecordKind.Met, 0, 0, Met), Record(GroupRecordKind.Commit, 4, 0, []), Record(GroupRecordKind.Vote, 0, 5, []),
+        Record(GroupRecordKind.Founding, 0, 0, Founding), Record(GroupRecordKind.Met, 0, 0, Met), Record(GroupRecordKind.Commit, 4, 0, []),
+        Record(GroupRecordKind.Vote, 0, 5, []),
         Record(GroupRecordKind.Begin, 2, 1, []), Record(GroupRecordKind.Snapshot, 3, 2, []), Record(GroupRecordKind.Restoring, 3, 2, []),
         .. Enumerable.Range(1, 6).Select(index => Entry(index, 1)), .. Enumerable.Range(1, 6).Select(index => Again(index, 1)),
         [0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0x7F], [0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF, 0xFF], [0, 0, 0, 0, 0, 0, 0, 0x80],
     ];
 
-    private static byte[] Entry(long index, ushort term) => Record(GroupRecordKind.Entry, index, term, LoggedEntry.Make(term, EntryKind.Proposed, index - 1, [7]).Bytes.Span);
+    private static byte[] Entry(long index, ushort term) =>
+        Record(GroupRecordKind.Entry, index, term, LoggedEntry.Make(term, EntryKind.Proposed, index - 1, [7]).Bytes.Span);
 
-    private static byte[] Again(long index, ushort term) => Record(GroupRecordKind.EntryAgain, index, term, LoggedEntry.Make(term, EntryKind.Proposed, index - 1, [7]).Bytes.Span);
+    private static byte[] Again(long index, ushort term) =>
+        Record(GroupRecordKind.EntryAgain, index, term, LoggedEntry.Make(term, EntryKind.Proposed, index - 1, [7]).Bytes.Span);
 
     private static byte[] Record(GroupRecordKind kind, long index, ushort term, ReadOnlySpan<byte> payload)
     {
@@ -83,12 +90,14 @@ internal sealed class GroupLogTarget : IFuzzTarget
             for (var index = entries.First; index <= entries.Last; index++)
             {
                 Demand(entries.TermOf(index) is not null, "an entry has a term");
-                Equal(index, indices.GetValueOrDefault((id, entries.PositionOf(index)), -1), "the index that was written where an entry is said to be");
+                Equal(index, indices.GetValueOrDefault((id, entries.PositionOf(index)), -1),
+                    "the index that was written where an entry is said to be");
                 Demand(entries.PositionOf(index) >= group.OldestPosition, "an entry before the oldest record of its group");
             }
 
             Demand(group.CommitIndex >= 0, "a commit index is none");
-            outcome.Add((Math.Min(group.Entries.Last - group.Entries.First, 4), group.Founding is null, group.Rosters.Count > 0, group.Begin is null, group.Restoring is null, group.VotedFor is null));
+            outcome.Add((Math.Min(group.Entries.Last - group.Entries.First, 4), group.Founding is null, group.Rosters.Count > 0,
+                group.Begin is null, group.Restoring is null, group.VotedFor is null));
         }
 
         outcome.Add(recovery.Met.Count);

@@ -31,7 +31,18 @@ internal sealed class GroupMessageTarget : IFuzzTarget
         {
             foreach (var kind in Enum.GetValues<GroupFrameKind>())
             {
-                var frame = new GroupFrame { Kind = kind, Generation = 1, Group = GroupId.Of(["A", "B"]), Incarnation = new Incarnation(5), Request = 6, A = 1, B = 0, C = Bounds.FramePayloadSizeMax + 100, D = 4 };
+                var frame = new GroupFrame
+                {
+                    Kind = kind,
+                    Generation = 1,
+                    Group = GroupId.Of(["A", "B"]),
+                    Incarnation = new Incarnation(5),
+                    Request = 6,
+                    A = 1,
+                    B = 0,
+                    C = Bounds.FramePayloadSizeMax + 100,
+                    D = 4,
+                };
                 var header = new byte[GroupFrame.HeaderSize];
                 frame.Write(header);
                 yield return [.. header, .. BodyOf(kind)];
@@ -50,7 +61,8 @@ internal sealed class GroupMessageTarget : IFuzzTarget
         if (status != GroupFrameStatus.Understood) return (int)status;
         var header = new byte[GroupFrame.HeaderSize];
         frame.Write(header);
-        Demand(input.AsSpan(0, 2).SequenceEqual(header.AsSpan(0, 2)) && input.AsSpan(4, 76).SequenceEqual(header.AsSpan(4)), "a header is written as it was read");
+        Demand(input.AsSpan(0, 2).SequenceEqual(header.AsSpan(0, 2)) && input.AsSpan(4, 76).SequenceEqual(header.AsSpan(4)),
+            "a header is written as it was read");
         var body = input.AsMemory(GroupFrame.HeaderSize);
         return ((int)frame.Kind << 8) | frame.Kind switch
         {
@@ -68,12 +80,16 @@ internal sealed class GroupMessageTarget : IFuzzTarget
     private static byte[] BodyOf(GroupFrameKind kind)
     {
         if (kind == GroupFrameKind.Found) return Founding.ToBytes();
-        if (kind == GroupFrameKind.Compare) return ComparedGroup.ToBytes([new ComparedGroup(GroupId.Of(["A"]), 1, new Incarnation(1), 2, 3, 4)]);
-        if (kind == GroupFrameKind.RemoveSite) return RemovedGroups.ToBytes([new SiteRemoval(["A", "B"], "no majority"), new SiteRemoval(["B", "C", "D"], "")]);
+        if (kind == GroupFrameKind.Compare)
+            return ComparedGroup.ToBytes([new ComparedGroup(GroupId.Of(["A"]), 1, new Incarnation(1), 2, 3, 4)]);
+        if (kind == GroupFrameKind.RemoveSite)
+            return RemovedGroups.ToBytes([new SiteRemoval(["A", "B"], "no majority"), new SiteRemoval(["B", "C", "D"], "")]);
         if (kind == GroupFrameKind.HasMet) return MetSites.ToBytes([new("A", new Incarnation(1)), new("B", new Incarnation(2))]);
         if (kind == GroupFrameKind.Fragment) return new byte[180];
         if (kind != GroupFrameKind.Append) return [1, 2, 3];
-        LoggedEntry[] entries = [LoggedEntry.Make(3, EntryKind.Begin, 0, []), LoggedEntry.Make(3, EntryKind.Proposed, 1, [1, 2]), LoggedEntry.Make(4, EntryKind.Roster, 1, Founding.ToBytes())];
+        LoggedEntry[] entries =
+            [LoggedEntry.Make(3, EntryKind.Begin, 0, []), LoggedEntry.Make(3, EntryKind.Proposed, 1, [1, 2]),
+                LoggedEntry.Make(4, EntryKind.Roster, 1, Founding.ToBytes())];
         var body = new byte[entries.Sum(EntryBatch.SizeOf)];
         EntryBatch.Write(body, entries);
         return body;

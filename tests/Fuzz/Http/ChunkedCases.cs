@@ -16,7 +16,8 @@ public sealed record ChunkedCase(string Name, string Text, string Data, string T
 /// <param name="Refusal">Why it is refused.</param>
 public sealed record RefusedChunkedCase(string Text, HttpRefusal Refusal)
 {
-    public string Name => $"{Refusal}, {Text.Length}: " + string.Concat(Text.Take(60).Select(c => c is >= ' ' and <= '~' ? c.ToString() : $"<{(int)c:x2}>"));
+    public string Name =>
+        $"{Refusal}, {Text.Length}: " + string.Concat(Text.Take(60).Select(c => c is >= ' ' and <= '~' ? c.ToString() : $"<{(int)c:x2}>"));
 }
 
 /// <summary>Chunked bodies, for the tests and as seeds of the fuzzer.</summary>
@@ -51,7 +52,8 @@ public static class ChunkedCases
     [
         .. new[]
         {
-            "\r\n", "x\r\n", "-1\r\n", "+1\r\nx", "0x1\r\nx", " 1\r\nx", "\t1\r\n", ";a\r\n", "g\r\n", "1g\r\n", "1_0\r\n", "1,2\r\n", "1\0\r\n", "1\u000B\r\n", "\u00B2\r\n", "1.\r\n",
+            "\r\n", "x\r\n", "-1\r\n", "+1\r\nx", "0x1\r\nx", " 1\r\nx", "\t1\r\n", ";a\r\n", "g\r\n", "1g\r\n", "1_0\r\n", "1,2\r\n",
+            "1\0\r\n", "1\u000B\r\n", "\u00B2\r\n", "1.\r\n",
             "0000000000000001\r\nx", "1000000000000000\r\n", "ffffffffffffffff\r\n", "fffffffffffffffff1\r\n",
         }.Select(text => new RefusedChunkedCase(text, InvalidChunkSize)),
         new("\n", InvalidChunkSize),
@@ -62,8 +64,10 @@ public static class ChunkedCases
         new("0\rX", BareCarriageReturn),
         .. new[]
         {
-            "1 \r\nx", "1\t\r\nx", "1 x\r\n", "1;\r\nx", "1;;a\r\n", "1; \r\n", "1;a=\r\n", "1;a= \r\n", "1;a \r\n", "1;a=b \r\n", "1;a b\r\n", "1;a=b c\r\n", "1;=b\r\n", "1;a==b\r\n",
-            "1;a=\"b\"c\r\n", "1;a=\"\r\n", "1;a=\"\\\r\n", "1;a\n\r\n", "1;a=b\n\r\n", "1;a=\"b\n\"\r\n", "1;\nx\r\n0\r\n\r\n", "1;a\nx\r\n0\r\n\r\n", "1;a=\"\0\"\r\n", "1;a\0\r\n",
+            "1 \r\nx", "1\t\r\nx", "1 x\r\n", "1;\r\nx", "1;;a\r\n", "1; \r\n", "1;a=\r\n", "1;a= \r\n", "1;a \r\n", "1;a=b \r\n",
+            "1;a b\r\n", "1;a=b c\r\n", "1;=b\r\n", "1;a==b\r\n",
+            "1;a=\"b\"c\r\n", "1;a=\"\r\n", "1;a=\"\\\r\n", "1;a\n\r\n", "1;a=b\n\r\n", "1;a=\"b\n\"\r\n", "1;\nx\r\n0\r\n\r\n",
+            "1;a\nx\r\n0\r\n\r\n", "1;a=\"\0\"\r\n", "1;a\0\r\n",
             "1;\u00E9\r\n", "1;a=\u00E9\r\n", "1;a=\"b\" c\r\n", "1;a=b\t\r\n",
         }.Select(text => new RefusedChunkedCase(text, InvalidChunkExtension)),
         new($"1;{new string('e', Bounds.ChunkExtensionSizeMax)}", ChunkExtensionTooLarge),
@@ -79,8 +83,10 @@ public static class ChunkedCases
         new("0\r\nT: " + new string('x', Bounds.TrailerSizeMax), TrailersTooLarge),
         .. new[]
         {
-            "Content-Length", "Transfer-Encoding", "Host", "Authorization", "Proxy-Authorization", "Connection", "TE", "Trailer", "Upgrade", "Expect", "Scope", "Cheops-Site", "X-Remote-User",
-            "X-Forwarded-For", "X-Forwarded-Port", "Forwarded", "Via", "Cookie", "Set-Cookie", "Content-Type", "Content-Encoding", "content-range", "Range", "Max-Forwards", "WWW-Authenticate",
+            "Content-Length", "Transfer-Encoding", "Host", "Authorization", "Proxy-Authorization", "Connection", "TE", "Trailer", "Upgrade",
+            "Expect", "Scope", "Cheops-Site", "X-Remote-User",
+            "X-Forwarded-For", "X-Forwarded-Port", "Forwarded", "Via", "Cookie", "Set-Cookie", "Content-Type", "Content-Encoding",
+            "content-range", "Range", "Max-Forwards", "WWW-Authenticate",
             "Proxy-Authenticate", "X-Auth-Token", "Keep-Alive", "Location",
         }.Select(name => new RefusedChunkedCase($"0\r\n{name}: x\r\n\r\n", ForbiddenTrailer)),
         new("0\r\nT: x\n\r\n", BareLineFeed),

@@ -8,7 +8,9 @@ public sealed record ChunkedOutcome(ChunkedStep Step, HttpRefusal Refusal, strin
 /// <summary>Decodes chunked bodies that arrive in pieces.</summary>
 public static class ChunkedReading
 {
-    /// <summary>Decodes <paramref name="bytes"/>, which arrive in pieces that begin at 0 and at each of the places, as those of a client.</summary>
+    /// <summary>
+    /// Decodes <paramref name="bytes"/>, which arrive in pieces that begin at 0 and at each of the places, as those of a client.
+    /// </summary>
     public static ChunkedOutcome Decode(byte[] bytes, params int[] places) => Decode(isAnswer: false, bytes, places);
 
     /// <summary>Decodes <paramref name="bytes"/>, which arrive in pieces that begin at 0 and at each of the places.</summary>
@@ -33,7 +35,8 @@ public static class ChunkedReading
             if (at != end) throw new InvalidOperationException("the decoder needs more but has left input");
         }
 
-        var outcome = new ChunkedOutcome(step, refusal, HeadText.Text([.. data]), step == ChunkedStep.Done ? HeadText.Text(decoder.Trailers) : "", at);
+        var outcome = new ChunkedOutcome(
+            step, refusal, HeadText.Text([.. data]), step == ChunkedStep.Done ? HeadText.Text(decoder.Trailers) : "", at);
         decoder.Reset();
         return outcome;
     }

@@ -10,14 +10,18 @@ public static partial class ChunkedReference
 {
     private static readonly string[] Forbidden =
     [
-        "host", "content-length", "transfer-encoding", "connection", "keep-alive", "proxy-connection", "proxy-authorization", "te", "trailer", "upgrade", "http2-settings", "expect",
-        "scope", "via", "forwarded", "x-forwarded-for", "x-forwarded-proto", "x-forwarded-host", "x-forwarded-port", "x-forwarded-prefix", "traceparent", "tracestate", "baggage", "x-request-id",
-        "x-openstack-request-id", "authorization", "cookie", "location", "content-type", "x-auth-token", "content-encoding", "content-range", "set-cookie", "range", "max-forwards",
+        "host", "content-length", "transfer-encoding", "connection", "keep-alive", "proxy-connection", "proxy-authorization", "te",
+        "trailer", "upgrade", "http2-settings", "expect",
+        "scope", "via", "forwarded", "x-forwarded-for", "x-forwarded-proto", "x-forwarded-host", "x-forwarded-port", "x-forwarded-prefix",
+        "traceparent", "tracestate", "baggage", "x-request-id",
+        "x-openstack-request-id", "authorization", "cookie", "location", "content-type", "x-auth-token", "content-encoding",
+        "content-range", "set-cookie", "range", "max-forwards",
         "www-authenticate", "proxy-authenticate",
     ];
 
     [GeneratedRegex(
-        """\A(?<size>[0-9A-Fa-f]{1,15})(?<extension>(?:[ \t]*;[ \t]*[-!#$%&'*+.^_`|~0-9A-Za-z]+(?:[ \t]*=[ \t]*(?:[-!#$%&'*+.^_`|~0-9A-Za-z]+|"(?:[\t\x20\x21\x23-\x5B\x5D-\x7E\x80-\xFF]|\\[\t\x20-\x7E\x80-\xFF])*"))?)*)\z""",
+        """\A(?<size>[0-9A-Fa-f]{1,15})(?<extension>(?:[ \t]*;[ \t]*[-!#$%&'*+.^_`|~0-9A-Za-z]+(?:[ \t]*=[ \t]*(?:"""
+            + """[-!#$%&'*+.^_`|~0-9A-Za-z]+|"(?:[\t\x20\x21\x23-\x5B\x5D-\x7E\x80-\xFF]|\\[\t\x20-\x7E\x80-\xFF])*"))?)*)\z""",
         RegexOptions.ExplicitCapture)]
     private static partial Regex SizeLine { get; }
 
@@ -63,7 +67,10 @@ public static partial class ChunkedReference
     private static bool IsForbidden(string name)
     {
         var dashed = name.Replace('_', '-');
-        string[] lookalikes = ["content-length", "transfer-encoding", "x-forwarded-for", "x-forwarded-proto", "x-forwarded-host", "x-forwarded-port", "x-forwarded-prefix", "proxy-authorization", "x-auth-token"];
-        return Forbidden.Contains(name) || lookalikes.Contains(dashed) || dashed.StartsWith("cheops-", StringComparison.Ordinal) || dashed.StartsWith("x-remote-", StringComparison.Ordinal);
+        string[] lookalikes =
+            ["content-length", "transfer-encoding", "x-forwarded-for", "x-forwarded-proto", "x-forwarded-host", "x-forwarded-port",
+                "x-forwarded-prefix", "proxy-authorization", "x-auth-token"];
+        return Forbidden.Contains(name) || lookalikes.Contains(dashed) || dashed.StartsWith("cheops-", StringComparison.Ordinal)
+            || dashed.StartsWith("x-remote-", StringComparison.Ordinal);
     }
 }

@@ -10,12 +10,17 @@ internal sealed class ChunkedTarget : IFuzzTarget
 
     public string Purpose => "chunked bodies: split or whole the same, as a second decoder says";
 
-    public IEnumerable<byte[]> Seeds => ChunkedCases.All.Select(one => HeadText.Bytes(one.Text)).Concat(ChunkedCases.OfAnswers.Select(one => HeadText.Bytes(one.Text)))
+    public IEnumerable<byte[]> Seeds => ChunkedCases.All.Select(one => HeadText.Bytes(one.Text))
+        .Concat(ChunkedCases.OfAnswers.Select(one => HeadText.Bytes(one.Text)))
         .Concat(ChunkedCases.Refused.Select(one => HeadText.Bytes(one.Text)));
 
     public IReadOnlyList<byte[]> Words { get; } =
     [
-        .. new[] { "\r\n", "\n", "\r", "0\r\n", "0\r\n\r\n", "\r\n\r\n", "1\r\nx\r\n", ";", "=", "\"", "\\", " ", "\t", "\0", "a", "ffffffffffffffff", "T: x\r\n", "Host: x\r\n", ":", "_", "5\r\nhello\r\n", ";a=b" }
+        .. new[]
+        {
+            "\r\n", "\n", "\r", "0\r\n", "0\r\n\r\n", "\r\n\r\n", "1\r\nx\r\n", ";", "=", "\"", "\\", " ", "\t", "\0", "a",
+            "ffffffffffffffff", "T: x\r\n", "Host: x\r\n", ":", "_", "5\r\nhello\r\n", ";a=b",
+        }
             .Select(HeadText.Bytes),
     ];
 
@@ -37,7 +42,8 @@ internal sealed class ChunkedTarget : IFuzzTarget
             foreach (var place in Splits.Of(input)) CheckSame(whole, ChunkedReading.Decode(isAnswer, input, place), $"split at {place}");
         }
 
-        if (input.Length < 512) CheckSame(whole, ChunkedReading.Decode(isAnswer, input, Enumerable.Range(1, input.Length).ToArray()), "one byte at a time");
+        if (input.Length < 512)
+            CheckSame(whole, ChunkedReading.Decode(isAnswer, input, Enumerable.Range(1, input.Length).ToArray()), "one byte at a time");
         var reference = ChunkedReference.Decode(HeadText.Text(input), isAnswer);
         Equal(reference is not null, whole.Step == ChunkedStep.Done, "the second decoder");
         if (reference is { } expected) Equal((expected.Data, expected.Trailers), (whole.Data, whole.Trailers), "the second decoder");

@@ -27,20 +27,25 @@ internal sealed class ForwardTarget : IFuzzTarget
             "GET /a HTTP/1.1\r\nHost: a\r\n\r\nGET /b HTTP/1.1\r\nHost: a\r\n\r\n",
             "POST /a HTTP/1.1\r\nHost: a\r\nContent-Length: 3\r\n\r\nabcGET /b HTTP/1.1\r\nHost: a\r\n\r\n",
             "POST /a HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n3;x\r\nabc\r\n0\r\nT: 1\r\n\r\nGET /b HTTP/1.0\r\n\r\n",
-            "POST /a HTTP/1.1\r\nHost: a\r\nContent-Length: 4\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\nGET /b HTTP/1.1\r\nHost: a\r\n\r\n",
+            "POST /a HTTP/1.1\r\nHost: a\r\nContent-Length: 4\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\nGET /b HTTP/1.1\r\n"
+                + "Host: a\r\n\r\n",
             "GET http://a/x HTTP/1.1\r\nHost: a\r\nConnection: Upgrade, X\r\nUpgrade: websocket\r\nX: y\r\nTE: trailers\r\n\r\n",
         }.Select(HeadText.Bytes),
         .. RefusedRequestCases.All.Where(one => one.Bytes.Length < 2048).Select(one => one.Bytes),
-        .. ChunkedCases.All.Where(one => one.Text.Length < 1024).Select(one => HeadText.Bytes("POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n" + one.Text)),
+        .. ChunkedCases.All.Where(one => one.Text.Length < 1024)
+            .Select(one => HeadText.Bytes("POST / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n" + one.Text)),
     ];
 
     public IReadOnlyList<byte[]> Words { get; } =
     [
         .. new[]
         {
-            "\r\n", "\n", "\r", "\r\n\r\n", "\r\n\n", "\t", " ", ":", ";", "\0", "_", "0\r\n\r\n", "1\r\nx\r\n", "1;a\r\nx\r\n", "GET /b HTTP/1.1\r\nHost: a\r\n\r\n", "POST /c HTTP/1.1\r\nHost: a\r\n", "Content-Length: 5\r\n",
-            "Content-Length: 0\r\n", "Content_Length: 5\r\n", "Transfer-Encoding: chunked\r\n", "Transfer-Encoding: x\r\n", "Transfer_Encoding: chunked\r\n", "Transfer-Encoding : chunked\r\n", " X: y\r\n", ": x\r\n",
-            "Connection: close, X\r\n", "Connection: Transfer-Encoding\r\n", "Upgrade: h2c\r\n", "TE: trailers\r\n", "Host: b\r\n", "http://a", "X: \xFF\r\n", "Expect: 100-continue\r\n", "Trailer: X\r\n", "\x0B", "\x0C", "\x85", "\xA0",
+            "\r\n", "\n", "\r", "\r\n\r\n", "\r\n\n", "\t", " ", ":", ";", "\0", "_", "0\r\n\r\n", "1\r\nx\r\n", "1;a\r\nx\r\n",
+            "GET /b HTTP/1.1\r\nHost: a\r\n\r\n", "POST /c HTTP/1.1\r\nHost: a\r\n", "Content-Length: 5\r\n",
+            "Content-Length: 0\r\n", "Content_Length: 5\r\n", "Transfer-Encoding: chunked\r\n", "Transfer-Encoding: x\r\n",
+            "Transfer_Encoding: chunked\r\n", "Transfer-Encoding : chunked\r\n", " X: y\r\n", ": x\r\n",
+            "Connection: close, X\r\n", "Connection: Transfer-Encoding\r\n", "Upgrade: h2c\r\n", "TE: trailers\r\n", "Host: b\r\n",
+            "http://a", "X: \xFF\r\n", "Expect: 100-continue\r\n", "Trailer: X\r\n", "\x0B", "\x0C", "\x85", "\xA0",
         }.Select(HeadText.Bytes),
     ];
 

@@ -54,7 +54,8 @@ public static class ForwardedRequest
 /// <summary>A head just within its bounds may be past them with what the agent puts in; the next agent then refuses it.</summary>
 internal static class Bound
 {
-    public static bool MayBePassed(MessageHead head) => head.FieldCount > Bounds.FieldCountMax - 4 || head.Length > Bounds.HeadSizeMax - 256;
+    public static bool MayBePassed(MessageHead head) =>
+        head.FieldCount > Bounds.FieldCountMax - 4 || head.Length > Bounds.HeadSizeMax - 256;
 }
 
 /// <summary>What must hold of every response that goes back to a client.</summary>
@@ -73,7 +74,8 @@ public static class RelayedResponse
         Demand(status == ParseStatus.Done, $"what is relayed is not accepted: {refusal}\n{HeadText.Text(once)}");
         Equal(once.Length, (int)consumed, "a relayed head ends where it ends");
         Equal((head.Status, HeadText.Text(head.Reason)), (again.Status, HeadText.Text(again.Reason)), "status line");
-        Equal((framing, head.ContentLength > 0 && framing == BodyFraming.Length), (again.Framing, again.ContentLength > 0 && framing == BodyFraming.Length), "framing");
+        Equal((framing, head.ContentLength > 0 && framing == BodyFraming.Length),
+            (again.Framing, again.ContentLength > 0 && framing == BodyFraming.Length), "framing");
         Equal(head.IsSwitching, again.IsSwitching, "switching");
         Demand(!again.Has(KnownField.KeepAlive) && !again.Has(KnownField.ProxyConnection), "a field of one hop has passed");
         Demand(head.Status is >= 200 and not 204 || !again.Has(KnownField.ContentLength), "a length where there can be no body");

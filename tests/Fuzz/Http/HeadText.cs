@@ -32,7 +32,8 @@ public static class HeadText
     public static string Fields(MessageHead head)
     {
         var text = new StringBuilder();
-        foreach (ref readonly var line in head.Fields) text.Append(Text(head.Name(line))).Append('=').Append(Text(head.Value(line))).Append('\n');
+        foreach (ref readonly var line in head.Fields)
+            text.Append(Text(head.Name(line))).Append('=').Append(Text(head.Value(line))).Append('\n');
         return text.ToString();
     }
 

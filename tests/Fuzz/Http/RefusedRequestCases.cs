@@ -10,7 +10,9 @@ namespace Cheops.Tests.Fuzz.Http;
 /// </summary>
 public static class RefusedRequestCases
 {
-    public static readonly RefusedCase[] All = [.. Lines_(), .. StartLines(), .. Targets(), .. Hosts(), .. Lengths(), .. Codings(), .. Names(), .. Values(), .. Connections(), .. Sizes()];
+    public static readonly RefusedCase[] All =
+        [.. Lines_(), .. StartLines(), .. Targets(), .. Hosts(), .. Lengths(), .. Codings(), .. Names(), .. Values(),
+            .. Connections(), .. Sizes()];
 
     private static RefusedCase Raw(string text, HttpRefusal refusal) => new(Shown(text), Bytes(text), refusal);
 
@@ -139,7 +141,11 @@ public static class RefusedRequestCases
 
     private static IEnumerable<RefusedCase> Lengths() =>
     [
-        .. new[] { "+5", "-1", "- 1", "5,5", "5, 5", "5, 6", "5 5", "5;", "0x5", "5.0", "5e0", "1_000", "", "\"5\"", "\u00B2", "five", "1234567890123456789", "18446744073709551621" }
+        .. new[]
+        {
+            "+5", "-1", "- 1", "5,5", "5, 5", "5, 6", "5 5", "5;", "0x5", "5.0", "5e0", "1_000", "", "\"5\"", "\u00B2", "five",
+            "1234567890123456789", "18446744073709551621",
+        }
             .Select(value => Field("Content-Length: " + value, InvalidContentLength)),
         Field("Content-Length: \u000B5", InvalidFieldValue),
         Field("Content-Length: 5\u000C", InvalidFieldValue),
@@ -155,8 +161,10 @@ public static class RefusedRequestCases
     [
         .. new[]
         {
-            "chunked, identity", "identity", "identity, chunked", "chunked, chunked", "chunked,chunked", "chunked,", ",chunked", "chunked;q=1", "\"chunked\"", "'chunked'",
-            "chunked chunked", "xchunked", "chunkedx", "x, chunked", "gzip, ,chunked", "gzip, chunked, chunked", "chunked, gzip", "gzip,", "", "cow", "chunke\u0064\u00AD",
+            "chunked, identity", "identity", "identity, chunked", "chunked, chunked", "chunked,chunked", "chunked,", ",chunked",
+            "chunked;q=1", "\"chunked\"", "'chunked'",
+            "chunked chunked", "xchunked", "chunkedx", "x, chunked", "gzip, ,chunked", "gzip, chunked, chunked", "chunked, gzip", "gzip,",
+            "", "cow", "chunke\u0064\u00AD",
         }.Select(value => Field("Transfer-Encoding: " + value, InvalidTransferEncoding)),
         Field("Transfer-Encoding: gzip, chunked", UnsupportedTransferCoding),
         Field("Transfer-Encoding: gzip", UnsupportedTransferCoding),
@@ -217,7 +225,8 @@ public static class RefusedRequestCases
     [
         .. new[]
         {
-            "Host", "content-length", "Authorization", "Cookie", "X-Forwarded-For", "x-forwarded-proto", "Forwarded", "Via", "Scope", "traceparent", "X-Request-ID",
+            "Host", "content-length", "Authorization", "Cookie", "X-Forwarded-For", "x-forwarded-proto", "Forwarded", "Via", "Scope",
+            "traceparent", "X-Request-ID",
             "X-Remote-User", "Cheops-Site", "X-Auth-Token", "Content-Type", "Expect", "Connection",
         }.Select(name => Field("Connection: close, " + name, ConnectionNamesProtectedField)),
         Field("Connection: close keep-alive", InvalidConnection),

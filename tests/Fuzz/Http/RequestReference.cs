@@ -11,22 +11,28 @@ public static partial class RequestReference
 {
     private static readonly string[] NeverUnderscored =
     [
-        "content-length", "transfer-encoding", "x-forwarded-for", "x-forwarded-proto", "x-forwarded-host", "x-forwarded-port", "x-forwarded-prefix", "proxy-authorization", "x-auth-token",
+        "content-length", "transfer-encoding", "x-forwarded-for", "x-forwarded-proto", "x-forwarded-host", "x-forwarded-port",
+        "x-forwarded-prefix", "proxy-authorization", "x-auth-token",
     ];
 
     private static readonly string[] NeverNamed =
     [
-        "host", "content-length", "connection", "expect", "scope", "via", "forwarded", "x-forwarded-for", "x-forwarded-proto", "x-forwarded-host", "x-forwarded-port", "x-forwarded-prefix",
-        "traceparent", "x-request-id", "x-openstack-request-id", "authorization", "cookie", "location", "content-type", "x-auth-token", "max-forwards",
+        "host", "content-length", "connection", "expect", "scope", "via", "forwarded", "x-forwarded-for", "x-forwarded-proto",
+        "x-forwarded-host", "x-forwarded-port", "x-forwarded-prefix",
+        "traceparent", "x-request-id", "x-openstack-request-id", "authorization", "cookie", "location", "content-type", "x-auth-token",
+        "max-forwards",
     ];
 
-    [GeneratedRegex(@"\A(?<method>[-!#$%&'*+.^_`|~0-9A-Za-z]{1,32}) (?<target>[\x21\x22\x24-\x7E]+) HTTP/1\.(?<minor>[0-9])\z", RegexOptions.ExplicitCapture)]
+    [GeneratedRegex(@"\A(?<method>[-!#$%&'*+.^_`|~0-9A-Za-z]{1,32}) (?<target>[\x21\x22\x24-\x7E]+) HTTP/1\.(?<minor>[0-9])\z",
+        RegexOptions.ExplicitCapture)]
     private static partial Regex StartLine { get; }
 
     [GeneratedRegex(@"\A(?:(?i:https?)://(?<authority>[^/?]+)(?:[/?].*)?|/.*)\z", RegexOptions.ExplicitCapture)]
     private static partial Regex Target { get; }
 
-    [GeneratedRegex(@"\A(?<name>[-!#$%&'*+.^_`|~0-9A-Za-z]+):[ \t]*(?<value>(?:[\x21-\x7E\x80-\xFF](?:[\t\x20-\x7E\x80-\xFF]*[\x21-\x7E\x80-\xFF])?)?)[ \t]*\z", RegexOptions.ExplicitCapture)]
+    [GeneratedRegex(
+        @"\A(?<name>[-!#$%&'*+.^_`|~0-9A-Za-z]+):[ \t]*"
+        + @"(?<value>(?:[\x21-\x7E\x80-\xFF](?:[\t\x20-\x7E\x80-\xFF]*[\x21-\x7E\x80-\xFF])?)?)[ \t]*\z", RegexOptions.ExplicitCapture)]
     private static partial Regex Field { get; }
 
     [GeneratedRegex(@"\A(?:\[[0-9A-Fa-f:.]{2,}\]|[-A-Za-z0-9._~%!$&'()*+;=]+)(?::(?<port>[0-9]{0,5}))?\z", RegexOptions.ExplicitCapture)]
@@ -45,7 +51,11 @@ public static partial class RequestReference
         var fields = lines.Skip(1).Select(line => Field.Match(line)).ToArray();
         if (!start.Success || fields.Any(field => !field.Success)) return false;
 
-        string[] Values(string name) => [.. fields.Where(field => field.Groups["name"].Value.Equals(name, StringComparison.OrdinalIgnoreCase)).Select(field => field.Groups["value"].Value)];
+        string[] Values(string name) =>
+        [
+            .. fields.Where(field => field.Groups["name"].Value.Equals(name, StringComparison.OrdinalIgnoreCase))
+                .Select(field => field.Groups["value"].Value),
+        ];
         return TakesTarget(start.Groups["method"].Value, start.Groups["target"].Value, out var authority)
             && TakesHost(Values("host"), authority, start.Groups["minor"].Value == "0")
             && TakesFraming(Values("content-length"), Values("transfer-encoding"), start.Groups["minor"].Value == "0")
@@ -68,36 +78,45 @@ public static partial class RequestReference
     private static bool IsAuthority(string text)
     {
         var match = Authority.Match(text);
-        return match.Success && (match.Groups["port"].Value.Length == 0 || int.Parse(match.Groups["port"].Value, System.Globalization.CultureInfo.InvariantCulture) <= 65535);
+        return match.Success
+            && (match.Groups["port"].Value.Length == 0
+                || int.Parse(match.Groups["port"].Value, System.Globalization.CultureInfo.InvariantCulture) <= 65535);
     }
 
     private static bool TakesHost(string[] hosts, string authority, bool old) =>
         hosts.Length switch
         {
             0 => old,
-            1 => (hosts[0].Length == 0 || IsAuthority(hosts[0])) && (authority.Length == 0 || authority.Equals(hosts[0], StringComparison.OrdinalIgnoreCase)),
+            1 => (hosts[0].Length == 0 || IsAuthority(hosts[0]))
+                && (authority.Length == 0 || authority.Equals(hosts[0], StringComparison.OrdinalIgnoreCase)),
             _ => false,
         };
 
     private static bool TakesFraming(string[] lengths, string[] codings, bool old)
     {
-        if (codings.Length > 0) return !old && lengths.Length == 0 && codings is [var coding] && coding.Equals("chunked", StringComparison.OrdinalIgnoreCase);
+        if (codings.Length > 0)
+            return !old && lengths.Length == 0 && codings is [var coding] && coding.Equals("chunked", StringComparison.OrdinalIgnoreCase);
         return lengths.Length == 0 || (lengths is [var length] && length.Length is > 0 and <= 18 && length.All(char.IsAsciiDigit));
     }
 
-    private static bool TakesForwards(string[] counts) => counts is [] || (counts is [var count] && count.Length > 0 && count.All(char.IsAsciiDigit));
+    private static bool TakesForwards(string[] counts) =>
+        counts is [] || (counts is [var count] && count.Length > 0 && count.All(char.IsAsciiDigit));
 
     private static bool IsLookalike(string name)
     {
         var dashed = name.Replace('_', '-');
-        return dashed != name && (NeverUnderscored.Contains(dashed) || dashed.StartsWith("cheops-", StringComparison.Ordinal) || dashed.StartsWith("x-remote-", StringComparison.Ordinal));
+        return dashed != name
+            && (NeverUnderscored.Contains(dashed) || dashed.StartsWith("cheops-", StringComparison.Ordinal)
+                || dashed.StartsWith("x-remote-", StringComparison.Ordinal));
     }
 
     private static bool TakesOption(string option)
     {
         var name = option.ToLowerInvariant();
-        return Token.IsMatch(option) && !NeverNamed.Contains(name) && !name.StartsWith("cheops-", StringComparison.Ordinal) && !name.StartsWith("x-remote-", StringComparison.Ordinal);
+        return Token.IsMatch(option) && !NeverNamed.Contains(name) && !name.StartsWith("cheops-", StringComparison.Ordinal)
+            && !name.StartsWith("x-remote-", StringComparison.Ordinal);
     }
 
-    private static IEnumerable<string> Elements(string list) => list.Split(',').Select(element => element.Trim(' ', '\t')).Where(element => element.Length > 0);
+    private static IEnumerable<string> Elements(string list) =>
+        list.Split(',').Select(element => element.Trim(' ', '\t')).Where(element => element.Length > 0);
 }

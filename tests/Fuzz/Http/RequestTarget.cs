@@ -19,9 +19,12 @@ internal sealed class RequestTarget : IFuzzTarget
     [
         .. new[]
         {
-            "\r\n", "\n", "\r", "\r\n\r\n", " ", "\t", ":", ",", "\0", "GET ", "CONNECT ", "OPTIONS ", " HTTP/1.1\r\n", " HTTP/1.0\r\n", " HTTP/2.0", "http://a", "/", "*", "a:80", "[::1]",
-            "Host: a\r\n", "Content-Length: 5\r\n", "Content-Length: ", "Transfer-Encoding: chunked\r\n", "Transfer-Encoding: ", "chunked", "identity", "gzip", "Connection: ", "close", "keep-alive",
-            "upgrade", "Upgrade: websocket\r\n", "h2c", "TE: trailers\r\n", "Expect: 100-continue\r\n", "Expect: ", "X-Remote-User: a\r\n", "Content_Length: 5\r\n", "_", "18446744073709551616", "+5", "X: y\r\n",
+            "\r\n", "\n", "\r", "\r\n\r\n", " ", "\t", ":", ",", "\0", "GET ", "CONNECT ", "OPTIONS ", " HTTP/1.1\r\n", " HTTP/1.0\r\n",
+            " HTTP/2.0", "http://a", "/", "*", "a:80", "[::1]",
+            "Host: a\r\n", "Content-Length: 5\r\n", "Content-Length: ", "Transfer-Encoding: chunked\r\n", "Transfer-Encoding: ", "chunked",
+            "identity", "gzip", "Connection: ", "close", "keep-alive",
+            "upgrade", "Upgrade: websocket\r\n", "h2c", "TE: trailers\r\n", "Expect: 100-continue\r\n", "Expect: ", "X-Remote-User: a\r\n",
+            "Content_Length: 5\r\n", "_", "18446744073709551616", "+5", "X: y\r\n",
             "Proxy-Authorization: x\r\n", "Keep-Alive: x\r\n", "TRACE ", "Max-Forwards: 1\r\n", "Max-Forwards: ", "http://a?",
         }.Select(HeadText.Bytes),
     ];
@@ -33,7 +36,8 @@ internal sealed class RequestTarget : IFuzzTarget
         CheckReference(input, status);
         if (status != ParseStatus.Done) return (int)status << 8 | (int)refusal;
         ForwardedRequest.Check(_head);
-        return HashCode.Combine(_head.Framing, _head.KeepAlive, _head.IsUpgrade, _head.TakesTrailers, _head.ExpectsContinue, _head.MinorVersion, _head.NamesHopFields, Math.Min(_head.FieldCount, 8));
+        return HashCode.Combine(_head.Framing, _head.KeepAlive, _head.IsUpgrade, _head.TakesTrailers, _head.ExpectsContinue,
+            _head.MinorVersion, _head.NamesHopFields, Math.Min(_head.FieldCount, 8));
     }
 
     private void CheckSplits(byte[] input, ParseStatus status, long consumed, HttpRefusal refusal)

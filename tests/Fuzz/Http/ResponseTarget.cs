@@ -20,8 +20,10 @@ internal sealed class ResponseTarget : IFuzzTarget
     [
         .. new[]
         {
-            "\r\n", "\n", "\r", "\r\n\r\n", " ", ":", ",", "\0", "HTTP/1.1 ", "HTTP/1.0 ", "200", "204", "304", "100", "101", " OK\r\n", "Content-Length: 5\r\n", "Content-Length: ", "Transfer-Encoding: chunked\r\n",
-            "Transfer-Encoding: ", "chunked", "gzip", "Connection: ", "close", "keep-alive", "Upgrade: websocket\r\n", "Keep-Alive: timeout=5\r\n", "Cheops-Site: x\r\n", "Set-Cookie: a\r\n", "\u00FF",
+            "\r\n", "\n", "\r", "\r\n\r\n", " ", ":", ",", "\0", "HTTP/1.1 ", "HTTP/1.0 ", "200", "204", "304", "100", "101", " OK\r\n",
+            "Content-Length: 5\r\n", "Content-Length: ", "Transfer-Encoding: chunked\r\n",
+            "Transfer-Encoding: ", "chunked", "gzip", "Connection: ", "close", "keep-alive", "Upgrade: websocket\r\n",
+            "Keep-Alive: timeout=5\r\n", "Cheops-Site: x\r\n", "Set-Cookie: a\r\n", "\u00FF",
         }.Select(HeadText.Bytes),
     ];
 
@@ -46,6 +48,7 @@ internal sealed class ResponseTarget : IFuzzTarget
 
         if (status != ParseStatus.Done) return (int)status << 8 | (int)refusal;
         RelayedResponse.Check(_head);
-        return HashCode.Combine(_head.Framing, _head.KeepAlive, _head.IsInterim, _head.IsSwitching, _head.Status / 100, _head.NamesHopFields, Math.Min(_head.FieldCount, 8));
+        return HashCode.Combine(_head.Framing, _head.KeepAlive, _head.IsInterim, _head.IsSwitching, _head.Status / 100,
+            _head.NamesHopFields, Math.Min(_head.FieldCount, 8));
     }
 }

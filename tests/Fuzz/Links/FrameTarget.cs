@@ -47,7 +47,19 @@ internal sealed class FrameTarget : IFuzzTarget
                     _ => [1, 2, 3],
                 };
                 var header = new byte[Frame.HeaderSize];
-                new Frame { Kind = kind, Flags = FrameFlags.End, Epoch = 1, FromSession = 2, ToSession = 3, TimeToLiveMs = 4, SentAtMs = 5, Stream = 6, Offset = 7, Sequence = 8 }.Write(header);
+                new Frame
+                {
+                    Kind = kind,
+                    Flags = FrameFlags.End,
+                    Epoch = 1,
+                    FromSession = 2,
+                    ToSession = 3,
+                    TimeToLiveMs = 4,
+                    SentAtMs = 5,
+                    Stream = 6,
+                    Offset = 7,
+                    Sequence = 8,
+                }.Write(header);
                 yield return [.. header, .. payload];
             }
 
@@ -60,7 +72,8 @@ internal sealed class FrameTarget : IFuzzTarget
         [Frame.Magic], [Frame.Magic, Frame.Major], [0xFF, 0xFF, 0xFF, 0xFF], [0, 0, 0, 0, 0, 0, 0, 0x80], new byte[300],
         .. new[]
         {
-            "{", "}", "[", "]", ",", ":", "\"", "null", "true", "1e999", "-1", "9223372036854775808", "\"\\ud800\"", "\"service\":\"a\"", "\"groups\":[]", "\"user\":\"\u00e9\"", "\"scheme\":\"ftp\"",
+            "{", "}", "[", "]", ",", ":", "\"", "null", "true", "1e999", "-1", "9223372036854775808", "\"\\ud800\"", "\"service\":\"a\"",
+            "\"groups\":[]", "\"user\":\"\u00e9\"", "\"scheme\":\"ftp\"",
             "\"roundTrips\":{\"a\":1}", "\"services\":{\"a\":\"1\"}", "\"draining\":1", "[[[[[[[[[", "\\u0000",
         }.Select(Encoding.UTF8.GetBytes),
     ];
@@ -73,7 +86,8 @@ internal sealed class FrameTarget : IFuzzTarget
         Demand(payload.Length <= sizeMax, "a payload past its bound");
         var header = new byte[Frame.HeaderSize];
         frame.Write(header);
-        Equal(FrameStatus.Understood, status == FrameStatus.UnknownKind ? FrameStatus.Understood : Frame.Read(header, out var again, out _), "a header written again");
+        Equal(FrameStatus.Understood, status == FrameStatus.UnknownKind ? FrameStatus.Understood : Frame.Read(header, out var again, out _),
+            "a header written again");
         Equal(Convert.ToHexString(input.AsSpan(6, Frame.HeaderSize - 6)), Convert.ToHexString(header.AsSpan(6)), "a header written again");
         return HashCode.Combine(status, frame.Kind, CheckOpening(payload), CheckHeartbeat(payload));
     }
@@ -81,9 +95,11 @@ internal sealed class FrameTarget : IFuzzTarget
     private static int CheckOpening(ReadOnlySpan<byte> payload)
     {
         if (StreamHead.Decode(payload) is not { } head) return 0;
-        Demand(head.Service.Length is > 0 and <= Bounds.ServiceNameLengthMax && head.Scope.Length <= Bounds.ScopeLengthMax, "an opening past its bounds");
+        Demand(head.Service.Length is > 0 and <= Bounds.ServiceNameLengthMax && head.Scope.Length <= Bounds.ScopeLengthMax,
+            "an opening past its bounds");
         Demand(UserNames.WhyNotCarried(head.User, head.Groups) is null, "a user that no header carries");
-        Demand(new[] { head.Service, head.Scope, head.WorkflowId, head.ClientAddress }.All(text => text.All(c => c is >= ' ' and <= '~')), "an opening that is no plain text");
+        Demand(new[] { head.Service, head.Scope, head.WorkflowId, head.ClientAddress }.All(text => text.All(c => c is >= ' ' and <= '~')),
+            "an opening that is no plain text");
         var encoded = head.Encode().ToArray();
         Equal(Convert.ToHexString(encoded), Convert.ToHexString(StreamHead.Decode(encoded)!.Encode().Span), "an opening written again");
         return HashCode.Combine(head.Groups.Length, head.User.Length > 0, head.Scope.Length > 0, head.Scheme);
@@ -92,11 +108,15 @@ internal sealed class FrameTarget : IFuzzTarget
     private static int CheckHeartbeat(ReadOnlySpan<byte> payload)
     {
         if (HeartbeatStatus.Decode(payload) is not { } heard) return 0;
-        Demand(heard.Services.Count <= Bounds.HeartbeatServicesMax && heard.RoundTrips.Count <= Bounds.SiteCountMax, "a heartbeat past its bounds");
+        Demand(heard.Services.Count <= Bounds.HeartbeatServicesMax && heard.RoundTrips.Count <= Bounds.SiteCountMax,
+            "a heartbeat past its bounds");
         var again = HeartbeatStatus.Decode(heard.Encode().Span);
         Demand(again is not null, "a heartbeat that is not understood again");
-        Equal((heard.Echo, heard.HeldMicroseconds, heard.Draining, heard.SharesBulk, heard.AgentVersion, heard.Services.Count, heard.RoundTrips.Count),
-            (again!.Echo, again.HeldMicroseconds, again.Draining, again.SharesBulk, again.AgentVersion, again.Services.Count, again.RoundTrips.Count), "a heartbeat written again");
+        Equal((heard.Echo, heard.HeldMicroseconds, heard.Draining, heard.SharesBulk, heard.AgentVersion, heard.Services.Count,
+            heard.RoundTrips.Count),
+            (again!.Echo, again.HeldMicroseconds, again.Draining, again.SharesBulk, again.AgentVersion, again.Services.Count,
+                again.RoundTrips.Count),
+            "a heartbeat written again");
         return HashCode.Combine(heard.Services.Count, heard.RoundTrips.Count, heard.Draining, heard.SharesBulk);
     }
 }

@@ -31,7 +31,8 @@ internal sealed class SnapshotTarget : IFuzzTarget
         Seed(CheckNote, Journal.Encode(RecordSamples.Operation.Id, new Journal.Note(new GroupId(3), 7, 0, 201, "local-7"))),
     ];
 
-    public IReadOnlyList<byte[]> Words { get; } = [.. RecordSamples.Words, "R"u8.ToArray(), "M"u8.ToArray(), "X"u8.ToArray(), "C"u8.ToArray(), "O"u8.ToArray()];
+    public IReadOnlyList<byte[]> Words { get; } =
+        [.. RecordSamples.Words, "R"u8.ToArray(), "M"u8.ToArray(), "X"u8.ToArray(), "C"u8.ToArray(), "O"u8.ToArray()];
 
     // One that nobody has decided, one that is done at a site and failed at another, one that is refused.
     private static IEnumerable<OperationState> States()
@@ -39,8 +40,10 @@ internal sealed class SnapshotTarget : IFuzzTarget
         var operation = RecordSamples.Operation;
         yield return Applied();
         yield return Applied(
-            new OutcomeEntry(operation.Id, "Site1", Decision.Accepted, "", new ServiceResult(201, "a", "")), new AppliedEntry(operation.Id, "Site2", SiteResult.Failed, new ServiceResult(409, "", "there is one")));
-        yield return Applied(new DeciderEntry(operation.Id, "Site1", "Site2"), new OutcomeEntry(operation.Id, "Site2", Decision.Refused, "", new ServiceResult(400, "", "no"), Claim: 2));
+            new OutcomeEntry(operation.Id, "Site1", Decision.Accepted, "", new ServiceResult(201, "a", "")),
+            new AppliedEntry(operation.Id, "Site2", SiteResult.Failed, new ServiceResult(409, "", "there is one")));
+        yield return Applied(new DeciderEntry(operation.Id, "Site1", "Site2"),
+            new OutcomeEntry(operation.Id, "Site2", Decision.Refused, "", new ServiceResult(400, "", "no"), Claim: 2));
 
         OperationState Applied(params GroupEntry[] entries)
         {
@@ -51,15 +54,18 @@ internal sealed class SnapshotTarget : IFuzzTarget
         }
     }
 
-    private static byte[] Seed(Func<ReadOnlyMemory<byte>, int> check, ReadOnlyMemory<byte> bytes) => [(byte)Array.IndexOf(Checks, check), .. bytes.Span];
+    private static byte[] Seed(Func<ReadOnlyMemory<byte>, int> check, ReadOnlyMemory<byte> bytes) =>
+        [(byte)Array.IndexOf(Checks, check), .. bytes.Span];
 
-    public int Run(byte[] input) => input.Length == 0 ? 0 : HashCode.Combine(input[0] % Checks.Length, Checks[input[0] % Checks.Length](input.AsMemory(1)));
+    public int Run(byte[] input) =>
+        input.Length == 0 ? 0 : HashCode.Combine(input[0] % Checks.Length, Checks[input[0] % Checks.Length](input.AsMemory(1)));
 
     private static int CheckPiece(ReadOnlyMemory<byte> bytes)
     {
         if (SnapshotPiece.Decode(bytes, RecordSamples.Sites) is not { } piece) return 1;
         var written = Write(piece);
-        Demand(SnapshotPiece.Decode(written, RecordSamples.Sites) is { } again && written.Span.SequenceEqual(Write(again).Span), "a piece is written as it was read");
+        Demand(SnapshotPiece.Decode(written, RecordSamples.Sites) is { } again && written.Span.SequenceEqual(Write(again).Span),
+            "a piece is written as it was read");
         return HashCode.Combine(piece.GetType().Name, TakeIn(piece));
     }
 
@@ -89,7 +95,8 @@ internal sealed class SnapshotTarget : IFuzzTarget
                 return group.Moving.Count();
             case SnapshotPiece.OpenOperation { State: var state }:
                 group.Import(state);
-                Demand(!group.TryFind(state.Id, out _) == (state.IsFinished && !state.IsDiverged), "an operation is taken in unless it is over");
+                Demand(!group.TryFind(state.Id, out _) == (state.IsFinished && !state.IsDiverged),
+                    "an operation is taken in unless it is over");
                 Demand(state.View.Describe().Length > 0, "where it stands can be told");
                 return HashCode.Combine(
                     state.Decision, state.IsFinished, state.IsDiverged, state.View.IsTakenOver, group.AllHere().Count());

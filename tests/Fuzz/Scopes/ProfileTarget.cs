@@ -16,18 +16,23 @@ public sealed class ProfileTarget : IFuzzTarget
     [
         BuiltInProfiles.Json("rest").ToArray(),
         """
-        {"profile": "shop", "services": {"shop": {"propagate": "x-t", "correlate": {"send": {"x-a": "req-<uuid>"}, "keep": "2h"}, "ambiguous": "local",
-          "resources": {"orders": {"collection": "/o", "references": {"i": {"resource": "items", "dependency": "reliance"}}, "actions": {"/pay": "never"},
-            "operations": {"x": {"method": "PUT"}}, "resolution": {"x": {"update": "first"}}}, "items": {"collection": "/{a}/i", "id": "a.b[]"}}}}}
+        {"profile": "shop", "services": {"shop": {"propagate": "x-t", "correlate": {"send": {"x-a": "req-<uuid>"}, "keep": "2h"},
+          "ambiguous": "local",
+          "resources": {"orders": {"collection": "/o", "references": {"i": {"resource": "items", "dependency": "reliance"}},
+            "actions": {"/pay": "never"},
+            "operations": {"x": {"method": "PUT"}}, "resolution": {"x": {"update": "first"}}}, "items": {"collection": "/{a}/i",
+              "id": "a.b[]"}}}}}
         """u8.ToArray(),
-        """{"paths": {"/a": {"post": {"responses": {"201": {"schema": {"$ref": "#/b"}}}}}, "/a/{id}": {}}, "b": {"properties": {"id": {}, "x": {"readOnly": true}}}}"""u8.ToArray(),
+        ("""{"paths": {"/a": {"post": {"responses": {"201": {"schema": {"$ref": "#/b"}}}}}, "/a/{id}": {}},"""u8
+            + """ "b": {"properties": {"id": {}, "x": {"readOnly": true}}}}"""u8).ToArray(),
     ];
 
     public IReadOnlyList<byte[]> Words { get; } =
     [
         .. new[]
         {
-            "\"", "{", "}", "[", "]", ":", ",", "null", "1", "\"a\"", "\"\\ud800\"", "\"collection\": \"/a\"", "\"item\": \"/a/{id}\"", "{id}", "\"defaults\": {}", "\"id\": \"b\"",
+            "\"", "{", "}", "[", "]", ":", ",", "null", "1", "\"a\"", "\"\\ud800\"", "\"collection\": \"/a\"", "\"item\": \"/a/{id}\"",
+            "{id}", "\"defaults\": {}", "\"id\": \"b\"",
             "\"identity\": \"frontProxy\"", "\"visibility\": \"local\"", "/", ".", "[]", "<hex>",
         }.Select(Encoding.UTF8.GetBytes),
     ];
@@ -36,13 +41,15 @@ public sealed class ProfileTarget : IFuzzTarget
     {
         var read = ProfileLoader.TryRead(input, out var profile, out var mistakes);
         FuzzException.Demand(read == (profile is not null) && read == mistakes.IsEmpty, "neither a profile nor mistakes");
-        FuzzException.Demand(mistakes.All(mistake => mistake.Path.StartsWith('$') && mistake.Message.Length > 0), "a mistake without a path");
+        FuzzException.Demand(
+            mistakes.All(mistake => mistake.Path.StartsWith('$') && mistake.Message.Length > 0), "a mistake without a path");
         foreach (var service in profile?.Services.Values ?? [])
         {
             foreach (var resource in service.Resources.Values)
             {
                 var path = resource.Item.Text.Replace("{path+}", "p", StringComparison.Ordinal);
-                FuzzException.Demand(service.Paths.Match(Encoding.UTF8.GetBytes(path)).Kind != PathKind.None, $"an item's own path is not found: {path}");
+                FuzzException.Demand(
+                    service.Paths.Match(Encoding.UTF8.GetBytes(path)).Kind != PathKind.None, $"an item's own path is not found: {path}");
             }
         }
 

@@ -33,12 +33,15 @@ public sealed class ScopeTarget : IFuzzTarget
         var text = Encoding.Latin1.GetString(input);
         if (!ScopeParser.TryParse(text, out var scope, out var error))
         {
-            FuzzException.Demand(error.Column >= 0 && error.Column <= text.Length && error.Message.Length > 0 && error.Caret(text).EndsWith('^'), $"an error outside the text: {error}");
+            FuzzException.Demand(
+                error.Column >= 0 && error.Column <= text.Length && error.Message.Length > 0 && error.Caret(text).EndsWith('^'),
+                $"an error outside the text: {error}");
             return HashCode.Combine((int)error.Kind, error.Expected.Length);
         }
 
         var printed = scope.ToString();
-        FuzzException.Demand(ScopeParser.TryParse(printed, out var again, out _) && again.Equals(scope) && again.ToString() == printed, $"does not parse back: {printed}");
+        FuzzException.Demand(ScopeParser.TryParse(printed, out var again, out _) && again.Equals(scope) && again.ToString() == printed,
+            $"does not parse back: {printed}");
         FuzzException.Demand(scope.Resolve("addressed", "Site0") is { MentionsHere: false, IsBare: false }, $"not resolved: {printed}");
         var earlier = scope.WithoutFastest("Site0");
         FuzzException.Demand(!earlier.HasFastest && earlier.IsSameAs(scope), $"not written for earlier agents: {printed}");
@@ -49,7 +52,8 @@ public sealed class ScopeTarget : IFuzzTarget
     private static int Shape(Scope scope)
     {
         var text = scope.ToString();
-        var kinds = new[] { ";", "&&", "&~", "& ", "%", "around(", "here", "*", "((" }.Select((sign, i) => text.Contains(sign, StringComparison.Ordinal) ? 1 << i : 0).Sum();
+        var kinds = new[] { ";", "&&", "&~", "& ", "%", "around(", "here", "*", "((" }
+            .Select((sign, i) => text.Contains(sign, StringComparison.Ordinal) ? 1 << i : 0).Sum();
         return (Math.Min(scope.Bindings.Length, 4) << 9) + kinds;
     }
 }

@@ -13,7 +13,8 @@ namespace Cheops.Tests.Fuzz.Scopes;
 public sealed class WorkflowTarget : IFuzzTarget
 {
     private static readonly ProfileSet Profiles = ProfileLoader.Combine([BuiltInProfiles.Find("openstack")!], out _);
-    private static readonly Scope Scope = ScopeParser.TryParse("glance: Site2", out var scope, out _) ? scope : throw new InvalidOperationException();
+    private static readonly Scope Scope =
+        ScopeParser.TryParse("glance: Site2", out var scope, out _) ? scope : throw new InvalidOperationException();
 
     public string Name => "workflow";
 
@@ -23,7 +24,8 @@ public sealed class WorkflowTarget : IFuzzTarget
         from text in new[]
         {
             "", "traceparent: 00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01\ntracestate: a=b,c=d\nbaggage: x=1;p=q, y=2",
-            "x-request-id: abc\nx-openstack-request-id: req-0af76519-16cd-43dd-8448-eb211c80319c", "baggage: cheops-workflow=00000000000000000000000000000001",
+            "x-request-id: abc\nx-openstack-request-id: req-0af76519-16cd-43dd-8448-eb211c80319c",
+            "baggage: cheops-workflow=00000000000000000000000000000001",
         }
         select Encoding.ASCII.GetBytes(text);
 
@@ -31,7 +33,8 @@ public sealed class WorkflowTarget : IFuzzTarget
     [
         .. new[]
         {
-            "traceparent: ", "tracestate: ", "baggage: ", "x-request-id: ", "x-openstack-request-id: ", "\n", ",", ";", "=", "cheops=", "cheops-workflow=", "req-", "00-", "-01", "-",
+            "traceparent: ", "tracestate: ", "baggage: ", "x-request-id: ", "x-openstack-request-id: ", "\n", ",", ";", "=", "cheops=",
+            "cheops-workflow=", "req-", "00-", "-01", "-",
             "00000000000000000000000000000001", "00000000-0000-0000-0000-000000000001", "0af7651916cd43dd8448eb211c80319c",
         }.Select(Encoding.ASCII.GetBytes),
     ];
@@ -44,14 +47,16 @@ public sealed class WorkflowTarget : IFuzzTarget
         var (workflow, set) = table.Begin(Scope, Profiles.For("nova"), fields);
         foreach (var field in set)
         {
-            FuzzException.Demand(field.Value.Length is > 0 and <= 8192 && field.Value.All(c => c is >= ' ' and <= '~' or '\t'), $"{field.Name} cannot be sent: {field.Value}");
+            FuzzException.Demand(field.Value.Length is > 0 and <= 8192 && field.Value.All(c => c is >= ' ' and <= '~' or '\t'),
+                $"{field.Name} cannot be sent: {field.Value}");
             fields.Set(field);
         }
 
         var match = table.Match(fields);
         FuzzException.Demand(match.Workflow == workflow, $"not found again: {match.Kind} {match.Detail}");
         return HashCode.Combine(
-            set.Length, fields.Find("tracestate").Count((byte)','), fields.Find("baggage").Count((byte)','), fields.Find("x-request-id").Length == 36,
+            set.Length, fields.Find("tracestate").Count((byte)','), fields.Find("baggage").Count((byte)','),
+            fields.Find("x-request-id").Length == 36,
             TraceParent.TryParse(fields.Find("traceparent"), out var trace) && trace.TraceId == workflow.Id.Value);
     }
 

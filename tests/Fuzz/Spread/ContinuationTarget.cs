@@ -25,11 +25,14 @@ public sealed class ContinuationTarget : IFuzzTarget
     /// <inheritdoc/>
     public int Run(byte[] input)
     {
-        if (!Continuation.TryRead("cheops-" + Base64Url.EncodeToString(input), out var places)) return input.Length == 0 ? 0 : 1 + Math.Min((int)input[0], 3);
+        if (!Continuation.TryRead("cheops-" + Base64Url.EncodeToString(input), out var places))
+            return input.Length == 0 ? 0 : 1 + Math.Min((int)input[0], 3);
         var word = Continuation.Write(places);
         FuzzException.Demand(word is not null, "what was read is too long to be written");
-        FuzzException.Demand(Continuation.TryRead(word!, out var again) && again.SequenceEqual(places), "written anew it says something else");
-        return 10 + Math.Min(places.Length, 20) + (places.Any(place => place.IsDone) ? 100 : 0) + (places.Any(place => place.Skipped > 127) ? 200 : 0);
+        FuzzException.Demand(
+            Continuation.TryRead(word!, out var again) && again.SequenceEqual(places), "written anew it says something else");
+        return 10 + Math.Min(places.Length, 20) + (places.Any(place => place.IsDone) ? 100 : 0)
+            + (places.Any(place => place.Skipped > 127) ? 200 : 0);
     }
 
     private static byte[] BytesOf(ListPlace[] places) => Base64Url.DecodeFromChars(Continuation.Write(places).AsSpan("cheops-".Length));

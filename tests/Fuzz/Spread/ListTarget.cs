@@ -28,7 +28,11 @@ public sealed class ListTarget : IFuzzTarget
     ];
 
     /// <inheritdoc/>
-    public IReadOnlyList<byte[]> Words { get; } = [.. new[] { "\"items\":", "\"id\":", "[", "]", "{", "}", ",", "null", "[]", "{}", "\"\\u0041\"", "\"x_links\":", "1e5" }.Select(Encoding.ASCII.GetBytes)];
+    public IReadOnlyList<byte[]> Words { get; } =
+    [
+        .. new[] { "\"items\":", "\"id\":", "[", "]", "{", "}", ",", "null", "[]", "{}", "\"\\u0041\"", "\"x_links\":", "1e5" }
+            .Select(Encoding.ASCII.GetBytes),
+    ];
 
     /// <inheritdoc/>
     public int Run(byte[] input)
@@ -49,17 +53,20 @@ public sealed class ListTarget : IFuzzTarget
         if (!whole.Reader.IsList) return whole.Reader.IsResource ? 2 : 1;
         using var frame = JsonDocument.Parse(whole.Reader.Frame, Deep);
         // Only what is named as the list may be null.
-        bool IsListed(JsonProperty member) => member.Name == whole.Reader.Name && (member.Value.ValueKind == JsonValueKind.Array || (names.Length > 0 && member.Value.ValueKind == JsonValueKind.Null));
+        bool IsListed(JsonProperty member) => member.Name == whole.Reader.Name
+            && (member.Value.ValueKind == JsonValueKind.Array || (names.Length > 0 && member.Value.ValueKind == JsonValueKind.Null));
         var list = whole.Reader.IsBare ? document.RootElement : document.RootElement.EnumerateObject().First(IsListed).Value;
         var expected = list.ValueKind == JsonValueKind.Null ? [] : list.EnumerateArray().Select(element => element.GetRawText());
-        FuzzException.Equal(string.Join('\n', expected), string.Join('\n', whole.Elements.Select(element => element.Trim())), "the elements");
+        FuzzException.Equal(
+            string.Join('\n', expected), string.Join('\n', whole.Elements.Select(element => element.Trim())), "the elements");
         return 4;
     }
 
     private sealed record Taken(AnswerReader Reader, List<string> Elements)
     {
         public override string ToString() =>
-            $"{Reader.IsList} {Reader.IsBare} {Reader.IsComplete} {Reader.IsResource} {Reader.Name} {Reader.Mistake is null} {string.Join('\n', Elements)} {(Reader.Mistake is null ? Encoding.UTF8.GetString(Reader.Frame) : "")}";
+            $"{Reader.IsList} {Reader.IsBare} {Reader.IsComplete} {Reader.IsResource} {Reader.Name} {Reader.Mistake is null} "
+            + $"{string.Join('\n', Elements)} {(Reader.Mistake is null ? Encoding.UTF8.GetString(Reader.Frame) : "")}";
     }
 
     private static Taken Read(byte[] input, int size, string[] names)

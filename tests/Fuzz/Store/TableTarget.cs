@@ -23,7 +23,9 @@ internal sealed class TableTarget : IFuzzTarget
         [1, .. Slot(new LogExtent(3, 64, 4096, 1, 9))],
     ];
 
-    public IReadOnlyList<byte[]> Words { get; } = [[0, 0, 0, 0], [1, 0, 0, 0], [0xFF, 0xFF, 0xFF, 0xFF], [0xFF, 0xFF, 0xFF, 0x7F], [9, 0, 0, 0], [0, 0, 0, 0, 0, 0, 0, 1], new byte[8], new byte[64]];
+    public IReadOnlyList<byte[]> Words { get; } =
+        [[0, 0, 0, 0], [1, 0, 0, 0], [0xFF, 0xFF, 0xFF, 0xFF], [0xFF, 0xFF, 0xFF, 0x7F], [9, 0, 0, 0], [0, 0, 0, 0, 0, 0, 0, 1],
+            new byte[8], new byte[64]];
 
     private static byte[] Record(ReadOnlySpan<byte> key, TableRecordKind kind, ReadOnlySpan<byte> value)
     {
@@ -57,13 +59,17 @@ internal sealed class TableTarget : IFuzzTarget
         for (var rest = page; TableRecord.TryRead(rest, page.Length - rest.Length, Options, out var record); rest = rest[record.Size..])
         {
             count++;
-            Demand(record.Size is > 0 and var size && size <= rest.Length && size == TableRecord.SizeOf(record.Key.Length, record.Stored.Length), "a record is within its page");
-            Demand(record.Key.Length >= 1 && record.Key.Length <= Options.KeySizeMax && record.Value.Length <= Options.ValueSizeMax, "a record past its bounds");
+            Demand(record.Size is > 0 and var size && size <= rest.Length
+                && size == TableRecord.SizeOf(record.Key.Length, record.Stored.Length), "a record is within its page");
+            Demand(record.Key.Length >= 1 && record.Key.Length <= Options.KeySizeMax && record.Value.Length <= Options.ValueSizeMax,
+                "a record past its bounds");
             if (!record.IsWhole) continue;
-            seen |= 1 << ((record.Kind == TableRecordKind.There ? 1 : 0) + (record.IsAbandoned ? 2 : 0) + (record.IsReplaced ? 4 : 0) + (record.Value.Length > 0 ? 8 : 0));
+            seen |= 1 << ((record.Kind == TableRecordKind.There ? 1 : 0) + (record.IsAbandoned ? 2 : 0) + (record.IsReplaced ? 4 : 0)
+                + (record.Value.Length > 0 ? 8 : 0));
             var stored = record.Stored.ToArray();
             stored[^1] ^= 1;
-            Demand(!TableRecord.IsLinked(record.Key, stored, 0) || !TableRecord.IsLinked(record.Key, record.Stored, 0), "a record with a flipped bit");
+            Demand(!TableRecord.IsLinked(record.Key, stored, 0) || !TableRecord.IsLinked(record.Key, record.Stored, 0),
+                "a record with a flipped bit");
         }
 
         return HashCode.Combine(0, BitOperations.PopCount((uint)seen), Math.Min(count, 4));
@@ -80,7 +86,8 @@ internal sealed class TableTarget : IFuzzTarget
         var slots = new CommitSlots(files);
         Demand(slots.Latest is null == slots.Damaged, "a slot that holds something is a commit, or damaged");
         if (slots.Latest is not { } latest) return 1;
-        Demand(latest.Begin >= 0 && latest.Begin <= latest.Until && latest.BeginSequence <= latest.UntilSequence, "a log that ends before it begins");
+        Demand(latest.Begin >= 0 && latest.Begin <= latest.Until && latest.BeginSequence <= latest.UntilSequence,
+            "a log that ends before it begins");
         slots.Rewrite(latest);
         Equal(latest, new CommitSlots(files).Latest, "a commit written again");
         return 2;

@@ -11,9 +11,11 @@ internal sealed class FuzzIds : IIdMap
     /// <summary>What the service's API looks like.</summary>
     public static ServiceProfile Service { get; } = Read();
 
-    public bool TryToLocal(string service, string resource, ReadOnlySpan<byte> metaId, out string localId) => TryReverse(metaId, out localId);
+    public bool TryToLocal(string service, string resource, ReadOnlySpan<byte> metaId, out string localId) =>
+        TryReverse(metaId, out localId);
 
-    public bool TryToMeta(string service, string resource, ReadOnlySpan<byte> localId, out string metaId) => TryReverse(localId, out metaId);
+    public bool TryToMeta(string service, string resource, ReadOnlySpan<byte> localId, out string metaId) =>
+        TryReverse(localId, out metaId);
 
     public bool HasAny(string service) => true;
 
@@ -30,7 +32,8 @@ internal sealed class FuzzIds : IIdMap
     private static ServiceProfile Read() => ProfileLoader.TryRead(
         """
         {"profile": "fuzz", "services": {"s": {"resources": {
-          "images": {"collection": "/v2/images", "id": "image.id", "references": {"image.tags[]": {"resource": "tags", "dependency": "reliance"}}},
+          "images": {"collection": "/v2/images", "id": "image.id", "references": {"image.tags[]": {"resource": "tags",
+            "dependency": "reliance"}}},
           "tags": {"collection": "/v2/tags"} }}}}
         """u8.ToArray(),
         out var profile, out _) ? profile.Services["s"] : throw new InvalidOperationException("the profile is wrong");

@@ -15,7 +15,8 @@ namespace Cheops.Tests.Fuzz.Translation;
 public sealed class JsonTarget : IFuzzTarget
 {
     private static readonly ResourceProfile Images = FuzzIds.Service.Resources["images"];
-    private static readonly BodyChanges Changes = new([FieldPath.Parse("a")!, FieldPath.Parse("image.tags[]")!], FieldPath.Parse("image.id"), "\"x\""u8.ToArray());
+    private static readonly BodyChanges Changes = new(
+        [FieldPath.Parse("a")!, FieldPath.Parse("image.tags[]")!], FieldPath.Parse("image.id"), "\"x\""u8.ToArray());
     private static readonly BodyChanges NoChanges = new([FieldPath.Parse("nothing.is[].called.so")!]);
 
     public string Name => "json";
@@ -26,7 +27,8 @@ public sealed class JsonTarget : IFuzzTarget
         from text in new[]
         {
             """{"image": {"id": "abc123", "tags": ["one", "two"], "self": "/v2/images/abc123/file?tag_id=abc"}, "a": [1, -2.5e3, true]}""",
-            """{"images":[{"id":1234,"x":null},{"image":{"id":"\u0061bc\/"}}],"next":"http://h/v2/images?marker=abc"}""", "[[{\"id\":123}]] 7 \"a\"", "{\"a\":1,\"image\":{}}",
+            """{"images":[{"id":1234,"x":null},{"image":{"id":"\u0061bc\/"}}],"next":"http://h/v2/images?marker=abc"}""",
+            "[[{\"id\":123}]] 7 \"a\"", "{\"a\":1,\"image\":{}}",
         }
         select Encoding.UTF8.GetBytes(text);
 
@@ -34,7 +36,8 @@ public sealed class JsonTarget : IFuzzTarget
     [
         .. new[]
         {
-            "{", "}", "[", "]", ",", ":", "\"", "\\", "\\u00e9", "\\ud800", "\"image\":", "\"images\":[", "\"id\":", "\"items\":", "\"a\":", "\"tags\":[", "\"/v2/images/abc\"", "1234", "-0.5", "1e9",
+            "{", "}", "[", "]", ",", ":", "\"", "\\", "\\u00e9", "\\ud800", "\"image\":", "\"images\":[", "\"id\":", "\"items\":", "\"a\":",
+            "\"tags\":[", "\"/v2/images/abc\"", "1234", "-0.5", "1e9",
             "true", "null", "\n", "\"object\":", "\"/@S/v2/tags/abc?marker=abc\"", new string('x', 300),
         }.Select(Encoding.UTF8.GetBytes),
     ];
@@ -45,7 +48,9 @@ public sealed class JsonTarget : IFuzzTarget
         foreach (var sizes in (int[][])[[1], [2, 5], [input.Length / 2 + 1]])
             FuzzException.Demand(whole.AsSpan().SequenceEqual(Translate(input, sizes)), "another split is translated otherwise");
         var edited = Edit(input, Changes, input.Length);
-        FuzzException.Demand(edited.AsSpan().SequenceEqual(Edit(input, Changes, 1)) && edited.AsSpan().SequenceEqual(Edit(input, Changes, 3)), "another split is edited otherwise");
+        FuzzException.Demand(
+            edited.AsSpan().SequenceEqual(Edit(input, Changes, 1)) && edited.AsSpan().SequenceEqual(Edit(input, Changes, 3)),
+            "another split is edited otherwise");
         FuzzException.Demand(input.AsSpan().SequenceEqual(Edit(input, NoChanges, 7)), "changed though nothing was asked");
         var reader = new BodyIdReader(Images);
         reader.Feed(input);
@@ -54,7 +59,8 @@ public sealed class JsonTarget : IFuzzTarget
         if (tokens < 0) return HashCode.Combine(-1, whole.Length == input.Length, edited.Length.CompareTo(input.Length));
         FuzzException.Equal(tokens, Tokens(whole), "tokens of a translated text");
         FuzzException.Demand(Tokens(edited) >= 0, "an edited text is none");
-        return HashCode.Combine(Math.Min(tokens, 30), whole.Length.CompareTo(input.Length), edited.Length.CompareTo(input.Length), reader.ByProfile is null, reader.ByConvention is null);
+        return HashCode.Combine(Math.Min(tokens, 30), whole.Length.CompareTo(input.Length), edited.Length.CompareTo(input.Length),
+            reader.ByProfile is null, reader.ByConvention is null);
     }
 
     // How many tokens there are; below zero for what is no JSON.

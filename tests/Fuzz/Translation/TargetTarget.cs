@@ -13,11 +13,21 @@ public sealed class TargetTarget : IFuzzTarget
     public string Purpose => "any target is translated there and back, and any path has one normal spelling";
 
     public IEnumerable<byte[]> Seeds =>
-        from text in new[] { "/v2/images/abc123", "/v2/images/abc/file?marker=abc&tag_id=%61bc", "http://h:1/@S/v2/tags/a%62c#f", "/%76%32/images//abc/../x", "*", "//h/v2/tags/abc?id=" }
+        from text in new[]
+        {
+            "/v2/images/abc123", "/v2/images/abc/file?marker=abc&tag_id=%61bc", "http://h:1/@S/v2/tags/a%62c#f", "/%76%32/images//abc/../x",
+            "*", "//h/v2/tags/abc?id=",
+        }
         select Encoding.ASCII.GetBytes(text);
 
     public IReadOnlyList<byte[]> Words { get; } =
-        [.. new[] { "/", "//", "/v2", "/images", "/tags", "/abc123", "%2F", "%2f", "%41", "%", "?", "#", "&", "id=abc", "image_id=abc", "marker=", "=", "..", "http://", "/@S" }.Select(Encoding.ASCII.GetBytes)];
+        [
+            .. new[]
+            {
+                "/", "//", "/v2", "/images", "/tags", "/abc123", "%2F", "%2f", "%41", "%", "?", "#", "&", "id=abc", "image_id=abc",
+                "marker=", "=", "..", "http://", "/@S",
+            }.Select(Encoding.ASCII.GetBytes),
+        ];
 
     public int Run(byte[] input)
     {
@@ -27,9 +37,11 @@ public sealed class TargetTarget : IFuzzTarget
 
         var there = Translate(input, Direction.ToMeta);
         var back = Translate(there, Direction.ToLocal);
-        FuzzException.Demand(Normal(back).AsSpan().SequenceEqual(Normal(Translate(Translate(back, Direction.ToMeta), Direction.ToLocal))), "another way back");
+        FuzzException.Demand(Normal(back).AsSpan().SequenceEqual(Normal(Translate(Translate(back, Direction.ToMeta), Direction.ToLocal))),
+            "another way back");
         FuzzException.Equal(input.Count(b => b is (byte)'/' or (byte)'&'), there.Count(b => b is (byte)'/' or (byte)'&'), "delimiters");
-        return HashCode.Combine(input.Length.CompareTo(there.Length), there.AsSpan().SequenceEqual(input), normal.AsSpan().SequenceEqual(input), Math.Min(6, input.Count(b => b == '/')));
+        return HashCode.Combine(input.Length.CompareTo(there.Length), there.AsSpan().SequenceEqual(input),
+            normal.AsSpan().SequenceEqual(input), Math.Min(6, input.Count(b => b == '/')));
     }
 
     private static byte[] Normal(byte[] path) => PathNormalizer.Normalize(path, new byte[PathNormalizer.SizeMax(path.Length)]).ToArray();
@@ -37,6 +49,8 @@ public sealed class TargetTarget : IFuzzTarget
     private static byte[] Translate(byte[] target, Direction direction)
     {
         var output = new ArrayBufferWriter<byte>();
-        return new TargetTranslator(FuzzIds.Service, direction, new FuzzIds()).TryTranslate(target, output) ? output.WrittenSpan.ToArray() : target;
+        return new TargetTranslator(FuzzIds.Service, direction, new FuzzIds()).TryTranslate(target, output)
+            ? output.WrittenSpan.ToArray()
+            : target;
     }
 }

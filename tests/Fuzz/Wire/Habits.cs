@@ -34,7 +34,9 @@ public sealed record Habits(string Name)
     /// <summary><c>_</c> in a name is <c>-</c> (CGI, WSGI, Rack).</summary>
     public bool ReadsUnderscoresAsDashes { get; init; }
 
-    /// <summary>A chunk's size is what its line begins with; the rest of the line, up to any line feed, is skipped (CVE-2025-55315).</summary>
+    /// <summary>
+    /// A chunk's size is what its line begins with; the rest of the line, up to any line feed, is skipped (CVE-2025-55315).
+    /// </summary>
     public bool SkipsExtensions { get; init; }
 
     /// <summary>Two bytes after a chunk's data are skipped unseen (CVE-2025-47905).</summary>

@@ -15,7 +15,8 @@ public sealed partial class WireReader(Habits habits)
     [GeneratedRegex(@"\A[!#$%&'*+.^_`|~0-9A-Za-z-]+:(?:[\t -~\x80-\xFF]*)\z")]
     private static partial Regex FieldLine { get; }
 
-    [GeneratedRegex(@"\A[0-9A-Fa-f]{1,15}(?:[ \t]*;[ \t]*[!#$%&'*+.^_`|~0-9A-Za-z-]+(?:[ \t]*=[ \t]*(?:[!#$%&'*+.^_`|~0-9A-Za-z-]+|""[^""\r\n]*""))?)*\z")]
+    [GeneratedRegex(@"\A[0-9A-Fa-f]{1,15}(?:[ \t]*;[ \t]*[!#$%&'*+.^_`|~0-9A-Za-z-]+(?:[ \t]*=[ "
+        + @"\t]*(?:[!#$%&'*+.^_`|~0-9A-Za-z-]+|""[^""\r\n]*""))?)*\z")]
     private static partial Regex ChunkLine { get; }
 
     private bool IsStrict => habits == Habits.Strict;
@@ -46,9 +47,14 @@ public sealed partial class WireReader(Habits habits)
     /// <summary>Reads the head that begins at <paramref name="at"/>, without its body.</summary>
     /// <returns>The message without its body; null when more is needed.</returns>
     public WireMessage? ReadHead(string text, ref int at, string? method = null) =>
-        Head(text, ref at) is { } head ? new WireMessage(head.Start, head.Fields, Framing(head.Fields, Status(head.Start), method), "", []) : null;
+        Head(text, ref at) is { } head
+            ? new WireMessage(head.Start, head.Fields, Framing(head.Fields, Status(head.Start), method), "", [])
+            : null;
 
-    private static int Status(string start) => start.StartsWith("HTTP/", StringComparison.Ordinal) && start.Length >= 12 && int.TryParse(start.AsSpan(9, 3), out var status) ? status : 0;
+    private static int Status(string start) =>
+        start.StartsWith("HTTP/", StringComparison.Ordinal) && start.Length >= 12 && int.TryParse(start.AsSpan(9, 3), out var status)
+            ? status
+            : 0;
 
     // ---- lines --------------------------------------------------------------------------------------------------
 
@@ -128,8 +134,10 @@ public sealed partial class WireReader(Habits habits)
 
     private static void Singular(string[] codings, string[] lengths)
     {
-        if (codings.Length + lengths.Length > 1) throw new WireException($"more than one framing: {string.Join(" | ", codings.Concat(lengths))}");
-        if (codings is [var coding] && !coding.Equals("chunked", StringComparison.OrdinalIgnoreCase)) throw new WireException($"a coding other than chunked: {coding}");
+        if (codings.Length + lengths.Length > 1)
+            throw new WireException($"more than one framing: {string.Join(" | ", codings.Concat(lengths))}");
+        if (codings is [var coding] && !coding.Equals("chunked", StringComparison.OrdinalIgnoreCase))
+            throw new WireException($"a coding other than chunked: {coding}");
         if (lengths is [var length] && !length.All(char.IsAsciiDigit)) throw new WireException($"a length that is no number: {length}");
     }
 
@@ -161,7 +169,9 @@ public sealed partial class WireReader(Habits habits)
     private long Size(string line)
     {
         var digits = habits.SkipsExtensions ? string.Concat(line.TakeWhile(char.IsAsciiHexDigit)) : line.Split(';')[0].Trim();
-        return long.TryParse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var size) ? size : throw new WireException($"no chunk size: {line}");
+        return long.TryParse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var size)
+            ? size
+            : throw new WireException($"no chunk size: {line}");
     }
 
     private static string Take(string text, ref int at, int count)

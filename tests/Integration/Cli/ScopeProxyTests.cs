@@ -58,9 +58,11 @@ public sealed class ScopeProxyTests : IAsyncDisposable
     public async Task A_plain_request_gets_the_scope_and_the_answer_passes_unchanged()
     {
         using var client = await ConnectAsync();
-        await SendAsync(client, $"GET http://{Service}/v1/items?a=%2F HTTP/1.1\r\nHost: {Service}\r\nProxy-Connection: keep-alive\r\nX-A: 1\r\n\r\n");
+        await SendAsync(
+            client, $"GET http://{Service}/v1/items?a=%2F HTTP/1.1\r\nHost: {Service}\r\nProxy-Connection: keep-alive\r\nX-A: 1\r\n\r\n");
         using var far = await _service.AcceptAsync();
-        Assert.Equal($"GET /v1/items?a=%2F HTTP/1.1\r\nHost: {Service}\r\nX-A: 1\r\nScope: shop: Site2\r\nConnection: close\r\n\r\n", await ReadUntilAsync(far, "\r\n\r\n"));
+        Assert.Equal($"GET /v1/items?a=%2F HTTP/1.1\r\nHost: {Service}\r\nX-A: 1\r\nScope: shop: Site2\r\nConnection: close\r\n\r\n",
+            await ReadUntilAsync(far, "\r\n\r\n"));
         const string answer = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nhi";
         await SendAsync(far, answer);
         far.Shutdown(SocketShutdown.Send);
@@ -160,7 +162,8 @@ public sealed class ScopeProxyTests : IAsyncDisposable
     public async Task An_upgrade_goes_on_in_both_directions()
     {
         using var client = await ConnectAsync();
-        await SendAsync(client, $"GET http://{Service}/ws HTTP/1.1\r\nHost: {Service}\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n");
+        await SendAsync(
+            client, $"GET http://{Service}/ws HTTP/1.1\r\nHost: {Service}\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n");
         using var far = await _service.AcceptAsync();
         var head = await ReadUntilAsync(far, "\r\n\r\n");
         Assert.Contains("Upgrade: websocket\r\n", head, StringComparison.Ordinal);

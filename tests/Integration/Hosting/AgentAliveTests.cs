@@ -21,7 +21,10 @@ public sealed class AgentAliveTests : IDisposable
         {
             Site = "Site1",
             DataDirectory = data.PathOf(""),
-            Services = [new ServiceSettings { Name = "shop", Listen = [IPEndPoint.Parse("127.0.0.1:0")], Upstream = new UpstreamAddress(false, "127.0.0.1", 1) }],
+            Services = [new ServiceSettings
+            {
+                Name = "shop", Listen = [IPEndPoint.Parse("127.0.0.1:0")], Upstream = new UpstreamAddress(false, "127.0.0.1", 1),
+            }],
         },
         Log = NullLoggerFactory.Instance,
         Time = time,

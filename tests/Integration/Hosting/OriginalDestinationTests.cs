@@ -38,7 +38,8 @@ public sealed partial class OriginalDestinationTests
         listener.Bind(new IPEndPoint(here, 0));
         listener.Listen();
         var listening = (IPEndPoint)listener.LocalEndPoint!;
-        var rules = Ruleset.Install("Site1", [new Redirect("shop", new IPEndPoint(elsewhere, 9292), listening)], new OwnTraffic.OfUser("65533"));
+        var rules = Ruleset.Install(
+            "Site1", [new Redirect("shop", new IPEndPoint(elsewhere, 9292), listening)], new OwnTraffic.OfUser("65533"));
         Run("ip", $"netns exec {name} nft -f -", rules);
         return (Accepted(new IPEndPoint(elsewhere, 9292)), Accepted(listening));
 
@@ -73,7 +74,8 @@ public sealed partial class OriginalDestinationTests
 
     private static void Run(string program, string arguments, string input = "")
     {
-        using var process = Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardInput = true, RedirectStandardError = true })!;
+        using var process = Process.Start(
+            new ProcessStartInfo(program, arguments) { RedirectStandardInput = true, RedirectStandardError = true })!;
         process.StandardInput.Write(input);
         process.StandardInput.Close();
         var error = process.StandardError.ReadToEnd();

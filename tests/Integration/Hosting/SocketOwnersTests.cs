@@ -24,7 +24,8 @@ public sealed class SocketOwnersTests
         client.Connect(IPAddress.Parse(reached), ((IPEndPoint)agent.LocalEndPoint!).Port);
         using var accepted = agent.Accept();
 
-        var owners = new SocketOwners([new ServiceSocket("shop", IPAddress.Loopback, ((IPEndPoint)service.LocalEndpoint).Port)], TimeProvider.System);
+        var owners = new SocketOwners(
+            [new ServiceSocket("shop", IPAddress.Loopback, ((IPEndPoint)service.LocalEndpoint).Port)], TimeProvider.System);
         var from = (IPEndPoint)client.LocalEndPoint!;
         var to = (IPEndPoint)accepted.LocalEndPoint!;
         Assert.Equal("shop", owners.Find(from.Address.ToString(), from.Port, to));

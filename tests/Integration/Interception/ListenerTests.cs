@@ -44,7 +44,9 @@ public sealed class ListenerTests(TestAuthority authority) : IClassFixture<TestA
 
     private Listener Start(bool tls, int connectionsMax = ListenerOptions.ListenerConnectionsMax, IPEndPoint? address = null)
     {
-        var context = new ServerContext(_handler, _deadlines, _counters, _time, "Here", "Cheops-Site: Here\r\n"u8.ToArray(), _handler) { IsDraining = () => _draining };
+        var context = new ServerContext(
+            _handler, _deadlines, _counters, _time, "Here", "Cheops-Site: Here\r\n"u8.ToArray(), _handler)
+        { IsDraining = () => _draining };
         var options = new ListenerOptions(address ?? new IPEndPoint(IPAddress.Loopback, 0), "shop")
         {
             Tls = tls ? () => TlsOptions.ForServer(_identity, authority.Certificates) : null,
@@ -154,7 +156,8 @@ public sealed class ListenerTests(TestAuthority authority) : IClassFixture<TestA
     public async Task A_client_certificate_makes_its_user_known()
     {
         var listener = Start(tls: true);
-        await using (var named = await DialTlsAsync(listener, TestAuthority.Identity(authority.Issue(CertificateUse.Client, "O=devs, CN=alice"))))
+        await using (var named = await DialTlsAsync(
+            listener, TestAuthority.Identity(authority.Issue(CertificateUse.Client, "O=devs, CN=alice"))))
             Assert.EndsWith("https alice 127.0.0.1", await AskAsync(named), StringComparison.Ordinal);
         await using var nameless = await DialTlsAsync(listener);
         Assert.EndsWith("https nobody 127.0.0.1", await AskAsync(nameless), StringComparison.Ordinal);
@@ -192,7 +195,8 @@ public sealed class ListenerTests(TestAuthority authority) : IClassFixture<TestA
     {
         var listener = Start(tls: true);
         using var plain = await DialAsync(listener);
-        await Assert.ThrowsAnyAsync<Exception>(async () => Assert.DoesNotContain("HTTP/1.1 ", await AskAsync(plain.GetStream()), StringComparison.Ordinal));
+        await Assert.ThrowsAnyAsync<Exception>(
+            async () => Assert.DoesNotContain("HTTP/1.1 ", await AskAsync(plain.GetStream()), StringComparison.Ordinal));
         await using var other = await DialTlsAsync(listener);
         Assert.Contains("200 OK", await AskAsync(other), StringComparison.Ordinal);
     }
@@ -204,7 +208,8 @@ public sealed class ListenerTests(TestAuthority authority) : IClassFixture<TestA
         using var client = await DialAsync(listener);
         await using var stream = new SslStream(client.GetStream());
         using var others = new OtherTrust();
-        await Assert.ThrowsAnyAsync<AuthenticationException>(() => stream.AuthenticateAsClientAsync(TlsOptions.ForClient("localhost", others.Certificates, own: null)));
+        await Assert.ThrowsAnyAsync<AuthenticationException>(
+            () => stream.AuthenticateAsClientAsync(TlsOptions.ForClient("localhost", others.Certificates, own: null)));
     }
 
     private sealed class OtherTrust : IDisposable

@@ -41,12 +41,14 @@ public sealed class RelayTests : IAsyncLifetime, IDisposable, IRequestLog, IMesh
             Services = new Dictionary<string, LocalService> { ["echo"] = new("echo", profiles.For("echo"), _pool) }.ToFrozenDictionary(),
             Profiles = profiles,
             Mesh = this,
-            Workflows = new WorkflowTable(TimeProvider.System, () => throw new InvalidOperationException("no workflow is expected"), profiles),
+            Workflows = new WorkflowTable(
+                TimeProvider.System, () => throw new InvalidOperationException("no workflow is expected"), profiles),
             Bodies = new MemoryBodyStore(),
             Tokens = new TokenUsers(this, TimeProvider.System),
             Calls = new CallCounters(TimeProvider.System),
         });
-        var context = new ServerContext(handler, _deadlines, _counters, TimeProvider.System, "Here", "Cheops-Site: Here\r\n"u8.ToArray(), this);
+        var context = new ServerContext(
+            handler, _deadlines, _counters, TimeProvider.System, "Here", "Cheops-Site: Here\r\n"u8.ToArray(), this);
         _listener = new Listener(new ListenerOptions(new IPEndPoint(IPAddress.Loopback, 0), "echo"), context, _ => { });
         _listener.Start();
     }

@@ -19,7 +19,8 @@ public sealed class DeadLaneTests : IDisposable
     // All at once, since each takes 20 s.
     [Fact]
     public Task A_lane_that_is_connected_and_delivers_nothing_is_made_anew() =>
-        Task.WhenAll(MendsAsync("link_", ofDialer: false), MendsAsync("link_", ofDialer: true), MendsAsync("bulk_", ofDialer: false), MendsAsync("bulk_", ofDialer: true));
+        Task.WhenAll(MendsAsync("link_", ofDialer: false), MendsAsync("link_", ofDialer: true), MendsAsync("bulk_", ofDialer: false),
+            MendsAsync("bulk_", ofDialer: true));
 
     // The site whose messages reach nobody restarts its server.
     private async Task MendsAsync(string lane, bool ofDialer)
@@ -28,7 +29,8 @@ public sealed class DeadLaneTests : IDisposable
         using var between = new TcpListener(IPAddress.Loopback, 0);
         between.Start();
         await using var one = Make(name, "Site1", new MeshPeer("Site2", null, 0), new IPEndPoint(IPAddress.Loopback, port), warnings);
-        await using var two = Make(name, "Site2", new MeshPeer("Site1", "127.0.0.1", ((IPEndPoint)between.LocalEndpoint).Port), null, warnings);
+        await using var two = Make(
+            name, "Site2", new MeshPeer("Site1", "127.0.0.1", ((IPEndPoint)between.LocalEndpoint).Port), null, warnings);
         var (sender, receiver, receiverName) = ofDialer ? (one, two, "Site2") : (two, one, "Site1");
         _ = AcceptAsync(between, port, ofDialer, user => user.Contains(lane, StringComparison.Ordinal) && sender.ServerStarts < 2);
         await one.StartAsync();
@@ -46,7 +48,8 @@ public sealed class DeadLaneTests : IDisposable
         Task UntilAsync(Func<bool> holds, string what) => Until(holds, $"{name}: {what}", () => string.Join('\n', warnings));
     }
 
-    private static bool IsUpSince(NatsMesh mesh, DateTimeOffset since) => mesh.Node.SitesNow.Any(site => site is { IsSelf: false, State: SiteState.Up } && site.HeardAt > since);
+    private static bool IsUpSince(NatsMesh mesh, DateTimeOffset since) =>
+        mesh.Node.SitesNow.Any(site => site is { IsSelf: false, State: SiteState.Up } && site.HeardAt > since);
 
     private NatsMesh Make(string name, string site, MeshPeer peer, IPEndPoint? listen, ConcurrentQueue<string> warnings)
     {
@@ -84,7 +87,8 @@ public sealed class DeadLaneTests : IDisposable
         while (await from.GetStream().ReadAsync(buffer) is > 0 and var size)
         {
             var text = Encoding.Latin1.GetString(buffer, 0, size);
-            await to.GetStream().WriteAsync(Encoding.Latin1.GetBytes(spoils(text) ? text.Replace("LS+ ", "LS+ lost.", StringComparison.Ordinal) : text));
+            await to.GetStream().WriteAsync(
+                Encoding.Latin1.GetBytes(spoils(text) ? text.Replace("LS+ ", "LS+ lost.", StringComparison.Ordinal) : text));
         }
     }
 }

@@ -36,7 +36,9 @@ public sealed class LateBulkLaneTests : IDisposable
 
     private NatsMesh Make(string site, MeshPeer peer, IPEndPoint? listen)
     {
-        var mesh = new NatsMesh(new MeshOptions { Site = site, Peers = [peer], Listen = listen, Directory = Path.Combine(_directory, site) }, TimeProvider.System, (_, _) => { });
+        var mesh = new NatsMesh(
+            new MeshOptions { Site = site, Peers = [peer], Listen = listen, Directory = Path.Combine(_directory, site) },
+            TimeProvider.System, (_, _) => { });
         mesh.Node.StreamHandler = MeshContract.EchoAsync;
         return mesh;
     }

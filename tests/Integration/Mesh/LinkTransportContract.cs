@@ -35,7 +35,8 @@ internal sealed class LinkEnd
         else _received[(int)lane].Enqueue(message.ToArray());
     }
 
-    public Task SendAsync(LinkLane lane, byte[] message, ulong token = 1) => Transport.SendAsync(lane, message, token, CancellationToken.None).AsTask();
+    public Task SendAsync(LinkLane lane, byte[] message, ulong token = 1) =>
+        Transport.SendAsync(lane, message, token, CancellationToken.None).AsTask();
 
     /// <summary>Waits until both lanes to <paramref name="other"/> carry, and forgets what was said of the time before.</summary>
     public async Task UpAsync(LinkEnd other)
@@ -168,7 +169,8 @@ public sealed class MemoryLinkTransportTests : LinkTransportContract
 {
     private readonly MemoryLinks _links = new(TimeProvider.System, new Random(1));
 
-    private protected override (ILinkTransport One, ILinkTransport Two) Connect() => (_links.Connect("Site1", "Site2"), _links.Connect("Site2", "Site1"));
+    private protected override (ILinkTransport One, ILinkTransport Two) Connect() =>
+        (_links.Connect("Site1", "Site2"), _links.Connect("Site2", "Site1"));
 
     private protected override Task RemoveTwoAsync(ILinkTransport two)
     {
@@ -223,12 +225,14 @@ public sealed class NatsLinkTransportTests(LinkedServers servers) : LinkTranspor
     {
         var access = server.Access!;
         var transport = new NatsLinkTransport(
-            site, peer, sharesBulk: false, bulk => new NatsSignIn($"nats://127.0.0.1:{access.Port}", NatsAccess.User(peer, bulk), access.Password), TimeProvider.System);
+            site, peer, sharesBulk: false,
+            bulk => new NatsSignIn($"nats://127.0.0.1:{access.Port}", NatsAccess.User(peer, bulk), access.Password), TimeProvider.System);
         _transports.Add(transport);
         return transport;
     }
 
-    private protected override (ILinkTransport One, ILinkTransport Two) Connect() => (Make(servers.One, "Site1", "Site2"), Make(servers.Two, "Site2", "Site1"));
+    private protected override (ILinkTransport One, ILinkTransport Two) Connect() =>
+        (Make(servers.One, "Site1", "Site2"), Make(servers.Two, "Site2", "Site1"));
 
     private protected override Task RemoveTwoAsync(ILinkTransport two)
     {

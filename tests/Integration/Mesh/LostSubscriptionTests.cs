@@ -31,8 +31,10 @@ public sealed class LostSubscriptionTests : IDisposable
         between.Start();
         _ = AcceptAsync(between, server);
         NatsSignIn SignIn(int port, bool bulk) => new($"nats://127.0.0.1:{port}", NatsAccess.User("Site2", bulk), server.Access!.Password);
-        await using var one = new NatsLinkTransport("Site1", "Site2", false, bulk => SignIn(((IPEndPoint)between.LocalEndpoint).Port, bulk), TimeProvider.System);
-        await using var two = new NatsLinkTransport("Site2", "Site1", false, bulk => SignIn(server.Access!.Port, bulk), TimeProvider.System);
+        await using var one = new NatsLinkTransport(
+            "Site1", "Site2", false, bulk => SignIn(((IPEndPoint)between.LocalEndpoint).Port, bulk), TimeProvider.System);
+        await using var two = new NatsLinkTransport(
+            "Site2", "Site1", false, bulk => SignIn(server.Access!.Port, bulk), TimeProvider.System);
         var received = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         one.Start((lane, message) => _ = message.Span.SequenceEqual("hello"u8) && received.TrySetResult(), _ => { });
         two.Start((_, _) => { }, _ => { });

@@ -82,7 +82,8 @@ public abstract class MeshContract : IAsyncLifetime
         {
             foreach (var to in nodes.Keys.Where(site => site != from))
             {
-                foreach (var size in (int[])[0, 5, 65_536, 65_537, 2_000_000]) Assert.True(await RoundTripAsync(node, to, size), $"{from} to {to}, {size} bytes");
+                foreach (var size in (int[])[0, 5, 65_536, 65_537, 2_000_000])
+                    Assert.True(await RoundTripAsync(node, to, size), $"{from} to {to}, {size} bytes");
             }
         }
 
@@ -125,7 +126,8 @@ public abstract class MeshContract : IAsyncLifetime
         var nodes = await StartUpAsync(EchoAsync, "Site1", "Site2");
         var workers = Enumerable.Range(0, 64).Select(worker => Task.Run(async () =>
         {
-            for (var i = 0; i < 50; i++) Assert.True(await RoundTripAsync(nodes[worker % 2 == 0 ? "Site1" : "Site2"], worker % 2 == 0 ? "Site2" : "Site1", i * 7));
+            for (var i = 0; i < 50; i++)
+                Assert.True(await RoundTripAsync(nodes[worker % 2 == 0 ? "Site1" : "Site2"], worker % 2 == 0 ? "Site2" : "Site1", i * 7));
         }));
         await Task.WhenAll(workers).WaitAsync(Wait.Max);
         await Until(() => nodes.Values.All(node => node.Traffic.Single().Streams == 0), "no stream is left");
@@ -193,6 +195,7 @@ public abstract class MeshContract : IAsyncLifetime
         Assert.Equal(sent, message);
         nodes["Site2"].Drain();
         await Until(() => StatusOf(nodes["Site1"], "Site2").State == SiteState.Draining, "draining is known");
-        Assert.Equal(LinkError.Draining, Assert.Throws<LinkException>(() => nodes["Site1"].OpenStream("Site2", new StreamOpening { Service = "echo" })).Error);
+        Assert.Equal(LinkError.Draining,
+            Assert.Throws<LinkException>(() => nodes["Site1"].OpenStream("Site2", new StreamOpening { Service = "echo" })).Error);
     }
 }

@@ -16,7 +16,8 @@ public sealed class MessageCopyTests
         var options = NatsOpts.Default with { Url = $"nats://{server.LocalEndpoint}", ConnectTimeout = Wait.Max };
         await using var connection = new NatsConnection(options);
         var buffer = "mine"u8.ToArray();
-        await Assert.ThrowsAsync<NotSentException>(async () => await MessageCopy.PublishAsync(connection, "late", buffer, null, CancellationToken.None));
+        await Assert.ThrowsAsync<NotSentException>(
+            async () => await MessageCopy.PublishAsync(connection, "late", buffer, null, CancellationToken.None));
         "else"u8.CopyTo(buffer);
 
         // The connection that the client has looked for is there only now.

@@ -142,7 +142,8 @@ public class NatsMeshTests(ITestOutputHelper output) : MeshContract
     private Task ReloadAsync(string site, params string[] sites) => _meshes[site].ReloadAsync(PeersOf(site, sites));
 
     private string Told() => string.Join('\n', _meshes
-        .SelectMany(mesh => mesh.Value.Node.Sites.Select(site => $"{mesh.Key} sees {site.Name} {site.State} {site.Reason}")).Concat(_lines.Take(400)));
+        .SelectMany(mesh => mesh.Value.Node.Sites.Select(site => $"{mesh.Key} sees {site.Name} {site.State} {site.Reason}"))
+        .Concat(_lines.Take(400)));
 
     [Fact]
     public async Task A_site_that_joins_is_taken_up_while_the_others_run()
@@ -158,7 +159,9 @@ public class NatsMeshTests(ITestOutputHelper output) : MeshContract
         await newcomer.StartAsync();
         await ReloadAsync("Site1", all);
         await ReloadAsync("Site2", all);
-        await Until(() => _meshes.Values.All(mesh => mesh.Node.Sites.Length == 3 && mesh.Node.Sites.All(site => site.State == SiteState.Up)), "all three see each other", Told);
+        await Until(
+            () => _meshes.Values.All(mesh => mesh.Node.Sites.Length == 3 && mesh.Node.Sites.All(site => site.State == SiteState.Up)),
+            "all three see each other", Told);
         Assert.True(await RoundTripAsync(newcomer.Node, "Site1", 200_000));
         Assert.True(await RoundTripAsync(nodes["Site2"], "Site3", 200_000));
         Assert.Equal(TakesPeersUpByReload ? 1 : 2, _meshes["Site1"].ServerStarts);
@@ -178,16 +181,21 @@ public class NatsMeshTests(ITestOutputHelper output) : MeshContract
         open.Input.AdvanceTo((await open.Input.ReadAsync()).Buffer.End);
         await ReloadAsync("Site1", "Site1", "Site2");
         await Assert.ThrowsAsync<LinkException>(async () => await open.Input.ReadAsync().AsTask().WaitAsync(Wait.Max));
-        Assert.Equal(LinkError.UnknownSite, Assert.Throws<LinkException>(() => nodes["Site1"].OpenStream("Site3", new StreamOpening { Service = "echo" })).Error);
+        Assert.Equal(LinkError.UnknownSite,
+            Assert.Throws<LinkException>(() => nodes["Site1"].OpenStream("Site3", new StreamOpening { Service = "echo" })).Error);
         Assert.Equal(["Site1", "Site2"], nodes["Site1"].Sites.Select(site => site.Name));
         await Until(() => StatusOf(nodes["Site3"], "Site1").State == SiteState.Down, "the one that was cut off knows");
-        await Until(() => StatusOf(nodes["Site1"], "Site2").State == SiteState.Up && StatusOf(nodes["Site2"], "Site1").State == SiteState.Up, "the others stay");
+        await Until(
+            () => StatusOf(nodes["Site1"], "Site2").State == SiteState.Up && StatusOf(nodes["Site2"], "Site1").State == SiteState.Up,
+            "the others stay");
         await AnyStreamGoesAsync(nodes["Site1"]);
         Assert.True(await RoundTripAsync(nodes["Site3"], "Site2", 200_000));
 
         // It may come back.
         await ReloadAsync("Site1", all);
-        await Until(() => StatusOf(nodes["Site1"], "Site3").State == SiteState.Up && StatusOf(nodes["Site3"], "Site1").State == SiteState.Up, "it is back");
+        await Until(
+            () => StatusOf(nodes["Site1"], "Site3").State == SiteState.Up && StatusOf(nodes["Site3"], "Site1").State == SiteState.Up,
+            "it is back");
     }
 
     [Fact]
@@ -198,7 +206,9 @@ public class NatsMeshTests(ITestOutputHelper output) : MeshContract
         Assert.Null(_meshes["Site1"].ServerProcessId);
         await Until(() => StatusOf(nodes["Site2"], "Site1").State == SiteState.Down, "the other knows");
         await ReloadAsync("Site1", "Site1", "Site2");
-        await Until(() => StatusOf(nodes["Site1"], "Site2").State == SiteState.Up && StatusOf(nodes["Site2"], "Site1").State == SiteState.Up, "they are linked again");
+        await Until(
+            () => StatusOf(nodes["Site1"], "Site2").State == SiteState.Up && StatusOf(nodes["Site2"], "Site1").State == SiteState.Up,
+            "they are linked again");
         await AnyStreamGoesAsync(nodes["Site1"]);
     }
 
@@ -206,7 +216,8 @@ public class NatsMeshTests(ITestOutputHelper output) : MeshContract
     public async Task Peers_that_would_open_the_mesh_or_that_the_server_refuses_change_nothing()
     {
         var nodes = await StartUpAsync(EchoAsync, "Site1", "Site2");
-        var wrong = Options("Site1", ["Site1", "Site2"]).Peers.Add(new MeshPeer("Site0", TlsOf("Site1") is null ? "192.0.2.1" : "no host", 7422));
+        var wrong =
+            Options("Site1", ["Site1", "Site2"]).Peers.Add(new MeshPeer("Site0", TlsOf("Site1") is null ? "192.0.2.1" : "no host", 7422));
         if (TlsOf("Site1") is not null) wrong = wrong.Add(new MeshPeer("site2", "127.0.0.1", 1));
         await Assert.ThrowsAsync<IOException>(() => _meshes["Site1"].ReloadAsync(wrong));
         Assert.Equal(["Site1", "Site2"], nodes["Site1"].Sites.Select(site => site.Name));
@@ -268,7 +279,12 @@ public class NatsMeshTests(ITestOutputHelper output) : MeshContract
     [Fact]
     public async Task Without_certificates_only_loopback_is_served()
     {
-        var far = Options("Site1", ["Site1"]) with { Tls = null, Listen = new IPEndPoint(IPAddress.Any, PortOf("Site1")), Peers = [new MeshPeer("Site2", null, 0)] };
+        var far = Options("Site1", ["Site1"]) with
+        {
+            Tls = null,
+            Listen = new IPEndPoint(IPAddress.Any, PortOf("Site1")),
+            Peers = [new MeshPeer("Site2", null, 0)],
+        };
         await using (var mesh = new NatsMesh(far, TimeProvider.System, (_, _) => { }))
             Assert.Contains("CHEOPS_MESH_CERT", (await Assert.ThrowsAsync<IOException>(mesh.StartAsync)).Message, StringComparison.Ordinal);
         var dialing = far with { Listen = null, Peers = [new MeshPeer("Site2", "192.0.2.1", 7422)] };
@@ -286,8 +302,10 @@ public class NatsMeshTests(ITestOutputHelper output) : MeshContract
             Assert.Equal(0, mesh.ServerStarts);
         }
 
-        await using (var mesh = new NatsMesh(alone with { Tls = null, Peers = [new MeshPeer("Site2", null, 0)] }, TimeProvider.System, (_, _) => { }))
-            Assert.Contains("no-such-nats-server", (await Assert.ThrowsAsync<IOException>(mesh.StartAsync)).Message, StringComparison.Ordinal);
+        await using (var mesh = new NatsMesh(
+            alone with { Tls = null, Peers = [new MeshPeer("Site2", null, 0)] }, TimeProvider.System, (_, _) => { }))
+            Assert.Contains(
+                "no-such-nats-server", (await Assert.ThrowsAsync<IOException>(mesh.StartAsync)).Message, StringComparison.Ordinal);
     }
 }
 
@@ -304,7 +322,8 @@ public class NatsTlsMeshTests : NatsMeshTests
 
     protected override bool TakesPeersUpByReload => true;
 
-    protected override MeshTls? TlsOf(string site) => site == "Site2" && WrongTls is not null ? WrongTls : _authority.Issue(site, HasBulkCertificate);
+    protected override MeshTls? TlsOf(string site) =>
+        site == "Site2" && WrongTls is not null ? WrongTls : _authority.Issue(site, HasBulkCertificate);
 
     [Fact]
     public async Task A_site_whose_certificate_is_from_another_authority_or_bears_another_name_stays_out_and_both_are_told_why()
@@ -323,7 +342,8 @@ public class NatsTlsMeshTests : NatsMeshTests
             var nodes = await StartAsync(EchoAsync, "Site1", "Site2");
 
             // Refused, and not only not there yet.
-            await Until(() => IsTold(before, "Site1", toldThere) && IsTold(before, "Site2", toldHere), "both sites tell why there is no link");
+            await Until(
+                () => IsTold(before, "Site1", toldThere) && IsTold(before, "Site2", toldHere), "both sites tell why there is no link");
             Assert.DoesNotContain(nodes["Site1"].Sites, site => site is { IsSelf: false, State: SiteState.Up });
             Assert.DoesNotContain(nodes["Site2"].Sites, site => site is { IsSelf: false, State: SiteState.Up });
             await StopAsync("Site1");

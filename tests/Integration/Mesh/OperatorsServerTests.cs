@@ -88,7 +88,8 @@ public sealed class OperatorsServerTests : MeshContract
         var (options, log) = (Options("Site1", sites), new ConcurrentQueue<string>());
         var wrong = options with { NatsUrl = new Uri($"nats://cheops:wrong@127.0.0.1:{_ports["Site1"].Agent}") };
         await (_meshes["right"] = new NatsMesh(options, TimeProvider.System, (line, _) => log.Enqueue($"right: {line}"))).StartAsync();
-        await LoggedAsync($"right: no connection to the nats-server of CHEOPS_NATS_URL .127.0.0.1:{_ports["Site1"].Agent}., so Site2 is not linked: can not connect");
+        await LoggedAsync($"right: no connection to the nats-server of CHEOPS_NATS_URL .127.0.0.1:{_ports["Site1"].Agent}., "
+            + $"so Site2 is not linked: can not connect");
 
         StartServer(options);
         await LoggedAsync("right: connected to the nats-server");
@@ -98,7 +99,8 @@ public sealed class OperatorsServerTests : MeshContract
         _servers[0].Kill();
         await LoggedAsync("right: no connection .*the connection was lost");
 
-        Task LoggedAsync(string pattern) => Until(() => log.Any(line => Regex.IsMatch(line, pattern)), pattern, () => string.Join('\n', log));
+        Task LoggedAsync(string pattern) =>
+            Until(() => log.Any(line => Regex.IsMatch(line, pattern)), pattern, () => string.Join('\n', log));
     }
 
     [Fact]

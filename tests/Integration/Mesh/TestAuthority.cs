@@ -42,7 +42,8 @@ internal sealed class TestAuthority
         names.AddDnsName(name + ".cheops.internal");
         request.CertificateExtensions.Add(names.Build());
         using var issuer = X509Certificate2.CreateFromPem(_certificatePem, _keyPem);
-        using var signed = request.Create(issuer, DateTimeOffset.UtcNow.AddHours(-1), DateTimeOffset.UtcNow.AddDays(1), RandomNumberGenerator.GetBytes(8));
+        using var signed = request.Create(
+            issuer, DateTimeOffset.UtcNow.AddHours(-1), DateTimeOffset.UtcNow.AddDays(1), RandomNumberGenerator.GetBytes(8));
         var tls = new MeshTls(Path.Combine(_directory, file + ".crt"), Path.Combine(_directory, file + ".key"), Ca);
         File.WriteAllText(tls.Certificate, signed.ExportCertificatePem());
         File.WriteAllText(tls.Key, key.ExportPkcs8PrivateKeyPem());

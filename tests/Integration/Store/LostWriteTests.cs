@@ -6,8 +6,8 @@ using static Cheops.Tests.Integration.Store.DiskTools;
 namespace Cheops.Tests.Integration.Store;
 
 /// <summary>
-/// A disk that takes what is written and then has no room for it, as thin and networked ones do: the sync fails, once, and the kernel goes on to show
-/// what was never written. It is a file system in an image that is larger than the disk that the image is on (root needed).
+/// A disk that takes what is written and then has no room for it, as thin and networked ones do: the sync fails, once, and the kernel goes
+/// on to show what was never written. It is a file system in an image that is larger than the disk that the image is on (root needed).
 /// </summary>
 /// <remarks>Runs alone: a child process of another test inherits the open files until its exec, and the disk would be busy.</remarks>
 [Collection(Alone.Name)]

@@ -74,7 +74,8 @@ public sealed class EchoService : IDisposable
             case "/close":
                 return -1;
             case "/early":
-                await socket.SendAsync("HTTP/1.1 413 Too Large\r\nContent-Length: 9\r\nConnection: close\r\n\r\ntoo large"u8.ToArray(), _end.Token);
+                await socket.SendAsync(
+                    "HTTP/1.1 413 Too Large\r\nContent-Length: 9\r\nConnection: close\r\n\r\ntoo large"u8.ToArray(), _end.Token);
 
                 // Closing with unread bytes resets the connection, as careless services do.
                 return -1;

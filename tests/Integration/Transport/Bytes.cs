@@ -17,7 +17,8 @@ internal static class Bytes
     public static void AssertSame(byte[] expected, byte[] actual)
     {
         var same = expected.AsSpan().CommonPrefixLength(actual);
-        Assert.True(same == expected.Length && same == actual.Length, $"{actual.Length} of {expected.Length} bytes came, the first {same} as they were sent");
+        Assert.True(same == expected.Length && same == actual.Length,
+            $"{actual.Length} of {expected.Length} bytes came, the first {same} as they were sent");
     }
 
     /// <summary>Reads up to the orderly end.</summary>

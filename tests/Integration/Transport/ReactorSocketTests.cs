@@ -101,11 +101,14 @@ public sealed class ReactorSocketTests
         using var nobody = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         nobody.Bind(new IPEndPoint(IPAddress.Loopback, 0));
         var port = ((IPEndPoint)nobody.LocalEndPoint!).Port;
-        var refused = await Assert.ThrowsAsync<IOException>(async () => await TcpDialer.ConnectAsync("127.0.0.1", port, CancellationToken.None));
+        var refused = await Assert.ThrowsAsync<IOException>(
+            async () => await TcpDialer.ConnectAsync("127.0.0.1", port, CancellationToken.None));
         Assert.Contains("nothing listens there", refused.Message, StringComparison.Ordinal);
-        refused = await Assert.ThrowsAsync<IOException>(async () => await TcpDialer.ConnectAsync("localhost", port, CancellationToken.None));
+        refused = await Assert.ThrowsAsync<IOException>(
+            async () => await TcpDialer.ConnectAsync("localhost", port, CancellationToken.None));
         Assert.Contains("nothing listens there", refused.Message, StringComparison.Ordinal);
-        var unknown = await Assert.ThrowsAsync<IOException>(async () => await TcpDialer.ConnectAsync("no-such-host.invalid", port, CancellationToken.None));
+        var unknown = await Assert.ThrowsAsync<IOException>(
+            async () => await TcpDialer.ConnectAsync("no-such-host.invalid", port, CancellationToken.None));
         Assert.Contains("no-such-host.invalid", unknown.Message, StringComparison.Ordinal);
     }
 
@@ -162,7 +165,8 @@ public sealed class ReactorSocketTests
                 return "";
             }
         })
-        .Count(text => text.Split('\n').Any(line => line.StartsWith("tfd:", StringComparison.Ordinal) && line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[1] == $"{descriptor}"));
+        .Count(text => text.Split('\n').Any(line => line.StartsWith("tfd:", StringComparison.Ordinal)
+            && line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[1] == $"{descriptor}"));
 
     [Fact]
     public async Task A_closed_socket_is_let_go_of()

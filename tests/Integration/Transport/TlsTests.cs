@@ -10,11 +10,13 @@ namespace Cheops.Tests.Integration.Transport;
 /// <summary>Whom TLS believes, what it says of the peer, and what it does with a peer that misbehaves.</summary>
 public sealed class TlsTests(TestAuthority authority, OtherAuthority other) : IClassFixture<TestAuthority>, IClassFixture<OtherAuthority>
 {
-    private SslStreamCertificateContext Issue(CertificateUse use, string subject, bool throughIntermediate = false, bool expired = false, string host = "localhost") =>
+    private SslStreamCertificateContext Issue(
+        CertificateUse use, string subject, bool throughIntermediate = false, bool expired = false, string host = "localhost") =>
         TestAuthority.Identity(authority.Issue(use, subject, throughIntermediate, expired, host));
 
     // Shakes hands and, as in TLS 1.3 a refusal of the client's certificate reaches it only when it reads, lets one byte pass.
-    private static async Task<(Channel Client, Channel Server)> ShakeAsync(SslClientAuthenticationOptions client, SslServerAuthenticationOptions server)
+    private static async Task<(Channel Client, Channel Server)> ShakeAsync(
+        SslClientAuthenticationOptions client, SslServerAuthenticationOptions server)
     {
         var (left, right) = MemoryTransport.TransportPair();
         var serving = TlsTransport.ServeAsync(right, server, default).AsTask();
@@ -31,7 +33,8 @@ public sealed class TlsTests(TestAuthority authority, OtherAuthority other) : IC
             TlsOptions.ForClient("localhost", authority.Certificates, own),
             TlsOptions.ForServer(authority.ServerIdentity, asked ? authority.Certificates : null));
 
-    private Task<(Channel Client, Channel Server)> WithServerCertificateAsync(SslStreamCertificateContext server, string host = "localhost") =>
+    private Task<(Channel Client, Channel Server)> WithServerCertificateAsync(
+        SslStreamCertificateContext server, string host = "localhost") =>
         ShakeAsync(TlsOptions.ForClient(host, authority.Certificates, own: null), TlsOptions.ForServer(server, clientCa: null));
 
     // ---- clients ----------------------------------------------------------------------------------------------
@@ -105,7 +108,8 @@ public sealed class TlsTests(TestAuthority authority, OtherAuthority other) : IC
     [InlineData("127.0.0.1")]
     public async Task A_server_is_believed_by_name_or_address(string host)
     {
-        var (client, _) = await WithServerCertificateAsync(Issue(CertificateUse.Server, "CN=whatever", throughIntermediate: host == "localhost"), host);
+        var (client, _) = await WithServerCertificateAsync(
+            Issue(CertificateUse.Server, "CN=whatever", throughIntermediate: host == "localhost"), host);
         Assert.NotNull(client);
     }
 
@@ -140,7 +144,8 @@ public sealed class TlsTests(TestAuthority authority, OtherAuthority other) : IC
         (left, right) = await SocketPair.HalfRawAsync();
         serving = TlsTransport.ServeAsync(right, TlsOptions.ForServer(authority.ServerIdentity, clientCa: null), default).AsTask();
         await using var only2 = RawTls(left);
-        await Assert.ThrowsAnyAsync<AuthenticationException>(() => only2.AuthenticateAsClientAsync(RawOptions(SslApplicationProtocol.Http2)));
+        await Assert.ThrowsAnyAsync<AuthenticationException>(
+            () => only2.AuthenticateAsClientAsync(RawOptions(SslApplicationProtocol.Http2)));
         await Assert.ThrowsAnyAsync<IOException>(() => serving);
     }
 

@@ -86,23 +86,33 @@ public sealed class BoxJudge(Allowances allowances)
     {
         foreach (var done in _done)
         {
-            if (done.IsOfSite) yield return new Violation("what others have is let be", $"{NameOf(done)} has changed what {done.Site} has of its own");
-            if (done.IsTrial) yield return new Violation("a trial changes nothing", $"{NameOf(done)} was to be tried at {done.Site}, and was carried out");
+            if (done.IsOfSite)
+                yield return new Violation("what others have is let be", $"{NameOf(done)} has changed what {done.Site} has of its own");
+            if (done.IsTrial)
+                yield return new Violation(
+                    "a trial changes nothing", $"{NameOf(done)} was to be tried at {done.Site}, and was carried out");
             if (Find(done.Deed) is not { } deed) continue;
-            if (deed.RefusedBy.Contains(done.Site)) yield return new Violation("nobody gets more than a site gives", $"{NameOf(done)} was carried out at {done.Site}, which refuses it");
-            if (deed.Told == Told.Refused) yield return new Violation("refused means nowhere", $"{NameOf(done)} was refused, and carried out at {done.Site}");
+            if (deed.RefusedBy.Contains(done.Site))
+                yield return new Violation(
+                    "nobody gets more than a site gives", $"{NameOf(done)} was carried out at {done.Site}, which refuses it");
+            if (deed.Told == Told.Refused)
+                yield return new Violation("refused means nowhere", $"{NameOf(done)} was refused, and carried out at {done.Site}");
         }
 
         foreach (var deed in _order.Select(id => _deeds[id]).Where(deed => deed.Told == Told.Accepted))
         {
-            if (deed.IsAskable && deed.RefusedBy.Count > 0) yield return new Violation("asked first", $"{deed.Id} on {deed.Box} was accepted, and {string.Join(", ", deed.RefusedBy)} would have refused it");
+            if (deed.IsAskable && deed.RefusedBy.Count > 0)
+                yield return new Violation(
+                    "asked first", $"{deed.Id} on {deed.Box} was accepted, and {string.Join(", ", deed.RefusedBy)} would have refused it");
             var lacking = deed.Sites.Except(deed.RefusedBy).Where(site => deed.Act != BoxAct.Remove && !IsDone(site, deed.Id));
             foreach (var site in lacking.Where(site => !IsMeddled(site, deed) && !HasNoReplica(site, deed) && !IsRemovedAfter(deed)))
-                yield return new Violation("nothing sent too early is lost", $"{deed.Id} on {deed.Box} was accepted, and never carried out at {site}");
+                yield return new Violation(
+                    "nothing sent too early is lost", $"{deed.Id} on {deed.Box} was accepted, and never carried out at {site}");
         }
     }
 
-    private string NameOf(BoxDone done) => done.Deed.Length == 0 ? "an agent" : Find(done.Deed) is { } deed ? $"{deed.Id} on {deed.Box}" : done.Deed;
+    private string NameOf(BoxDone done) =>
+        done.Deed.Length == 0 ? "an agent" : Find(done.Deed) is { } deed ? $"{deed.Id} on {deed.Box}" : done.Deed;
 
     private bool IsMeddled(string site, BoxDeed deed) => allowances.Excuse(Allowance.Meddled, deed.Id, _meddled.Contains((site, deed.Box)));
 

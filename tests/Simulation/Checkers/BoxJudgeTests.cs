@@ -138,7 +138,8 @@ public sealed class BoxJudgeTests
         Assert.Equal(violations, _judge.Judge().Count());
     }
 
-    private void Ask(string id, BoxAct act, Told told, params string[] refusedBy) => _judge.OnAsked(new BoxDeed(id, "box1", act, ["A", "B"], refusedBy) { Told = told });
+    private void Ask(string id, BoxAct act, Told told, params string[] refusedBy) =>
+        _judge.OnAsked(new BoxDeed(id, "box1", act, ["A", "B"], refusedBy) { Told = told });
 
     private void Do(string site, string deed) => _judge.OnDone(new BoxDone(1, site, deed, IsTrial: false, IsOfSite: false, 1));
 }

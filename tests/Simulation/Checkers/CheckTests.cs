@@ -12,7 +12,8 @@ public sealed class CheckTests
         _history.OnTold(operation, told);
     }
 
-    private static void AssertBroken(IEnumerable<Violation> violations, string detail) => Assert.Equal(detail, Assert.Single(violations).Detail);
+    private static void AssertBroken(IEnumerable<Violation> violations, string detail) =>
+        Assert.Equal(detail, Assert.Single(violations).Detail);
 
     [Fact]
     public void A_history_that_keeps_every_promise_breaks_none()

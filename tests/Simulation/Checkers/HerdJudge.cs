@@ -38,8 +38,8 @@ public sealed record HerdShare(string Site, long Heads, string Mark);
 public sealed record Weighed(string Site, long Weight);
 
 /// <summary>
-/// The promises about one thing of which several sites have shares: they add up to what its clients were told, they are as the weights say, all other
-/// changes reach all of them, and no other site has any of it.
+/// The promises about one thing of which several sites have shares: they add up to what its clients were told, they are as the weights say,
+/// all other changes reach all of them, and no other site has any of it.
 /// </summary>
 /// <param name="herd">Its name.</param>
 /// <param name="sites">Its sites, in the order of the scope.</param>
@@ -61,14 +61,19 @@ public sealed class HerdJudge(string herd, IEnumerable<string> sites, bool isDiv
     public IEnumerable<string> Sites => _weights[0].Select(one => one.Site);
 
     /// <summary>Whether it is there as far as its client can know.</summary>
-    public bool IsThere => _deeds.LastOrDefault(deed => deed is { Act: HerdAct.Make, Told: Told.Accepted } or { Act: HerdAct.Remove, Told: not Told.Refused }) is { Act: HerdAct.Make };
+    public bool IsThere =>
+        _deeds.LastOrDefault(deed => deed is { Act: HerdAct.Make, Told: Told.Accepted } or { Act: HerdAct.Remove, Told: not Told.Refused })
+        is { Act: HerdAct.Make };
 
-    private HerdDeed? LastMadeOrRemoved => _deeds.LastOrDefault(deed => deed is { Act: HerdAct.Make or HerdAct.Remove, Told: Told.Accepted });
+    private HerdDeed? LastMadeOrRemoved =>
+        _deeds.LastOrDefault(deed => deed is { Act: HerdAct.Make or HerdAct.Remove, Told: Told.Accepted });
 
     /// <summary>A client asks for something.</summary>
     public void OnAsked(HerdDeed deed) => _deeds.Add(deed);
 
-    /// <summary>A client is told what became of it. What is made anew is as at first, also where nobody was told: else there is none.</summary>
+    /// <summary>
+    /// A client is told what became of it. What is made anew is as at first, also where nobody was told: else there is none.
+    /// </summary>
     public void OnTold(HerdDeed deed, Told told)
     {
         var isAnew = LastMadeOrRemoved is { Act: HerdAct.Remove };
@@ -116,7 +121,8 @@ public sealed class HerdJudge(string herd, IEnumerable<string> sites, bool isDiv
     public IEnumerable<Violation> Judge(IReadOnlyCollection<HerdShare> shares, IReadOnlySet<string> lost)
     {
         string[] sites = [.. Sites.Where(site => !lost.Contains(site))];
-        var told = $"{herd} is {(shares.Count == 0 ? "nowhere" : string.Join(", ", shares.Select(one => $"{one.Heads} ({one.Mark}) at {one.Site}")))}";
+        var told = $"{herd} is "
+            + (shares.Count == 0 ? "nowhere" : string.Join(", ", shares.Select(one => $"{one.Heads} ({one.Mark}) at {one.Site}")));
         if (shares.Select(one => one.Site).Except(sites).Where(site => !IsMoving(site)).ToArray() is { Length: > 0 } others)
             yield return new Violation("nothing outside the scope", $"{told}; {string.Join(" and ", others)} should have nothing of it");
         if (shares.Count == 0)
@@ -134,10 +140,14 @@ public sealed class HerdJudge(string herd, IEnumerable<string> sites, bool isDiv
             yield return new Violation("a change reaches all shares", $"{told}; {string.Join(" or ", marks)} was the last to mark it");
 
         var totals = Possible(deed => deed.Counts).Select(deed => deed.Heads).Distinct().ToArray();
-        if (isDivided ? !totals.Contains(shares.Sum(one => one.Heads)) : shares.Any(one => one.Heads != shares.First().Heads) || !totals.Contains(shares.First().Heads))
-            yield return new Violation(isDivided ? "shares add up" : "all have the same", $"{told}; there should be {string.Join(" or ", totals)}");
+        if (isDivided
+            ? !totals.Contains(shares.Sum(one => one.Heads))
+            : shares.Any(one => one.Heads != shares.First().Heads) || !totals.Contains(shares.First().Heads))
+            yield return new Violation(
+                isDivided ? "shares add up" : "all have the same", $"{told}; there should be {string.Join(" or ", totals)}");
         else if (isDivided && !_weights.Any(weights => Fit(For(weights, sites), shares, isOrdered: !_hasMoved)) && !IsMoving(_moving))
-            yield return new Violation("weights hold", $"{told}; the weights are {string.Join(", ", For(_weights[0], sites).Select(one => $"{one.Site}={one.Weight}"))}");
+            yield return new Violation("weights hold",
+                $"{told}; the weights are {string.Join(", ", For(_weights[0], sites).Select(one => $"{one.Site}={one.Weight}"))}");
     }
 
     private bool IsMoving(string? site) => Allowances.Excuse(Allowance.MoveInDoubt, $"{herd} {site}", site is not null && site == _moving);
@@ -156,9 +166,11 @@ public sealed class HerdJudge(string herd, IEnumerable<string> sites, bool isDiv
     }
 
     private static Weighed[] Left(Weighed[] weights, IReadOnlyCollection<string> to) =>
-        [.. weights.Where(one => to.Contains(one.Site)), .. to.Where(site => weights.All(one => one.Site != site)).Select(site => new Weighed(site, 1))];
+        [.. weights.Where(one => to.Contains(one.Site)),
+            .. to.Where(site => weights.All(one => one.Site != site)).Select(site => new Weighed(site, 1))];
 
-    // As even as it goes: nobody has a round more than the others, and of equals the first have one more; who they are when sites have come and gone, nobody is told.
+    // As even as it goes: nobody has a round more than the others, and of equals the first have one more; who they are when sites have come
+    // and gone, nobody is told.
     private static bool Fit(Weighed[] weights, IReadOnlyCollection<HerdShare> shares, bool isOrdered)
     {
         var heads = weights.Select(one => shares.FirstOrDefault(share => share.Site == one.Site)?.Heads ?? 0).ToArray();
@@ -168,7 +180,9 @@ public sealed class HerdJudge(string herd, IEnumerable<string> sites, bool isDiv
             if (heads[i] < rounds * weights[i].Weight || heads[i] > (rounds + 1) * weights[i].Weight) return false;
             for (var later = i + 1; later < weights.Length; later++)
             {
-                if (weights[later].Weight == weights[i].Weight && (isOrdered ? heads[i] - heads[later] : Math.Abs(heads[i] - heads[later])) is not (0 or 1)) return false;
+                if (weights[later].Weight == weights[i].Weight
+                    && (isOrdered ? heads[i] - heads[later] : Math.Abs(heads[i] - heads[later])) is not (0 or 1))
+                    return false;
             }
         }
 

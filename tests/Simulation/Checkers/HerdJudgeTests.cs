@@ -11,7 +11,8 @@ public sealed class HerdJudgeTests
     private string[] Broken(string shares, string mark = "h1", HerdJudge? judge = null, params string[] lost) =>
         [.. (judge ?? _judge).Judge([.. Shares(shares, mark)], lost.Length > 0 ? lost.ToHashSet() : None).Select(one => one.Promise)];
 
-    private static IEnumerable<HerdShare> Shares(string text, string mark) => text.Split(", ", StringSplitOptions.RemoveEmptyEntries).Select(one => one.Split(" at "))
+    private static IEnumerable<HerdShare> Shares(string text, string mark) => text.Split(", ", StringSplitOptions.RemoveEmptyEntries)
+        .Select(one => one.Split(" at "))
         .Select(one => new HerdShare(one[1], long.Parse(one[0], System.Globalization.CultureInfo.InvariantCulture), mark));
 
     private void Ask(HerdAct act, long heads, Told told, HerdJudge? judge = null, string id = "h1")
@@ -98,7 +99,8 @@ public sealed class HerdJudgeTests
         Ask(HerdAct.Mark, 0, Told.Accepted, id: "h2");
         Assert.Empty(Broken("1 at A, 1 at B", "h2"));
         Assert.Equal(["a change reaches all shares"], Broken("1 at A, 1 at B"));
-        Assert.Equal(["a change reaches all shares"], _judge.Judge([new HerdShare("A", 1, "h2"), new HerdShare("B", 1, "h1")], None).Select(one => one.Promise));
+        Assert.Equal(["a change reaches all shares"],
+            _judge.Judge([new HerdShare("A", 1, "h2"), new HerdShare("B", 1, "h1")], None).Select(one => one.Promise));
     }
 
     [Fact]

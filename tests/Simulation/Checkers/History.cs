@@ -165,7 +165,9 @@ public sealed class History
         if (_asked[operation].Told == Told.Nothing) _asked[operation] = _asked[operation] with { Told = told, ToldAt = at };
     });
 
-    /// <summary>A client was told what is true when one of some operations was carried out: that what it removes is gone, or what it makes is there.</summary>
+    /// <summary>
+    /// A client was told what is true when one of some operations was carried out: that what it removes is gone, or what it makes is there.
+    /// </summary>
     public long OnOneOf(string operation, IEnumerable<string> operations) => Note(_ => _oneOf.Add(new OneOf(operation, [.. operations])));
 
     /// <summary>It is known by now for which sites an operation counts, other than its client had said.</summary>
@@ -179,7 +181,8 @@ public sealed class History
     }
 
     /// <summary>A person has taken back a copy, since nobody could tell whether it was made: it is made again.</summary>
-    public long OnUndoneCopy(string site, string replicant) => Note(_ => _copied.RemoveAll(one => one.Site == site && one.Replicant == replicant));
+    public long OnUndoneCopy(string site, string replicant) =>
+        Note(_ => _copied.RemoveAll(one => one.Site == site && one.Replicant == replicant));
 
     /// <summary>A service carried an operation out.</summary>
     public long OnApplied(string site, string replicant, string operation) => Note(at =>
@@ -189,7 +192,9 @@ public sealed class History
         sites.Add(site);
     });
 
-    /// <summary>A person has taken back what an operation did at a site, since nobody could tell whether it had: it is tried again.</summary>
+    /// <summary>
+    /// A person has taken back what an operation did at a site, since nobody could tell whether it had: it is tried again.
+    /// </summary>
     public long OnUndone(string site, string operation) => Note(_ =>
     {
         _applied.RemoveAll(one => one.Site == site && one.Operation == operation);
@@ -204,5 +209,6 @@ public sealed class History
     public long OnSeen(string site, string replicant, string operation) => Note(at => _seen.Add(new Seen(at, site, replicant, operation)));
 
     /// <summary>Everything has come to rest: what a site holds.</summary>
-    public long OnRest(string site, string replicant, string? state, int pending = 0) => Note(_ => _atRest.Add(new AtRest(site, replicant, state, pending)));
+    public long OnRest(string site, string replicant, string? state, int pending = 0) =>
+        Note(_ => _atRest.Add(new AtRest(site, replicant, state, pending)));
 }

@@ -14,7 +14,9 @@ public sealed record Presence(string Site, string Name, long From, long Until);
 /// <param name="AskedAt">When it was asked for.</param>
 /// <param name="EndedAt">When its last page was there.</param>
 /// <param name="IsWhole">Whether the client has come to its end.</param>
-public sealed record JoinedList(IReadOnlyList<string> Names, IReadOnlyCollection<string> Scope, IReadOnlyCollection<string> Missing, long AskedAt, long EndedAt, bool IsWhole)
+public sealed record JoinedList(
+    IReadOnlyList<string> Names, IReadOnlyCollection<string> Scope, IReadOnlyCollection<string> Missing, long AskedAt,
+    long EndedAt, bool IsWhole)
 {
     /// <summary>What came to a site or left one meanwhile, or just before, so that the sites do not know of each other's yet.</summary>
     public IReadOnlySet<string> Moving { get; init; } = new HashSet<string>();
@@ -38,15 +40,22 @@ public static class ListJudge
                 yield return new Violation("a list has nothing twice", $"{name} stands {times} times in the list of {Text(list)}");
         }
 
-        foreach (var other in list.Names.Except(possible.Select(one => one.Name))) yield return new Violation("a list has nothing from outside its scope", $"{other} stands in the list of {Text(list)}, which do not have it");
+        foreach (var other in list.Names.Except(possible.Select(one => one.Name)))
+            yield return new Violation(
+                "a list has nothing from outside its scope", $"{other} stands in the list of {Text(list)}, which do not have it");
         if (!list.IsWhole) yield break;
 
-        foreach (var lacking in possible.Where(one => !list.Missing.Contains(one.Site) && one.From < list.AskedAt && one.Until > list.EndedAt).GroupBy(one => one.Name).Where(one => !list.Names.Contains(one.Key) && !IsMoving(list, one.Key)))
-            yield return new Violation("a list lacks nothing", $"{lacking.Key} is at {string.Join(" and ", lacking.Select(one => one.Site))}, and does not stand in the list of {Text(list)}");
+        foreach (var lacking in possible.Where(
+            one => !list.Missing.Contains(one.Site) && one.From < list.AskedAt && one.Until > list.EndedAt)
+            .GroupBy(one => one.Name).Where(one => !list.Names.Contains(one.Key) && !IsMoving(list, one.Key)))
+            yield return new Violation("a list lacks nothing",
+                $"{lacking.Key} is at {string.Join(" and ", lacking.Select(one => one.Site))}, "
+                    + $"and does not stand in the list of {Text(list)}");
     }
 
     private static bool IsMoving(JoinedList list, string name) =>
         list.Allowances.Excuse(Allowance.ListedWhileMoving, $"{name} {list.AskedAt}", list.Moving.Contains(name));
 
-    private static string Text(JoinedList list) => string.Join(" % ", list.Scope) + (list.Missing.Count > 0 ? $" without {string.Join(", ", list.Missing)}" : "");
+    private static string Text(JoinedList list) =>
+        string.Join(" % ", list.Scope) + (list.Missing.Count > 0 ? $" without {string.Join(", ", list.Missing)}" : "");
 }

@@ -5,12 +5,17 @@ public sealed class ListJudgeTests
 {
     private static readonly Presence[] There =
     [
-        new("A", "one", 0, long.MaxValue), new("B", "one", 0, long.MaxValue), new("A", "two", 0, long.MaxValue), new("B", "three", 0, long.MaxValue), new("C", "other", 0, long.MaxValue),
+        new("A", "one", 0, long.MaxValue), new("B", "one", 0, long.MaxValue), new("A", "two", 0, long.MaxValue),
+        new("B", "three", 0, long.MaxValue), new("C", "other", 0, long.MaxValue),
         new("A", "came", 15, long.MaxValue), new("B", "went", 0, 15), new("A", "was", 0, 5), new("A", "comes", 25, long.MaxValue),
     ];
 
     private static string[] Broken(string names, string missing = "", bool isWhole = true) =>
-        [.. ListJudge.Judge(new JoinedList(names.Split(' '), ["A", "B"], missing.Split(' ', StringSplitOptions.RemoveEmptyEntries), 10, 20, isWhole), There).Select(one => one.Promise)];
+        [
+            .. ListJudge.Judge(
+                new JoinedList(names.Split(' '), ["A", "B"], missing.Split(' ', StringSplitOptions.RemoveEmptyEntries), 10, 20, isWhole),
+                There).Select(one => one.Promise),
+        ];
 
     [Theory]
     [InlineData("one two three")]
@@ -24,7 +29,8 @@ public sealed class ListJudgeTests
     public void What_comes_to_a_site_or_leaves_one_meanwhile_may_stand_twice_or_be_missing()
     {
         var moving = new HashSet<string> { "one" };
-        Assert.Empty(ListJudge.Judge(new JoinedList(["one", "one", "two", "three"], ["A", "B"], [], 10, 20, true) { Moving = moving }, There));
+        Assert.Empty(
+            ListJudge.Judge(new JoinedList(["one", "one", "two", "three"], ["A", "B"], [], 10, 20, true) { Moving = moving }, There));
         Assert.Empty(ListJudge.Judge(new JoinedList(["two", "three"], ["A", "B"], [], 10, 20, true) { Moving = moving }, There));
         Assert.Equal(2, ListJudge.Judge(new JoinedList(["two", "two"], ["A", "B"], [], 10, 20, true) { Moving = moving }, There).Count());
     }
@@ -43,7 +49,8 @@ public sealed class ListJudgeTests
     [InlineData("one two three was")]
     [InlineData("one two three comes")]
     [InlineData("one two three never")]
-    public void What_the_sites_do_not_have_is_found(string names) => Assert.Equal(["a list has nothing from outside its scope"], Broken(names));
+    public void What_the_sites_do_not_have_is_found(string names) =>
+        Assert.Equal(["a list has nothing from outside its scope"], Broken(names));
 
     [Fact]
     public void What_a_site_has_and_the_list_lacks_is_found_unless_that_site_is_missing()

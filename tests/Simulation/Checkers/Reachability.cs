@@ -37,10 +37,13 @@ public sealed class Reachability
         && !Still(from).Any(one => one.From < at && at < one.Until));
 
     /// <summary>Whether it could all the time.</summary>
-    public bool CouldAlways(string from, string to, long since, long until) => Of(_up, from).IsAlways(since, until) && Moments(from, to, since, until).All(at =>
-        !Of(_cut, (from, to)).At(at) && !Still(from).Any(one => one.From <= at && at < one.Until));
+    public bool CouldAlways(string from, string to, long since, long until) =>
+        Of(_up, from).IsAlways(since, until) && Moments(from, to, since, until).All(at =>
+            !Of(_cut, (from, to)).At(at) && !Still(from).Any(one => one.From <= at && at < one.Until));
 
-    /// <summary>When a site began to stand still that does so, or has just ceased to, at a time; the time itself when it does not.</summary>
+    /// <summary>
+    /// When a site began to stand still that does so, or has just ceased to, at a time; the time itself when it does not.
+    /// </summary>
     /// <param name="site">The site.</param>
     /// <param name="at">The time.</param>
     /// <param name="just">For how long after it ceased that counts.</param>
@@ -59,7 +62,8 @@ public sealed class Reachability
 
     // All that is true stays so from one of these moments to the next.
     private IEnumerable<long> Moments(string from, string to, long since, long until) =>
-        Of(_up, from).Changes.Concat(Of(_cut, (from, to)).Changes).Concat(Still(from).SelectMany(one => new[] { one.From, one.Until })).Where(at => at > since && at <= until).Prepend(since);
+        Of(_up, from).Changes.Concat(Of(_cut, (from, to)).Changes).Concat(Still(from).SelectMany(one => new[] { one.From, one.Until }))
+            .Where(at => at > since && at <= until).Prepend(since);
 
     private static Timeline Of<T>(Dictionary<T, Timeline> all, T key) where T : notnull
     {

@@ -65,9 +65,11 @@ public sealed partial class ReplicationJudge(IReplicationTruth truth)
 
     private IEnumerable<string> JudgeGroup(string here, JsonElement told, JsonElement operations)
     {
-        var (last, committed, applied) = (told.GetProperty("lastIndex").GetInt64(), told.GetProperty("commitIndex").GetInt64(), told.GetProperty("appliedIndex").GetInt64());
+        var (last, committed, applied) = (told.GetProperty("lastIndex").GetInt64(), told.GetProperty("commitIndex").GetInt64(),
+            told.GetProperty("appliedIndex").GetInt64());
         var group = TextOf(told, "id");
-        if (committed > last || applied > committed) yield return $"{here} tells that group {group} has {last} entries, of which {committed} are committed and {applied} applied";
+        if (committed > last || applied > committed)
+            yield return $"{here} tells that group {group} has {last} entries, of which {committed} are committed and {applied} applied";
 
         // What is told as applied has been: it tells of entries that it was given, or need not be given any more.
         if (truth.LogOf(group) is { } log && truth.TakenAt(here, group) is var taken && log.IsGivenBetween(taken, applied))
@@ -76,9 +78,11 @@ public sealed partial class ReplicationJudge(IReplicationTruth truth)
         var (open, diverged) = (told.GetProperty("openOperations").GetInt32(), told.GetProperty("divergedOperations").GetInt32());
         var listed = operations.EnumerateArray().Where(one => !IsMove(one) && TextOf(one, "group") == group).ToArray();
         var (openListed, divergedListed) = (
-            listed.Count(one => !one.GetProperty("finished").GetBoolean() || one.GetProperty("diverged").GetBoolean()), listed.Count(one => one.GetProperty("diverged").GetBoolean()));
+            listed.Count(one => !one.GetProperty("finished").GetBoolean() || one.GetProperty("diverged").GetBoolean()),
+            listed.Count(one => one.GetProperty("diverged").GetBoolean()));
         if ((open, diverged) != (openListed, divergedListed))
-            yield return $"{here} tells that {open} operations of group {group} are open and {diverged} have diverged, and lists {openListed} and {divergedListed}";
+            yield return $"{here} tells that {open} operations of group {group} are open and {diverged} have diverged, "
+                + $"and lists {openListed} and {divergedListed}";
     }
 
     private IEnumerable<string> JudgeReplicant(string here, JsonElement told, JsonElement operations)
@@ -95,17 +99,20 @@ public sealed partial class ReplicationJudge(IReplicationTruth truth)
             keys.Add(truth.KeyGiven(replica.Name, collection, id) ?? "nothing");
         }
 
-        if (keys.Count > 1 || keys.Contains("nothing")) yield return $"{here} tells of {path} as {string.Join(", ", ids)}, which is {string.Join(" and ", keys)}";
+        if (keys.Count > 1 || keys.Contains("nothing"))
+            yield return $"{here} tells of {path} as {string.Join(", ", ids)}, which is {string.Join(" and ", keys)}";
 
         string[] at = [.. replicas.Select(one => one.Name).Order(StringComparer.Ordinal)];
         if (!truth.SitesMayChange && keys.Count == 1 && truth.History.FirstSitesOf(keys.Min!) is { } asked && !asked.SetEquals(at))
-            yield return $"{here} tells that {path} is at {string.Join(" & ", at)}, and {keys.Min} was asked for at {string.Join(" & ", asked.Order(StringComparer.Ordinal))}";
+            yield return $"{here} tells that {path} is at {string.Join(" & ", at)}, and {keys.Min} was asked for at "
+                + $"{string.Join(" & ", asked.Order(StringComparer.Ordinal))}";
 
         // With &~, a request is a change only once its own site's service has executed it.
         var merges = told.TryGetProperty("operator", out var replication) && replication.GetString() == "&~";
 
         // Those of the group that has it; another one that it has left, or comes to, is of other sites.
-        var waiting = operations.EnumerateArray().Where(one => !IsMove(one) && TextOf(one, "replicant") == path && StepsOf(one).Select(step => step.Site).Order(StringComparer.Ordinal).SequenceEqual(at))
+        var waiting = operations.EnumerateArray().Where(one => !IsMove(one) && TextOf(one, "replicant") == path
+            && StepsOf(one).Select(step => step.Site).Order(StringComparer.Ordinal).SequenceEqual(at))
             .Where(one => !merges || TextOf(one, "decision") != "none")
             .SelectMany(StepsOf).Where(one => IsWaiting(one.Step)).CountBy(one => one.Site).ToDictionary();
         foreach (var replica in replicas)
@@ -113,7 +120,8 @@ public sealed partial class ReplicationJudge(IReplicationTruth truth)
             var (pending, listed) = (replica.Value.GetProperty("pendingOperations").GetInt32(), waiting.GetValueOrDefault(replica.Name));
             if (merges && Math.Min(pending, listed) >= MergeCountedMax) continue;
             if (Allowances.Excuse(Allowance.PendingWithoutRequest, $"{path} {replica.Name}", merges && pending > listed)) continue;
-            if (pending != listed) yield return $"{here} tells that {pending} operations on {path} are pending at {replica.Name}, and lists {listed}";
+            if (pending != listed)
+                yield return $"{here} tells that {pending} operations on {path} are pending at {replica.Name}, and lists {listed}";
         }
     }
 }

@@ -167,7 +167,8 @@ public sealed partial class ReplicationJudgeTests
     [InlineData(true, "finished", "accepted", "A=applied", "B=pending")]
     [InlineData(true, "finished", "accepted", "A=applied", "B=in-doubt")]
     [InlineData(true, "finished", "none", "A=removed", "B=removed")]
-    public void An_operation_that_is_told_as_finished_or_not_against_its_steps_is_found(bool isFinished, string word, string decision, string a, string b)
+    public void An_operation_that_is_told_as_finished_or_not_against_its_steps_is_found(
+        bool isFinished, string word, string decision, string a, string b)
     {
         Operation(decision, a, b)["id"] = "1";
         AssertTrue();
@@ -210,7 +211,8 @@ public sealed partial class ReplicationJudgeTests
 
     // ---- answers ----------------------------------------------------------------------------------------------------
 
-    private string[] Answer(string? replicas, string mayBeDoneAt = "") => [.. new ReplicationJudge(this).JudgeAnswer("op", replicas, site => site == mayBeDoneAt)];
+    private string[] Answer(string? replicas, string mayBeDoneAt = "") =>
+        [.. new ReplicationJudge(this).JudgeAnswer("op", replicas, site => site == mayBeDoneAt)];
 
     [Fact]
     public void An_answer_that_tells_the_truth_is_none_to_refute()
@@ -218,7 +220,8 @@ public sealed partial class ReplicationJudgeTests
         Ask("A");
         Assert.Empty(Answer(null));
         Assert.Empty(Answer("A=applied"));
-        foreach (var step in new[] { "pending", "in-doubt", "failed", "refused", "skipped", "removed", "moved" }) Assert.Empty(Answer($"A=applied; B={step}"));
+        foreach (var step in new[] { "pending", "in-doubt", "failed", "refused", "skipped", "removed", "moved" })
+            Assert.Empty(Answer($"A=applied; B={step}"));
         Assert.Empty(Answer("A=pending; B=pending"));
         Assert.Empty(Answer("A=moved; B=moved"));
     }
@@ -313,6 +316,7 @@ public sealed partial class ReplicationJudgeTests
     {
         var move = Operation("accepted", "A=staying", "B=leaving");
         (move["id"], move["kind"], move["finished"], move["request"]) = ("1", "move", false, $"move {Path} to A");
-        Assert.Equal(["A tells that move /v1/numbers/17 to A (1) is not finished (accepted; A=staying; B=leaving), and all is at rest"], AtRest());
+        Assert.Equal(
+            ["A tells that move /v1/numbers/17 to A (1) is not finished (accepted; A=staying; B=leaving), and all is at rest"], AtRest());
     }
 }

@@ -26,11 +26,13 @@ public sealed partial class ReplicationJudgeTests : IReplicationTruth
 
     LogHistory? IReplicationTruth.LogOf(string group) => group == "g" ? _log : null;
 
-    long IReplicationTruth.TakenAt(string site, string group) => site == "A" ? _taken : throw new InvalidOperationException($"{site} tells nothing");
+    long IReplicationTruth.TakenAt(string site, string group) =>
+        site == "A" ? _taken : throw new InvalidOperationException($"{site} tells nothing");
 
     string? IReplicationTruth.OperationNamed(string id) => id.StartsWith("op", StringComparison.Ordinal) ? id : null;
 
-    string? IReplicationTruth.KeyGiven(string site, string collection, string id) => collection == "/v1/numbers" ? _given.GetValueOrDefault((site, id)) : null;
+    string? IReplicationTruth.KeyGiven(string site, string collection, string id) =>
+        collection == "/v1/numbers" ? _given.GetValueOrDefault((site, id)) : null;
 
     private void Group(long last, long committed, long applied, int open = 0, int diverged = 0, string id = "g") => _groups.Add(new()
     {
@@ -85,7 +87,8 @@ public sealed partial class ReplicationJudgeTests : IReplicationTruth
 
     private string[] Lies(Func<ReplicationJudge, ToldReplication, IEnumerable<string>> judge)
     {
-        var lists = new[] { _groups, _replicants, _operations }.Select(one => JsonDocument.Parse($"[{string.Join(',', one.Select(told => told.ToJsonString()))}]").RootElement).ToArray();
+        var lists = new[] { _groups, _replicants, _operations }
+            .Select(one => JsonDocument.Parse($"[{string.Join(',', one.Select(told => told.ToJsonString()))}]").RootElement).ToArray();
         foreach (var list in new[] { _groups, _replicants, _operations }) list.Clear();
         return [.. judge(new ReplicationJudge(this), new ToldReplication("A", lists[0], lists[1], lists[2]))];
     }

@@ -31,7 +31,9 @@ public static class RestJudge
     public static bool IsAtRest(IReadOnlyCollection<GroupProgress> group) =>
         group.Select(one => one.Last).Distinct().Count() == 1 && group.All(one => one.Applied == one.Last && one is { Open: 0, Moving: 0 });
 
-    /// <summary>What is wrong with what a site's table says of a replicant, null for nothing: where it is, there is a thing, the same as everywhere.</summary>
+    /// <summary>
+    /// What is wrong with what a site's table says of a replicant, null for nothing: where it is, there is a thing, the same as everywhere.
+    /// </summary>
     /// <param name="site">The site.</param>
     /// <param name="replicant">The replicant, as it is known there.</param>
     /// <param name="ids">Its ids.</param>
@@ -40,6 +42,7 @@ public static class RestJudge
         var things = new SortedSet<string>(ids.Where(id => !id.IsLost).Select(id => id.Thing ?? "nothing"), StringComparer.Ordinal);
         return things.Count == 1 && !things.Contains("nothing")
             ? null
-            : $"{site} knows {replicant} as {string.Join(", ", ids.Select(one => $"{one.LocalId} at {one.Site}"))}, which is {string.Join(" and ", things)}";
+            : $"{site} knows {replicant} as {string.Join(", ", ids.Select(one => $"{one.LocalId} at {one.Site}"))}, "
+                + $"which is {string.Join(" and ", things)}";
     }
 }

@@ -4,7 +4,9 @@ using System.Text.Json;
 namespace Cheops.Tests.Simulation.Checkers;
 
 /// <summary>What agents promise of the sites that they tell of. Times are ticks of 100 ns.</summary>
-/// <param name="SilentMax">Up to when a site is told as up after its last heartbeat, and how old one's own may be that it says it has heard.</param>
+/// <param name="SilentMax">
+/// Up to when a site is told as up after its last heartbeat, and how old one's own may be that it says it has heard.
+/// </param>
 /// <param name="DelayMax">How long a message is on its way at most, and is waited for by what has become due.</param>
 /// <param name="MetMax">After so long without any fault, sites know of each other.</param>
 /// <param name="LosesNothing">Whether every message arrives where nothing is cut: else a site may have heard nothing for long.</param>
@@ -36,8 +38,10 @@ public sealed class SitesJudge(IReadOnlyCollection<string> sites, Reachability r
         var all = told.EnumerateArray().ToArray();
         var own = all.Where(one => one.GetProperty("self").GetBoolean()).Select(NameOf).ToArray();
         var names = all.Select(NameOf).Order(StringComparer.Ordinal).ToArray();
-        if (own is not [var self] || self != here) yield return $"{here} tells that it is {(own.Length == 0 ? "no site" : string.Join(" and ", own))}";
-        if (!names.SequenceEqual(sites.Order(StringComparer.Ordinal))) yield return $"{here} tells of the sites {string.Join(", ", names)}, and there are {string.Join(", ", sites)}";
+        if (own is not [var self] || self != here)
+            yield return $"{here} tells that it is {(own.Length == 0 ? "no site" : string.Join(" and ", own))}";
+        if (!names.SequenceEqual(sites.Order(StringComparer.Ordinal)))
+            yield return $"{here} tells of the sites {string.Join(", ", names)}, and there are {string.Join(", ", sites)}";
         foreach (var other in all.Where(one => !one.GetProperty("self").GetBoolean() && sites.Contains(NameOf(one))))
         {
             foreach (var lie in JudgeOther(here, now, other)) yield return lie;
@@ -53,25 +57,34 @@ public sealed class SitesJudge(IReadOnlyCollection<string> sites, Reachability r
         var isUp = state is "up" or "draining";
         if (heard < 0 || measured < 0)
         {
-            yield return Print($"{here} tells that {there} is {state}, and of something that is {-Math.Min(heard ?? 0, measured ?? 0):0.000} s ahead");
+            yield return Print(
+                $"{here} tells that {there} is {state}, and of something that is {-Math.Min(heard ?? 0, measured ?? 0):0.000} s ahead");
             yield break;
         }
 
         // Whoever stands still hears it later.
         if (heard is { } ago && !CouldBeHeard(here, there, now, ago))
             yield return Print($"{here} tells that {there} is {state}, heard {ago:0.000} s ago, when it could not send to it");
-        if (isUp && (heard is null || heard * Second > promise.SilentMax)) yield return Print($"{here} tells that {there} is {state}, and has not heard it for {heard ?? -1:0.000} s");
-        if (isUp && !reachability.Could(here, there, EchoedSince(here, now), now)) yield return $"{here} tells that {there} is {state}, and could send nothing to it for long";
-        if (!isUp && promise.LosesNothing && IsFaultless(here, there, now)) yield return $"{here} tells that {there} is {state}, although nothing was wrong for {promise.MetMax / Second} s";
+        if (isUp && (heard is null || heard * Second > promise.SilentMax))
+            yield return Print($"{here} tells that {there} is {state}, and has not heard it for {heard ?? -1:0.000} s");
+        if (isUp && !reachability.Could(here, there, EchoedSince(here, now), now))
+            yield return $"{here} tells that {there} is {state}, and could send nothing to it for long";
+        if (!isUp && promise.LosesNothing && IsFaultless(here, there, now))
+            yield return $"{here} tells that {there} is {state}, although nothing was wrong for {promise.MetMax / Second} s";
 
         // It is measured by what is heard.
         if (measured is not { } since) yield break;
-        if (!CouldBeHeard(here, there, now, since)) yield return Print($"{here} tells of a round trip to {there} {since:0.000} s ago, when it could not send to it");
-        if (heard is null || since * Second < (heard * Second) - RoundingMax) yield return Print($"{here} tells of a round trip to {there} {since:0.000} s ago, and has not heard it since {heard ?? -1:0.000} s");
-        if (told.GetProperty("roundTripMs").GetDouble() is < 0 and var ms) yield return Print($"{here} tells of a round trip to {there} of {ms} ms");
+        if (!CouldBeHeard(here, there, now, since))
+            yield return Print($"{here} tells of a round trip to {there} {since:0.000} s ago, when it could not send to it");
+        if (heard is null || since * Second < (heard * Second) - RoundingMax)
+            yield return Print(
+                $"{here} tells of a round trip to {there} {since:0.000} s ago, and has not heard it since {heard ?? -1:0.000} s");
+        if (told.GetProperty("roundTripMs").GetDouble() is < 0 and var ms)
+            yield return Print($"{here} tells of a round trip to {there} of {ms} ms");
     }
 
-    private static double? AgeIn(JsonElement told, string name) => told.TryGetProperty(name, out var age) && age.ValueKind == JsonValueKind.Number ? age.GetDouble() : null;
+    private static double? AgeIn(JsonElement told, string name) =>
+        told.TryGetProperty(name, out var age) && age.ValueKind == JsonValueKind.Number ? age.GetDouble() : null;
 
     private static string Print(FormattableString text) => text.ToString(CultureInfo.InvariantCulture);
 
@@ -91,5 +104,6 @@ public sealed class SitesJudge(IReadOnlyCollection<string> sites, Reachability r
     }
 
     private bool IsFaultless(string here, string there, long now) =>
-        now > promise.MetMax && reachability.CouldAlways(here, there, now - promise.MetMax, now) && reachability.CouldAlways(there, here, now - promise.MetMax, now);
+        now > promise.MetMax && reachability.CouldAlways(here, there, now - promise.MetMax, now)
+        && reachability.CouldAlways(there, here, now - promise.MetMax, now);
 }

@@ -6,7 +6,8 @@ namespace Cheops.Tests.Simulation.Checkers;
 /// <summary>What A tells of B, true up to the edge of what is promised, and each way to lie.</summary>
 public sealed class SitesJudgeTests
 {
-    private static readonly SitesPromise Promise = new(SilentMax: Seconds(4), DelayMax: Seconds(0.05), MetMax: Seconds(10), LosesNothing: true);
+    private static readonly SitesPromise Promise = new(
+        SilentMax: Seconds(4), DelayMax: Seconds(0.05), MetMax: Seconds(10), LosesNothing: true);
 
     private readonly Reachability _reachability = new();
 
@@ -19,7 +20,8 @@ public sealed class SitesJudgeTests
 
     private static JsonObject Self(string name = "A") => new() { ["name"] = name, ["self"] = true, ["state"] = "up" };
 
-    private static JsonObject Other(string state = "up", double? heard = 0.5) => new() { ["name"] = "B", ["self"] = false, ["state"] = state, ["heardSecondsAgo"] = heard };
+    private static JsonObject Other(string state = "up", double? heard = 0.5) =>
+        new() { ["name"] = "B", ["self"] = false, ["state"] = state, ["heardSecondsAgo"] = heard };
 
     private static JsonObject Measured(double? ago, double ms = 1, double? heard = 0.5)
     {
@@ -151,7 +153,8 @@ public sealed class SitesJudgeTests
     {
         AssertTrue(30, Measured(0.498));
         AssertLie("A tells of a round trip to B 0.497 s ago, and has not heard it since 0.500 s", 30, Measured(0.497));
-        Assert.Contains("A tells of a round trip to B 0.497 s ago, and has not heard it since -1.000 s", Lies(30, Promise, Self(), Measured(0.497, heard: null)));
+        Assert.Contains("A tells of a round trip to B 0.497 s ago, and has not heard it since -1.000 s",
+            Lies(30, Promise, Self(), Measured(0.497, heard: null)));
     }
 
     [Fact]

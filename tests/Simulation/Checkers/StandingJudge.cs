@@ -8,7 +8,9 @@ namespace Cheops.Tests.Simulation.Checkers;
 /// <param name="DeletesReplica">Whether a site that it leaves deletes its replica.</param>
 public sealed record MovedThing(ImmutableArray<string> From, ImmutableArray<string> To, bool DeletesReplica);
 
-/// <summary>What is found when all has come to rest in a world in which sites come and go. Things and operations are named as in the history.</summary>
+/// <summary>
+/// What is found when all has come to rest in a world in which sites come and go. Things and operations are named as in the history.
+/// </summary>
 public sealed record Standings
 {
     /// <summary>The sites that are there, in their order.</summary>
@@ -54,11 +56,14 @@ public sealed class StandingJudge(Standings found)
     /// <param name="acceptedBy">The sites of each group that has accepted it.</param>
     /// <param name="own">The site whose own it was, where it was no replica's there; null for none.</param>
     public IEnumerable<string> CountsFor(Asked asked, IReadOnlyList<ImmutableArray<string>> acceptedBy, string? own) =>
-        (acceptedBy.Count > 0 ? acceptedBy[0] : own is not null ? [own] : asked.Sites.AsEnumerable()).Where(site => !found.Lost.Contains(site));
+        (acceptedBy.Count > 0 ? acceptedBy[0] : own is not null ? [own] : asked.Sites.AsEnumerable())
+            .Where(site => !found.Lost.Contains(site));
 
     /// <summary>What is wrong with which groups have accepted an operation; null for nothing.</summary>
     public static Violation? JudgeAccepted(string operation, IReadOnlyList<ImmutableArray<string>> acceptedBy) =>
-        acceptedBy.Count > 1 ? new Violation("exactly once", $"{operation} was accepted by {string.Join(" and by ", acceptedBy.Select(one => Print(one)))}") : null;
+        acceptedBy.Count > 1
+            ? new Violation("exactly once", $"{operation} was accepted by {string.Join(" and by ", acceptedBy.Select(one => Print(one)))}")
+            : null;
 
     /// <summary>The sites that hold a thing, or would, were it not deleted.</summary>
     /// <param name="thing">The thing.</param>
@@ -72,17 +77,21 @@ public sealed class StandingJudge(Standings found)
 
     /// <summary>What is not as it was asked to be.</summary>
     public IEnumerable<Violation> Judge() =>
-        found.Known.SelectMany(one => JudgeKnown(one.Key, one.Value)).Concat(found.Changed.SelectMany(JudgeRemoved)).Concat(found.Told.SelectMany(one => JudgeTold(one.Thing, one.Sites)));
+        found.Known.SelectMany(one => JudgeKnown(one.Key, one.Value)).Concat(found.Changed.SelectMany(JudgeRemoved))
+            .Concat(found.Told.SelectMany(one => JudgeTold(one.Thing, one.Sites)));
 
     private IEnumerable<Violation> JudgeKnown(string thing, SortedDictionary<string, SortedSet<string>> groups)
     {
         const string promise = "at the same sites for all";
-        if (groups.Count > 1) yield return new Violation(promise, $"{thing} is {string.Join(" and ", groups.Select(one => $"at {Print(found.SitesOfGroup[one.Key])} for {string.Join(", ", one.Value)}"))}");
+        if (groups.Count > 1)
+            yield return new Violation(promise, $"{thing} is " + string.Join(" and ", groups.Select(one =>
+                $"at {Print(found.SitesOfGroup[one.Key])} for {string.Join(", ", one.Value)}")));
         foreach (var (group, knowing) in groups)
         {
             var sites = found.SitesOfGroup[group];
             var missing = sites.Where(name => !found.Lost.Contains(name) && !knowing.Contains(name)).ToArray();
-            if (missing.Length > 0) yield return new Violation(promise, $"{thing} is at {Print(sites)}, and {string.Join(", ", missing)} does not know it");
+            if (missing.Length > 0)
+                yield return new Violation(promise, $"{thing} is at {Print(sites)}, and {string.Join(", ", missing)} does not know it");
         }
     }
 
@@ -92,9 +101,12 @@ public sealed class StandingJudge(Standings found)
         const string promise = "removed as asked";
         foreach (var site in found.Sites)
         {
-            if (MovesOf(thing).LastOrDefault(move => move.From.Contains(site) != move.To.Contains(site)) is not { } last || last.To.Contains(site)) continue;
+            if (MovesOf(thing).LastOrDefault(move => move.From.Contains(site) != move.To.Contains(site)) is not { } last
+                || last.To.Contains(site))
+                continue;
             var isThere = found.Held.Contains((site, thing));
-            if (last.DeletesReplica && isThere) yield return new Violation(promise, $"{site} was to delete its replica of {thing}, and has it still");
+            if (last.DeletesReplica && isThere)
+                yield return new Violation(promise, $"{site} was to delete its replica of {thing}, and has it still");
             if (!last.DeletesReplica && !isThere && found.EndsDeleted.TryGetValue((site, thing), out var isDeleted) && !isDeleted)
                 yield return new Violation(promise, $"{site} was to keep its replica of {thing}, and has it no more");
         }

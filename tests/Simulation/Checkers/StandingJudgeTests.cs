@@ -131,7 +131,8 @@ public sealed class StandingJudgeTests
     {
         Assert.Null(StandingJudge.JudgeAccepted("op", []));
         Assert.Null(StandingJudge.JudgeAccepted("op", [["A", "B"]]));
-        Assert.Equal(new Violation("exactly once", "op was accepted by A & B and by A & C"), StandingJudge.JudgeAccepted("op", [["A", "B"], ["A", "C"]]));
+        Assert.Equal(new Violation("exactly once", "op was accepted by A & B and by A & C"),
+            StandingJudge.JudgeAccepted("op", [["A", "B"], ["A", "C"]]));
     }
 
     [Fact]

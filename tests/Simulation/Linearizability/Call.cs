@@ -6,7 +6,9 @@ namespace Cheops.Tests.Simulation.Linearizability;
 /// <param name="Input">What was asked.</param>
 /// <param name="Begun">When the call began.</param>
 /// <param name="Output">What was answered; meaningless when nothing was.</param>
-/// <param name="Ended">When it was answered; <see cref="long.MaxValue"/> when never: it may have taken effect at any time, or not at all.</param>
+/// <param name="Ended">
+/// When it was answered; <see cref="long.MaxValue"/> when never: it may have taken effect at any time, or not at all.
+/// </param>
 public sealed record Call<TInput, TOutput>(TInput Input, long Begun, TOutput Output, long Ended)
 {
     /// <summary>Whether it was never answered.</summary>

@@ -45,7 +45,8 @@ public static class Linearizer
     // The next call that may take effect now: none of those left ended before it began, and the object answers as it was
     // answered.
     private static int Candidate<TState, TInput, TOutput>(
-        ISequentialModel<TState, TInput, TOutput> model, IReadOnlyList<Call<TInput, TOutput>> calls, Taken taken, TState state, HashSet<Tried<TState>> tried, int from, out TState? after)
+        ISequentialModel<TState, TInput, TOutput> model, IReadOnlyList<Call<TInput, TOutput>> calls, Taken taken, TState state,
+        HashSet<Tried<TState>> tried, int from, out TState? after)
     {
         var firstEnd = long.MaxValue;
         for (var at = 0; at < calls.Count; at++)

@@ -55,8 +55,10 @@ public sealed class LinearizerTests
     }
 
     private static readonly Gen<Call<string?, string>[]> SmallHistories =
-        Gen.Select(Gen.Int[0, 2].Select(one => one == 0 ? null : Values[one]), Gen.Long[0, 6], Gen.Int[0, 2].Select(one => Values[one]), Gen.Int[0, 7])
-            .Select((input, begun, output, length) => new Call<string?, string>(input, begun, input ?? output, length == 7 ? long.MaxValue : begun + length))
+        Gen.Select(Gen.Int[0, 2].Select(one => one == 0 ? null : Values[one]), Gen.Long[0, 6], Gen.Int[0, 2].Select(one => Values[one]),
+            Gen.Int[0, 7])
+            .Select((input, begun, output, length) =>
+                new Call<string?, string>(input, begun, input ?? output, length == 7 ? long.MaxValue : begun + length))
             .Array[0, 6];
 
     [Fact]
@@ -73,7 +75,8 @@ public sealed class LinearizerTests
             if (Enumerable.Range(0, calls.Length).All(at => calls[at].IsOpen || order.Contains(at))) return true;
             return Enumerable.Range(0, calls.Length).Where(at => !order.Contains(at)).Any(at =>
             {
-                if (Enumerable.Range(0, calls.Length).Any(other => !order.Contains(other) && calls[other].Ended < calls[at].Begun)) return false;
+                if (Enumerable.Range(0, calls.Length).Any(other => !order.Contains(other) && calls[other].Ended < calls[at].Begun))
+                    return false;
                 var (output, next) = Register.Step(state, calls[at].Input);
                 return (calls[at].IsOpen || output == calls[at].Output) && Try([.. order, at], next);
             });

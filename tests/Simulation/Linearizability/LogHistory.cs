@@ -41,7 +41,9 @@ public sealed class LogHistory
     /// <summary>What an entry is called here.</summary>
     public static string NameOf(ReadOnlySpan<byte> entry) => Convert.ToHexStringLower(SHA256.HashData(entry).AsSpan(0, 8));
 
-    /// <summary>A caller proposes an entry, or, without one, reads what its site's machine was given up to the moment of the call.</summary>
+    /// <summary>
+    /// A caller proposes an entry, or, without one, reads what its site's machine was given up to the moment of the call.
+    /// </summary>
     /// <returns>The call's number.</returns>
     public int OnCalled(string site, string? entry) => Note(at =>
     {

@@ -21,7 +21,8 @@ public static class LogJudge
         foreach (var one in given)
         {
             if (!log.TryGetValue(one.Index, out var place)) log.Add(one.Index, place = new Place(one.Entry));
-            if (place.Entry != one.Entry) wrong.Add($"{one.Site} was given {one.Entry} at place {one.Index}, where others were given {place.Entry}");
+            if (place.Entry != one.Entry)
+                wrong.Add($"{one.Site} was given {one.Entry} at place {one.Index}, where others were given {place.Entry}");
             place.GivenAt = Math.Min(place.GivenAt, one.At);
         }
 
@@ -67,7 +68,8 @@ public static class LogJudge
             }
 
             var next = Array.BinarySearch(places, one.Before + 1);
-            if (places[next < 0 ? ~next : next] < one.Index) yield return $"{one.Site} was given place {one.Index} after place {one.Before}, and nothing of what is between";
+            if (places[next < 0 ? ~next : next] < one.Index)
+                yield return $"{one.Site} was given place {one.Index} after place {one.Before}, and nothing of what is between";
         }
     }
 
@@ -82,10 +84,12 @@ public static class LogJudge
             else place.Call = call;
         }
 
-        var open = calls.Where(call => call is { Entry: not null, IsOpen: true }).GroupBy(call => call.Entry!).ToDictionary(same => same.Key, same => new Queue<LogCall>(same));
+        var open = calls.Where(call => call is { Entry: not null, IsOpen: true }).GroupBy(call => call.Entry!)
+            .ToDictionary(same => same.Key, same => new Queue<LogCall>(same));
         foreach (var (index, place) in log.Where(one => one.Value.Call is null))
         {
-            if (open.TryGetValue(place.Entry, out var same) && same.TryPeek(out var first) && first.BegunAt < place.GivenAt) place.Call = same.Dequeue();
+            if (open.TryGetValue(place.Entry, out var same) && same.TryPeek(out var first) && first.BegunAt < place.GivenAt)
+                place.Call = same.Dequeue();
             else yield return $"{place.Entry} at place {index} was proposed by nobody, or by somebody who was told that it is not there"
                 + string.Concat(calls.Where(call => call.Entry == place.Entry).Select(call => $"; {call}"));
         }
@@ -95,7 +99,8 @@ public static class LogJudge
     private static List<PlacedCall> Placed(IReadOnlyList<LogCall> calls, SortedDictionary<long, Place> log)
     {
         long[] places = [.. log.Keys];
-        var placed = log.Values.Select(place => new PlacedCall(place.Call!, new(true, place.Call!.BegunAt, place.Rank, Math.Min(place.Call.AnsweredAt, place.GivenAt))));
+        var placed = log.Values.Select(place =>
+            new PlacedCall(place.Call!, new(true, place.Call!.BegunAt, place.Rank, Math.Min(place.Call.AnsweredAt, place.GivenAt))));
         var reads = calls.Where(call => call is { Entry: null, IsOpen: false, IsRefused: false }).Select(call =>
         {
             var next = Array.BinarySearch(places, call.Index + 1);
@@ -129,6 +134,7 @@ public static class LogJudge
         var result = Linearizer.Check(new LogModel(window[0].Timed.Output), [.. window.Select(one => one.Timed)]);
         if (result.IsLinearizable) return null;
         var left = window.Index().First(one => !result.Order.Contains(one.Index)).Item.Call;
-        return $"no order explains {left}: after {(result.Order.Count == 0 ? "nothing" : $"{window[result.Order[^1]].Call}")}, of {window.Count} calls that overlap";
+        return $"no order explains {left}: after {(result.Order.Count == 0 ? "nothing" : $"{window[result.Order[^1]].Call}")}, "
+            + $"of {window.Count} calls that overlap";
     }
 }

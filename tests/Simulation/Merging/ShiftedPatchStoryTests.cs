@@ -25,6 +25,7 @@ public sealed class ShiftedPatchStoryTests
 
         Assert.NotEmpty(differing);
         Assert.All(differing, outcome => Assert.Contains(outcome.Story.About(ImmutableHashSet<string>.Empty), line =>
-            line.Contains("warns: store /v1/items/item1", StringComparison.Ordinal) && line.Contains("spec.env", StringComparison.Ordinal)));
+            line.Contains("warns: store /v1/items/item1", StringComparison.Ordinal)
+            && line.Contains("spec.env", StringComparison.Ordinal)));
     }
 }

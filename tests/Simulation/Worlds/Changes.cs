@@ -18,7 +18,9 @@ internal enum DataLoss
 {
     /// <summary>All of it.</summary>
     Everything,
-    /// <summary>What the agent had noted last in its log, and the end of its groups' logs; the table is as of its last checkpoint.</summary>
+    /// <summary>
+    /// What the agent had noted last in its log, and the end of its groups' logs; the table is as of its last checkpoint.
+    /// </summary>
     EndOfLog,
     /// <summary>The table.</summary>
     Table,
@@ -43,8 +45,8 @@ internal static class Changes
     public static bool AreDrawn(int seed) => new Random(unchecked((seed * 486_187_739) ^ Salt)).Next(3) == 0;
 
     /// <summary>
-    /// Whether clients of a seed's world go on naming the sites that a thing had at first, and people ask at a site that is to leave also where
-    /// another one may be lost. By chance of its own, so that the seeds that were kept before stand for what they stood for.
+    /// Whether clients of a seed's world go on naming the sites that a thing had at first, and people ask at a site that is to leave also
+    /// where another one may be lost. By chance of its own, so that the seeds that were kept before stand for what they stood for.
     /// </summary>
     public static bool NameFormerSites(int seed) => new Random(unchecked((seed * 31_337) ^ Salt)).Next(2) == 0;
 

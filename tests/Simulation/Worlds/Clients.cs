@@ -48,7 +48,9 @@ internal sealed partial class Clients(World world)
 
         // Of what may be gone, or not be known there yet, a client says where it is meant.
         if (!isMoved && (_deleted.Contains(ask.Thing) || !_knownAt.Contains((ask.Site, ask.Thing)))) ask = ask with { SaysScope = true };
-        if (RequestOf(ask, operation) is not { } request || (!isMoved && !scope.Contains(ask.Site) && !(ask.Deed is Deed.Create or Deed.CreateRefused || ask.SaysScope))) return null;
+        if (RequestOf(ask, operation) is not { } request
+            || (!isMoved && !scope.Contains(ask.Site) && !(ask.Deed is Deed.Create or Deed.CreateRefused || ask.SaysScope)))
+            return null;
         var (thing, sites, scopeText) = ask.Deed switch
         {
             Deed.CreateHere => ($"{ask.Thing}-{operation}", [ask.Site], ""),
@@ -61,7 +63,8 @@ internal sealed partial class Clients(World world)
         Note(ask, operation);
         if (scopeText.Length == 0 && thing == ask.Thing) world.Places.OnAskedAt(operation, ask.Site);
         world.Asked(operation, thing, sites, ask.Deed == Deed.CreateFirst);
-        world.Tell(ask.Site, ask.Thing, $"a client asks {operation}: {request.Method} {request.Target}{(scopeText.Length > 0 ? $" {{{World.Service}: {scopeText}}}" : "")}");
+        world.Tell(ask.Site, ask.Thing, $"a client asks {operation}: {request.Method} {request.Target}"
+            + $"{(scopeText.Length > 0 ? $" {{{World.Service}: {scopeText}}}" : "")}");
         var namesSites = scopeText.Length > 0 && thing == ask.Thing;
         if (namesSites) _scoped[thing] = _scoped.GetValueOrDefault(thing) + 1;
         var begun = world.Now;
@@ -74,7 +77,9 @@ internal sealed partial class Clients(World world)
 
         // What was gone already has nothing to be carried out.
         var tried = new Tried(operation, told, answer);
-        if (ask.Deed == Deed.Delete && !world.IsApplied(operation) && (answer is { Status: 404 } || DeletesOf(ask.Thing).Any(world.IsApplied))) return tried;
+        if (ask.Deed == Deed.Delete && !world.IsApplied(operation)
+            && (answer is { Status: 404 } || DeletesOf(ask.Thing).Any(world.IsApplied)))
+            return tried;
         world.Told(operation, told);
         if (told == Told.Accepted && ask.Deed == Deed.Create)
         {
@@ -84,17 +89,20 @@ internal sealed partial class Clients(World world)
 
         if (answer is null) return tried;
         world.CheckReplicas(operation, answer.Field("Cheops-Replicas"));
-        if (told == Told.Accepted && ask.Number % 3 == 0 && answer.Field("Cheops-Operation") is { } id) await FollowAsync(ask.Site, operation, id);
+        if (told == Told.Accepted && ask.Number % 3 == 0 && answer.Field("Cheops-Operation") is { } id)
+            await FollowAsync(ask.Site, operation, id);
         return tried;
     }
 
     // Waits by the API until the operation is finished, and looks whether that is so.
     private async Task FollowAsync(string site, string operation, string id)
     {
-        var asked = new ApiRequest(HttpMethod.Get, $"/_cheops/v1/operations/{id}", ImmutableDictionary<string, string>.Empty.Add("wait", "20s"), MayChange: false);
+        var asked = new ApiRequest(
+            HttpMethod.Get, $"/_cheops/v1/operations/{id}", ImmutableDictionary<string, string>.Empty.Add("wait", "20s"), MayChange: false);
         if (await world.SiteNamed(site).AskApiAsync(asked) is not { Status: 200 } told) return;
         using var body = JsonDocument.Parse(told.Body);
-        world.CheckReplicas(operation, string.Join("; ", body.RootElement.GetProperty("sites").EnumerateObject().Select(one => $"{one.Name}={one.Value.GetProperty("step").GetString()}")));
+        world.CheckReplicas(operation, string.Join("; ", body.RootElement.GetProperty("sites").EnumerateObject().Select(one =>
+            $"{one.Name}={one.Value.GetProperty("step").GetString()}")));
     }
 
     // Of a thing whose sites are changed a client asks, without a scope, where it surely is and is known; of a change also where
@@ -102,7 +110,9 @@ internal sealed partial class Clients(World world)
     private bool TryFit(ref Ask ask)
     {
         if (ask.Deed == Deed.Create || _deleted.Contains(ask.Thing)) return false;
-        if (ask.SaysScope && ask.Deed is (Deed.Put or Deed.Patch) && Changes.NameFormerSites(world.Scenario.Seed) && world.Scenario.Things[ask.Thing].Contains(ask.Site)) return true;
+        if (ask.SaysScope && ask.Deed is (Deed.Put or Deed.Patch) && Changes.NameFormerSites(world.Scenario.Seed)
+            && world.Scenario.Things[ask.Thing].Contains(ask.Site))
+            return true;
         var sites = world.Places.SurelyAt(ask.Thing);
         var isLeaving = ask.Deed is Deed.Put or Deed.Patch && world.Places.IsLeaving(ask.Site, ask.Thing);
         if (!sites.Contains(ask.Site) && !isLeaving) ask = ask with { Site = sites[ask.Number % sites.Length] };
@@ -158,10 +168,14 @@ internal sealed partial class Clients(World world)
             if (isElsewhere && !isBehind && !world.Places.MayLack(there, ask.Thing))
                 world.Violate("within its scope", $"{ask.Thing} was to be read at {there}, and {answer!.Field("Cheops-Site")} answered");
             world.Tell(ask.Site, ask.Thing, $"a client reads {request.Target} and {Describe(answer)}");
-            if (isElsewhere || (world.Places.MayLack(there, ask.Thing) && (answer is { Status: 404 } || !world.Places.SurelyAt(ask.Thing).Contains(there)))) return;
+            if (isElsewhere
+                || (world.Places.MayLack(there, ask.Thing)
+                    && (answer is { Status: 404 } || !world.Places.SurelyAt(ask.Thing).Contains(there))))
+                return;
 
             // What may have been forgotten is known when the site says so.
-            if (answer is { Status: 200 } && (!world.Places.MayLack(there, ask.Thing) || answer.Field("Cheops-Replicas") is not null)) _knownAt.Add((there, ask.Thing));
+            if (answer is { Status: 200 } && (!world.Places.MayLack(there, ask.Thing) || answer.Field("Cheops-Replicas") is not null))
+                _knownAt.Add((there, ask.Thing));
 
             // What is not there may be gone already, or not be there yet where a delete is on its way.
             if (answer is null || answer.Status >= 500 || (answer.Status == 404 && _deleted.Contains(ask.Thing))) return;
@@ -192,7 +206,9 @@ internal sealed partial class Clients(World world)
 
     private static string Short(string body) => (body.Length <= 300 ? body : body[..300] + "…").Replace("\n", "", StringComparison.Ordinal);
 
-    /// <summary>What a client makes of an answer: only what is said to be surely not executed is refused; one that knows nothing expects anything.</summary>
+    /// <summary>
+    /// What a client makes of an answer: only what is said to be surely not executed is refused; one that knows nothing expects anything.
+    /// </summary>
     public static Told ToldBy(Message? answer) => answer switch
     {
         null => Told.Nothing,
@@ -217,13 +233,16 @@ internal sealed partial class Clients(World world)
             world.AnswerMax,
             Timeout.InfiniteTimeSpan);
         using var abort = world.Clock.CreateTimer(
-            _ => channel.Abort(), null, ask.AbortsAfterMs > 0 ? TimeSpan.FromMilliseconds(ask.AbortsAfterMs) : Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+            _ => channel.Abort(), null, ask.AbortsAfterMs > 0 ? TimeSpan.FromMilliseconds(ask.AbortsAfterMs) : Timeout.InfiniteTimeSpan,
+            Timeout.InfiniteTimeSpan);
         try
         {
             await channel.Output.WriteAsync(Message.Encode(
                 $"{request.Method} {request.Target} HTTP/1.1", request.Body,
-                [("Host", World.Service), ("Connection", "close"), ("Content-Type", request.MediaType), ("X-Operation", operation), ("X-Thing", ask.Thing),
-                    ("Authorization", "Bearer secret"), .. scope.Length > 0 ? [("Scope", $"{World.Service}: {scope}")] : Array.Empty<(string, string)>()]));
+                [("Host", World.Service), ("Connection", "close"), ("Content-Type", request.MediaType), ("X-Operation", operation),
+                    ("X-Thing", ask.Thing),
+                    ("Authorization", "Bearer secret"),
+                    .. scope.Length > 0 ? [("Scope", $"{World.Service}: {scope}")] : Array.Empty<(string, string)>()]));
             return await Message.ReadAsync(channel);
         }
         catch (IOException)

@@ -2,7 +2,10 @@ using Cheops.Tests.Simulation.Checkers;
 
 namespace Cheops.Tests.Simulation.Worlds;
 
-/// <summary>The clients of the <see cref="Depots"/>: of each box one, which does one thing after the other, and never where the site's people meddle.</summary>
+/// <summary>
+/// The clients of the <see cref="Depots"/>: of each box one, which does one thing after the other, and never where the site's people
+/// meddle.
+/// </summary>
 internal sealed class DepotClients(World world, Depots depots)
 {
     private readonly Life _life = world.NewLife("depot clients");
@@ -41,11 +44,13 @@ internal sealed class DepotClients(World world, Depots depots)
     {
         var (sites, deed) = (world.Scenario.Boxes[ask.Box], $"d{ask.Number}");
 
-        // Sites are asked when nothing else is open there that it may need. One that does not know the user never comes to say that it does not want it.
+        // Sites are asked when nothing else is open there that it may need. One that does not know the user never comes to say that it does
+        // not want it.
         var isFirst = _asked.Add(ask.Box);
         depots.Judge.OnAsked(new BoxDeed(deed, ask.Box, ask.Act, sites, depots.RefusedBy(ask))
         {
-            IsAskable = isFirst && ask.Act == BoxAct.MakeUnwanted && ask.Box.StartsWith(Depots.Tried, StringComparison.Ordinal) && Depots.IsCalm(world.Scenario) && !depots.IsClosed(depots.Unwanting(ask.Box), ask),
+            IsAskable = isFirst && ask.Act == BoxAct.MakeUnwanted && ask.Box.StartsWith(Depots.Tried, StringComparison.Ordinal)
+                && Depots.IsCalm(world.Scenario) && !depots.IsClosed(depots.Unwanting(ask.Box), ask),
         });
         var collection = ask.Box.StartsWith(Depots.Tried, StringComparison.Ordinal) ? "/v1/boxes" : "/v1/crates";
         var notAt = ask.Act == BoxAct.MakeUnwanted ? $",\"notAt\":\"{depots.Unwanting(ask.Box)}\"" : "";
@@ -60,8 +65,10 @@ internal sealed class DepotClients(World world, Depots depots)
         world.Tell(sites[0], ask.Box, $"{user} asks {deed}: {method} {target} {{{scope}}}");
         var answer = await Exchanges.AskAsync(world, sites[0], Depots.Service, deed, Message.Encode(
             $"{method} {target} HTTP/1.1", body,
-            [("Host", Depots.Service), ("Connection", "close"), ("Content-Type", method == "PATCH" ? "application/merge-patch+json" : "application/json"), ("X-Operation", deed),
-                ("X-Thing", ask.Box), ("Authorization", $"Bearer {user}"), .. scope.Length > 0 ? [("Scope", $"{Depots.Service}: {scope}")] : Array.Empty<(string, string)>()]));
+            [("Host", Depots.Service), ("Connection", "close"),
+                ("Content-Type", method == "PATCH" ? "application/merge-patch+json" : "application/json"), ("X-Operation", deed),
+                ("X-Thing", ask.Box), ("Authorization", $"Bearer {user}"),
+                .. scope.Length > 0 ? [("Scope", $"{Depots.Service}: {scope}")] : Array.Empty<(string, string)>()]));
         var told = Clients.ToldBy(answer);
         world.Tell(sites[0], ask.Box, $"{user} {Clients.Describe(answer)} for {deed}: {told.ToString().ToLowerInvariant()}");
         depots.Judge.OnTold(deed, told);

@@ -7,7 +7,8 @@ namespace Cheops.Tests.Simulation.Worlds;
 
 /// <summary>
 /// A second application, with an instance at each site: boxes and crates, whose names clients choose. It tells each from another of its
-/// name by a uid, takes trials of boxes but not of crates, knows who asks, and finishes some of its work later: until then it refuses changes.
+/// name by a uid, takes trials of boxes but not of crates, knows who asks, and finishes some of its work later: until then it refuses
+/// changes.
 /// </summary>
 /// <remarks>In calm worlds it does not look itself whether a change means what is there, so that agents must.</remarks>
 internal sealed class Depots(World world)
@@ -45,7 +46,8 @@ internal sealed class Depots(World world)
             or AskOfSafe or OwnSafe or LoseSafe or Entitle);
 
     /// <summary>Whether a collection is one of its.</summary>
-    public static bool Has(string path) => path.StartsWith("/v1/boxes", StringComparison.Ordinal) || path.StartsWith("/v1/crates", StringComparison.Ordinal);
+    public static bool Has(string path) =>
+        path.StartsWith("/v1/boxes", StringComparison.Ordinal) || path.StartsWith("/v1/crates", StringComparison.Ordinal);
 
     /// <summary>What its profile says.</summary>
     public static string ProfileOf(Scenario scenario)
@@ -61,7 +63,10 @@ internal sealed class Depots(World world)
 
     /// <summary>The sites that refuse something for good.</summary>
     public IReadOnlyList<string> RefusedBy(AskOfBox ask) =>
-        [.. world.Scenario.Boxes[ask.Box].Where(site => IsClosed(site, ask) || (ask.Act == BoxAct.MakeUnwanted && site == Unwanting(ask.Box)))];
+        [
+            .. world.Scenario.Boxes[ask.Box]
+                .Where(site => IsClosed(site, ask) || (ask.Act == BoxAct.MakeUnwanted && site == Unwanting(ask.Box))),
+        ];
 
     /// <summary>Whether a site does not take whoever asks.</summary>
     public bool IsClosed(string site, AskOfBox ask) => ask.IsStranger && site == _closedTo;
@@ -88,7 +93,9 @@ internal sealed class Depots(World world)
         if (operation.Replicant.Service == Service && GroupLogs.NameOf(operation) is { } deed) _deeds[operation.Id.ToString()] = deed;
     }
 
-    /// <summary>What is wrong with how far an agent tells that operations are. Who has decided one has answered when its service has.</summary>
+    /// <summary>
+    /// What is wrong with how far an agent tells that operations are. Who has decided one has answered when its service has.
+    /// </summary>
     public IEnumerable<string> JudgeTold(string here, JsonElement operations) =>
         from operation in operations.EnumerateArray()
         where _deeds.ContainsKey(operation.GetProperty("id").GetString()!)
@@ -116,13 +123,18 @@ internal sealed class Depots(World world)
         var answer = (method, target[0].Split('/')) switch
         {
             ("POST", [_, _, var collection]) => Make(site, deed, isTrial, isTrial && collection == "boxes", asked.Body),
-            ("GET", [_, _, var collection]) => (200, $"[{string.Join(',', _boxes.Where(one => one.Key.Site == site && collection.StartsWith(one.Key.Name.TrimEnd([.. "0123456789"]), StringComparison.Ordinal)).Select(one => Show(one.Key.Name, one.Value)))}]"),
+            ("GET", [_, _, var collection]) => (200, "["
+                + string.Join(',', _boxes.Where(
+                    one => one.Key.Site == site && collection.StartsWith(one.Key.Name.TrimEnd([.. "0123456789"]), StringComparison.Ordinal))
+                    .Select(one => Show(one.Key.Name, one.Value)))
+                + "]"),
             (_, [_, _, _, var name]) when !_boxes.ContainsKey((site, name)) => (404, """{"error":"there is none"}"""),
             ("GET", [_, _, _, var name]) => (200, Show(name, _boxes[(site, name)])),
             (_, [_, _, _, var name]) => Change(site, name, method, deed, isTrial, asked.Body),
             _ => (405, """{"error":"not allowed"}"""),
         };
-        world.Tell(site, deed.Length > 0 ? asked.Field("X-Thing") : null, $"its depot answers {answer.Item1} to {user}, {deed}: {method} {parts[1]}");
+        world.Tell(site, deed.Length > 0 ? asked.Field("X-Thing") : null,
+            $"its depot answers {answer.Item1} to {user}, {deed}: {method} {parts[1]}");
         return answer;
     }
 
@@ -134,7 +146,8 @@ internal sealed class Depots(World world)
         using var sent = JsonDocument.Parse(body);
         var name = sent.RootElement.GetProperty("name").GetString()!;
         if (_boxes.ContainsKey((site, name))) return (409, """{"error":"there is one","reason":"AlreadyExists"}""");
-        if (sent.RootElement.TryGetProperty("notAt", out var refusing) && refusing.GetString() == site) return (422, """{"error":"it is not wanted here"}""");
+        if (sent.RootElement.TryGetProperty("notAt", out var refusing) && refusing.GetString() == site)
+            return (422, """{"error":"it is not wanted here"}""");
         var box = new Box(NewUid(site), sent.RootElement.GetProperty("value").GetString()!, world.Now, IsOfSite: false, BusyUntil());
         if (isOnlyTried) return (201, Show(name, box));
         _boxes[(site, name)] = box;
@@ -145,7 +158,8 @@ internal sealed class Depots(World world)
     {
         var box = _boxes[(site, name)];
         using var sent = JsonDocument.Parse(body.Length > 0 ? body : "{}");
-        if (sent.RootElement.TryGetProperty("uid", out var uid) && uid.GetString() != box.Uid) return (409, """{"error":"it is another one"}""");
+        if (sent.RootElement.TryGetProperty("uid", out var uid) && uid.GetString() != box.Uid)
+            return (409, """{"error":"it is another one"}""");
         if (method == "DELETE") _boxes.Remove((site, name));
         else if (box.BusyUntil > world.Now) return (409, """{"error":"something else is under way"}""");
         else _boxes[(site, name)] = box = box with { Value = sent.RootElement.GetProperty("value").GetString()!, BusyUntil = BusyUntil() };
@@ -163,7 +177,9 @@ internal sealed class Depots(World world)
 
     private string NewUid(string site) => $"{site}-{++_uids}";
 
-    private string Show(string name, Box box) => $$"""{"name":"{{name}}","uid":"{{box.Uid}}","value":"{{box.Value}}","state":"{{(box.BusyUntil > world.Now ? "busy" : "ready")}}"}""";
+    private string Show(string name, Box box) =>
+        $$"""{"name":"{{name}}","uid":"{{box.Uid}}","value":"{{box.Value}}","""
+        + $"\"state\":\"{(box.BusyUntil > world.Now ? "busy" : "ready")}\"}}";
 
     /// <summary>Each site's own credential, which its depot lets do everything.</summary>
     internal sealed class Credentials : IServiceCredentials
@@ -175,6 +191,7 @@ internal sealed class Depots(World world)
         public string WhyNone(string service) => "there is none";
 
         /// <inheritdoc/>
-        public ValueTask<ReadOnlyMemory<byte>> GetAsync(string service, ReadOnlyMemory<byte> refused, CancellationToken cancellation) => new("Authorization: Bearer root\r\n"u8.ToArray());
+        public ValueTask<ReadOnlyMemory<byte>> GetAsync(string service, ReadOnlyMemory<byte> refused, CancellationToken cancellation) =>
+            new("Authorization: Bearer root\r\n"u8.ToArray());
     }
 }

@@ -1,6 +1,8 @@
 namespace Cheops.Tests.Simulation.Worlds;
 
-/// <summary>How clients of a world's other applications speak with an agent: one request on a connection, and none may wait past its bound.</summary>
+/// <summary>
+/// How clients of a world's other applications speak with an agent: one request on a connection, and none may wait past its bound.
+/// </summary>
 internal static class Exchanges
 {
     /// <summary>Asks at a site; null for no answer.</summary>

@@ -18,9 +18,12 @@ internal static class Extras
     public static Scenario Add(Scenario scenario, int lengthMs)
     {
         var chance = new Random(unchecked((scenario.Seed * 31) + 7));
-        var asks = scenario.Steps.Select(step => step is Ask { Deed: not (Deed.Read or Deed.ReadThere) } ask && chance.Next(2) == 0 ? Retrying(ask, chance) : step).ToArray();
-        var reads = Enumerable.Range(0, chance.Next(5, 25)).Select(_ => new ReadLog(chance.Next(lengthMs), scenario.Sites[chance.Next(scenario.Sites.Length)], chance.Next(100)));
-        var jumps = Enumerable.Range(0, chance.Next(4) == 0 ? chance.Next(1, 5) : 0).Select(_ => new ClockJump(chance.Next(lengthMs), scenario.Sites[chance.Next(scenario.Sites.Length)], chance.Next(-3_600_000, 3_600_000)));
+        var asks = scenario.Steps.Select(step =>
+            step is Ask { Deed: not (Deed.Read or Deed.ReadThere) } ask && chance.Next(2) == 0 ? Retrying(ask, chance) : step).ToArray();
+        var reads = Enumerable.Range(0, chance.Next(5, 25))
+            .Select(_ => new ReadLog(chance.Next(lengthMs), scenario.Sites[chance.Next(scenario.Sites.Length)], chance.Next(100)));
+        var jumps = Enumerable.Range(0, chance.Next(4) == 0 ? chance.Next(1, 5) : 0).Select(_ =>
+            new ClockJump(chance.Next(lengthMs), scenario.Sites[chance.Next(scenario.Sites.Length)], chance.Next(-3_600_000, 3_600_000)));
         return scenario with { Steps = [.. asks.Concat(reads.ToArray()).Concat(jumps.ToArray()).OrderBy(step => step.AtMs)] };
     }
 
@@ -29,11 +32,20 @@ internal static class Extras
     {
         var chance = new Random(unchecked((scenario.Seed * 7_919) + 11));
         if (chance.Next(3) > 0) return scenario;
-        return scenario with { Steps = [.. scenario.Steps.Select(step => step is Ask { Deed: Deed.Put or Deed.Patch } ask && chance.Next(2) == 0 ? ask with { Deed = Deed.Upload } : step)] };
+        return scenario with
+        {
+            Steps = [.. scenario.Steps.Select(step =>
+                step is Ask { Deed: Deed.Put or Deed.Patch } ask && chance.Next(2) == 0 ? ask with { Deed = Deed.Upload } : step)],
+        };
     }
 
     private static Ask Retrying(Ask ask, Random chance) =>
-        ask with { Retries = chance.Next(1, 3), RetryAfterMs = chance.Next(3) == 0 ? chance.Next(1, 50) : chance.Next(50, 6_000), RetriesElsewhere = chance.Next(3) == 0 };
+        ask with
+        {
+            Retries = chance.Next(1, 3),
+            RetryAfterMs = chance.Next(3) == 0 ? chance.Next(1, 50) : chance.Next(50, 6_000),
+            RetriesElsewhere = chance.Next(3) == 0,
+        };
 }
 
 /// <summary>How wide a world is.</summary>
@@ -45,7 +57,10 @@ internal sealed record Width
     /// <summary>How long its steps take at most.</summary>
     public int LengthMaxMs { get; init; } = 60_000;
 
-    /// <summary>Draws it: one world in 25 has more than five sites, one in 150 more than twenty; these are short, since each site hears every other one.</summary>
+    /// <summary>
+    /// Draws it: one world in 25 has more than five sites, one in 150 more than twenty; these are short, since each site hears every other
+    /// one.
+    /// </summary>
     /// <param name="seed">The world's seed.</param>
     /// <param name="wishes">What is wished for; where it says nothing of sites and there are many, it is told how many.</param>
     public static Width Of(int seed, ref Wishes wishes)

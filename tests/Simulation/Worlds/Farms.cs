@@ -8,8 +8,8 @@ using Cheops.Tests.Simulation.Checkers;
 namespace Cheops.Tests.Simulation.Worlds;
 
 /// <summary>
-/// A third application, with an instance at each site: herds, whose heads can be divided between sites as the replicas of a Deployment. Names are
-/// chosen by clients. Lists go on in pages, at each site of another size.
+/// A third application, with an instance at each site: herds, whose heads can be divided between sites as the replicas of a Deployment.
+/// Names are chosen by clients. Lists go on in pages, at each site of another size.
 /// </summary>
 internal sealed class Farms
 {
@@ -28,9 +28,12 @@ internal sealed class Farms
     /// <summary>What its profile says.</summary>
     public const string Profile = """
         { "profile": "f", "services": { "farm": {
-            "siteField": "site", "lists": { "elements": "herds", "next": { "parameter": "after", "value": "token", "field": "next" }, "order": "name" },
-            "resources": { "herds": { "collection": "/v1/herds", "id": "name", "idChosenBy": "client", "naturalKey": "name", "divisible": "spec.heads",
-                "operations": { "merge": { "method": "PATCH", "idempotent": true, "contentType": "application/merge-patch+json" } } } } } } }
+            "siteField": "site", "lists": { "elements": "herds", "next": { "parameter": "after", "value": "token", "field": "next" },
+              "order": "name" },
+            "resources": { "herds": { "collection": "/v1/herds", "id": "name", "idChosenBy": "client", "naturalKey": "name",
+              "divisible": "spec.heads",
+                "operations": { "merge": { "method": "PATCH", "idempotent": true,
+                  "contentType": "application/merge-patch+json" } } } } } } }
         """;
 
     private readonly World _world;
@@ -46,12 +49,14 @@ internal sealed class Farms
     public Farms(World world)
     {
         _world = world;
-        _judges = world.Scenario.Herds.ToDictionary(herd => herd.Key, herd => new HerdJudge(herd.Key, herd.Value, IsDivided(herd.Key)) { Allowances = world.Allowances }, StringComparer.Ordinal);
+        _judges = world.Scenario.Herds.ToDictionary(herd => herd.Key,
+            herd => new HerdJudge(herd.Key, herd.Value, IsDivided(herd.Key)) { Allowances = world.Allowances }, StringComparer.Ordinal);
         var chance = world.ChanceFor("farms");
         foreach (var site in world.Scenario.Sites)
         {
             _herds[site] = new(StringComparer.Ordinal);
-            for (var left = chance.Next(4); left > 0; left--) _herds[site].Add($"{(char)('a' + chance.Next(26))}{left}-of-{site}", new Herd(left, "own", -1));
+            for (var left = chance.Next(4); left > 0; left--)
+                _herds[site].Add($"{(char)('a' + chance.Next(26))}{left}-of-{site}", new Herd(left, "own", -1));
         }
     }
 
@@ -59,7 +64,9 @@ internal sealed class Farms
     public bool IsInOrder => !Judge().Any();
 
     /// <summary>What was where, and is.</summary>
-    public IReadOnlyCollection<Presence> Presences => [.. _gone, .. _herds.SelectMany(site => site.Value.Select(one => new Presence(site.Key, one.Key, one.Value.MadeAt, long.MaxValue)))];
+    public IReadOnlyCollection<Presence> Presences =>
+        [.. _gone,
+            .. _herds.SelectMany(site => site.Value.Select(one => new Presence(site.Key, one.Key, one.Value.MadeAt, long.MaxValue)))];
 
     /// <summary>Whether a path is one of its.</summary>
     public static bool Has(string path) => path.StartsWith(Herds, StringComparison.Ordinal);
@@ -75,13 +82,15 @@ internal sealed class Farms
 
     /// <summary>What is broken when all has come to rest.</summary>
     public IEnumerable<Violation> Judge() => _judges.SelectMany(judge => judge.Value.Judge(
-        [.. _herds.Where(site => !_world.Places.Lost.Contains(site.Key) && site.Value.ContainsKey(judge.Key)).Select(site => new HerdShare(site.Key, site.Value[judge.Key].Heads, site.Value[judge.Key].Mark))],
+        [.. _herds.Where(site => !_world.Places.Lost.Contains(site.Key) && site.Value.ContainsKey(judge.Key)).Select(site =>
+            new HerdShare(site.Key, site.Value[judge.Key].Heads, site.Value[judge.Key].Mark))],
         _world.Places.Lost));
 
     /// <summary>How many heads sites that are left have of a herd together, as people are to see it.</summary>
     public long HeadsOf(string herd)
     {
-        var heads = _herds.Where(site => !_world.Places.Lost.Contains(site.Key)).Select(site => site.Value.GetValueOrDefault(herd)?.Heads ?? 0);
+        var heads =
+            _herds.Where(site => !_world.Places.Lost.Contains(site.Key)).Select(site => site.Value.GetValueOrDefault(herd)?.Heads ?? 0);
         return IsDivided(herd) ? heads.Sum() : heads.Max();
     }
 
@@ -92,15 +101,23 @@ internal sealed class Farms
     public Site? SiteKnowing(string herd, string site)
     {
         var key = new ReplicantKey(Service, Herds, herd);
-        var knowing = _world.Scenario.Sites.Where(name => _world.SiteNamed(name).Replication?.Index.Find(key)?.LocalIds.ContainsKey(name) == true).ToArray();
+        var knowing = _world.Scenario.Sites.Where(
+            name => _world.SiteNamed(name).Replication?.Index.Find(key)?.LocalIds.ContainsKey(name) == true).ToArray();
         return knowing.Length == 0 ? null : _world.SiteNamed(knowing.Contains(site) ? site : knowing[0]);
     }
 
-    /// <summary>Where each herd is; null while it is so new there that not all sites know it: they tell each other with each heartbeat.</summary>
+    /// <summary>
+    /// Where each herd is; null while it is so new there that not all sites know it: they tell each other with each heartbeat.
+    /// </summary>
     public Dictionary<string, string?> KnownPlaces() => _world.Scenario.Herds.Keys.ToDictionary(herd => herd, string? (herd) =>
     {
         string[] having = [.. _world.Scenario.Sites.Where(site => _herds[site].ContainsKey(herd))];
-        return having.All(site => _herds[site][herd].MadeAt < _world.Now - (3 * Bounds.HeartbeatMs * TimeSpan.TicksPerMillisecond)) && having.All(site => _world.SiteNamed(site).Replication is not { } replication || replication.Index.Find(new ReplicantKey(Service, Herds, herd)) is { } record && having.ToHashSet().SetEquals(record.LocalIds.Keys)) ? string.Join(' ', having) : null;
+        return having.All(site => _herds[site][herd].MadeAt < _world.Now - (3 * Bounds.HeartbeatMs * TimeSpan.TicksPerMillisecond))
+            && having.All(site => _world.SiteNamed(site).Replication is not { } replication
+                || replication.Index.Find(new ReplicantKey(Service, Herds, herd)) is { } record
+                    && having.ToHashSet().SetEquals(record.LocalIds.Keys))
+            ? string.Join(' ', having)
+            : null;
     });
 
     /// <summary>Tells how each site takes a herd to be divided, for a person who looks for what went wrong.</summary>
@@ -109,7 +126,9 @@ internal sealed class Farms
         foreach (var site in _world.Scenario.Sites.Select(_world.SiteNamed).Where(site => site.Replication is not null))
         {
             if (site.Replication!.Index.Find(new ReplicantKey(Service, Herds, herd)) is { } record)
-                _world.Tell(site.Name, herd, $"takes {herd} to be divided so: {record.Shares}; its group {string.Join(" & ", site.Replication.Groups.Find(record.Group)?.Founding.Sites ?? [])} is led by {site.Replication.Groups.Find(record.Group)?.Group?.Status.Leader}");
+                _world.Tell(site.Name, herd, $"takes {herd} to be divided so: {record.Shares}; "
+                    + $"its group {string.Join(" & ", site.Replication.Groups.Find(record.Group)?.Founding.Sites ?? [])} is led by "
+                    + $"{site.Replication.Groups.Find(record.Group)?.Group?.Status.Leader}");
         }
     }
 
@@ -133,7 +152,8 @@ internal sealed class Farms
         };
         if (method == "GET") return answer;
         if (answer.Item1 < 300 && asked.Field("X-Operation") is { } deed) _done.Add((site, deed));
-        _world.Tell(site, name.Length > 0 ? name : asked.Field("X-Thing"), $"its farm answers {answer.Item1} to {asked.Field("X-Operation") ?? "an agent"}: {method} {parts[1]} {asked.Body}");
+        _world.Tell(site, name.Length > 0 ? name : asked.Field("X-Thing"),
+            $"its farm answers {answer.Item1} to {asked.Field("X-Operation") ?? "an agent"}: {method} {parts[1]} {asked.Body}");
         return answer;
     }
 
@@ -159,13 +179,16 @@ internal sealed class Farms
         return (204, "");
     }
 
-    private static Herd With(Herd herd, JsonNode? spec) => herd with { Heads = (long?)spec?["heads"] ?? herd.Heads, Mark = (string?)spec?["mark"] ?? herd.Mark };
+    private static Herd With(Herd herd, JsonNode? spec) =>
+        herd with { Heads = (long?)spec?["heads"] ?? herd.Heads, Mark = (string?)spec?["mark"] ?? herd.Mark };
 
-    private static string Show(string name, Herd herd) => new JsonObject { ["name"] = name, ["spec"] = new JsonObject { ["heads"] = herd.Heads, ["mark"] = herd.Mark } }.ToJsonString();
+    private static string Show(string name, Herd herd) =>
+        new JsonObject { ["name"] = name, ["spec"] = new JsonObject { ["heads"] = herd.Heads, ["mark"] = herd.Mark } }.ToJsonString();
 
     private string List(string site, string query)
     {
-        var asked = query.Split('&').Select(one => one.Split('=')).Where(one => one.Length == 2).ToDictionary(one => one[0], one => Uri.UnescapeDataString(one[1]));
+        var asked = query.Split('&').Select(one => one.Split('=')).Where(one => one.Length == 2)
+            .ToDictionary(one => one[0], one => Uri.UnescapeDataString(one[1]));
         var own = 2 + (_world.Scenario.Sites.IndexOf(site) % 4);
         var most = Math.Min(own, int.Parse(asked.GetValueOrDefault("limit", "99"), CultureInfo.InvariantCulture));
         var left = _herds[site].Where(one => string.CompareOrdinal(one.Key, asked.GetValueOrDefault("after", "")) > 0).ToArray();

@@ -35,10 +35,12 @@ internal sealed class GroupLogs
     }
 
     /// <summary>The moves that are over, in the order of each replicant's.</summary>
-    public IEnumerable<MoveOver> Moves => _over.Select(one => one.Move with { Number = _numbers.GetValueOrDefault(one.Id) }).OrderBy(move => move.Number);
+    public IEnumerable<MoveOver> Moves =>
+        _over.Select(one => one.Move with { Number = _numbers.GetValueOrDefault(one.Id) }).OrderBy(move => move.Number);
 
     /// <summary>The sites of each group that has accepted an operation.</summary>
-    public IReadOnlyList<ImmutableArray<string>> AcceptedBy(string operation) => _accepted.TryGetValue(operation, out var groups) ? groups : [];
+    public IReadOnlyList<ImmutableArray<string>> AcceptedBy(string operation) =>
+        _accepted.TryGetValue(operation, out var groups) ? groups : [];
 
     /// <summary>The name by which a client asked for an operation; null for what no client did.</summary>
     public static string? NameOf(Operation operation) => Encoding.Latin1.GetString(operation.Headers.Span).Split("\r\n")
@@ -60,7 +62,8 @@ internal sealed class GroupLogs
                 _over.Add((move.Id, new MoveOver(move.Key, move.From, move.To, move.Closing.DeletesReplica, 0)));
             effects.Clear();
             state.Apply(index, entry, effects);
-            foreach (var decided in effects.OfType<Decided>().Where(one => one.Operation.Decision == Decision.Accepted)) Note(names, decided.Operation.Id, log.Sites);
+            foreach (var decided in effects.OfType<Decided>().Where(one => one.Operation.Decision == Decision.Accepted))
+                Note(names, decided.Operation.Id, log.Sites);
         }
     }
 

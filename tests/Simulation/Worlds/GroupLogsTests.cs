@@ -24,36 +24,44 @@ public sealed class GroupLogsTests
         Headers = Encoding.Latin1.GetBytes(fields),
     };
 
-    private static OutcomeEntry Outcome(UInt128 id, Decision decision, string site = "A") => new(new OperationId(id), site, decision, "", Fine);
+    private static OutcomeEntry Outcome(UInt128 id, Decision decision, string site = "A") =>
+        new(new OperationId(id), site, decision, "", Fine);
 
-    private static ClosingEntry Closing(UInt128 id, ImmutableArray<string> to, bool deletes = false) => new(Asked(id, "", OperationKind.Move), to, deletes);
+    private static ClosingEntry Closing(UInt128 id, ImmutableArray<string> to, bool deletes = false) =>
+        new(Asked(id, "", OperationKind.Move), to, deletes);
 
-    private static OpeningEntry Opening(UInt128 id, ImmutableArray<string> from, ImmutableArray<string> to, int moves, bool isCalledOff = false) => new(
+    private static OpeningEntry Opening(
+        UInt128 id, ImmutableArray<string> from, ImmutableArray<string> to, int moves, bool isCalledOff = false) => new(
         new OperationId(id), Key, GroupId.Of(from.AsSpan()), from, 1,
-        isCalledOff ? null : new ReplicantRecord { Key = Key, Resource = "numbers", Group = GroupId.Of(to.AsSpan()), Moves = moves }, "", []);
+        isCalledOff ? null : new ReplicantRecord { Key = Key, Resource = "numbers", Group = GroupId.Of(to.AsSpan()), Moves = moves }, "",
+        []);
 
     private static MovedEntry Moved(UInt128 id, long openedAt) => new(new OperationId(id), Key, openedAt);
 
-    private static GroupLogs Read(params (ImmutableArray<string> Sites, GroupEntry?[] Entries)[] logs) => new(logs.Select(log => new GroupLog(log.Sites, log.Entries)));
+    private static GroupLogs Read(params (ImmutableArray<string> Sites, GroupEntry?[] Entries)[] logs) =>
+        new(logs.Select(log => new GroupLog(log.Sites, log.Entries)));
 
     [Theory]
     [InlineData("X-Thing: x\r\nX-Operation: op1\r\n", "op1")]
     [InlineData("x-operation: op1\r\n", "op1")]
     [InlineData("X-Thing: op1\r\n", null)]
     [InlineData("", null)]
-    public void An_operation_has_the_name_that_its_client_gave_it(string fields, string? name) => Assert.Equal(name, GroupLogs.NameOf(Asked(1, fields)));
+    public void An_operation_has_the_name_that_its_client_gave_it(string fields, string? name) =>
+        Assert.Equal(name, GroupLogs.NameOf(Asked(1, fields)));
 
     [Fact]
     public void An_operation_is_accepted_by_the_group_whose_deciding_site_says_so()
     {
-        var logs = Read((Two, [new ProposedEntry(Asked(1)), null, Outcome(1, Decision.Accepted)]), (Three, [new ProposedEntry(Asked(2, "X-Operation: op2\r\n"))]));
+        var logs = Read((Two, [new ProposedEntry(Asked(1)), null, Outcome(1, Decision.Accepted)]),
+            (Three, [new ProposedEntry(Asked(2, "X-Operation: op2\r\n"))]));
         Assert.Equal([Two], logs.AcceptedBy("op1"));
         Assert.Empty(logs.AcceptedBy("op2"));
     }
 
     [Fact]
     public void An_operation_that_two_groups_accept_is_of_both() =>
-        Assert.Equal([Two, Three], Read((Two, [new ProposedEntry(Asked(1)), Outcome(1, Decision.Accepted)]), (Three, [new ProposedEntry(Asked(2)), Outcome(2, Decision.Accepted)])).AcceptedBy("op1"));
+        Assert.Equal([Two, Three], Read((Two, [new ProposedEntry(Asked(1)), Outcome(1, Decision.Accepted)]),
+            (Three, [new ProposedEntry(Asked(2)), Outcome(2, Decision.Accepted)])).AcceptedBy("op1"));
 
     [Theory]
     [InlineData(Decision.Refused, "A")]
@@ -63,7 +71,8 @@ public sealed class GroupLogsTests
         Assert.Empty(Read((Two, [new ProposedEntry(Asked(1)), Outcome(1, decision, site), Outcome(1, decision, site)])).AcceptedBy("op1"));
 
     [Fact]
-    public void What_no_client_asked_for_is_not_told() => Assert.Empty(Read((Two, [new ProposedEntry(Asked(1, "")), Outcome(1, Decision.Accepted)])).AcceptedBy(""));
+    public void What_no_client_asked_for_is_not_told() =>
+        Assert.Empty(Read((Two, [new ProposedEntry(Asked(1, "")), Outcome(1, Decision.Accepted)])).AcceptedBy(""));
 
     [Fact]
     public void An_operation_that_came_after_the_move_is_not_accepted_by_the_group_that_the_replicant_has_left()
@@ -93,5 +102,6 @@ public sealed class GroupLogsTests
     }
 
     private static bool Same(MoveOver one, MoveOver other) =>
-        (one.Key, one.DeletesReplica, one.Number) == (other.Key, other.DeletesReplica, other.Number) && one.From.SequenceEqual(other.From) && one.To.SequenceEqual(other.To);
+        (one.Key, one.DeletesReplica, one.Number) == (other.Key, other.DeletesReplica, other.Number) && one.From.SequenceEqual(other.From)
+        && one.To.SequenceEqual(other.To);
 }

@@ -3,7 +3,10 @@ using Cheops.Tests.Simulation.Checkers;
 
 namespace Cheops.Tests.Simulation.Worlds;
 
-/// <summary>The clients of the <see cref="Farms"/>: of each herd one, which does one thing after the other at any of its sites; and people who list what several sites have.</summary>
+/// <summary>
+/// The clients of the <see cref="Farms"/>: of each herd one, which does one thing after the other at any of its sites; and people who list
+/// what several sites have.
+/// </summary>
 internal sealed class HerdClients(World world, Farms farms, HerdOperators operators)
 {
     private const int PagesMax = 200;
@@ -27,7 +30,8 @@ internal sealed class HerdClients(World world, Farms farms, HerdOperators operat
     /// <summary>Begins to list.</summary>
     public void Begin(ListHerds ask) => Begin($"list {ask.Number}", () => ListAsync(ask));
 
-    private void Begin(string what, Func<Task> begin) => _life.Run(() => world.Watch($"client of {what}", _last[what] = CountedAsync(begin)));
+    private void Begin(string what, Func<Task> begin) =>
+        _life.Run(() => world.Watch($"client of {what}", _last[what] = CountedAsync(begin)));
 
     private async Task CountedAsync(Func<Task> begin)
     {
@@ -64,21 +68,28 @@ internal sealed class HerdClients(World world, Farms farms, HerdOperators operat
             HerdAct.Remove => ("DELETE", $"{Farms.Herds}/{ask.Herd}"),
             _ => ("PATCH", $"{Farms.Herds}/{ask.Herd}"),
         };
-        var body = ask.Act == HerdAct.Remove ? "" : (ask.Act is HerdAct.Make or HerdAct.Replace ? new JsonObject { ["name"] = ask.Herd, ["spec"] = spec } : new JsonObject { ["spec"] = spec }).ToJsonString();
+        var body = ask.Act == HerdAct.Remove
+            ? ""
+            : (ask.Act is HerdAct.Make or HerdAct.Replace
+                ? new JsonObject { ["name"] = ask.Herd, ["spec"] = spec }
+                : new JsonObject { ["spec"] = spec }).ToJsonString();
         var scope = makes ? string.Join(Farms.IsDivided(ask.Herd) ? " % " : " & ", sites) : "";
         judge.OnAsked(deed);
         world.Tell(site.Name, ask.Herd, $"a client asks {deed.Id}: {method} {target} {{{scope}}} {body}");
         var answer = await Exchanges.AskAsync(world, site.Name, Farms.Service, deed.Id, Message.Encode(
             $"{method} {target} HTTP/1.1", body,
-            [("Host", Farms.Service), ("Connection", "close"), ("Content-Type", method == "PATCH" ? "application/merge-patch+json" : "application/json"), ("Accept", "application/json"),
-                ("X-Operation", deed.Id), ("X-Thing", ask.Herd), .. scope.Length > 0 ? [("Scope", $"{Farms.Service}: {scope}")] : Array.Empty<(string, string)>()]));
+            [("Host", Farms.Service), ("Connection", "close"),
+                ("Content-Type", method == "PATCH" ? "application/merge-patch+json" : "application/json"), ("Accept", "application/json"),
+                ("X-Operation", deed.Id), ("X-Thing", ask.Herd),
+                .. scope.Length > 0 ? [("Scope", $"{Farms.Service}: {scope}")] : Array.Empty<(string, string)>()]));
         judge.OnTold(deed, Clients.ToldBy(answer));
         world.Tell(site.Name, ask.Herd, $"the client of {deed.Id} {Clients.Describe(answer)}: {deed.Told.ToString().ToLowerInvariant()}");
 
         if (deed.Told == Told.Accepted) Accepted++;
 
         // Whoever says how many there are to be is told that there are as many, and not how many this site has of them.
-        if (deed.Told == Told.Accepted && deed.Counts && (long?)JsonNode.Parse(answer!.Body)!["spec"]!["heads"] is { } told && told != ask.Heads)
+        if (deed.Told == Told.Accepted && deed.Counts && (long?)JsonNode.Parse(answer!.Body)!["spec"]!["heads"] is { } told
+            && told != ask.Heads)
             world.Violate("clients are told of the whole", $"{deed.Id} on {ask.Herd} asks for {ask.Heads}, and is told {told}");
     }
 
@@ -88,7 +99,8 @@ internal sealed class HerdClients(World world, Farms farms, HerdOperators operat
     public void ListAtRest(string site) => Begin($"the last list at {site}", async () =>
     {
         var shown = new Dictionary<string, long>();
-        await ListAsync(new ListHerds(0, 0, site, [.. world.Scenario.Sites.Where(one => !world.Places.Lost.Contains(one))], 0), (name, heads) => shown[name] = heads);
+        await ListAsync(new ListHerds(0, 0, site, [.. world.Scenario.Sites.Where(one => !world.Places.Lost.Contains(one))], 0),
+            (name, heads) => shown[name] = heads);
         foreach (var (herd, heads) in shown.Where(one => world.Scenario.Herds.ContainsKey(one.Key) && one.Value != farms.HeadsOf(one.Key)))
             world.Violate("people see the whole", $"{herd} has {farms.HeadsOf(herd)} heads, and is listed at {site} with {heads}");
     });
@@ -103,13 +115,17 @@ internal sealed class HerdClients(World world, Farms farms, HerdOperators operat
         var (scope, places) = (string.Join(" % ", ask.Scope), farms.KnownPlaces());
         for (var page = 0; page < PagesMax && !isWhole; page++)
         {
-            var query = string.Join('&', ((string[])[ask.Limit > 0 ? $"limit={ask.Limit}" : "", after.Length > 0 ? $"after={Uri.EscapeDataString(after)}" : ""]).Where(one => one.Length > 0));
+            var query = string.Join('&',
+                ((string[])[ask.Limit > 0 ? $"limit={ask.Limit}" : "", after.Length > 0 ? $"after={Uri.EscapeDataString(after)}" : ""])
+                    .Where(one => one.Length > 0));
             var answer = await Exchanges.AskAsync(world, ask.Site, Farms.Service, $"list {ask.Number}", Message.Encode(
                 $"GET {Farms.Herds}{(query.Length > 0 ? "?" : "")}{query} HTTP/1.1", "",
-                [("Host", Farms.Service), ("Connection", "close"), ("Accept", "application/json"), ("Scope", $"{Farms.Service}: {scope}")]));
+                [("Host", Farms.Service), ("Connection", "close"), ("Accept", "application/json"),
+                    ("Scope", $"{Farms.Service}: {scope}")]));
             world.Tell(ask.Site, null, $"somebody lists {scope}, page {page + 1}, and {Clients.Describe(answer)}");
             if (answer is not { Status: 200 } || Parse(answer.Body) is not { } body) break;
-            var warnings = answer.Fields.Where(field => field.Name.Equals("Warning", StringComparison.OrdinalIgnoreCase)).Select(field => field.Value).ToArray();
+            var warnings = answer.Fields.Where(field => field.Name.Equals("Warning", StringComparison.OrdinalIgnoreCase))
+                .Select(field => field.Value).ToArray();
             missing.UnionWith(ask.Scope.Where(site => warnings.Any(one => one.Contains($" omits {site},", StringComparison.Ordinal)
                 || one.Contains($" omits {site}:", StringComparison.Ordinal))));
             if (warnings.Any(one => one.Contains("more site", StringComparison.Ordinal))) missing.UnionWith(ask.Scope);
@@ -128,7 +144,10 @@ internal sealed class HerdClients(World world, Farms farms, HerdOperators operat
 
         // What has come and gone again since is nowhere else than before.
         moving.UnionWith(farms.Presences.Where(one => one.Until >= began && one.Until != long.MaxValue).Select(one => one.Name));
-        foreach (var wrong in ListJudge.Judge(new JoinedList(names, ask.Scope, missing, began, world.Now, isWhole) { Moving = moving, Allowances = world.Allowances }, farms.Presences)) world.Violate(wrong.Promise, $"{wrong.Detail}, asked at {ask.Site} (list {ask.Number})");
+        foreach (var wrong in ListJudge.Judge(
+            new JoinedList(names, ask.Scope, missing, began, world.Now, isWhole) { Moving = moving, Allowances = world.Allowances },
+            farms.Presences))
+            world.Violate(wrong.Promise, $"{wrong.Detail}, asked at {ask.Site} (list {ask.Number})");
     }
 
     // One that broke off in the middle is no JSON, and nobody takes it for whole.

@@ -9,8 +9,8 @@ using HttpMethod = Cheops.Proto.Http.HttpMethod;
 namespace Cheops.Tests.Simulation.Worlds;
 
 /// <summary>
-/// The people who set the weights of divided herds, and give them other sites, by the agents' API. Of each herd one, who does one thing after the
-/// other, and tries again until it is done or the herd is gone.
+/// The people who set the weights of divided herds, and give them other sites, by the agents' API. Of each herd one, who does one thing
+/// after the other, and tries again until it is done or the herd is gone.
 /// </summary>
 internal sealed class HerdOperators(World world, Farms farms)
 {
@@ -33,7 +33,8 @@ internal sealed class HerdOperators(World world, Farms farms)
     public bool AreBusyWith(string herd) => _last.TryGetValue(herd, out var last) && !last.IsCompleted;
 
     /// <summary>Begins what an operator does.</summary>
-    public void Begin(OperateHerd step) => _life.Run(() => world.Watch($"operator of {step.Herd}", _last[step.Herd] = WorkAsync(step, _last.GetValueOrDefault(step.Herd, Task.CompletedTask))));
+    public void Begin(OperateHerd step) => _life.Run(() => world.Watch(
+        $"operator of {step.Herd}", _last[step.Herd] = WorkAsync(step, _last.GetValueOrDefault(step.Herd, Task.CompletedTask))));
 
     private async Task WorkAsync(OperateHerd step, Task before)
     {
@@ -42,7 +43,9 @@ internal sealed class HerdOperators(World world, Farms farms)
         {
             await before;
             var isAdded = !farms.JudgeOf(step.Herd).Sites.Contains(step.Other);
-            while (farms.JudgeOf(step.Herd).IsThere && !world.Places.Lost.Contains(step.Other) && !await (step.Weights.IsEmpty ? TryMoveAsync(step, isAdded) : TryWeighAsync(step))) await Task.Delay(Pause, world.Clock);
+            while (farms.JudgeOf(step.Herd).IsThere && !world.Places.Lost.Contains(step.Other)
+                && !await (step.Weights.IsEmpty ? TryMoveAsync(step, isAdded) : TryWeighAsync(step)))
+                await Task.Delay(Pause, world.Clock);
         }
         finally
         {
@@ -68,7 +71,9 @@ internal sealed class HerdOperators(World world, Farms farms)
         var judge = farms.JudgeOf(step.Herd);
         if (!isAdded && !judge.StaysWithout(step.Other)) return true;
         judge.OnMoving(step.Other);
-        if (await AskAsync(step, "sites", isAdded ? ("add", step.Other) : ("remove", step.Other), ("replica", isAdded ? "keep" : "delete")) is not { Status: 200 } answer) return false;
+        if (await AskAsync(step, "sites", isAdded ? ("add", step.Other) : ("remove", step.Other), ("replica", isAdded ? "keep" : "delete"))
+            is not { Status: 200 } answer)
+            return false;
         Done++;
         world.OnFault(Fault.Move, farms.SiteKnowing(step.Herd, step.Site)?.Name ?? step.Site, record => record.Key.MetaId == step.Herd);
         using var told = JsonDocument.Parse(answer.Body);
@@ -80,11 +85,16 @@ internal sealed class HerdOperators(World world, Farms farms)
     private async Task<ApiAnswer?> AskAsync(OperateHerd step, string what, params (string Name, string Value)[] query)
     {
         if (farms.SiteKnowing(step.Herd, step.Site) is not { } site) return null;
-        world.Tell(site.Name, step.Herd, $"an operator asks for {what} of {step.Herd}: {string.Join('&', query.Select(one => $"{one.Name}={one.Value}"))}");
+        world.Tell(site.Name, step.Herd,
+            $"an operator asks for {what} of {step.Herd}: {string.Join('&', query.Select(one => $"{one.Name}={one.Value}"))}");
         var asked = site.AskApiAsync(new ApiRequest(
-            HttpMethod.Post, $"/_cheops/v1/replicants/{Uri.EscapeDataString($"{Farms.Herds}/{step.Herd}")}/{what}", query.ToImmutableDictionary(one => one.Name, one => one.Value), MayChange: true));
+            HttpMethod.Post, $"/_cheops/v1/replicants/{Uri.EscapeDataString($"{Farms.Herds}/{step.Herd}")}/{what}",
+            query.ToImmutableDictionary(one => one.Name, one => one.Value), MayChange: true));
         var answer = await Task.WhenAny(asked, Task.Delay(AnswerMax, world.Clock)) == asked ? await asked : null;
-        world.Tell(site.Name, step.Herd, $"the operator of {step.Herd} is told {(answer is null ? "nothing" : $"{answer.Status} {System.Text.Encoding.UTF8.GetString(answer.Body.Span).ReplaceLineEndings(" ")}")}");
+        world.Tell(site.Name, step.Herd, $"the operator of {step.Herd} is told "
+            + (answer is null
+                ? "nothing"
+                : $"{answer.Status} {System.Text.Encoding.UTF8.GetString(answer.Body.Span).ReplaceLineEndings(" ")}"));
         return answer ?? new ApiAnswer(504, "", default);
     }
 }

@@ -29,8 +29,8 @@ internal sealed record OperateHerd(int AtMs, string Herd, ImmutableArray<int> We
 internal sealed record ListHerds(int AtMs, int Number, string Site, ImmutableArray<string> Scope, int Limit) : Step(AtMs);
 
 /// <summary>
-/// What is drawn for worlds in which several sites are one place (<c>%</c>): a third application, the <see cref="Farms"/>, with things that are divided
-/// between sites, and lists of what several have. By chance of its own, so that other worlds stay what they were.
+/// What is drawn for worlds in which several sites are one place (<c>%</c>): a third application, the <see cref="Farms"/>, with things that
+/// are divided between sites, and lists of what several have. By chance of its own, so that other worlds stay what they were.
 /// </summary>
 internal static class Herding
 {
@@ -55,19 +55,35 @@ internal static class Herding
             for (var acts = chance.Next(2, 9); acts > 0; acts--)
             {
                 at += chance.Next(3) == 0 ? chance.Next(lengthMs / 4) : chance.Next(1_500);
-                var act = chance.Next(12) switch { 0 => HerdAct.Remove, < 3 => HerdAct.Make, < 5 => HerdAct.Mark, < 7 => HerdAct.Replace, _ => HerdAct.Scale };
+                var act = chance.Next(12) switch
+                {
+                    0 => HerdAct.Remove,
+                    < 3 => HerdAct.Make,
+                    < 5 => HerdAct.Mark,
+                    < 7 => HerdAct.Replace,
+                    _ => HerdAct.Scale,
+                };
                 steps.Add(new AskOfHerd(at, ++number, herd, act, chance.Next(12), Of(scenario.Sites, chance)));
             }
 
             // Mostly just when its client asks for something, too.
             var asked = steps.OfType<AskOfHerd>().Where(step => step.Herd == herd).Select(step => step.AtMs).ToArray();
             for (var acts = Farms.IsDivided(herd) ? chance.Next(6) : 0; acts > 0; acts--)
-                steps.Add(new OperateHerd(chance.Next(3) == 0 ? chance.Next(lengthMs) : asked[chance.Next(1, asked.Length)] + chance.Next(-60, 60), herd, chance.Next(2) == 0 ? [] : [chance.Next(4), chance.Next(4), chance.Next(4)], Of(scenario.Sites, chance), Of(scenario.Sites, chance)));
+                steps.Add(new OperateHerd(
+                    chance.Next(3) == 0 ? chance.Next(lengthMs) : asked[chance.Next(1, asked.Length)] + chance.Next(-60, 60), herd,
+                    chance.Next(2) == 0 ? [] : [chance.Next(4), chance.Next(4), chance.Next(4)], Of(scenario.Sites, chance),
+                    Of(scenario.Sites, chance)));
         }
 
         for (var left = chance.Next(4, 16); left > 0; left--)
-            steps.Add(new ListHerds(chance.Next(lengthMs), ++number, Of(scenario.Sites, chance), SomeOf(scenario.Sites, scenario.Sites.Length, chance), chance.Next(2) * chance.Next(1, 6)));
-        return scenario with { Herds = herds.ToImmutable(), TakeOverAfterMs = chance.Next(2) * chance.Next(3_000, 20_000), Steps = [.. scenario.Steps.Concat(steps).OrderBy(step => step.AtMs)] };
+            steps.Add(new ListHerds(chance.Next(lengthMs), ++number, Of(scenario.Sites, chance),
+                SomeOf(scenario.Sites, scenario.Sites.Length, chance), chance.Next(2) * chance.Next(1, 6)));
+        return scenario with
+        {
+            Herds = herds.ToImmutable(),
+            TakeOverAfterMs = chance.Next(2) * chance.Next(3_000, 20_000),
+            Steps = [.. scenario.Steps.Concat(steps).OrderBy(step => step.AtMs)],
+        };
     }
 
     private static ImmutableArray<string> SomeOf(ImmutableArray<string> sites, int max, Random chance)

@@ -22,7 +22,8 @@ internal static class LateWitness
         var length = scenario.Steps.Max(step => step.AtMs);
         return scenario with
         {
-            Things = scenario.Things.SetItems(scenario.Things.Where(thing => !thing.Key.StartsWith("name9", StringComparison.Ordinal)).Select(thing => KeyValuePair.Create(thing.Key, pair))).Add(Last, pair),
+            Things = scenario.Things.SetItems(scenario.Things.Where(thing => !thing.Key.StartsWith("name9", StringComparison.Ordinal))
+                .Select(thing => KeyValuePair.Create(thing.Key, pair))).Add(Last, pair),
             Steps = [.. scenario.Steps.Concat(late.Select(site => new StartLate(chance.Next(length), site))).OrderBy(step => step.AtMs)],
         };
     }
@@ -43,7 +44,8 @@ internal sealed partial class World
         RunUntil(NowMs + MeetMs, static () => false);
         _clients.Begin(new Ask(0, 9100, left, Deed.Create, LateWitness.Last, false, 0));
         RunUntil(NowMs + RestMaxMs, () => _clients.AreQuiet);
-        if (History.Asked.All(one => one.Id != "op9100" || one.Told != Checkers.Told.Accepted)) Violate("goes on", $"{LateWitness.Last} could not be made at {left} while {gone} was gone");
+        if (History.Asked.All(one => one.Id != "op9100" || one.Told != Checkers.Told.Accepted))
+            Violate("goes on", $"{LateWitness.Last} could not be made at {left} while {gone} was gone");
         Life.Run(SiteNamed(gone).Start);
         RunUntil(NowMs + RestMaxMs, () => _clients.AreQuiet && IsAtRest);
     }

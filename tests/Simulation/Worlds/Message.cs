@@ -13,14 +13,16 @@ internal sealed record Message(string First, ImmutableArray<(string Name, string
     public int Status => int.Parse(First.Split(' ')[1], CultureInfo.InvariantCulture);
 
     public string? Field(string name) =>
-        Fields.Where(field => string.Equals(field.Name, name, StringComparison.OrdinalIgnoreCase)).Select(field => field.Value).FirstOrDefault();
+        Fields.Where(field => string.Equals(field.Name, name, StringComparison.OrdinalIgnoreCase)).Select(field => field.Value)
+            .FirstOrDefault();
 
     /// <summary>Encodes a request or an answer.</summary>
     public static byte[] Encode(string first, string body, params ReadOnlySpan<(string Name, string Value)> fields)
     {
         var text = new StringBuilder(first).Append("\r\n");
         foreach (var (name, value) in fields) text.Append(CultureInfo.InvariantCulture, $"{name}: {value}\r\n");
-        if (body.Length > 0 || !first.Contains("GET", StringComparison.Ordinal)) text.Append(CultureInfo.InvariantCulture, $"Content-Length: {Encoding.UTF8.GetByteCount(body)}\r\n");
+        if (body.Length > 0 || !first.Contains("GET", StringComparison.Ordinal))
+            text.Append(CultureInfo.InvariantCulture, $"Content-Length: {Encoding.UTF8.GetByteCount(body)}\r\n");
         return Encoding.UTF8.GetBytes(text.Append("\r\n").Append(body).ToString());
     }
 

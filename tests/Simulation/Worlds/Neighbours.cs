@@ -17,7 +17,8 @@ internal sealed record Meddle(int AtMs, string Site, string Box) : Step(AtMs);
 
 /// <summary>
 /// What is drawn for worlds whose sites have a life of their own: a second application, the <see cref="Depots"/>, with things that nobody
-/// may touch, users with different rights, trials, and work that is finished later. By chance of its own, so that other worlds stay what they were.
+/// may touch, users with different rights, trials, and work that is finished later. By chance of its own, so that other worlds stay what
+/// they were.
 /// </summary>
 internal static class Neighbours
 {
@@ -51,6 +52,12 @@ internal static class Neighbours
             if (chance.Next(2) == 0) steps.Add(new Meddle(chance.Next(3) == 0 ? 0 : chance.Next(lengthMs), boxes[box][^1], box));
         }
 
-        return scenario with { Boxes = boxes.ToImmutable(), KnowsStrangers = chance.Next(2) == 0, DepotsLook = !Depots.IsCalm(scenario), Steps = [.. scenario.Steps.Concat(steps).OrderBy(step => step.AtMs)] };
+        return scenario with
+        {
+            Boxes = boxes.ToImmutable(),
+            KnowsStrangers = chance.Next(2) == 0,
+            DepotsLook = !Depots.IsCalm(scenario),
+            Steps = [.. scenario.Steps.Concat(steps).OrderBy(step => step.AtMs)],
+        };
     }
 }

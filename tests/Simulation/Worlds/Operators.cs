@@ -53,22 +53,28 @@ internal sealed class Operators(World world, IReadOnlyCollection<Site> sites)
         var (thing, other) = (step.Thing, step.Other);
         if (world.PathOf(thing) is not { } path || world.Places.Lost.Contains(other)) return true;
 
-        // Where it is not to be tried what becomes of what names the sites of before. A replica that stays, of a thing that is deleted then, takes
-        // a change that names its site, and the other sites' services refuse it: rightly told as failed, and nothing that comes to rest.
+        // Where it is not to be tried what becomes of what names the sites of before. A replica that stays, of a thing that is deleted
+        // then, takes a change that names its site, and the other sites' services refuse it: rightly told as failed, and nothing that comes
+        // to rest.
         if ((!Changes.NameFormerSites(world.Scenario.Seed) || !step.DeletesReplica) && world.AreSitesNamed(thing)) return false;
         if (SiteToAsk(step) is not { } site || await ListedAsync(site, path) is not { } now) return false;
         var isAdded = !now.Contains(other);
         if (isAdded && world.SiteNamed(other).Service.Of(thing).Any()) return true;
 
         // Nor while what is to stay there is still to be made: it would stand beside the replica.
-        if (isAdded && _kept.Contains((thing, other)) && !world.History.Applied.Any(one => one.Site == other && one.Replicant == thing)) return false;
+        if (isAdded && _kept.Contains((thing, other)) && !world.History.Applied.Any(one => one.Site == other && one.Replicant == thing))
+            return false;
         if (!isAdded && !now.Intersect(world.Places.SurelyAt(thing)).Any(one => one != other)) return true;
         if (!isAdded && !step.DeletesReplica) _kept.Add((thing, other));
         world.Places.OnChanging(thing, other, isAdded);
-        world.Tell(site.Name, thing, $"a person {(isAdded ? $"adds {other} to" : $"removes {other} from")} the sites of {thing}{(isAdded ? "" : step.DeletesReplica ? ", whose replica is to be deleted" : ", whose replica stays")}");
-        var query = ImmutableDictionary<string, string>.Empty.Add(isAdded ? "add" : "remove", other).Add("replica", step.DeletesReplica && !isAdded ? "delete" : "keep");
-        var answer = await AskAsync(site, new ApiRequest(HttpMethod.Post, $"/_cheops/v1/replicants/{Uri.EscapeDataString(path)}/sites", query, MayChange: true));
-        world.Tell(site.Name, thing, $"the person who {(isAdded ? "adds" : "removes")} {other} is told {answer?.Status.ToString(System.Globalization.CultureInfo.InvariantCulture) ?? "nothing"}");
+        world.Tell(site.Name, thing, $"a person {(isAdded ? $"adds {other} to" : $"removes {other} from")} the sites of "
+            + $"{thing}{(isAdded ? "" : step.DeletesReplica ? ", whose replica is to be deleted" : ", whose replica stays")}");
+        var query = ImmutableDictionary<string, string>.Empty.Add(isAdded ? "add" : "remove", other)
+            .Add("replica", step.DeletesReplica && !isAdded ? "delete" : "keep");
+        var answer = await AskAsync(
+            site, new ApiRequest(HttpMethod.Post, $"/_cheops/v1/replicants/{Uri.EscapeDataString(path)}/sites", query, MayChange: true));
+        world.Tell(site.Name, thing, $"the person who {(isAdded ? "adds" : "removes")} {other} is told "
+            + $"{answer?.Status.ToString(System.Globalization.CultureInfo.InvariantCulture) ?? "nothing"}");
         if (answer is not { Status: 200 }) return answer is { Status: 202 };
         using var told = JsonDocument.Parse(answer.Body);
         world.OnFault(Fault.Move, site.Name, record => record.Key.DisplayPath() == path);
@@ -79,16 +85,21 @@ internal sealed class Operators(World world, IReadOnlyCollection<Site> sites)
     private Site? SiteToAsk(ChangeSites step)
     {
         var mayLeave = Changes.NameFormerSites(world.Scenario.Seed) || !world.Scenario.Steps.Any(one => one is LoseSite);
-        var able = world.Places.SurelyAt(step.Thing).Where(name => world.SiteNamed(name).IsUp && (mayLeave || name != step.Other)).ToArray();
+        var able =
+            world.Places.SurelyAt(step.Thing).Where(name => world.SiteNamed(name).IsUp && (mayLeave || name != step.Other)).ToArray();
         return able.Length == 0 ? null : world.SiteNamed(able.Contains(step.Site) ? step.Site : able[0]);
     }
 
     // The sites of a thing as they are listed there; null when it is not, or is moving.
     private async Task<string[]?> ListedAsync(Site site, string path)
     {
-        if (await AskAsync(site, new ApiRequest(HttpMethod.Get, "/_cheops/v1/replicants", ImmutableDictionary<string, string>.Empty, MayChange: false)) is not { Status: 200 } told) return null;
+        if (await AskAsync(
+            site, new ApiRequest(HttpMethod.Get, "/_cheops/v1/replicants", ImmutableDictionary<string, string>.Empty, MayChange: false))
+            is not { Status: 200 } told)
+            return null;
         using var list = JsonDocument.Parse(told.Body);
-        var found = list.RootElement.GetProperty("replicants").EnumerateArray().Where(one => one.GetProperty("path").GetString() == path && !one.TryGetProperty("movingTo", out _)).ToArray();
+        var found = list.RootElement.GetProperty("replicants").EnumerateArray()
+            .Where(one => one.GetProperty("path").GetString() == path && !one.TryGetProperty("movingTo", out _)).ToArray();
         return found.Length != 1 ? null : [.. found[0].GetProperty("replicas").EnumerateObject().Select(one => one.Name)];
     }
 
@@ -103,9 +114,11 @@ internal sealed class Operators(World world, IReadOnlyCollection<Site> sites)
     {
         while (true)
         {
-            foreach (var site in sites.Where(site => site.Replication is { } replicator && replicator.Groups.Any(runner => Counts(runner, gone))))
+            foreach (var site in sites.Where(
+                site => site.Replication is { } replicator && replicator.Groups.Any(runner => Counts(runner, gone))))
             {
-                var answer = await AskAsync(site, new ApiRequest(HttpMethod.Post, $"/_cheops/v1/removed-sites/{gone}", ImmutableDictionary<string, string>.Empty, MayChange: true));
+                var answer = await AskAsync(site, new ApiRequest(
+                    HttpMethod.Post, $"/_cheops/v1/removed-sites/{gone}", ImmutableDictionary<string, string>.Empty, MayChange: true));
                 world.Tell(site.Name, null, $"a person removes {gone}, and is told {answer?.Status}");
             }
 

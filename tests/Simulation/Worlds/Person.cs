@@ -59,8 +59,11 @@ internal static class Person
         // A witness opens no request, and a replay shows finished ones whose keys are dropped.
         if (await site.Begin(_ => runner.Payloads.TryReadAsync(state).AsTask()) is not { } request) return;
         var name = GroupLogs.NameOf(request) ?? "";
-        var (step, isUnwanted) = (state.StepAt(site.Name), depots.IsOfSite(site.Name, state.Key.MetaId) || depots.Judge.Find(name)?.RefusedBy.Contains(site.Name) == true);
-        if (step is not (SiteStep.Failed or SiteStep.InDoubt) && !(step == SiteStep.Pending && isUnwanted && (state.Decision is not null || state.Decider == site.Name))) return;
+        var (step, isUnwanted) = (state.StepAt(site.Name), depots.IsOfSite(site.Name, state.Key.MetaId)
+            || depots.Judge.Find(name)?.RefusedBy.Contains(site.Name) == true);
+        if (step is not (SiteStep.Failed or SiteStep.InDoubt)
+            && !(step == SiteStep.Pending && isUnwanted && (state.Decision is not null || state.Decider == site.Name)))
+            return;
         var how = step == SiteStep.Failed || isUnwanted ? "skip" : depots.Judge.IsDone(site.Name, name) ? "done" : "retry";
         await ResolveAsync(world, site, state, how, $"{name} on {state.Key.MetaId} {OperationView.NameOf(step)}");
     }
@@ -123,16 +126,21 @@ internal static class Person
         {
             // Tried again, it would be refused wherever it stands.
             if (done && state.IsRefused) site.Service.Undo(name);
-            var (how, why) = state.IsRefused ? ("skip", "it was refused") : done ? ("done", "it was carried out") : site.Service.HasFile(KeyOf(operation)) ? ("skip", "there is another one") : ("retry", "it was not carried out");
+            var (how, why) = state.IsRefused ? ("skip", "it was refused")
+                : done ? ("done", "it was carried out")
+                : site.Service.HasFile(KeyOf(operation)) ? ("skip", "there is another one")
+                : ("retry", "it was not carried out");
             await ResolveAsync(world, site, state, how, $"{name} in doubt ({why})");
             return;
         }
 
         if (done && operation.Method is "POST" or "PATCH") site.Service.Undo(name);
-        await RetryAsync(world, site, state, $"{name} in doubt ({(done ? "it was carried out, and is taken back" : "it was not carried out")})");
+        await RetryAsync(
+            world, site, state, $"{name} in doubt ({(done ? "it was carried out, and is taken back" : "it was not carried out")})");
     }
 
-    private static Task RetryAsync(World world, Site site, OperationState state, string what) => ResolveAsync(world, site, state, "retry", what);
+    private static Task RetryAsync(World world, Site site, OperationState state, string what) =>
+        ResolveAsync(world, site, state, "retry", what);
 
     private static Task ResolveAsync(World world, Site site, OperationState state, string how, string what) =>
         ResolveAsync(world, site, state.Id, how, what);
@@ -146,7 +154,8 @@ internal static class Person
     }
 
     private static string KeyOf(Operation operation) =>
-        Encoding.Latin1.GetString(operation.Headers.Span).Split("\r\n").First(line => line.StartsWith("X-Thing: ", StringComparison.OrdinalIgnoreCase))["X-Thing: ".Length..];
+        Encoding.Latin1.GetString(operation.Headers.Span).Split("\r\n")
+            .First(line => line.StartsWith("X-Thing: ", StringComparison.OrdinalIgnoreCase))["X-Thing: ".Length..];
 
     private static string KeyIn(Operation copy)
     {

@@ -21,17 +21,23 @@ internal sealed class Places(Scenario scenario)
     /// <summary>The sites that people were told a thing has moved to.</summary>
     public IReadOnlyList<(string Thing, ImmutableArray<string> Sites)> Told => _told;
 
-    /// <summary>The site where an operation was asked for without a scope, if it was to leave or to come: where it was no replica's, it was that site's own.</summary>
-    public string? OwnOf(string operation, string thing) => _askedAt.TryGetValue(operation, out var site) && _changed.Contains((site, thing)) ? site : null;
+    /// <summary>
+    /// The site where an operation was asked for without a scope, if it was to leave or to come: where it was no replica's, it was that
+    /// site's own.
+    /// </summary>
+    public string? OwnOf(string operation, string thing) =>
+        _askedAt.TryGetValue(operation, out var site) && _changed.Contains((site, thing)) ? site : null;
 
     /// <summary>Whether a thing's sites were changed, or asked to be.</summary>
     public bool IsMoved(string thing) => _surely.ContainsKey(thing);
 
     /// <summary>The sites where a thing has a replica, whatever becomes of what was asked.</summary>
-    public ImmutableArray<string> SurelyAt(string thing) => [.. (_surely.TryGetValue(thing, out var sites) ? sites : scenario.Things[thing]).Where(site => !_lost.Contains(site))];
+    public ImmutableArray<string> SurelyAt(string thing) =>
+        [.. (_surely.TryGetValue(thing, out var sites) ? sites : scenario.Things[thing]).Where(site => !_lost.Contains(site))];
 
     /// <summary>Whether a site was to be removed from a thing's sites, which it had before.</summary>
-    public bool IsLeaving(string site, string thing) => _changed.Contains((site, thing)) && scenario.Things[thing].Contains(site) && !SurelyAt(thing).Contains(site);
+    public bool IsLeaving(string site, string thing) =>
+        _changed.Contains((site, thing)) && scenario.Things[thing].Contains(site) && !SurelyAt(thing).Contains(site);
 
     /// <summary>Whether a site may lack a thing that others have: it was added, or removed and added again, or has lost its data.</summary>
     public bool MayLack(string site, string thing) => _changed.Contains((site, thing)) || _forgetful.Contains(site);

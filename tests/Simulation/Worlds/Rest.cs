@@ -19,7 +19,8 @@ internal static class Rest
         var status = runner.Group!.Status;
 
         // A replicant that waits for an earlier group is released with the next tick.
-        return runner.Read(state => new GroupProgress(status.LastIndex, status.AppliedIndex, state.OpenCount, state.Moving.Count() + state.Held.Length));
+        return runner.Read(
+            state => new GroupProgress(status.LastIndex, status.AppliedIndex, state.OpenCount, state.Moving.Count() + state.Held.Length));
     }
 
     /// <summary>Writes into the history what the sites hold, and tells what is wrong beyond what a history shows.</summary>
@@ -59,7 +60,11 @@ internal static class Rest
         if (site.Replication is not { } replicator) return [$"{site.Name} is not up"];
         if (Vaults.OpenMergesAt(site) is [var merged, ..]) return [$"{site.Name}: {merged.Method} {merged.Target}, {merged.Describe()}"];
         return replicator.Groups.SelectMany(runner => runner.Read(state =>
-            state.Moving.Select(move => $"{site.Name} (applied {runner.AppliedIndex}): {move.Key} moves from {string.Join(" & ", move.From)} to {string.Join(" & ", move.To)}: {replicator.Mover.WhyWaiting(runner, move)}").Concat(state.Open.Select(one => $"{site.Name} (applied {runner.AppliedIndex}): {one.Id} {one.View.Method} {one.View.Target}, decision {one.Decision?.ToString() ?? "none"} by {one.Decider}, {one.View.Describe()}")).ToArray()));
+            state.Moving.Select(move => $"{site.Name} (applied {runner.AppliedIndex}): {move.Key} moves from "
+                + $"{string.Join(" & ", move.From)} to {string.Join(" & ", move.To)}: {replicator.Mover.WhyWaiting(runner, move)}")
+                .Concat(state.Open.Select(one => $"{site.Name} (applied {runner.AppliedIndex}): {one.Id} {one.View.Method} "
+                    + $"{one.View.Target}, decision {one.Decision?.ToString() ?? "none"} by {one.Decider}, {one.View.Describe()}"))
+                .ToArray()));
     }
 
     // What a site's table says of a replicant.
@@ -71,8 +76,10 @@ internal static class Rest
             var replicant = $"{record.Key.Collection}/{record.Key.MetaId}";
             var ids = record.LocalIds.Select(id => world.Places.Lost.Contains(id.Key)
                 ? new KnownId(id.Key, id.Value, null, IsLost: true)
-                : new KnownId(id.Key, id.Value, sites.First(one => one.Name == id.Key).Service.Find(record.Key.Collection, id.Value)?.Key, IsLost: false)).ToArray();
-            if (ids.FirstOrDefault(id => id.Site == site.Name && !id.IsLost) is { } own) world.History.OnMapped(own.Site, replicant, $"{record.Key.Collection}/{own.LocalId}");
+                : new KnownId(id.Key, id.Value, sites.First(one => one.Name == id.Key).Service.Find(record.Key.Collection, id.Value)?.Key,
+                    IsLost: false)).ToArray();
+            if (ids.FirstOrDefault(id => id.Site == site.Name && !id.IsLost) is { } own)
+                world.History.OnMapped(own.Site, replicant, $"{record.Key.Collection}/{own.LocalId}");
             if (RestJudge.JudgeIds(site.Name, record.Key.ToString(), ids) is { } lie) world.Violate("ids tell the truth", lie);
             return true;
         });

@@ -38,7 +38,8 @@ internal sealed class RestService(World world, string site, int number)
     }
 
     /// <summary>All that it holds of a key, in the order of ids.</summary>
-    public IEnumerable<(string Id, Thing Thing)> Of(string key) => _things.Values.SelectMany(all => all).Where(one => one.Value.Key == key).Select(one => (one.Key, one.Value));
+    public IEnumerable<(string Id, Thing Thing)> Of(string key) =>
+        _things.Values.SelectMany(all => all).Where(one => one.Value.Key == key).Select(one => (one.Key, one.Value));
 
     /// <summary>Finds a thing.</summary>
     public Thing? Find(string collection, string id) => _things[collection].GetValueOrDefault(ReplicaAddress.Parse(id).Id);
@@ -85,7 +86,8 @@ internal sealed class RestService(World world, string site, int number)
     {
         foreach (var all in _things.Values)
         {
-            foreach (var (id, thing) in all.Where(one => one.Value.Value.Split('+').Contains(operation) || one.Value.File?.Operation == operation).ToArray())
+            foreach (var (id, thing) in
+                all.Where(one => one.Value.Value.Split('+').Contains(operation) || one.Value.File?.Operation == operation).ToArray())
             {
                 var left = string.Join('+', thing.Value.Split('+').TakeWhile(one => one != operation));
                 if (left.Length > 0) all[id] = thing with { Value = left, File = thing.File?.Operation == operation ? null : thing.File };
@@ -211,7 +213,8 @@ internal sealed class RestService(World world, string site, int number)
     };
 
     private static byte[] Encoded((int Status, string Body) answer, params ReadOnlySpan<(string, string)> fields) =>
-        Message.Encode(string.Create(CultureInfo.InvariantCulture, $"HTTP/1.1 {answer.Status} Said"), answer.Body, [("Content-Type", "application/json"), .. fields]);
+        Message.Encode(string.Create(CultureInfo.InvariantCulture, $"HTTP/1.1 {answer.Status} Said"), answer.Body,
+            [("Content-Type", "application/json"), .. fields]);
 
     // ---- what it does -----------------------------------------------------------------------------------------------
 
@@ -245,7 +248,8 @@ internal sealed class RestService(World world, string site, int number)
             ("DELETE", [var id]) => Remove(things, id, operation),
             _ => (405, """{"error":"not allowed"}"""),
         };
-        if (parts[0] != "GET") world.Tell(site, asked.Field("X-Thing"), $"its service answers {answer.Item1} to {operation}: {parts[0]} {parts[1]}");
+        if (parts[0] != "GET")
+            world.Tell(site, asked.Field("X-Thing"), $"its service answers {answer.Item1} to {operation}: {parts[0]} {parts[1]}");
         return answer;
     }
 
@@ -272,7 +276,8 @@ internal sealed class RestService(World world, string site, int number)
         return _layout.IdAt(collection, $"{(_layout.IsReal ? count : (1000 * number) + count - 1)}", number);
     }
 
-    private (int, string) Change(string collection, SortedDictionary<string, Thing> things, string id, string operation, Func<string, string> change)
+    private (int, string) Change(
+        string collection, SortedDictionary<string, Thing> things, string id, string operation, Func<string, string> change)
     {
         if (!things.TryGetValue(id, out var thing)) return NotFound(id);
         var changed = thing with { Value = change(thing.Value) };

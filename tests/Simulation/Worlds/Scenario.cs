@@ -177,10 +177,12 @@ internal sealed record Scenario
     public Layout Layout { get; init; } = new(IsReal: false);
 
     /// <summary>The sites of each box of the <see cref="Depots"/>, its clients' first; empty in a world without.</summary>
-    public ImmutableSortedDictionary<string, ImmutableArray<string>> Boxes { get; init; } = ImmutableSortedDictionary<string, ImmutableArray<string>>.Empty;
+    public ImmutableSortedDictionary<string, ImmutableArray<string>> Boxes { get; init; } =
+        ImmutableSortedDictionary<string, ImmutableArray<string>>.Empty;
 
     /// <summary>The sites of each herd of the <see cref="Farms"/>, in the order of its scope; empty in a world without.</summary>
-    public ImmutableSortedDictionary<string, ImmutableArray<string>> Herds { get; init; } = ImmutableSortedDictionary<string, ImmutableArray<string>>.Empty;
+    public ImmutableSortedDictionary<string, ImmutableArray<string>> Herds { get; init; } =
+        ImmutableSortedDictionary<string, ImmutableArray<string>>.Empty;
 
     /// <summary>The sites of each offer of the <see cref="Markets"/>, its client's first; empty in a world without.</summary>
     public ImmutableSortedDictionary<string, ImmutableArray<string>> Offers { get; init; } =
@@ -304,7 +306,8 @@ internal sealed record Scenario
     }
 
     private static IEnumerable<Step> Asks(
-        Random chance, ImmutableArray<string> sites, ImmutableSortedDictionary<string, ImmutableArray<string>> things, int count, int length)
+        Random chance, ImmutableArray<string> sites, ImmutableSortedDictionary<string, ImmutableArray<string>> things,
+        int count, int length)
     {
         var number = 0;
         foreach (var thing in things.Keys)
@@ -333,7 +336,8 @@ internal sealed record Scenario
         Ask AskOf(int at, Deed deed, string thing)
         {
             var of = chance.Next(6) == 0 ? sites : things[thing];
-            return new Ask(at, ++number, of[chance.Next(of.Length)], deed, thing, chance.Next(3) == 0, chance.Next(12) == 0 ? chance.Next(1, 400) : 0)
+            return new Ask(
+                at, ++number, of[chance.Next(of.Length)], deed, thing, chance.Next(3) == 0, chance.Next(12) == 0 ? chance.Next(1, 400) : 0)
             {
                 IsLarge = deed is Deed.Create or Deed.Put && chance.Next(30) == 0,
             };
@@ -354,7 +358,8 @@ internal sealed record Scenario
                 < 6 => new Stop(at, site, chance.Next(1, 10_000)),
                 < 8 => new Freeze(at, site, chance.Next(100, 15_000)),
                 < 9 => new DiskFull(at, site, chance.Next(500, 20_000)),
-                < 12 => new Cut(at, site, other, chance.Next(3) > 0, chance.Next(200, 25_000), chance.Next(3) == 0 ? chance.Next(50, 3_000) : 0),
+                < 12 => new Cut(
+                    at, site, other, chance.Next(3) > 0, chance.Next(200, 25_000), chance.Next(3) == 0 ? chance.Next(50, 3_000) : 0),
                 < 15 => new Trouble(at, site, (Mishap)chance.Next((int)Mishap.Hangs + 1), chance.Next(100, 20_000)),
                 _ => new ClockJump(at, site, chance.Next(-3_600_000, 3_600_000)),
             };

@@ -178,7 +178,9 @@ internal sealed class Life(Scheduler scheduler, int number, string name) : Synch
         return begun;
     }
 
-    /// <summary>Does something once so many steps of this life have happened: between any two of its awaits. Null: nothing after all.</summary>
+    /// <summary>
+    /// Does something once so many steps of this life have happened: between any two of its awaits. Null: nothing after all.
+    /// </summary>
     public void After(int steps, Action? act) => (_stepsLeft, _lastStep) = (steps, act);
 
     public void OnStep()

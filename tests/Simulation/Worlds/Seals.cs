@@ -4,7 +4,9 @@ using Cheops.Proto.Operations;
 
 namespace Cheops.Tests.Simulation.Worlds;
 
-/// <summary>The sites' keys. They are no part of what a seed decides: what they seal is opened again, and nothing looks at it between.</summary>
+/// <summary>
+/// The sites' keys. They are no part of what a seed decides: what they seal is opened again, and nothing looks at it between.
+/// </summary>
 internal static class Seals
 {
     private static readonly ConcurrentDictionary<int, Lazy<CredentialSeal>> Made = new();

@@ -27,7 +27,8 @@ internal static class Shrinker
         if (scenario.Ledgers is not null)
             Try(scenario with { Steps = scenario.Steps.RemoveAll(one => one is Post post && !outcome.Concerned.Contains(post.Account)) });
         foreach (var calmer in (Func<Scenario, Scenario>[])[
-            one => one with { Loss = 0 }, one => one with { Duplication = 0 }, one => one with { JitterMs = 0 }, one => one with { DriftPpm = 0 }, one => one with { BulkDelayMs = 0 },
+            one => one with { Loss = 0 }, one => one with { Duplication = 0 }, one => one with { JitterMs = 0 },
+            one => one with { DriftPpm = 0 }, one => one with { BulkDelayMs = 0 },
             one => one with { LeaderLostPerMille = 0 }, one => one with { ForgetsCommit = false }, one => one with { Lines = null }])
             Try(calmer(scenario));
 
@@ -54,7 +55,8 @@ internal static class Shrinker
         bool Shrunk()
         {
             var before = scenario.Steps.Length;
-            for (var at = scenario.Steps.Length - 1; at >= 0 && runs < RunsMax; at--) Try(scenario with { Steps = scenario.Steps.RemoveAt(at) });
+            for (var at = scenario.Steps.Length - 1; at >= 0 && runs < RunsMax; at--)
+                Try(scenario with { Steps = scenario.Steps.RemoveAt(at) });
             return scenario.Steps.Length < before;
         }
     }

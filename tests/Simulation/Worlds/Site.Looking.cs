@@ -46,12 +46,17 @@ internal sealed partial class Site
         }
     }
 
-    /// <summary>What the agent's API answers at this moment; null when it is not there, not ready, or stands still. It takes no time, and no chance.</summary>
+    /// <summary>
+    /// What the agent's API answers at this moment; null when it is not there, not ready, or stands still. It takes no time, and no chance.
+    /// </summary>
     public JsonDocument? LookAt(string target)
     {
         if (_agent is not { Replication: not null, Api: not null } agent || agent.Life.IsStill) return null;
-        var answered = agent.Life.Make(() => agent.Looks.AnswerAsync(HttpMethod.Get, Encoding.ASCII.GetBytes(target), mayChange: true).AsTask());
-        return answered is { IsCompletedSuccessfully: true, Result.Status: 200 } ? JsonDocument.Parse(answered.Result.Body) : throw new InvalidOperationException($"{target} was not answered at once");
+        var answered = agent.Life.Make(
+            () => agent.Looks.AnswerAsync(HttpMethod.Get, Encoding.ASCII.GetBytes(target), mayChange: true).AsTask());
+        return answered is { IsCompletedSuccessfully: true, Result.Status: 200 }
+            ? JsonDocument.Parse(answered.Result.Body)
+            : throw new InvalidOperationException($"{target} was not answered at once");
     }
 
     /// <summary>Whether the agent runs, and knows some sites as up.</summary>
@@ -60,7 +65,9 @@ internal sealed partial class Site
     /// <summary>How far this run's machine has taken in a group's log.</summary>
     public long TakenOf(GroupId group) => _agent!.LogOf(group).Until;
 
-    /// <summary>Waits until all that is committed in one of the groups here was taken in, and reads how far that is; in vain when it is not reached.</summary>
+    /// <summary>
+    /// Waits until all that is committed in one of the groups here was taken in, and reads how far that is; in vain when it is not reached.
+    /// </summary>
     public async Task ReadLogAsync(int which)
     {
         if (_agent is not { Life.IsStill: false, Groups.Groups: { IsEmpty: false } groups }) return;
@@ -81,7 +88,8 @@ internal sealed partial class Site
 
         public RecordedGroups? Groups { get; private set; }
 
-        public AgentApi Looks => _looks ??= new AgentApi(this, Clock, TimeSpan.FromMilliseconds(Bounds.HeartbeatMs * (Bounds.HeartbeatsMissedMax + 1)), Api!);
+        public AgentApi Looks =>
+            _looks ??= new AgentApi(this, Clock, TimeSpan.FromMilliseconds(Bounds.HeartbeatMs * (Bounds.HeartbeatsMissedMax + 1)), Api!);
 
         public bool Hears(string site) => _mesh!.Sites.Any(known => known.Name == site && known.State == SiteState.Up);
 

@@ -268,7 +268,8 @@ internal sealed partial class Site
             if (_world.Vaults is { } vaults) _mesh.SetPolicy(vaults.PolicyOf(name));
             if (_world.Tills is { } tills) _mesh.SetPolicy(tills.PolicyOf(name));
             _mesh.SetData(incarnation, seal.PublicKey);
-            var services = _world.Services.Select(service => new LocalService(service, profiles.For(service), new UpstreamPool((_, _) => new(Dial()), _deadlines, Clock)))
+            var services = _world.Services.Select(
+                service => new LocalService(service, profiles.For(service), new UpstreamPool((_, _) => new(Dial()), _deadlines, Clock)))
                 .ToFrozenDictionary(service => service.Name);
             var contents = new BlobStore(name, _site._disk.Contents, _mesh, _deadlines, Clock);
             IServiceCredentials credentials = _world.Depots is null ? NoServiceCredentials.Instance : new Depots.Credentials();
@@ -321,7 +322,8 @@ internal sealed partial class Site
                 Calls = new CallCounters(Clock),
                 Replication = Replication,
             });
-            _context = new ServerContext(handler, _deadlines, new InterceptionCounters(), Clock, name, Encoding.ASCII.GetBytes($"Cheops-Site: {name}\r\nVia: 1.1 {name}\r\n"), this);
+            _context = new ServerContext(handler, _deadlines, new InterceptionCounters(), Clock, name,
+                Encoding.ASCII.GetBytes($"Cheops-Site: {name}\r\nVia: 1.1 {name}\r\n"), this);
             Api = Replication.Api;
             _mesh.HoldsReplicants = () => Replication.Index.Any && !Replication.Fleets.Site.Any;
             _mesh.Start();
@@ -367,7 +369,13 @@ internal sealed partial class Site
             if (inbound.Opening.Service is not (ReplicaProbe.LinkService or LookCalls.LinkService)) _world.Stores?.OnWork(what);
             else _world.Stores?.OnComparison(inbound.FromSite, ReportsDifference(inbound.FromSite), what);
             if (inbound.Opening.Service == TransferService.LinkService) _site.OnTransferFrom(_world.SiteNamed(inbound.FromSite));
-            var origin = new ExchangeOrigin { Service = inbound.Opening.Service, Scheme = inbound.Opening.Scheme, ClientAddress = inbound.Opening.ClientAddress, Link = inbound };
+            var origin = new ExchangeOrigin
+            {
+                Service = inbound.Opening.Service,
+                Scheme = inbound.Opening.Scheme,
+                ClientAddress = inbound.Opening.ClientAddress,
+                Link = inbound,
+            };
             return new ServerConnection(inbound.Channel, origin, _context!).RunAsync();
         }
 
@@ -386,7 +394,8 @@ internal sealed partial class Site
         {
             _world.Tell(_site.Name, null, $"warns: {message}");
             _world.Tills?.OnWarning(_site.Name, message);
-            if (message.Contains("   at ", StringComparison.Ordinal)) _world.Violate("no error that nobody expected", $"{_site.Name}: {message}");
+            if (message.Contains("   at ", StringComparison.Ordinal))
+                _world.Violate("no error that nobody expected", $"{_site.Name}: {message}");
 
             // No world takes a keyring away from the log of '&~', or a waiting request's key from all members.
             if (message.Contains("records of '&~' cannot be read", StringComparison.Ordinal)
@@ -396,9 +405,11 @@ internal sealed partial class Site
             }
         }
 
-        public void Failed(Exchange exchange) => _world.Tell(_site.Name, null, $"answers by itself: {exchange.Failure?.Kind}, {exchange.Failure?.Detail}");
+        public void Failed(Exchange exchange) =>
+            _world.Tell(_site.Name, null, $"answers by itself: {exchange.Failure?.Kind}, {exchange.Failure?.Detail}");
 
-        public void Unexpected(Exchange exchange, Exception error) => _world.Violate("no error that nobody expected", $"{_site.Name}: {error}");
+        public void Unexpected(Exchange exchange, Exception error) =>
+            _world.Violate("no error that nobody expected", $"{_site.Name}: {error}");
     }
 
     // What arrives is taken by whoever lives there.

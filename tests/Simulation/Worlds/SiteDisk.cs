@@ -123,7 +123,9 @@ internal sealed class SiteDisk(World world, Random chance)
         Fleets.Mend();
         if (loss == DataLoss.Everything) Fleets = new();
         if (loss == DataLoss.Everything) (_merges, _keyring) = (null, null);
-        Table = loss == DataLoss.Everything ? new MemoryReplicantTable { Capacity = Table.Capacity } : Table.Crash(loss == DataLoss.Table ? "a block was not what was written" : null);
+        Table = loss == DataLoss.Everything
+            ? new MemoryReplicantTable { Capacity = Table.Capacity }
+            : Table.Crash(loss == DataLoss.Table ? "a block was not what was written" : null);
         Contents = loss == DataLoss.Everything ? new MemoryContentStore(_clock) : Contents.Crash(chance);
         if (loss == DataLoss.Everything) _log = null;
         if (loss == DataLoss.Everything) (Files, RestoredFields, Incidents) = (new(null), [], "");
@@ -177,7 +179,8 @@ internal sealed class SiteDisk(World world, Random chance)
 
         public long Room => inner.Room;
 
-        public ValueTask<long> AppendAsync(LogRecord record, CancellationToken cancellation = default) => AppendAsync(record, RoomFor.Record, cancellation);
+        public ValueTask<long> AppendAsync(LogRecord record, CancellationToken cancellation = default) =>
+            AppendAsync(record, RoomFor.Record, cancellation);
 
         public async ValueTask<long> AppendAsync(LogRecord record, RoomFor room, CancellationToken cancellation = default)
         {
@@ -194,11 +197,14 @@ internal sealed class SiteDisk(World world, Random chance)
             inner.Sync();
         }
 
-        public ValueTask WaitDurableAsync(long position, CancellationToken cancellation = default) => inner.WaitDurableAsync(position, cancellation);
+        public ValueTask WaitDurableAsync(long position, CancellationToken cancellation = default) =>
+            inner.WaitDurableAsync(position, cancellation);
 
-        public ValueTask<LogRecord> ReadAsync(long position, CancellationToken cancellation = default) => inner.ReadAsync(position, cancellation);
+        public ValueTask<LogRecord> ReadAsync(long position, CancellationToken cancellation = default) =>
+            inner.ReadAsync(position, cancellation);
 
-        public ValueTask TruncateAsync(long position, CancellationToken cancellation = default) => inner.TruncateAsync(position, cancellation);
+        public ValueTask TruncateAsync(long position, CancellationToken cancellation = default) =>
+            inner.TruncateAsync(position, cancellation);
 
         public ValueTask DisposeAsync() => inner.DisposeAsync();
     }

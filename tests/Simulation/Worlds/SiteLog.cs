@@ -5,7 +5,9 @@ using Cheops.Tests.Simulation.Linearizability;
 
 namespace Cheops.Tests.Simulation.Worlds;
 
-/// <summary>One run of an agent at the log of one group: writes what it asks the log, is answered and is given into the log's history.</summary>
+/// <summary>
+/// One run of an agent at the log of one group: writes what it asks the log, is answered and is given into the log's history.
+/// </summary>
 internal sealed class SiteLog(World world, string site, LogHistory history)
 {
     /// <summary>The last place that the machine here was given, or needs not be given any more.</summary>

@@ -2,7 +2,9 @@ using Cheops.Tests.Simulation.Checkers;
 
 namespace Cheops.Tests.Simulation.Worlds;
 
-/// <summary>Looks where everything stands in the end, in a world in which sites come and go; <see cref="StandingJudge"/> judges it.</summary>
+/// <summary>
+/// Looks where everything stands in the end, in a world in which sites come and go; <see cref="StandingJudge"/> judges it.
+/// </summary>
 internal sealed class Standing
 {
     private readonly World _world;
@@ -25,7 +27,8 @@ internal sealed class Standing
         _judge = new StandingJudge(_found);
         foreach (var site in sites.Where(site => site.Replication is not null)) Visit(site);
         foreach (var thing in world.Scenario.Things.Keys.Union(world.History.Asked.Select(asked => asked.Replicant)))
-            _found.Moves[thing] = [.. _logs.Moves.Where(move => IsOf(move, thing)).Select(move => new MovedThing(move.From, move.To, move.DeletesReplica))];
+            _found.Moves[thing] =
+                [.. _logs.Moves.Where(move => IsOf(move, thing)).Select(move => new MovedThing(move.From, move.To, move.DeletesReplica))];
         foreach (var thing in _found.Changed) Visit(thing, sites);
     }
 
@@ -36,7 +39,8 @@ internal sealed class Standing
         {
             var groups = _logs.AcceptedBy(asked.Id);
             if (StandingJudge.JudgeAccepted(asked.Id, groups) is { } wrong) _world.Violate(wrong.Promise, wrong.Detail);
-            _world.History.OnCounted(asked.Id, _judge.CountsFor(asked, groups, _world.Places.OwnOf(asked.Id, asked.Replicant)), _world.Places.Lost);
+            _world.History.OnCounted(
+                asked.Id, _judge.CountsFor(asked, groups, _world.Places.OwnOf(asked.Id, asked.Replicant)), _world.Places.Lost);
         }
     }
 
@@ -50,12 +54,14 @@ internal sealed class Standing
     }
 
     private bool IsOf(MoveOver move, string thing) =>
-        _world.PathOf(thing) == $"{move.Key.Collection}/{move.Key.MetaId}" || (_things.TryGetValue((move.Key.Collection, move.Key.MetaId), out var known) && known == thing);
+        _world.PathOf(thing) == $"{move.Key.Collection}/{move.Key.MetaId}"
+        || (_things.TryGetValue((move.Key.Collection, move.Key.MetaId), out var known) && known == thing);
 
     private void Visit(Site site) => site.Replication!.Index.Visit(record =>
     {
         if (record.Key.Service != World.Service) return true;
-        var things = record.LocalIds.Select(id => _world.SiteNamed(id.Key).Service.Find(record.Key.Collection, id.Value)?.Key).OfType<string>();
+        var things =
+            record.LocalIds.Select(id => _world.SiteNamed(id.Key).Service.Find(record.Key.Collection, id.Value)?.Key).OfType<string>();
         if (things.FirstOrDefault() is not { } thing) return true;
         _things[(record.Key.Collection, record.Key.MetaId)] = thing;
         var group = record.Group.ToString();

@@ -59,7 +59,8 @@ internal sealed class StatusWatch : IReplicationTruth
 
     string? IReplicationTruth.OperationNamed(string id) => _world.OperationNamed(id);
 
-    string? IReplicationTruth.KeyGiven(string site, string collection, string id) => _world.SiteNamed(site).Service.KeyGiven(collection, id);
+    string? IReplicationTruth.KeyGiven(string site, string collection, string id) =>
+        _world.SiteNamed(site).Service.KeyGiven(collection, id);
 
     /// <summary>Begins to look; for as long as the world lasts.</summary>
     public void Begin() => _world.Life.Run(() => _world.Clock.CreateTimer(_ => Look(_sites[_next++ % _sites.Count]), null, Period, Period));
@@ -79,14 +80,17 @@ internal sealed class StatusWatch : IReplicationTruth
     /// <summary>The lies in what an answer says of the sites.</summary>
     /// <param name="operation">The operation's name in the history.</param>
     /// <param name="replicas">What the answer says; null for nothing.</param>
-    public IEnumerable<string> JudgeAnswer(string operation, string? replicas) => _replicationJudge.JudgeAnswer(operation, replicas, site => IsToldAsMaybeDone(operation, site));
+    public IEnumerable<string> JudgeAnswer(string operation, string? replicas) =>
+        _replicationJudge.JudgeAnswer(operation, replicas, site => IsToldAsMaybeDone(operation, site));
 
     private bool IsToldAsMaybeDone(string operation, string site)
     {
         foreach (var one in _sites)
         {
             using var operations = one.LookAt(ReplicationPaths.Operations + "?all=1&look=0");
-            if (operations is not null && ListIn(operations, "operations").EnumerateArray().Any(told => _world.OperationNamed(told.GetProperty("id").GetString()!) == operation && ReplicationJudge.MayBeDone(told, site))) return true;
+            if (operations is not null && ListIn(operations, "operations").EnumerateArray().Any(
+                told => _world.OperationNamed(told.GetProperty("id").GetString()!) == operation && ReplicationJudge.MayBeDone(told, site)))
+                return true;
         }
 
         return false;
@@ -97,16 +101,19 @@ internal sealed class StatusWatch : IReplicationTruth
         if (site.LookAt(AgentApi.SitesPath) is not { } sites) return false;
         using (sites)
         {
-            foreach (var lie in _sitesJudge.Judge(site.Name, _world.Now, sites.RootElement.GetProperty("sites"))) _world.Violate(Promise, lie);
+            foreach (var lie in _sitesJudge.Judge(site.Name, _world.Now, sites.RootElement.GetProperty("sites")))
+                _world.Violate(Promise, lie);
         }
 
         using var groups = site.LookAt(ReplicationPaths.Groups + "?look=0")!;
         using var replicants = site.LookAt(ReplicationPaths.Replicants + "?look=0")!;
         using var operations = site.LookAt(ReplicationPaths.Operations + "?all=1&look=0")!;
-        var told = new ToldReplication(site.Name, ListIn(groups, "groups"), ListIn(replicants, "replicants"), ListIn(operations, "operations"));
+        var told = new ToldReplication(
+            site.Name, ListIn(groups, "groups"), ListIn(replicants, "replicants"), ListIn(operations, "operations"));
 
         // Each lie once.
-        var lies = _replicationJudge.Judge(told).Concat(isAtRest ? _replicationJudge.JudgeAtRest(told) : []).Concat(_world.Depots?.JudgeTold(site.Name, told.Operations) ?? []);
+        var lies = _replicationJudge.Judge(told).Concat(isAtRest ? _replicationJudge.JudgeAtRest(told) : [])
+            .Concat(_world.Depots?.JudgeTold(site.Name, told.Operations) ?? []);
         foreach (var lie in lies.Where(_told.Add)) _world.Violate(Promise, lie);
         return true;
     }

@@ -17,5 +17,6 @@ internal sealed class Story
     /// <summary>The lines that may concern one of some things; all when there is none.</summary>
     public IEnumerable<string> About(IReadOnlySet<string> things) => _lines
         .Where(line => things.Count == 0 || line.Thing is null || things.Contains(line.Thing))
-        .Select(line => string.Create(CultureInfo.InvariantCulture, $"{TimeSpan.FromTicks(line.At).TotalSeconds,10:0.0000} s  {line.Where,-8} {line.Text}"));
+        .Select(line => string.Create(
+            CultureInfo.InvariantCulture, $"{TimeSpan.FromTicks(line.At).TotalSeconds,10:0.0000} s  {line.Where,-8} {line.Text}"));
 }

@@ -6,7 +6,9 @@ namespace Cheops.Tests.Simulation.Worlds;
 /// <summary>What a person is told of a seed that failed: the smallest scenario, and the story of what is concerned.</summary>
 public sealed class StoryTests
 {
-    private static readonly Scenario Some = Scenario.Of(1, new Wishes { Sites = 4 }) with { Loss = 0.01, JitterMs = 20, LeaderLostPerMille = 15 };
+    private static readonly Scenario Some = Scenario.Of(
+        1, new Wishes { Sites = 4 }) with
+    { Loss = 0.01, JitterMs = 20, LeaderLostPerMille = 15 };
 
     private static Outcome Outcome(params string[] broken)
     {
@@ -14,7 +16,9 @@ public sealed class StoryTests
         story.Tell(TimeSpan.TicksPerSecond / 2, "Site1", "name1", "of name1");
         story.Tell(TimeSpan.TicksPerSecond, "Site2", "name2", "of name2");
         story.Tell(2 * TimeSpan.TicksPerSecond, "world", null, "of all");
-        return new Outcome([.. broken.Select(promise => new Violation(promise, "how"))], story, 0xab, TimeSpan.FromSeconds(3), "counts") { Concerned = ["name1"] };
+        return new Outcome([.. broken.Select(promise => new Violation(promise, "how"))], story, 0xab, TimeSpan.FromSeconds(3),
+            "counts")
+        { Concerned = ["name1"] };
     }
 
     [Fact]
@@ -28,7 +32,9 @@ public sealed class StoryTests
         Outcome Run(Scenario one)
         {
             runs++;
-            return one.Loss > 0 && one.Steps.Contains(crash) && needed.All(one.Steps.Contains) ? Outcome("a promise", "another") : Outcome("another");
+            return one.Loss > 0 && one.Steps.Contains(crash) && needed.All(one.Steps.Contains)
+                ? Outcome("a promise", "another")
+                : Outcome("another");
         }
 
         var (smallest, outcome) = Shrinker.Shrink(scenario, Run(scenario), Run);
@@ -57,8 +63,10 @@ public sealed class StoryTests
     [Fact]
     public void A_line_tells_how_a_seed_went()
     {
-        Assert.Equal("seed 1: ok, 3 s simulated in 5 ms, counts, trace 00000000000000ab", Report.Line(Some, Outcome(), TimeSpan.FromMilliseconds(5)));
-        Assert.StartsWith("seed 1: FAILED (a promise), 3 s", Report.Line(Some, Outcome("a promise"), TimeSpan.FromMilliseconds(5)), StringComparison.Ordinal);
+        Assert.Equal("seed 1: ok, 3 s simulated in 5 ms, counts, trace 00000000000000ab",
+            Report.Line(Some, Outcome(), TimeSpan.FromMilliseconds(5)));
+        Assert.StartsWith("seed 1: FAILED (a promise), 3 s", Report.Line(Some, Outcome("a promise"), TimeSpan.FromMilliseconds(5)),
+            StringComparison.Ordinal);
     }
 
     [Fact]

@@ -32,7 +32,8 @@ internal sealed partial class World
 
         public bool AreQuiet => Clients.AreQuiet && _operators.AreQuiet;
 
-        public string Counts => $" {Clients.Accepted} changes of herds, {_operators.Done} of their sites and weights, {Clients.Lists} lists,";
+        public string Counts =>
+            $" {Clients.Accepted} changes of herds, {_operators.Done} of their sites and weights, {Clients.Lists} lists,";
 
         public void Begin(Step step)
         {

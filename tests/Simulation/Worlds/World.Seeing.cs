@@ -26,7 +26,8 @@ internal sealed partial class World
     }
 
     /// <summary>The group of that name; null when nothing was seen of its log yet.</summary>
-    public GroupId? GroupNamed(string text) => _logs.Keys.Where(group => group.ToString() == text).Select(group => (GroupId?)group).FirstOrDefault();
+    public GroupId? GroupNamed(string text) =>
+        _logs.Keys.Where(group => group.ToString() == text).Select(group => (GroupId?)group).FirstOrDefault();
 
     /// <summary>The name in the history of an operation of a group's log; null for one that has none.</summary>
     public string? OperationNamed(string id) => _operations.GetValueOrDefault(id);

@@ -75,7 +75,9 @@ internal sealed partial class World
         Disasters = new Disasters(this);
         if (scenario.ReclaimsLogs) GroupOptions = GroupOptions with { LogSizeKept = ReclaimedLogSize };
         (Groups, LeaderLosses) = (new WorldGroups(() => _sites!.Values), new LeaderLosses(this));
-        string[] profiles = [scenario.Layout.Profile, .. scenario.Boxes.IsEmpty ? (string[])[] : [Depots.ProfileOf(scenario)], .. scenario.Herds.IsEmpty ? (string[])[] : [Farms.Profile]];
+        string[] profiles =
+            [scenario.Layout.Profile, .. scenario.Boxes.IsEmpty ? (string[])[] : [Depots.ProfileOf(scenario)],
+                .. scenario.Herds.IsEmpty ? (string[])[] : [Farms.Profile]];
         if (scenario.Merges is { } merges) profiles = [.. profiles, .. (Stores = new Stores(this, merges)).Profiles];
         if (!scenario.Offers.IsEmpty) (Markets, profiles) = (new Markets(this), [.. profiles, Markets.Profile]);
         if (!scenario.Tallies.IsEmpty) (Tallies, profiles) = (new Tallies(this), [.. profiles, Tallies.Profile]);
@@ -94,7 +96,8 @@ internal sealed partial class World
         if (Tallies is not null) Services = Services.Add(Tallies.Service);
         if (Vaults is not null) Services = Services.Add(Vaults.Service);
         if (Pantries is not null) Services = Services.Add(Pantries.Service);
-        _sites = scenario.Sites.Index().ToDictionary(site => site.Item, site => new Site(this, site.Item, site.Index + 1), StringComparer.Ordinal);
+        _sites = scenario.Sites.Index()
+            .ToDictionary(site => site.Item, site => new Site(this, site.Item, site.Index + 1), StringComparer.Ordinal);
         _clients = new Clients(this);
         _depotClients = Depots is null ? null : new DepotClients(this, Depots);
         _watch = new StatusWatch(this, [.. _sites.Values]);
@@ -190,7 +193,8 @@ internal sealed partial class World
     public bool AreSitesNamed(string thing) => _clients.NameSitesOf(thing);
 
     /// <summary>What an operation was asked to do.</summary>
-    public Deed DeedOf(string operation) => Scenario.Steps.OfType<Ask>().FirstOrDefault(ask => $"op{ask.Number}" == operation)?.Deed ?? Deed.Create;
+    public Deed DeedOf(string operation) =>
+        Scenario.Steps.OfType<Ask>().FirstOrDefault(ask => $"op{ask.Number}" == operation)?.Deed ?? Deed.Create;
 
     public Site SiteNamed(string name) => _sites[name];
 
@@ -313,7 +317,8 @@ internal sealed partial class World
         foreach (var site in _sites.Values)
         {
             foreach (var other in _sites.Keys.Where(other => other != site.Name)) SetWay(site.Name, other);
-            At(Scenario.Steps.OfType<StartLate>().FirstOrDefault(late => late.Site == site.Name) is { } step ? MeetMs + step.AtMs : 0, site.Start);
+            At(Scenario.Steps.OfType<StartLate>().FirstOrDefault(late => late.Site == site.Name) is { } step ? MeetMs + step.AtMs : 0,
+                site.Start);
         }
 
         _watch.Begin();
@@ -357,9 +362,14 @@ internal sealed partial class World
         foreach (var site in _sites.Values) site.Crash();
         return new Outcome(
             [.. _violations], Story, _scheduler.Trace, TimeSpan.FromTicks(_scheduler.Now),
-            $"{Scenario.Sites.Length} sites, {History.Asked.Count} operations, {_crashes} crashes, {Scenario.Steps.OfType<Cut>().Count()} cuts, {Scenario.Steps.OfType<Trouble>().Count()} troubles, {Places.Told.Count} moves{(Places.Lost.Count > 0 ? ", 1 site lost" : "")}, {_clients.AskedAgain} asked again,{_herders?.Counts}{_marketClients?.Counts}{TallyClients?.Counts}{_vaultClients?.Counts}{_pantryClients?.Counts} {_watch.Looks} looks, {_scheduler.Steps} steps")
+            $"{Scenario.Sites.Length} sites, {History.Asked.Count} operations, {_crashes} crashes, "
+                + $"{Scenario.Steps.OfType<Cut>().Count()} cuts, {Scenario.Steps.OfType<Trouble>().Count()} troubles, "
+                + $"{Places.Told.Count} moves{(Places.Lost.Count > 0 ? ", 1 site lost" : "")}, {_clients.AskedAgain} asked "
+                + $"again,{_herders?.Counts}{_marketClients?.Counts}{TallyClients?.Counts}{_vaultClients?.Counts}{_pantryClients?.Counts} "
+                + $"{_watch.Looks} looks, {_scheduler.Steps} steps")
         {
-            Concerned = [.. History.Asked.Where(asked => _violations.Any(one => Words(one.Detail).Any(word => word == asked.Id || word == asked.Replicant))).Select(asked => asked.Replicant),
+            Concerned = [.. History.Asked.Where(asked => _violations.Any(one =>
+                Words(one.Detail).Any(word => word == asked.Id || word == asked.Replicant))).Select(asked => asked.Replicant),
                 .. Scenario.Boxes.Keys.Concat(Scenario.Herds.Keys).Concat(Scenario.Offers.Keys).Concat(Scenario.Guards?.Safes.Keys ?? [])
                     .Concat(Scenario.Steps.OfType<UseJar>().Select(use => use.Jar))
                     .Concat(Scenario.Tallies.Keys).Where(box => _violations.Any(one => Words(one.Detail).Contains(box)))],
@@ -371,7 +381,8 @@ internal sealed partial class World
     // At rest, everything works as in the beginning.
     private void GoOn()
     {
-        var last = Scenario.Sites.Index().Where(site => !SiteNamed(site.Item).IsLost).Select(site => new Ask(0, 9000 + site.Index, site.Item, Deed.Create, Scenario.LastThingOf(site.Index), false, 0)).ToArray();
+        var last = Scenario.Sites.Index().Where(site => !SiteNamed(site.Item).IsLost)
+            .Select(site => new Ask(0, 9000 + site.Index, site.Item, Deed.Create, Scenario.LastThingOf(site.Index), false, 0)).ToArray();
         foreach (var ask in last) _clients.Begin(ask);
         RunUntil(NowMs + RestMaxMs, () => _clients.AreQuiet && IsAtRest);
         foreach (var ask in last.Where(ask => History.Asked.All(one => one.Id != $"op{ask.Number}" || one.Told != Checkers.Told.Accepted)))

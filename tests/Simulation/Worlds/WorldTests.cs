@@ -5,7 +5,9 @@ using Cheops.Tests.Simulation.Coverage;
 
 namespace Cheops.Tests.Simulation.Worlds;
 
-/// <summary>Whole meshes of agents: some seeds, those that failed once, and that a seed is always the same run. scripts/simulate looks for others.</summary>
+/// <summary>
+/// Whole meshes of agents: some seeds, those that failed once, and that a seed is always the same run. scripts/simulate looks for others.
+/// </summary>
 public sealed partial class WorldTests
 {
     private const int First = FixedWorlds.FirstOrdinary;
@@ -101,7 +103,9 @@ public sealed partial class WorldTests
     {
         var scenario = Scenario.Of(seed, wishes);
         var outcome = World.Run(scenario);
-        Assert.True(outcome.Violations.IsEmpty, $"seed {seed}, {scenario.Sites.Length} sites, {wishes.Asks} requests{(wishes.HasExtras ? "" : " --no-extras")}; scripts/simulate makes less of it\n{(outcome.Violations.IsEmpty ? "" : Report.Whole(scenario, outcome))}");
+        Assert.True(outcome.Violations.IsEmpty,
+            $"seed {seed}, {scenario.Sites.Length} sites, {wishes.Asks} requests{(wishes.HasExtras ? "" : " --no-extras")}; "
+                + $"scripts/simulate makes less of it\n{(outcome.Violations.IsEmpty ? "" : Report.Whole(scenario, outcome))}");
     }
 
     private static int Number(string text) => int.Parse(text, CultureInfo.InvariantCulture);

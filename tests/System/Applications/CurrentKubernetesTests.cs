@@ -28,7 +28,8 @@ public sealed class CurrentKubernetesTests(CurrentKubernetesSites sites) : IClas
         await AChartIsDividedInANamespaceThatHelmMakesAsync();
         (await RunAsync(1, All, "create", "deployment", "web", "--image=nginx", "--replicas=8")).Succeeded();
         await HavePodsAsync(3, 3, 2);
-        Assert.Matches(@"(web-.* Site1\s+){3}(web-.* Site2\s+){3}(web-.* Site3\s+){2}$", (await RunAsync(2, "/@everywhere", "get", "pods")).Succeeded().Output);
+        Assert.Matches(@"(web-.* Site1\s+){3}(web-.* Site2\s+){3}(web-.* Site3\s+){2}$",
+            (await RunAsync(2, "/@everywhere", "get", "pods")).Succeeded().Output);
         await ADifferenceIsOfTheWholeAsync();
         await AnInformerTakesNothingForDeletedWhileItsSiteIsCutOffAsync();
 
@@ -50,12 +51,14 @@ public sealed class CurrentKubernetesTests(CurrentKubernetesSites sites) : IClas
     // Admission gives it a volume whose name each site draws itself.
     private async Task APodHasItsOwnTokenAtEachSiteAsync()
     {
-        await AreAsync("default default default", site => DirectAsync(site, "get", "serviceaccount", "default", "-o", "jsonpath={.metadata.name}"));
+        await AreAsync(
+            "default default default", site => DirectAsync(site, "get", "serviceaccount", "default", "-o", "jsonpath={.metadata.name}"));
         (await RunAsync(1, "/@Site1&Site2&Site3", "run", "one", "--image=shop:1")).Succeeded();
         await AreAsync("shop:1 shop:1 shop:1", ImageAsync);
         var read = (await RunAsync(2, "", "get", "pod", "one", "-o", "json")).Succeeded().Output;
         Assert.Contains("kube-api-access-", read, StringComparison.Ordinal);
-        (await sites.RunWithAsync(read.Replace("shop:1", "shop:2", StringComparison.Ordinal), 2, "admin", "", "replace", "-f", "-")).Succeeded();
+        (await sites.RunWithAsync(read.Replace("shop:1", "shop:2", StringComparison.Ordinal), 2, "admin", "", "replace", "-f", "-"))
+            .Succeeded();
         await AreAsync("shop:2 shop:2 shop:2", ImageAsync);
         Assert.Contains(
             "all in sync", (await sites.Mesh[1].CheopsAsync("replicants", "check")).Succeeded().Output, StringComparison.Ordinal);
@@ -69,15 +72,18 @@ public sealed class CurrentKubernetesTests(CurrentKubernetesSites sites) : IClas
     private async Task AChartIsDividedInANamespaceThatHelmMakesAsync()
     {
         (await sites.HelmAsync(1, "", "create", "shop")).Succeeded();
-        (await sites.HelmAsync(1, All, "install", "shop", "./shop", "-n", "chart", "--create-namespace", "--set", "replicaCount=7,serviceAccount.create=false")).Succeeded();
+        (await sites.HelmAsync(1, All, "install", "shop", "./shop", "-n", "chart", "--create-namespace", "--set",
+            "replicaCount=7,serviceAccount.create=false")).Succeeded();
         await AreAsync("3 2 2", site => DirectAsync(site, "-n", "chart", "get", "deployment", "shop", "-o", "jsonpath={.spec.replicas}"));
 
         // With an autoscaler the chart says no number: each site has the default, and the division says so.
-        (await sites.HelmAsync(1, All, "upgrade", "shop", "./shop", "-n", "chart", "--set", "autoscaling.enabled=true,serviceAccount.create=false")).Succeeded();
+        (await sites.HelmAsync(1, All, "upgrade", "shop", "./shop", "-n", "chart", "--set",
+            "autoscaling.enabled=true,serviceAccount.create=false")).Succeeded();
         await AreAsync("1 1 1", site => DirectAsync(site, "-n", "chart", "get", "deployment", "shop", "-o", "jsonpath={.spec.replicas}"));
         await Poll.UntilAsync(
             "the division is what the sites have",
-            async () => (await sites.Mesh[2].CheopsAsync("replicants")).Output.Contains("spec.replicas Site1=1, Site2=1, Site3=1", StringComparison.Ordinal),
+            async () => (await sites.Mesh[2].CheopsAsync("replicants")).Output
+                .Contains("spec.replicas Site1=1, Site2=1, Site3=1", StringComparison.Ordinal),
             more: sites.Mesh.Logs);
         (await sites.HelmAsync(1, All, "uninstall", "shop", "-n", "chart")).Succeeded();
         await AreAsync("  ", site => DirectAsync(site, "-n", "chart", "get", "deployments", "-o", "name"));
@@ -86,7 +92,8 @@ public sealed class CurrentKubernetesTests(CurrentKubernetesSites sites) : IClas
     private async Task ADifferenceIsOfTheWholeAsync()
     {
         const string Patch = """{"spec":{"minReadySeconds":1}}""";
-        Assert.Equal("8 1", (await RunAsync(3, "", "patch", "deployment", "web", "-p", Patch, "--dry-run=server", "-o", "jsonpath={.spec.replicas} {.spec.minReadySeconds}")).Succeeded().Output);
+        Assert.Equal("8 1", (await RunAsync(3, "", "patch", "deployment", "web", "-p", Patch, "--dry-run=server", "-o",
+            "jsonpath={.spec.replicas} {.spec.minReadySeconds}")).Succeeded().Output);
         await AreAsync("  ", site => DirectAsync(site, "get", "deployment", "web", "-o", "jsonpath={.spec.minReadySeconds}"));
     }
 
@@ -94,7 +101,9 @@ public sealed class CurrentKubernetesTests(CurrentKubernetesSites sites) : IClas
     private async Task AnInformerTakesNothingForDeletedWhileItsSiteIsCutOffAsync()
     {
         (await sites.RunAsync(3, "admin", "direct", "create", "configmap", "far")).Succeeded();
-        await using var waiting = Daemon.Start(sites.Kubectl(1, "admin", "/@everywhere", "wait", "--for=delete", "configmap/far", "--timeout=5m", "-v=6"), new Dictionary<string, string>());
+        await using var waiting = Daemon.Start(
+            sites.Kubectl(1, "admin", "/@everywhere", "wait", "--for=delete", "configmap/far", "--timeout=5m", "-v=6"),
+            new Dictionary<string, string>());
         await Wait.UntilAsync("it watches", () => waiting.Log.Contains("watch=true", StringComparison.Ordinal), more: () => waiting.Log);
         var frozen = sites.Mesh[3].NatsServer();
         Daemon.Signal(frozen, Daemon.SigStop);
@@ -117,16 +126,21 @@ public sealed class CurrentKubernetesTests(CurrentKubernetesSites sites) : IClas
 
     private Task<Ran> RunAsync(int site, string scope, params string[] arguments) => sites.RunAsync(site, "admin", scope, arguments);
 
-    private async Task<string> DirectAsync(int site, params string[] arguments) => (await RunAsync(site, "direct", arguments)).Output.Trim();
+    private async Task<string> DirectAsync(int site, params string[] arguments) =>
+        (await RunAsync(site, "direct", arguments)).Output.Trim();
 
     private Task HavePodsAsync(params int[] counts) => AreAsync(
-        string.Join(' ', counts), async site => $"{(await DirectAsync(site, "get", "pods", "-l", "app=web", "-o", "name")).Split('\n', StringSplitOptions.RemoveEmptyEntries).Length}", counts.Length);
+        string.Join(' ', counts),
+        async site => $"{(await DirectAsync(site, "get", "pods", "-l", "app=web", "-o", "name")).Count(one => one == '/')}",
+        counts.Length);
 
     // What the sites' own API servers have, with spaces between.
     private Task AreAsync(string expected, Func<int, Task<string>> of, int count = 3)
     {
         var seen = "";
         return Poll.UntilAsync(
-            $"the sites have '{expected}'", async () => (seen = string.Join(' ', await Task.WhenAll(Three[..count].Select(of)))) == expected, TimeSpan.FromMinutes(3), () => $"they have '{seen}'\n{sites.Mesh.Logs()}");
+            $"the sites have '{expected}'",
+            async () => (seen = string.Join(' ', await Task.WhenAll(Three[..count].Select(of)))) == expected, TimeSpan.FromMinutes(3),
+            () => $"they have '{seen}'\n{sites.Mesh.Logs()}");
     }
 }

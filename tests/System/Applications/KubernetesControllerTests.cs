@@ -14,11 +14,13 @@ public sealed partial class KubernetesReplicationTests
 
     private async Task<IReadOnlyList<Owned>> OwnedAsync(int site, string kind)
     {
-        using var list = JsonDocument.Parse((await sites.RunAsync(site, "admin", "direct", "get", kind, "-l", "app=controlled", "-o", "json")).Succeeded().Output);
+        using var list = JsonDocument.Parse(
+            (await sites.RunAsync(site, "admin", "direct", "get", kind, "-l", "app=controlled", "-o", "json")).Succeeded().Output);
         return [.. list.RootElement.GetProperty("items").EnumerateArray()
             .Select(item => item.GetProperty("metadata"))
             .Where(metadata => !metadata.TryGetProperty("deletionTimestamp", out _))
-            .Select(metadata => new Owned(metadata.GetProperty("name").GetString()!, metadata.GetProperty("uid").GetString()!, metadata.GetProperty("ownerReferences")[0].GetProperty("uid").GetString()!))];
+            .Select(metadata => new Owned(metadata.GetProperty("name").GetString()!, metadata.GetProperty("uid").GetString()!,
+                metadata.GetProperty("ownerReferences")[0].GetProperty("uid").GetString()!))];
     }
 
     private async Task<IReadOnlyList<Owned>> ComeToAsync(int site, string kind, int count, Daemon controllers)
@@ -51,9 +53,12 @@ public sealed partial class KubernetesReplicationTests
         foreach (var pod in scaled[0]) (await sites.RunAsync(1, "user", "", "get", "pod", pod.Name)).Succeeded();
         foreach (var site in (int[])[1, 2])
         {
-            using var listed = JsonDocument.Parse((await sites.Mesh[site].CheopsAsync("replicants", "-s", "kube", "-o", "json")).Succeeded().Output);
-            var paths = listed.RootElement.GetProperty("replicants").EnumerateArray().Select(one => one.GetProperty("path").GetString()!).ToArray();
-            Assert.Equal(["/apis/apps/v1/namespaces/default/deployments/controlled"], paths.Where(path => path.Contains("controlled", StringComparison.Ordinal)));
+            using var listed = JsonDocument.Parse(
+                (await sites.Mesh[site].CheopsAsync("replicants", "-s", "kube", "-o", "json")).Succeeded().Output);
+            var paths =
+                listed.RootElement.GetProperty("replicants").EnumerateArray().Select(one => one.GetProperty("path").GetString()!).ToArray();
+            Assert.Equal(["/apis/apps/v1/namespaces/default/deployments/controlled"], paths.Where(path =>
+                path.Contains("controlled", StringComparison.Ordinal)));
             Assert.DoesNotContain(paths, path => path.Contains("/replicasets/", StringComparison.Ordinal));
         }
 
@@ -95,7 +100,8 @@ public sealed partial class KubernetesReplicationTests
         await using var firstNode = sites.StartNode(1);
         await using var secondNode = sites.StartNode(2);
         Daemon[] controllers = [first, second];
-        (await sites.RunAsync(1, "user", "/@Site1+Site2", "create", "deployment", "controlled", "--image=nginx", "--replicas=6")).Succeeded();
+        (await sites.RunAsync(1, "user", "/@Site1+Site2", "create", "deployment", "controlled", "--image=nginx", "--replicas=6"))
+            .Succeeded();
         await AssertSharesAsync(3, 3);
 
         // Scaled from either site, it is the whole that is meant.
@@ -114,12 +120,16 @@ public sealed partial class KubernetesReplicationTests
             if (whole > 0)
             {
                 // It is rolled out when it is at both sites, whichever is asked.
-                var rolledOut = await Task.WhenAll(Enumerable.Range(1, 2).Select(site => sites.RunAsync(site, "user", "", "rollout", "status", "deployment", "controlled", "--timeout=50s")));
-                Assert.All(rolledOut, (ran, site) => Assert.True(ran.ExitCode == 0, $"Site{site + 1}: {ran}\n{controllers[site].Log}\n{Told}"));
+                var rolledOut = await Task.WhenAll(Enumerable.Range(1, 2)
+                    .Select(site => sites.RunAsync(site, "user", "", "rollout", "status", "deployment", "controlled", "--timeout=50s")));
+                Assert.All(
+                    rolledOut, (ran, site) => Assert.True(ran.ExitCode == 0, $"Site{site + 1}: {ran}\n{controllers[site].Log}\n{Told}"));
                 for (var site = 1; site <= 2; site++)
                 {
-                    Assert.Contains($"{whole}/{whole} ", (await sites.RunAsync(site, "user", "", "get", "deployment")).Succeeded().Output, StringComparison.Ordinal);
-                    Assert.Equal($"{whole}", (await sites.RunAsync(site, "user", "", "get", "deployment", "controlled", "-o", "jsonpath={.status.readyReplicas}")).Succeeded().Output);
+                    Assert.Contains($"{whole}/{whole} ", (await sites.RunAsync(site, "user", "", "get", "deployment")).Succeeded().Output,
+                        StringComparison.Ordinal);
+                    Assert.Equal($"{whole}", (await sites.RunAsync(
+                        site, "user", "", "get", "deployment", "controlled", "-o", "jsonpath={.status.readyReplicas}")).Succeeded().Output);
                 }
             }
 

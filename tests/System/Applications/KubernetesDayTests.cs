@@ -35,7 +35,8 @@ public sealed partial class KubernetesReplicationTests
         apiVersion: networking.k8s.io/v1
         kind: Ingress
         metadata: {name: shop, labels: {app: shop}}
-        spec: {rules: [{host: shop.example, http: {paths: [{path: /, pathType: Prefix, backend: {service: {name: shop, port: {number: 80}}}}]}}]}
+        spec:
+          rules: [{host: shop.example, http: {paths: [{path: /, pathType: Prefix, backend: {service: {name: shop, port: {number: 80}}}}]}}]
 
         """;
 
@@ -90,19 +91,26 @@ public sealed partial class KubernetesReplicationTests
         }
 
         // Changes in all the ways that kubectl has, from either site, with a scope and without; somebody at Site2 watches.
-        await using var watch = Daemon.Start(sites.Kubectl(2, "user", "", "get", "deployments", "-w", "-o", "custom-columns=R:.spec.replicas,I:.spec.template.spec.containers[0].image"), new Dictionary<string, string>());
+        await using var watch = Daemon.Start(sites.Kubectl(
+            2, "user", "", "get", "deployments", "-w", "-o", "custom-columns=R:.spec.replicas,I:.spec.template.spec.containers[0].image"),
+            new Dictionary<string, string>());
         await DoAsync(1, "", "", "set", "image", "deployment/shop", "shop=registry.example/shop:2");
         await DoAsync(2, "", "", "scale", "deployment", "shop", "--replicas=4");
-        await DoAsync(1, Both, "", "patch", "deployment", "shop", "--type=json", "-p", """[{"op":"add","path":"/spec/template/spec/containers/0/args","value":["-v"]}]""");
+        await DoAsync(1, Both, "", "patch", "deployment", "shop", "--type=json", "-p",
+            """[{"op":"add","path":"/spec/template/spec/containers/0/args","value":["-v"]}]""");
         await DoAsync(2, "", "", "rollout", "restart", "deployment/shop");
         await DoAsync(2, "", "", "label", "deployments,services,ingresses", "-l", "app=shop", "team=red");
-        await BothComeToAsync("deployment", "shop", "{.spec.replicas} {.spec.template.spec.containers[0].args[0]} {.metadata.labels.team}", "4 -v red");
+        await BothComeToAsync(
+            "deployment", "shop", "{.spec.replicas} {.spec.template.spec.containers[0].args[0]} {.metadata.labels.team}", "4 -v red");
         Assert.Equal(
-            await FieldAsync(1, "deployment", "shop", "{.spec.template.metadata.annotations}"), await FieldAsync(2, "deployment", "shop", "{.spec.template.metadata.annotations}"));
-        await Wait.UntilAsync("the watch tells of it", () => watch.Log.Split('\n').Any(line => line.StartsWith("4 ", StringComparison.Ordinal) && line.EndsWith("shop:2", StringComparison.Ordinal)), more: () => watch.Log);
+            await FieldAsync(1, "deployment", "shop", "{.spec.template.metadata.annotations}"),
+            await FieldAsync(2, "deployment", "shop", "{.spec.template.metadata.annotations}"));
+        await Wait.UntilAsync("the watch tells of it", () => watch.Log.Split('\n').Any(line =>
+            line.StartsWith("4 ", StringComparison.Ordinal) && line.EndsWith("shop:2", StringComparison.Ordinal)), more: () => watch.Log);
 
         // From now on with server-side apply: the fields change hands at both sites.
-        await DoAsync(1, Both, Shop.Replace("shop:1", "shop:3", StringComparison.Ordinal), "apply", "--server-side", "--force-conflicts", "-f", "-");
+        await DoAsync(
+            1, Both, Shop.Replace("shop:1", "shop:3", StringComparison.Ordinal), "apply", "--server-side", "--force-conflicts", "-f", "-");
         await BothComeToAsync("deployment", "shop", ImageOfShop, "registry.example/shop:3");
         await DoAsync(1, Both, Shop.Replace("info", "debug", StringComparison.Ordinal), "apply", "--server-side", "-f", "-");
         await BothComeToAsync("configmap", "shop-config", "{.data.level}", "debug");
@@ -154,7 +162,8 @@ public sealed partial class KubernetesReplicationTests
         }
         finally
         {
-            (await sites.RunAsync(2, "admin", "direct", "create", "clusterrolebinding", "devs", "--clusterrole=devs", "--group=devs")).Succeeded();
+            (await sites.RunAsync(2, "admin", "direct", "create", "clusterrolebinding", "devs", "--clusterrole=devs", "--group=devs"))
+                .Succeeded();
             await MayAsync("yes");
         }
 
@@ -205,7 +214,8 @@ public sealed partial class KubernetesReplicationTests
     }
 
     private Task MayAsync(string answer) => Poll.UntilAsync(
-        $"Site2 says {answer} to developers", async () => (await sites.RunAsync(2, "user", "direct", "auth", "can-i", "create", "configmaps")).Output.Trim() == answer);
+        $"Site2 says {answer} to developers",
+        async () => (await sites.RunAsync(2, "user", "direct", "auth", "can-i", "create", "configmaps")).Output.Trim() == answer);
 
     private const string DownWebhook =
         """

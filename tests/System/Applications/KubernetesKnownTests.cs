@@ -12,9 +12,12 @@ public sealed partial class KubernetesReplicationTests
         Assert.Matches(@"^Warning: with this scope, new configmaps are created only at Site1, .*\n$", made.Succeeded().Error);
         Assert.Equal("blue", await SkyAsync(""));
         Assert.Matches(@"colours .* Site1\s", (await sites.RunAsync(2, "admin", "", "get", "configmaps")).Succeeded().Output);
-        Assert.DoesNotContain("colours", (await sites.RunAsync(2, "kcm", "", "get", "configmaps", "-o", "name")).Succeeded().Output, StringComparison.Ordinal);
-        (await sites.RunAsync(2, "admin", "", "patch", "configmap", "colours", "--type=merge", "-p", """{"data":{"sky":"grey"}}""")).Succeeded();
-        Assert.Equal("grey", (await sites.RunAsync(1, "admin", "direct", "get", "configmap", "colours", "-o", "jsonpath={.data.sky}")).Succeeded().Output);
+        Assert.DoesNotContain("colours", (await sites.RunAsync(2, "kcm", "", "get", "configmaps", "-o", "name")).Succeeded().Output,
+            StringComparison.Ordinal);
+        (await sites.RunAsync(2, "admin", "", "patch", "configmap", "colours", "--type=merge", "-p", """{"data":{"sky":"grey"}}"""))
+            .Succeeded();
+        Assert.Equal("grey",
+            (await sites.RunAsync(1, "admin", "direct", "get", "configmap", "colours", "-o", "jsonpath={.data.sky}")).Succeeded().Output);
         Assert.Equal("grey", await SkyAsync(""));
 
         // That was Site1's own answer. What is read while it is away has been told a moment later.
@@ -30,7 +33,8 @@ public sealed partial class KubernetesReplicationTests
             var read = (await sites.RunAsync(2, "admin", "", "get", "configmap", "colours", "-o", "jsonpath={.data.sky}")).Succeeded();
             Assert.Equal("grey", read.Output);
             Assert.Matches("cached.*Site1", read.Error);
-            Assert.Matches(@"colours +<unknown> +<unknown> +Site1\s", (await sites.RunAsync(2, "admin", "", "get", "configmaps")).Succeeded().Output);
+            Assert.Matches(
+                @"colours +<unknown> +<unknown> +Site1\s", (await sites.RunAsync(2, "admin", "", "get", "configmaps")).Succeeded().Output);
             Assert.Contains("exists only at Site1", (await sites.RunAsync(2, "admin", "", "label", "configmap", "colours", "a=b")).Error,
                 StringComparison.Ordinal);
         }
@@ -41,8 +45,10 @@ public sealed partial class KubernetesReplicationTests
 
         await sites.Mesh.LinkedAsync();
         (await sites.RunAsync(2, "admin", "", "delete", "configmap", "colours")).Succeeded();
-        Assert.Contains("(NotFound)", (await sites.RunAsync(1, "admin", "direct", "get", "configmap", "colours")).Error, StringComparison.Ordinal);
+        Assert.Contains(
+            "(NotFound)", (await sites.RunAsync(1, "admin", "direct", "get", "configmap", "colours")).Error, StringComparison.Ordinal);
 
-        async Task<string> SkyAsync(string scope) => (await sites.RunAsync(2, "admin", scope, "get", "configmap", "colours", "-o", "jsonpath={.data.sky}")).Succeeded().Output;
+        async Task<string> SkyAsync(string scope) =>
+            (await sites.RunAsync(2, "admin", scope, "get", "configmap", "colours", "-o", "jsonpath={.data.sky}")).Succeeded().Output;
     }
 }

@@ -16,16 +16,21 @@ public sealed partial class KubernetesReplicationTests(KubernetesSitesWithWitnes
     private static readonly HttpClient Api = new(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromSeconds(20) };
 
     private static string Pod(string name) =>
-        $$$"""{"apiVersion":"v1","kind":"Pod","metadata":{"name":"{{{name}}}","labels":{"a":"1"}},"spec":{"containers":[{"name":"c","image":"i"}]}}""";
+        $$$"""{"apiVersion":"v1","kind":"Pod","metadata":{"name":"{{{name}}}","labels":{"a":"1"}}"""
+        + $$$""","spec":{"containers":[{"name":"c","image":"i"}]}}""";
 
     private static string Deployment(string name, int replicas) =>
-        $$$$$"""{"apiVersion":"apps/v1","kind":"Deployment","metadata":{"name":"{{{{{name}}}}}"},"spec":{"replicas":{{{{{replicas}}}}},"selector":{"matchLabels":{"app":"{{{{{name}}}}}"}},"template":{"metadata":{"labels":{"app":"{{{{{name}}}}}"}},"spec":{"containers":[{"name":"c","image":"i"}]}}}}""";
+        $$$$$"""{"apiVersion":"apps/v1","kind":"Deployment","metadata":{"name":"{{{{{name}}}}}"},"spec":{"replicas":{{{{{replicas}}}}}"""
+        + $$$$$""","selector":{"matchLabels":{"app":"{{{{{name}}}}}"}},"template":{"metadata":{"labels":{"app":"{{{{{name}}}}}"}}"""
+        + $$$$$""","spec":{"containers":[{"name":"c","image":"i"}]}}}}""";
 
     private static string ConfigMap(string name, string value) =>
         $$$"""{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"{{{name}}}"},"data":{"value":"{{{value}}}"}}""";
 
     private string Told =>
-        $"{sites.Mesh.Logs()}\n{string.Join("\n", sites.Mesh.Sites.Select(site => Api.GetStringAsync($"{site.ApiUrl}/_cheops/v1/operations?all=1").GetAwaiter().GetResult()))}";
+        $"{sites.Mesh.Logs()}\n"
+        + string.Join("\n", sites.Mesh.Sites.Select(site =>
+            Api.GetStringAsync($"{site.ApiUrl}/_cheops/v1/operations?all=1").GetAwaiter().GetResult()));
 
     public Task InitializeAsync() => Task.CompletedTask;
 
@@ -113,9 +118,12 @@ public sealed partial class KubernetesReplicationTests(KubernetesSitesWithWitnes
         {
             "pod" => Pod("mover"),
             "deployment" => Deployment("mover", 1),
-            "job" => """{"apiVersion":"batch/v1","kind":"Job","metadata":{"name":"mover"},"spec":{"template":{"spec":{"restartPolicy":"Never","containers":[{"name":"c","image":"i"}]}}}}""",
-            "pvc" => """{"apiVersion":"v1","kind":"PersistentVolumeClaim","metadata":{"name":"mover"},"spec":{"accessModes":["ReadWriteOnce"],"storageClassName":"","volumeName":"of-site1","resources":{"requests":{"storage":"1Mi"}}}}""",
-            _ => """{"apiVersion":"v1","kind":"Service","metadata":{"name":"mover"},"spec":{"selector":{"app":"mover"},"ports":[{"port":80}]}}""",
+            "job" => """{"apiVersion":"batch/v1","kind":"Job","metadata":{"name":"mover"},"spec":{"template":{"spec":"""
+                + """{"restartPolicy":"Never","containers":[{"name":"c","image":"i"}]}}}}""",
+            "pvc" => """{"apiVersion":"v1","kind":"PersistentVolumeClaim","metadata":{"name":"mover"},"spec":{"accessModes":"""
+                + """["ReadWriteOnce"],"storageClassName":"","volumeName":"of-site1","resources":{"requests":{"storage":"1Mi"}}}}""",
+            _ => """{"apiVersion":"v1","kind":"Service","metadata":{"name":"mover"},"spec":{"selector":{"app":"mover"}"""
+                + ""","ports":[{"port":80}]}}""",
         };
         (await sites.RunWithAsync(body, 1, "user", Both, "create", "-f", "-")).Succeeded();
         await ComesToAsync(2, kind, "mover", "{.metadata.name}", "mover");
@@ -133,7 +141,9 @@ public sealed partial class KubernetesReplicationTests(KubernetesSitesWithWitnes
             Assert.Equal(await FieldAsync(2, kind, "mover", "{.metadata.uid}"), selected);
         }
 
-        if (kind == "pvc") Assert.Equal(("of-site1", ""), (await FieldAsync(1, kind, "mover", "{.spec.volumeName}"), await FieldAsync(2, kind, "mover", "{.spec.volumeName}")));
+        if (kind == "pvc")
+            Assert.Equal(("of-site1", ""),
+                (await FieldAsync(1, kind, "mover", "{.spec.volumeName}"), await FieldAsync(2, kind, "mover", "{.spec.volumeName}")));
         (await sites.RunAsync(2, "user", "", "label", kind, "mover", "by=Site2")).Succeeded();
         await ComesToAsync(1, kind, "mover", "{.metadata.labels.by}", "Site2");
         await ComesToAsync(2, kind, "mover", "{.metadata.labels.by}", "Site2");
@@ -152,7 +162,8 @@ public sealed partial class KubernetesReplicationTests(KubernetesSitesWithWitnes
                 $"{kind} {name} at Site{site} is being deleted",
                 async () => await FieldAsync(site, kind, name, "{.metadata.deletionTimestamp}") != "",
                 more: () => Told);
-            await sites.RunAsync(site, "admin", "direct", "patch", kind, name, "--type=merge", "-p", """{"metadata":{"finalizers":null}}""");
+            await sites.RunAsync(
+                site, "admin", "direct", "patch", kind, name, "--type=merge", "-p", """{"metadata":{"finalizers":null}}""");
         }
 
         await ComesToAsync(site, kind, name, "{.metadata.name}", null);
@@ -161,7 +172,8 @@ public sealed partial class KubernetesReplicationTests(KubernetesSitesWithWitnes
     [Fact]
     public async Task AServiceWithoutAnAddressHasNoneAtAnySite()
     {
-        const string Headless = """{"apiVersion":"v1","kind":"Service","metadata":{"name":"headless"},"spec":{"clusterIP":"None","selector":{"app":"headless"},"ports":[{"port":80}]}}""";
+        const string Headless = """{"apiVersion":"v1","kind":"Service","metadata":{"name":"headless"}"""
+            + ""","spec":{"clusterIP":"None","selector":{"app":"headless"},"ports":[{"port":80}]}}""";
         (await sites.RunWithAsync(Headless, 1, "user", Both, "create", "-f", "-")).Succeeded();
         await ComesToAsync(2, "service", "headless", "{.spec.clusterIP}", "None");
         (await sites.RunWithAsync(Headless.Replace("80", "81", StringComparison.Ordinal), 2, "user", "", "replace", "-f", "-")).Succeeded();
@@ -200,7 +212,8 @@ public sealed partial class KubernetesReplicationTests(KubernetesSitesWithWitnes
         (await sites.RunWithAsync(ConfigMap("local", "two"), 2, "user", "", "create", "-f", "-")).Succeeded();
         (await sites.RunAsync(1, "user", "", "delete", "configmap", "local")).Succeeded();
         Assert.Equal("two", await FieldAsync(2, "configmap", "local", "{.data.value}"));
-        var events = await sites.RunWithAsync("""{"apiVersion":"v1","kind":"Event","metadata":{"name":"e"},"involvedObject":{}}""", 1, "user", Both, "create", "-f", "-");
+        var events = await sites.RunWithAsync(
+            """{"apiVersion":"v1","kind":"Event","metadata":{"name":"e"},"involvedObject":{}}""", 1, "user", Both, "create", "-f", "-");
         Assert.NotEqual(0, events.ExitCode);
         foreach (var site in (int[])[1, 2]) Assert.Null(await FieldAsync(site, "event", "e", "{.metadata.name}"));
     }
@@ -210,7 +223,8 @@ public sealed partial class KubernetesReplicationTests(KubernetesSitesWithWitnes
     {
         (await sites.RunWithAsync(ConfigMap("shared", "before"), 1, "user", Both, "create", "-f", "-")).Succeeded();
         await ComesToAsync(2, "configmap", "shared", "{.data.value}", "before");
-        foreach (var site in (int[])[1, 2]) (await sites.RunWithAsync(ConfigMap("untouched", $"Site{site}"), site, "user", "", "create", "-f", "-")).Succeeded();
+        foreach (var site in (int[])[1, 2])
+            (await sites.RunWithAsync(ConfigMap("untouched", $"Site{site}"), site, "user", "", "create", "-f", "-")).Succeeded();
         await QuietAsync();
 
         // Frozen, its nats-server lets nothing in or out, and nobody is told.
@@ -255,7 +269,8 @@ public sealed partial class KubernetesReplicationTests(KubernetesSitesWithWitnes
     private async Task<IReadOnlyDictionary<string, string>> LocalVersionsAsync(int site)
     {
         const string each = "{range .items[*]}{.kind}/{.metadata.name} {.metadata.uid}@{.metadata.resourceVersion}{\"\\n\"}{end}";
-        var listed = (await sites.RunAsync(site, "admin", "direct", "get", "configmaps,secrets,services,pods,deployments", "-o", $"jsonpath={each}")).Succeeded().Output;
+        var listed = (await sites.RunAsync(
+            site, "admin", "direct", "get", "configmaps,secrets,services,pods,deployments", "-o", $"jsonpath={each}")).Succeeded().Output;
         return listed.Split('\n', StringSplitOptions.RemoveEmptyEntries)
             .Select(line => line.Split(' '))
             .Where(line => line[0] is not ("ConfigMap/shared" or "ConfigMap/meanwhile"))

@@ -28,7 +28,11 @@ public sealed partial class KubernetesReplicationTests
         byte[] metadata = [.. Field(1, name), .. Field(2, generateName)];
         byte[] data = [.. Field(1, "value"), .. Field(2, "1")];
         byte[] type = [.. Field(1, "v1"), .. Field(2, "ConfigMap")];
-        return [.. "k8s\0"u8, .. Field(1, type), .. Field(2, (byte[])[.. Field(1, metadata), .. Field(2, data)]), .. Field(3, ""), .. Field(4, "")];
+        return
+        [
+            .. "k8s\0"u8, .. Field(1, type), .. Field(2, (byte[])[.. Field(1, metadata), .. Field(2, data)]), .. Field(3, ""),
+            .. Field(4, ""),
+        ];
 
         static byte[] Field(int number, object content)
         {
@@ -75,7 +79,8 @@ public sealed partial class KubernetesReplicationTests
         await ComesToAsync(1, "configmap", "typed", "{.metadata.finalizers[0]}", "orphan");
         await QuietAsync();
         Assert.Equal("own", await FieldAsync(2, "configmap", "typed", "{.data.value}{.metadata.deletionTimestamp}"));
-        (await sites.RunAsync(1, "user", "direct", "patch", "configmap", "typed", "--type=merge", "-p", """{"metadata":{"finalizers":null}}""")).Succeeded();
+        (await sites.RunAsync(
+            1, "user", "direct", "patch", "configmap", "typed", "--type=merge", "-p", """{"metadata":{"finalizers":null}}""")).Succeeded();
         (await sites.RunAsync(2, "user", "direct", "delete", "configmap", "typed")).Succeeded();
     }
 
@@ -84,7 +89,8 @@ public sealed partial class KubernetesReplicationTests
     {
         (await sites.RunAsync(1, "user", Both, "create", "configmap", "selected")).Succeeded();
         await AtBothAsync("configmap", "selected");
-        (await Commands.ShellAsync($@"printf 'k8s\0\n\x13\n\x02v1\x12\rDeleteOptions\x12\x0c\x22\nBackground' | {Typed("?fieldSelector=metadata.name%3Dselected")} {Sending} DELETE")).Succeeded();
+        (await Commands.ShellAsync($@"printf 'k8s\0\n\x13\n\x02v1\x12\rDeleteOptions\x12\x0c\x22\nBackground' | "
+            + $@"{Typed("?fieldSelector=metadata.name%3Dselected")} {Sending} DELETE")).Succeeded();
         foreach (var site in (int[])[1, 2]) await ComesToAsync(site, "configmap", "selected", "{.metadata.name}", null);
         await QuietAsync();
     }
@@ -110,9 +116,13 @@ public sealed partial class KubernetesReplicationTests
     [Fact]
     public async Task ANameThatIsLeftToBeMadeIsTheSameAtBothSites()
     {
-        var made = (await sites.RunWithAsync(ConfigMap("x", "1").Replace("\"name\":\"x\"", "\"generateName\":\"made-\"", StringComparison.Ordinal), 1, "user", Both, "create", "-o", "name", "-f", "-")).Succeeded();
+        var made = (await sites.RunWithAsync(
+            ConfigMap("x", "1").Replace("\"name\":\"x\"", "\"generateName\":\"made-\"", StringComparison.Ordinal), 1, "user", Both,
+            "create", "-o", "name", "-f", "-")).Succeeded();
         var answer = await PostInProtobufAsync(ConfigMapInProtobuf("", "made-"), "/api/v1/namespaces/default/configmaps");
-        string[] names = [made.Output.Trim().Split('/')[1], JsonDocument.Parse(answer).RootElement.GetProperty("metadata").GetProperty("name").GetString()!];
+        string[] names =
+            [made.Output.Trim().Split('/')[1],
+                JsonDocument.Parse(answer).RootElement.GetProperty("metadata").GetProperty("name").GetString()!];
         foreach (var name in names)
         {
             Assert.StartsWith("made-", name, StringComparison.Ordinal);
@@ -127,14 +137,17 @@ public sealed partial class KubernetesReplicationTests
         // Nobody but the API server runs, so the quota's status is written by hand.
         foreach (var site in (int[])[1, 2]) (await sites.RunAsync(site, "admin", "direct", "create", "namespace", "limited")).Succeeded();
         (await sites.RunAsync(1, "admin", "direct", "-n", "limited", "create", "quota", "none", "--hard=secrets=0")).Succeeded();
-        var quota = """{"apiVersion":"v1","kind":"ResourceQuota","metadata":{"name":"none"},"spec":{"hard":{"secrets":"0"}},"status":{"hard":{"secrets":"0"},"used":{"secrets":"0"}}}""";
-        (await sites.RunWithAsync(quota, 1, "admin", "direct", "replace", "--raw", "/api/v1/namespaces/limited/resourcequotas/none/status", "-f", "-")).Succeeded();
+        var quota = """{"apiVersion":"v1","kind":"ResourceQuota","metadata":{"name":"none"},"spec":{"hard":{"secrets":"0"}}"""
+            + ""","status":{"hard":{"secrets":"0"},"used":{"secrets":"0"}}}""";
+        (await sites.RunWithAsync(quota, 1, "admin", "direct", "replace", "--raw", "/api/v1/namespaces/limited/resourcequotas/none/status",
+            "-f", "-")).Succeeded();
         Ran refused = default!;
         await Poll.UntilAsync(
             "the quota is known to the API server",
             async () =>
             {
-                refused = await sites.RunAsync(1, "admin", "direct", "-n", "limited", "create", "secret", "generic", "probe", "--dry-run=server");
+                refused = await sites.RunAsync(
+                    1, "admin", "direct", "-n", "limited", "create", "secret", "generic", "probe", "--dry-run=server");
                 return refused.ExitCode != 0;
             });
         refused = await sites.RunAsync(1, "admin", Both, "-n", "limited", "create", "secret", "generic", "much", "--from-literal=a=b");
@@ -153,9 +166,13 @@ public sealed partial class KubernetesReplicationTests
         // Each site gives a service an address of its own, and a change of the one it was read at does not carry it over.
         (await sites.RunAsync(1, "admin", Both, "create", "service", "clusterip", "front", "--tcp=80")).Succeeded();
         await AtBothAsync("service", "front");
-        var addresses = new[] { await FieldAsync(1, "service", "front", "{.spec.clusterIP}"), await FieldAsync(2, "service", "front", "{.spec.clusterIP}") };
+        var addresses = new[]
+        {
+            await FieldAsync(1, "service", "front", "{.spec.clusterIP}"), await FieldAsync(2, "service", "front", "{.spec.clusterIP}"),
+        };
         var seen = (await sites.RunAsync(1, "admin", "", "get", "service", "front", "-o", "json")).Succeeded().Output;
-        (await sites.RunWithAsync(seen.Replace("\"app\": \"front\"", "\"app\": \"changed\"", StringComparison.Ordinal), 1, "admin", "", "replace", "-f", "-")).Succeeded();
+        (await sites.RunWithAsync(seen.Replace("\"app\": \"front\"", "\"app\": \"changed\"", StringComparison.Ordinal), 1, "admin", "",
+            "replace", "-f", "-")).Succeeded();
         foreach (var site in (int[])[1, 2])
         {
             await ComesToAsync(site, "service", "front", "{.spec.selector.app}", "changed");
@@ -163,7 +180,8 @@ public sealed partial class KubernetesReplicationTests
         }
 
         var definition = """
-            {"apiVersion":"apiextensions.k8s.io/v1","kind":"CustomResourceDefinition","metadata":{"name":"things.example.com"},"spec":{"group":"example.com","scope":"Namespaced",
+            {"apiVersion":"apiextensions.k8s.io/v1","kind":"CustomResourceDefinition","metadata":{"name":"things.example.com"},
+              "spec":{"group":"example.com","scope":"Namespaced",
              "names":{"plural":"things","singular":"thing","kind":"Thing"},"versions":[{"name":"v1","served":true,"storage":true,
              "schema":{"openAPIV3Schema":{"type":"object","x-kubernetes-preserve-unknown-fields":true}}}]}}
             """;
@@ -179,7 +197,10 @@ public sealed partial class KubernetesReplicationTests
         var thing = """{"apiVersion":"example.com/v1","kind":"Thing","metadata":{"name":"one"},"size":3}""";
         (await sites.RunWithAsync(thing, 1, "admin", Both, "create", "--validate=false", "-f", "-")).Succeeded();
         foreach (var site in (int[])[1, 2]) await ComesToAsync(site, "things.example.com", "one", "{.size}", "3");
-        foreach (var (kind, name) in ((string, string)[])[("things.example.com", "one"), ("customresourcedefinition", "things.example.com"), ("service", "front"), ("secret", "shared-secret")])
+        foreach (var (kind, name) in ((string, string)[])[
+            ("things.example.com", "one"), ("customresourcedefinition", "things.example.com"), ("service", "front"),
+            ("secret", "shared-secret"),
+        ])
             await GoneAsync(kind, name);
     }
 
@@ -190,7 +211,8 @@ public sealed partial class KubernetesReplicationTests
         await ComesToAsync(2, "configmap", "applied", "{.data.value}", "1");
         (await sites.RunWithAsync(ConfigMap("applied", "2"), 2, "user", "", "apply", "--server-side", "-f", "-")).Succeeded();
         foreach (var site in (int[])[1, 2]) await ComesToAsync(site, "configmap", "applied", "{.data.value}", "2");
-        (await sites.RunAsync(1, "user", "", "patch", "configmap", "applied", "--type=json", "-p", """[{"op":"replace","path":"/data/value","value":"3"}]""")).Succeeded();
+        (await sites.RunAsync(1, "user", "", "patch", "configmap", "applied", "--type=json", "-p",
+            """[{"op":"replace","path":"/data/value","value":"3"}]""")).Succeeded();
         foreach (var site in (int[])[1, 2]) await ComesToAsync(site, "configmap", "applied", "{.data.value}", "3");
         await GoneAsync("configmap", "applied");
         (await sites.RunAsync(1, "admin", Both, "create", "namespace", "team")).Succeeded();
@@ -213,7 +235,8 @@ public sealed partial class KubernetesReplicationTests
         (await sites.RunAsync(2, "user", "", "delete", "pod", "kept", "--dry-run=server")).Succeeded();
         var policy = sites.IsOldest ? "policy/v1beta1" : "policy/v1";
         var eviction = $$$"""{"apiVersion":"{{{policy}}}","kind":"Eviction","metadata":{"name":"kept","namespace":"default"}}""";
-        var refused = await sites.RunWithAsync(eviction, 1, "admin", "", "create", "--raw", "/api/v1/namespaces/default/pods/kept/eviction", "-f", "-");
+        var refused = await sites.RunWithAsync(
+            eviction, 1, "admin", "", "create", "--raw", "/api/v1/namespaces/default/pods/kept/eviction", "-f", "-");
         Assert.NotEqual(0, refused.ExitCode);
 
         // Still a replicant, so that a delete reaches both.

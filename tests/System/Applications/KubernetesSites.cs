@@ -4,7 +4,8 @@ using Cheops.Tests.System.Harness;
 namespace Cheops.Tests.System.Applications;
 
 /// <summary>
-/// Two sites, or more, with a real Kubernetes API each, every site with certificate authorities and users of its own, linked with mutual TLS.
+/// Two sites, or more, with a real Kubernetes API each, every site with certificate authorities and users of its own, linked with mutual
+/// TLS.
 /// </summary>
 /// <param name="prefix">Site K is at <c>PREFIX.K.1</c>: each fixture has its own, so that it can run beside any other.</param>
 /// <param name="version">The version of Kubernetes, of those that <c>scripts/setup-apps</c> installs.</param>
@@ -86,7 +87,9 @@ public abstract class KubernetesSites(string prefix, string version) : IAsyncLif
         return new HttpClient(handler) { BaseAddress = new Uri($"https://{AddressOf(site)}:6443") };
     }
 
-    /// <summary>The line that runs kubectl as a site's user through its agent; <paramref name="scope"/> is a path prefix or empty.</summary>
+    /// <summary>
+    /// The line that runs kubectl as a site's user through its agent; <paramref name="scope"/> is a path prefix or empty.
+    /// </summary>
     internal string[] Kubectl(int site, string user, string scope, params string[] arguments) =>
     [
         Path.Combine(Programs, "kubectl"), "--kubeconfig", Path.Combine(_state, $"site-{site}", $"{user}.kubeconfig"),

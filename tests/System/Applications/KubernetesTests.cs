@@ -12,7 +12,8 @@ public sealed class KubernetesTests(KubernetesSitesWithWitness sites)
     private const string There = "/@Site2";
 
     private static string Pod(string name) =>
-        $$$"""{"apiVersion":"v1","kind":"Pod","metadata":{"name":"{{{name}}}","labels":{"a":"1"}},"spec":{"containers":[{"name":"c","image":"i"}]}}""";
+        $$$"""{"apiVersion":"v1","kind":"Pod","metadata":{"name":"{{{name}}}","labels":{"a":"1"}}"""
+        + $$$""","spec":{"containers":[{"name":"c","image":"i"}]}}""";
 
     [Theory]
     [InlineData(Here, "user", 1)]
@@ -29,9 +30,11 @@ public sealed class KubernetesTests(KubernetesSitesWithWitness sites)
         (await sites.RunAsync(site, "admin", "direct", "get", "pod", name)).Succeeded();
         Assert.NotEqual(0, (await sites.RunAsync(3 - site, "admin", "direct", "get", "pod", name)).ExitCode);
 
-        (await sites.RunWithAsync(Pod(name).Replace("\"a\":\"1\"", "\"a\":\"2\"", StringComparison.Ordinal), 1, user, scope, "apply", "-f", "-")).Succeeded();
+        (await sites.RunWithAsync(
+            Pod(name).Replace("\"a\":\"1\"", "\"a\":\"2\"", StringComparison.Ordinal), 1, user, scope, "apply", "-f", "-")).Succeeded();
         (await sites.RunAsync(1, user, scope, "patch", "pod", name, "-p", """{"metadata":{"labels":{"b":"3"}}}""")).Succeeded();
-        var labels = (await sites.RunAsync(site, "admin", "direct", "get", "pod", name, "-o", "jsonpath={.metadata.labels}")).Succeeded().Output;
+        var labels =
+            (await sites.RunAsync(site, "admin", "direct", "get", "pod", name, "-o", "jsonpath={.metadata.labels}")).Succeeded().Output;
         Assert.Contains("\"a\":\"2\"", labels, StringComparison.Ordinal);
         Assert.Contains("\"b\":\"3\"", labels, StringComparison.Ordinal);
         (await sites.RunAsync(1, user, scope, "delete", "pod", name, "--grace-period=0", "--force")).Succeeded();
@@ -82,7 +85,9 @@ public sealed class KubernetesTests(KubernetesSitesWithWitness sites)
     public async Task AForgedUserIsRemoved()
     {
         string[] forged = ["-H", "X-Remote-User: admin", "-H", "X-Remote-Group: system:masters", "-H", "X-Remote-Extra-Scopes: all"];
-        string[] create = ["-X", "POST", "-H", "Content-Type: application/json", "-d", """{"apiVersion":"v1","kind":"Namespace","metadata":{"name":"forged"}}"""];
+        string[] create =
+            ["-X", "POST", "-H", "Content-Type: application/json", "-d",
+                """{"apiVersion":"v1","kind":"Namespace","metadata":{"name":"forged"}}"""];
         string[] certificate = ["--cert", sites.Pki(1, "dev.crt"), "--key", sites.Pki(1, "dev.key")];
         foreach (var scope in (string[])[Here, There])
         {
@@ -106,7 +111,11 @@ public sealed class KubernetesTests(KubernetesSitesWithWitness sites)
     {
         var name = $"errors-{site}";
         (await sites.RunWithAsync(Pod(name), 1, "user", scope, "create", "-f", "-")).Succeeded();
-        foreach (var arguments in new[] { new[] { "logs", "nothing" }, ["logs", name, "-c", "other"], ["exec", name, "--", "ls"], ["get", "pod", "nothing"], ["port-forward", name, "0:80"] })
+        foreach (var arguments in new[]
+        {
+            new[] { "logs", "nothing" }, ["logs", name, "-c", "other"], ["exec", name, "--", "ls"], ["get", "pod", "nothing"],
+            ["port-forward", name, "0:80"],
+        })
         {
             var direct = await sites.RunAsync(site, "user", "direct", arguments);
             var through = await sites.RunAsync(1, "user", scope, arguments);
@@ -124,7 +133,9 @@ public sealed class KubernetesTests(KubernetesSitesWithWitness sites)
         (await sites.RunWithAsync(Pod("elsewhere"), 2, "admin", "direct", "create", "-f", "-")).Succeeded();
         Assert.NotEqual(0, (await sites.RunAsync(1, "user", Here, "get", "pod", "elsewhere")).ExitCode);
         (await sites.RunAsync(1, "user", "/@Site1;Site2", "get", "pod", "elsewhere")).Succeeded();
-        var ran = await Commands.RunAsync([Places.Cheops, "run", "--scope", "Site1 ; Site2", "--", .. sites.Kubectl(1, "user", "", "get", "pod", "elsewhere")], new Dictionary<string, string>());
+        var ran = await Commands.RunAsync(
+            [Places.Cheops, "run", "--scope", "Site1 ; Site2", "--", .. sites.Kubectl(1, "user", "", "get", "pod", "elsewhere")],
+            new Dictionary<string, string>());
         Assert.Contains("elsewhere", ran.Succeeded().Output, StringComparison.Ordinal);
     }
 

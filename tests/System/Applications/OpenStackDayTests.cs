@@ -34,15 +34,19 @@ public sealed partial class OpenStackTests
         var large = IdOf((await MakeAsync(admin, 1, Both, "flavors", Flavor("large", 128))).Json, "flavor");
         var key = await sites.TellAsync(1, Both, "keypair", "create", "ops");
         Assert.StartsWith("-----BEGIN", key, StringComparison.Ordinal);
-        var group = IdOf((await MakeAsync(admin, 1, Both, "os-server-groups", """{"server_group": {"name": "shops", "policy": "affinity"}}""")).Json, "server_group");
+        var group = IdOf(
+            (await MakeAsync(admin, 1, Both, "os-server-groups", """{"server_group": {"name": "shops", "policy": "affinity"}}""")).Json,
+            "server_group");
         var server = await sites.TellAsync(
-            1, Both, "server", "create", "shop", "--image", "shop", "--flavor", "small", "--key-name", "ops", "--hint", $"group={group}", "--nic", "none", "-f", "value", "-c", "id");
+            1, Both, "server", "create", "shop", "--image", "shop", "--flavor", "small", "--key-name", "ops", "--hint", $"group={group}",
+            "--nic", "none", "-f", "value", "-c", "id");
         Answer whole = null!;
         await Poll.UntilAsync("the whole is active", async () => IsActive(whole = await ReadAsync(1, "{nova: Site1 & Site2}")));
         var replica = await ReadAsync(2, "{nova: Site2}");
         Assert.True(IsActive(replica), $"{replica.Status} {replica.Body}\n{string.Join("\n", whole.Fields)}\n{sites.Mesh.Logs()}");
         await ServersAreAsync(admin, "ACTIVE small ops");
-        await BothHaveAsync(admin, "nova", "/v2.1/os-server-groups", found => $"{found.GetProperty("server_groups")[0].GetProperty("members").GetArrayLength()}", "1");
+        await BothHaveAsync(admin, "nova", "/v2.1/os-server-groups",
+            found => $"{found.GetProperty("server_groups")[0].GetProperty("members").GetArrayLength()}", "1");
 
         Task<Answer> ReadAsync(int site, string scope) => AskAsync(admin, site, HttpMethod.Get, $"/v2.1/servers/{server}", null, scope);
 
@@ -106,7 +110,8 @@ public sealed partial class OpenStackTests
         // In the evening all that was made is deleted, from either site; what was Site2's own stays.
         await DoAsync(admin, 2, HttpMethod.Delete, path);
         await BothHaveAsync(admin, "nova", "/v2.1/servers", NameOfServer, "");
-        foreach (var flavor in (string[])[small, large, IdOf(tried.Json, "flavor")]) await DoAsync(admin, 1, HttpMethod.Delete, $"/v2.1/flavors/{flavor}");
+        foreach (var flavor in (string[])[small, large, IdOf(tried.Json, "flavor")])
+            await DoAsync(admin, 1, HttpMethod.Delete, $"/v2.1/flavors/{flavor}");
         await DoAsync(admin, 2, HttpMethod.Delete, $"/v2.1/os-server-groups/{group}");
         await DoAsync(admin, 1, HttpMethod.Delete, "/v2.1/os-keypairs/ops");
         await DoAsync(admin, 2, HttpMethod.Delete, $"/v2/images/{image}", port: 19292);
@@ -117,7 +122,8 @@ public sealed partial class OpenStackTests
         await DoAsync(admin, 1, HttpMethod.Delete, right, port: 5000);
     }
 
-    private static string Flavor(string name, int ram) => $$$"""{"flavor": {"name": "{{{name}}}", "ram": {{{ram}}}, "vcpus": 1, "disk": 1}}""";
+    private static string Flavor(string name, int ram) =>
+        $$$"""{"flavor": {"name": "{{{name}}}", "ram": {{{ram}}}, "vcpus": 1, "disk": 1}}""";
 
     private static Dictionary<string, int> Flavors(JsonElement found) =>
         found.GetProperty("flavors").EnumerateArray().ToDictionary(one => Text(one, "name"), one => one.GetProperty("ram").GetInt32());
@@ -128,7 +134,9 @@ public sealed partial class OpenStackTests
 
     // The one that this day is about has this name at the moment; other tests' servers have others.
     private static string NameOfServer(JsonElement found) =>
-        found.GetProperty("servers").EnumerateArray().Select(one => Text(one, "name")).SingleOrDefault(name => name.StartsWith("shop", StringComparison.Ordinal)) ?? "";
+        found.GetProperty("servers").EnumerateArray().Select(one => Text(one, "name"))
+            .SingleOrDefault(name => name.StartsWith("shop", StringComparison.Ordinal))
+        ?? "";
 
     internal static async Task<(string Token, JsonElement Known)> SignInAsync(string user, int site = 1)
     {
@@ -137,24 +145,29 @@ public sealed partial class OpenStackTests
             """;
         var answer = await Client.PostAsync(
             new Uri($"http://{OpenStackSites.AddressOf(site)}:5000"), "/v3/auth/tokens",
-            $$"""{"auth": {"identity": {"methods": ["password"], "password": {"user": { {{named}}, "password": "secret"} } }, "scope": {"project": { {{named}} } } } }""");
+            $$"""{"auth": {"identity": {"methods": ["password"], "password": {"user": { {{named}}, "password": "secret"} } },"""
+                + $$""" "scope": {"project": { {{named}} } } } }""");
         Assert.True(answer.Status == 201, answer.Body);
         return (answer.Fields["X-Subject-Token"], answer.Json.GetProperty("token"));
     }
 
     // A request to nova by way of a site's agent, where the openstack command would take its seconds.
-    private static Task<Answer> AskAsync(string token, int site, HttpMethod method, string path, string? body = null, string? scope = null, int port = 18774) => Client.SendAsync(
+    private static Task<Answer> AskAsync(
+        string token, int site, HttpMethod method, string path, string? body = null, string? scope = null,
+        int port = 18774) => Client.SendAsync(
         method, new Uri($"http://{OpenStackSites.AddressOf(site)}:{port}"), path, scope, body,
         ("X-Auth-Token", token), ("X-OpenStack-Nova-API-Version", "2.87"));
 
-    private static async Task<Answer> DoAsync(string token, int site, HttpMethod method, string path, string? body = null, string? scope = null, int port = 18774)
+    private static async Task<Answer> DoAsync(
+        string token, int site, HttpMethod method, string path, string? body = null, string? scope = null, int port = 18774)
     {
         var answer = await AskAsync(token, site, method, path, body, scope, port);
         Assert.True(answer.Status is >= 200 and < 300, $"{method} {path}: {answer.Status} {answer.Body}");
         return answer;
     }
 
-    private static Task<Answer> MakeAsync(string token, int site, string? scope, string kind, string body) => DoAsync(token, site, HttpMethod.Post, $"/v2.1/{kind}", body, scope);
+    private static Task<Answer> MakeAsync(string token, int site, string? scope, string kind, string body) =>
+        DoAsync(token, site, HttpMethod.Post, $"/v2.1/{kind}", body, scope);
 
     // What a site's service itself has, asked without Cheops.
     private static async Task<JsonElement> HasAsync(string token, int site, string service, string path)
@@ -170,12 +183,17 @@ public sealed partial class OpenStackTests
         {
             var seen = "";
             await Poll.UntilAsync(
-                $"{path} at Site{site} comes to '{wanted}'", async () => (seen = read(await HasAsync(token, site, service, path))) == wanted, TimeSpan.FromMinutes(2), () => $"'{seen}'\n{sites.Mesh.Logs()}");
+                $"{path} at Site{site} comes to '{wanted}'",
+                async () => (seen = read(await HasAsync(token, site, service, path))) == wanted, TimeSpan.FromMinutes(2),
+                () => $"'{seen}'\n{sites.Mesh.Logs()}");
         }
     }
 
     private Task ServersAreAsync(string token, string wanted) => BothHaveAsync(
-        token, "nova", "/v2.1/servers/detail?name=shop", found => string.Join(", ", found.GetProperty("servers").EnumerateArray().Select(one => $"{Text(one, "status")} {Text(one.GetProperty("flavor"), "original_name")} {Text(one, "key_name")}")), wanted);
+        token, "nova", "/v2.1/servers/detail?name=shop",
+        found => string.Join(", ", found.GetProperty("servers").EnumerateArray().Select(one =>
+            $"{Text(one, "status")} {Text(one.GetProperty("flavor"), "original_name")} {Text(one, "key_name")}")),
+        wanted);
 
     // It is done at Site1, and the client is told that it is not done at Site2. Nova is frozen there until this returns: a request that
     // waited for it would end in 504, or find the call given up and the operation in doubt.
@@ -192,7 +210,8 @@ public sealed partial class OpenStackTests
         var seen = "";
         await Poll.UntilAsync(
             $"the operators of Site{site} see why Site2 refuses it: {reason}",
-            async () => (seen = (await sites.Mesh[site].CheopsAsync("operations")).Output).Split('\n').Any(line => line.StartsWith(operation, StringComparison.Ordinal) && line.Contains(reason, StringComparison.Ordinal)),
+            async () => (seen = (await sites.Mesh[site].CheopsAsync("operations")).Output).Split('\n')
+                .Any(line => line.StartsWith(operation, StringComparison.Ordinal) && line.Contains(reason, StringComparison.Ordinal)),
             TimeSpan.FromMinutes(1),
             () => seen);
         (await sites.Mesh[site].CheopsAsync("operations", "skip", operation, "--site", "Site2")).Succeeded();

@@ -11,7 +11,8 @@ public sealed class OpenStackSites : IAsyncLifetime
     // No other fixture has these addresses, so that it can run beside any.
     private const string Prefix = "127.20";
 
-    private static readonly (string Name, int Port)[] Services = [("keystone", 5000), ("glance", 9292), ("placement", 8778), ("nova", 8774)];
+    private static readonly (string Name, int Port)[] Services =
+        [("keystone", 5000), ("glance", 9292), ("placement", 8778), ("nova", 8774)];
 
     private readonly string _state = Places.NewDirectory();
     private readonly Dictionary<int, Dictionary<string, string>> _clients = [];

@@ -20,16 +20,19 @@ public sealed partial class OpenStackTests(OpenStackSites sites) : IAsyncLifetim
     {
         var image = await CreateImageAsync(2, "debian", Noise(100_000));
         Assert.NotEqual(0, (await sites.OpenStackAsync(1, null, "image", "show", "debian")).ExitCode);
-        Assert.NotEqual(0, (await sites.OpenStackAsync(1, null, "server", "create", "nothere", "--image", image, "--flavor", "m1.tiny", "--nic", "none")).ExitCode);
+        Assert.NotEqual(0, (await sites.OpenStackAsync(
+            1, null, "server", "create", "nothere", "--image", image, "--flavor", "m1.tiny", "--nic", "none")).ExitCode);
 
-        var server = await sites.TellAsync(1, FromSite2, "server", "create", "web", "--image", "debian", "--flavor", "m1.tiny", "--nic", "none", "-f", "value", "-c", "id");
+        var server = await sites.TellAsync(1, FromSite2, "server", "create", "web", "--image", "debian", "--flavor", "m1.tiny", "--nic",
+            "none", "-f", "value", "-c", "id");
         await BecomesActiveAsync(1, server);
         Assert.Equal("site-1", await sites.TellAsync(1, null, "server", "show", server, "-f", "value", "-c", "OS-EXT-SRV-ATTR:host"));
         Assert.NotEqual(0, (await sites.OpenStackAsync(2, null, "server", "show", server)).ExitCode);
 
         // The plug-in takes the scope on the command's own line as well.
         var ran = await Commands.RunAsync(
-            [Places.Cheops, "run", "--", "/usr/bin/openstack", "image", "show", "debian", "--scope", "{glance: Site2}", "-f", "value", "-c", "id"],
+            [Places.Cheops, "run", "--", "/usr/bin/openstack", "image", "show", "debian", "--scope", "{glance: Site2}", "-f",
+                "value", "-c", "id"],
             sites.ClientOfSite(1), TimeSpan.FromMinutes(1));
         Assert.Equal(image, ran.Succeeded().Output.Trim());
     }
@@ -45,7 +48,8 @@ public sealed partial class OpenStackTests(OpenStackSites sites) : IAsyncLifetim
         try
         {
             await sites.TellAsync(1, "{glance: Site2}", "image", "save", "--file", file, image);
-            Assert.Equal(Convert.ToHexString(SHA256.HashData(data)), Convert.ToHexString(SHA256.HashData(await File.ReadAllBytesAsync(file))));
+            Assert.Equal(
+                Convert.ToHexString(SHA256.HashData(data)), Convert.ToHexString(SHA256.HashData(await File.ReadAllBytesAsync(file))));
         }
         finally
         {
@@ -59,7 +63,8 @@ public sealed partial class OpenStackTests(OpenStackSites sites) : IAsyncLifetim
         await sites.StartWithoutReplicantsAsync();
         await CreateImageAsync(1, "local", Noise(10_000));
         var before = await TouchedAsync();
-        var server = await sites.TellAsync(1, null, "server", "create", "alone", "--image", "local", "--flavor", "m1.tiny", "--nic", "none", "-f", "value", "-c", "id");
+        var server = await sites.TellAsync(
+            1, null, "server", "create", "alone", "--image", "local", "--flavor", "m1.tiny", "--nic", "none", "-f", "value", "-c", "id");
         await BecomesActiveAsync(1, server);
         Assert.Equal(before, await TouchedAsync());
 
@@ -235,7 +240,8 @@ public sealed partial class OpenStackTests(OpenStackSites sites) : IAsyncLifetim
         try
         {
             await File.WriteAllBytesAsync(file, data);
-            return await sites.TellAsync(site, scope, "image", "create", name, "--disk-format", "raw", "--container-format", "bare", "--file", file, "-f", "value", "-c", "id");
+            return await sites.TellAsync(site, scope, "image", "create", name, "--disk-format", "raw", "--container-format", "bare",
+                "--file", file, "-f", "value", "-c", "id");
         }
         finally
         {

@@ -32,7 +32,9 @@ public sealed class CrashTests
 
             // Local requests never notice.
             Assert.Equal(site.Name, (await Client.GetAsync(site.Of(ApiSites.Service), "/")).Body);
-            await Wait.UntilAsync("another nats-server runs", () => site.Agent.Children().Any(pid => pid != server && File.Exists($"/proc/{pid}/exe") && IsNats(pid)), more: () => site.Log);
+            await Wait.UntilAsync("another nats-server runs",
+                () => site.Agent.Children().Any(pid => pid != server && File.Exists($"/proc/{pid}/exe") && IsNats(pid)),
+                more: () => site.Log);
             await Wait.UntilAsync(
                 "requests reach the other site again",
                 async () => (await Client.GetAsync(sites.At1, "/", "Site2")) is { Status: 200, Body: "Site2" },
@@ -60,7 +62,8 @@ public sealed class CrashTests
         await using var sites = await ApiSites.StartAsync(2, ApiSites.Hello);
         var server = sites.Site1.NatsServer();
         await sites.Site1.KillAsync();
-        await Wait.UntilAsync("the nats-server is gone", () => !Directory.Exists($"/proc/{server}") || File.ReadAllText($"/proc/{server}/status").Contains("State:\tZ", StringComparison.Ordinal));
+        await Wait.UntilAsync("the nats-server is gone", () => !Directory.Exists($"/proc/{server}")
+            || File.ReadAllText($"/proc/{server}/status").Contains("State:\tZ", StringComparison.Ordinal));
     }
 
     [Fact]

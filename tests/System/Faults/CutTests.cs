@@ -25,7 +25,8 @@ public sealed class CutTests
             {
                 await File.WriteAllTextAsync(Path.Combine(sites[number - 1].Directory, "who"), $"Site{number}");
                 services.Add(Daemon.Start(
-                    ["python3", "-m", "http.server", "9000", "--bind", "127.0.0.1", "--directory", sites[number - 1].Directory], new Dictionary<string, string>(), hosts.Of(number)));
+                    ["python3", "-m", "http.server", "9000", "--bind", "127.0.0.1", "--directory", sites[number - 1].Directory],
+                    new Dictionary<string, string>(), hosts.Of(number)));
                 await sites[number - 1].StartAsync();
             }
 
@@ -75,7 +76,8 @@ public sealed class CutTests
             $"Site{from} sees the others {states}",
             async () =>
             {
-                var ran = await hosts.RunAsync(from, "curl", "-s", "-m", "5", $"http://{NetworkNamespaces.AddressOf(from)}:7070/_cheops/v1/sites");
+                var ran = await hosts.RunAsync(
+                    from, "curl", "-s", "-m", "5", $"http://{NetworkNamespaces.AddressOf(from)}:7070/_cheops/v1/sites");
                 last = ran.All;
                 if (ran.ExitCode != 0) return false;
                 using var document = global::System.Text.Json.JsonDocument.Parse(ran.Output);
@@ -88,7 +90,8 @@ public sealed class CutTests
     private static async Task<string> GetAsync(NetworkNamespaces hosts, int from, string? scope)
     {
         string[] field = scope is null ? [] : ["-H", $"Scope: {scope}"];
-        var ran = await hosts.RunAsync(from, ["curl", "-s", "-m", "20", "-w", " %{http_code}", .. field, $"http://{NetworkNamespaces.AddressOf(from)}:18000/who"]);
+        var ran = await hosts.RunAsync(
+            from, ["curl", "-s", "-m", "20", "-w", " %{http_code}", .. field, $"http://{NetworkNamespaces.AddressOf(from)}:18000/who"]);
         var output = ran.Succeeded().Output;
         var space = output.LastIndexOf(' ');
         return $"{output[(space + 1)..]} {output[..space]}";

@@ -100,7 +100,8 @@ public sealed class DrainTests
         var slow = Client.GetAsync(sites.Site2.Of(ApiSites.Service), "/slow");
         await arrived.Task.WaitAsync(Wait.Long);
         sites.Site2.Agent.Signal(Daemon.SigTerm);
-        await Wait.UntilAsync("Site1 does not see Site2 up", async () => (await sites.Site1.SitesAsync())["Site2"].GetProperty("state").GetString() != "up");
+        await Wait.UntilAsync(
+            "Site1 does not see Site2 up", async () => (await sites.Site1.SitesAsync())["Site2"].GetProperty("state").GetString() != "up");
         (await Client.PostAsync(sites.At1, "/", "{}", "Site2")).Problem(503, "forward", true);
         Assert.Equal("Site1", (await Client.PostAsync(sites.At1, "/", "{}", "Site2 ; Site1")).Body);
         go.SetResult();

@@ -49,7 +49,8 @@ public sealed class ExhaustionTests
             var newer = Frame(random, 0);
             newer[1] = 2;
             await intruder.SendAsync(sites.Site1, newer);
-            await Wait.UntilAsync("the intruder is heard", () => Task.FromResult(sites.Site1.Log.Contains("Site2 is refused", StringComparison.Ordinal)), more: () => sites.Site1.Log);
+            await Wait.UntilAsync("the intruder is heard",
+                () => Task.FromResult(sites.Site1.Log.Contains("Site2 is refused", StringComparison.Ordinal)), more: () => sites.Site1.Log);
             try
             {
                 for (var i = 0; i < 40_000; i++)

@@ -4,7 +4,9 @@ using Cheops.Tests.System.Replication;
 
 namespace Cheops.Tests.System.Faults;
 
-/// <summary>The disk of a site that replicates is full: it refuses writes and says so, reads, and goes on by itself when there is room.</summary>
+/// <summary>
+/// The disk of a site that replicates is full: it refuses writes and says so, reads, and goes on by itself when there is room.
+/// </summary>
 [Trait("Needs", "root")]
 public sealed class FullDiskTests
 {
@@ -46,7 +48,8 @@ public sealed class FullDiskTests
             Assert.Equal(200, (await sites.GetAsync(1, "1")).Status);
 
             File.Delete(Path.Combine(disk, "filler"));
-            await Wait.UntilAsync("writes are taken again", async () => (await sites.PutAsync(1, metaId, "thing", "after")).Status == 200, more: sites.Mesh.Logs);
+            await Wait.UntilAsync("writes are taken again", async () => (await sites.PutAsync(1, metaId, "thing", "after")).Status == 200,
+                more: sites.Mesh.Logs);
             Assert.Equal(200, (await sites.PutAsync(1, metaId, "thing", new string('y', LargeSize))).Status);
             sites.Of(3).ComeBack();
             await sites.QuietAsync();

@@ -25,7 +25,9 @@ public sealed class HostileTests
             using var stop = new CancellationTokenSource();
             var dripping = DripAsync(clients, "x", stop.Token);
             Assert.Equal("Site2", (await Client.GetAsync(sites.At1, "/", "Site2")).Body);
-            await Wait.UntilAsync("all of them are cut", async () => await sites.Site1.MetricAsync("cheops_http_connections", "cheops_service=\"api\"") < 10, TimeSpan.FromSeconds(60));
+            await Wait.UntilAsync(
+                "all of them are cut", async () => await sites.Site1.MetricAsync("cheops_http_connections", "cheops_service=\"api\"") < 10,
+                TimeSpan.FromSeconds(60));
             await stop.CancelAsync();
             await dripping;
             Assert.Equal("Site1", (await Client.GetAsync(sites.At1, "/")).Body);
@@ -56,7 +58,8 @@ public sealed class HostileTests
                 var client = await RawClient.ConnectAsync(sites.At1);
                 clients.Add(client);
                 var framing = i % 4 < 2 ? "Content-Length: 1000000" : "Transfer-Encoding: chunked";
-                await client.SendAsync($"POST / HTTP/1.1\r\nHost: a\r\nScope: Site{1 + (i % 2)}\r\n{framing}\r\n\r\n{(i % 4 < 2 ? "x" : "1\r\nx\r\n")}");
+                await client.SendAsync(
+                    $"POST / HTTP/1.1\r\nHost: a\r\nScope: Site{1 + (i % 2)}\r\n{framing}\r\n\r\n{(i % 4 < 2 ? "x" : "1\r\nx\r\n")}");
             }
 
             await Wait.UntilAsync("all have begun at the services", () => Volatile.Read(ref begun) == clients.Count);
@@ -64,7 +67,8 @@ public sealed class HostileTests
             // Two thirds never send more. For the others a byte now and then is never late, and does not save them.
             using var stop = new CancellationTokenSource();
             var dripping = Task.WhenAll(
-                DripAsync([.. clients.Where((_, i) => i % 12 < 2)], "x", stop.Token), DripAsync([.. clients.Where((_, i) => i % 12 is 2 or 3)], "1\r\nx\r\n", stop.Token));
+                DripAsync([.. clients.Where((_, i) => i % 12 < 2)], "x", stop.Token),
+                DripAsync([.. clients.Where((_, i) => i % 12 is 2 or 3)], "1\r\nx\r\n", stop.Token));
             await Wait.UntilAsync(
                 "all of them are cut, and others served meanwhile",
                 async () =>
@@ -76,7 +80,8 @@ public sealed class HostileTests
                 TimeSpan.FromSeconds(180));
             await stop.CancelAsync();
             await dripping;
-            await Wait.UntilAsync("all are let go", async () => await sites.Site1.MetricAsync("cheops_http_connections", "cheops_service=\"api\"") < 10);
+            await Wait.UntilAsync(
+                "all are let go", async () => await sites.Site1.MetricAsync("cheops_http_connections", "cheops_service=\"api\"") < 10);
             Assert.Equal(0, whole);
         }
         finally
@@ -102,7 +107,8 @@ public sealed class HostileTests
                 await socket.ConnectAsync(sites.At1.Host, sites.At1.Port);
             }
 
-            await Wait.UntilAsync("all are taken", async () => await sites.Site1.MetricAsync("cheops_http_connections", "cheops_service=\"api\"") >= 10_000);
+            await Wait.UntilAsync(
+                "all are taken", async () => await sites.Site1.MetricAsync("cheops_http_connections", "cheops_service=\"api\"") >= 10_000);
             Assert.Equal("Site1", (await Client.GetAsync(sites.At1, "/")).Body);
             Assert.Equal("Site2", (await Client.GetAsync(sites.At1, "/", "Site2")).Body);
         }
@@ -111,7 +117,8 @@ public sealed class HostileTests
             foreach (var socket in sockets) socket.Dispose();
         }
 
-        await Wait.UntilAsync("all are let go", async () => await sites.Site1.MetricAsync("cheops_http_connections", "cheops_service=\"api\"") < 10);
+        await Wait.UntilAsync(
+            "all are let go", async () => await sites.Site1.MetricAsync("cheops_http_connections", "cheops_service=\"api\"") < 10);
     }
 
     [Fact]

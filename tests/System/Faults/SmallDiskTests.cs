@@ -4,7 +4,9 @@ using Cheops.Tests.System.Replication;
 
 namespace Cheops.Tests.System.Faults;
 
-/// <summary>The operation log of a site that replicates does not fill a small disk for good: it is given back while it is written to.</summary>
+/// <summary>
+/// The operation log of a site that replicates does not fill a small disk for good: it is given back while it is written to.
+/// </summary>
 [Trait("Needs", "root")]
 [Collection(Busy.Name)]
 public sealed class SmallDiskTests
@@ -17,7 +19,9 @@ public sealed class SmallDiskTests
     public async Task ThreeTimesWhatADiskHoldsIsWrittenAndTheLogIsGivenBack()
     {
         var disk = Places.NewDirectory();
-        (await Commands.RunAsync(["mount", "-t", "tmpfs", "-o", string.Create(CultureInfo.InvariantCulture, $"size={DiskMiB}m"), "cheops-test", disk])).Succeeded();
+        (await Commands.RunAsync(
+            ["mount", "-t", "tmpfs", "-o", string.Create(CultureInfo.InvariantCulture, $"size={DiskMiB}m"), "cheops-test",
+                disk])).Succeeded();
         try
         {
             await using var sites = await NumbersSites.StartAsync(3, 3, site =>
@@ -35,11 +39,13 @@ public sealed class SmallDiskTests
             for (var client = 0; client < Clients; client++) await sites.AssertReplicatedAsync($"thing-{client}", metaIds[client], 1, 2, 3);
 
             // A third of what there was room for, and the segments where it begins and goes on.
-            await Wait.UntilAsync("the log on the small disk is small", () => LogMiB(disk) <= 20, more: () => $"{LogMiB(disk)} MiB\n{sites.Mesh.Logs()}");
+            await Wait.UntilAsync(
+                "the log on the small disk is small", () => LogMiB(disk) <= 20, more: () => $"{LogMiB(disk)} MiB\n{sites.Mesh.Logs()}");
             await sites.Mesh[1].KillAsync();
             await sites.Mesh[1].StartAsync();
             await sites.Mesh.LinkedAsync();
-            await Wait.UntilAsync("writes are taken after a start", async () => (await sites.PutAsync(1, metaIds[0], "thing-0", "after")).Status == 200, more: sites.Mesh.Logs);
+            await Wait.UntilAsync("writes are taken after a start",
+                async () => (await sites.PutAsync(1, metaIds[0], "thing-0", "after")).Status == 200, more: sites.Mesh.Logs);
             Assert.Matches("recovered [0-9]+ records", sites.Mesh[1].Log);
         }
         finally
@@ -66,5 +72,6 @@ public sealed class SmallDiskTests
         }
     }
 
-    private static long LogMiB(string disk) => Directory.EnumerateFiles(Path.Combine(disk, "data", "log")).Sum(path => new FileInfo(path).Length) >> 20;
+    private static long LogMiB(string disk) =>
+        Directory.EnumerateFiles(Path.Combine(disk, "data", "log")).Sum(path => new FileInfo(path).Length) >> 20;
 }

@@ -21,7 +21,9 @@ public sealed class StartTests
                 ["CHEOPS_SERVICE"] = "x",
             });
             Assert.NotEqual(0, ran.ExitCode);
-            foreach (var name in (string[])["CHEOPS_SITE", "CHEOPS_SERVICES", "CHEOPS_PEERS", "CHEOPS_LOG", "CHEOPS_DATA", "CHEOPS_TLS_", "CHEOPS_SERVICE"])
+            foreach (var name in (string[])[
+                "CHEOPS_SITE", "CHEOPS_SERVICES", "CHEOPS_PEERS", "CHEOPS_LOG", "CHEOPS_DATA", "CHEOPS_TLS_", "CHEOPS_SERVICE",
+            ])
                 Assert.Contains(name, ran.Output + ran.Error, StringComparison.Ordinal);
         }
     }

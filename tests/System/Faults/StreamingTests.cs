@@ -62,14 +62,16 @@ public sealed class StreamingTests
         });
         await using var client = await RawClient.ConnectAsync(sites.At1);
         await client.SendAsync(
-            $"GET / HTTP/1.1\r\nHost: a\r\nScope: {scope}\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nSec-WebSocket-Version: 13\r\n\r\n");
+            $"GET / HTTP/1.1\r\nHost: a\r\nScope: {scope}\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"
+            + $"Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nSec-WebSocket-Version: 13\r\n\r\n");
         var head = await client.AnswerAsync();
         Assert.Equal((101, "websocket"), (head.Status, head["Upgrade"]));
         foreach (var text in new[] { "a", "hello", new string('x', 1_000_000) })
         {
             var sending = client.SendAsync(text);
             var received = 0;
-            while (received < text.Length) received += (await Wait.ForAsync(client.Reader.ReadSomeAsync(), "what was sent comes back")).Length;
+            while (received < text.Length)
+                received += (await Wait.ForAsync(client.Reader.ReadSomeAsync(), "what was sent comes back")).Length;
             await sending;
             Assert.Equal(text.Length, received);
         }
@@ -116,7 +118,8 @@ public sealed class StreamingTests
                 await call.WriteAsync("HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\nhalf");
             }
 
-            // An orderly close in the middle: only HTTP's framing tells that it is not the end. Before the client has the head it would get a 502.
+            // An orderly close in the middle: only HTTP's framing tells that it is not the end. Before the client has the head it would get
+            // a 502.
             await begun.Task.WaitAsync(Wait.Long);
             call.Close();
         });
@@ -137,7 +140,8 @@ public sealed class StreamingTests
             call.Close();
         });
         await using var client = await RawClient.ConnectAsync(sites.At1);
-        await client.SendAsync($"PUT / HTTP/1.1\r\nHost: a\r\nScope: Site2\r\nContent-Length: {Gigabyte}\r\n\r\n{new string('x', 100_000)}");
+        await client.SendAsync(
+            $"PUT / HTTP/1.1\r\nHost: a\r\nScope: Site2\r\nContent-Length: {Gigabyte}\r\n\r\n{new string('x', 100_000)}");
         var head = await client.AnswerAsync();
         Assert.Equal((413, "big"), (head.Status, await client.BodyAsync(head)));
     }

@@ -44,7 +44,8 @@ internal static class Client
             ActivityHeadersPropagator = null,
             PooledConnectionLifetime = TimeSpan.FromSeconds(5),
         };
-        if (newSocket is not null) handler.ConnectCallback = async (context, cancellation) => await ConnectAsync(newSocket(), context.DnsEndPoint, cancellation);
+        if (newSocket is not null)
+            handler.ConnectCallback = async (context, cancellation) => await ConnectAsync(newSocket(), context.DnsEndPoint, cancellation);
         return new HttpClient(handler) { Timeout = timeout };
     }
 
@@ -65,7 +66,8 @@ internal static class Client
     public static Task<Answer> GetAsync(Uri service, string path, string? scope = null, params (string Name, string Value)[] fields) =>
         SendAsync(HttpMethod.Get, service, path, scope, null, fields);
 
-    public static Task<Answer> PostAsync(Uri service, string path, string body, string? scope = null, params (string Name, string Value)[] fields) =>
+    public static Task<Answer> PostAsync(
+        Uri service, string path, string body, string? scope = null, params (string Name, string Value)[] fields) =>
         SendAsync(HttpMethod.Post, service, path, scope, body, fields);
 
     public static Task<Answer> SendAsync(
@@ -73,15 +75,18 @@ internal static class Client
         SendAsync(Http, method, service, path, scope, body, fields);
 
     public static async Task<Answer> SendAsync(
-        HttpClient http, HttpMethod method, Uri service, string path, string? scope, string? body, params (string Name, string Value)[] fields)
+        HttpClient http, HttpMethod method, Uri service, string path, string? scope, string? body,
+        params (string Name, string Value)[] fields)
     {
-        using var request = new HttpRequestMessage(method, new Uri($"http://{service.Authority}{path}", new UriCreationOptions { DangerousDisablePathAndQueryCanonicalization = true }));
+        using var request = new HttpRequestMessage(method,
+            new Uri($"http://{service.Authority}{path}", new UriCreationOptions { DangerousDisablePathAndQueryCanonicalization = true }));
         if (scope is not null) request.Headers.TryAddWithoutValidation("Scope", scope);
         foreach (var (name, value) in fields) request.Headers.TryAddWithoutValidation(name, value);
         if (body is not null) request.Content = new StringContent(body, Encoding.UTF8, "application/json");
         if (Array.Find(fields, field => field.Name == "Content-Type").Value is { } type) request.Content?.Headers.ContentType = new(type);
         using var answer = await http.SendAsync(request);
-        var all = answer.Headers.Concat(answer.Content.Headers).ToDictionary(field => field.Key, field => string.Join(", ", field.Value), StringComparer.OrdinalIgnoreCase);
+        var all = answer.Headers.Concat(answer.Content.Headers)
+            .ToDictionary(field => field.Key, field => string.Join(", ", field.Value), StringComparer.OrdinalIgnoreCase);
         return new Answer((int)answer.StatusCode, await answer.Content.ReadAsStringAsync(), all);
     }
 }

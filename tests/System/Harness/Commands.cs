@@ -30,10 +30,13 @@ internal sealed record Ran(int ExitCode, string Output, string Error)
 /// <summary>Runs commands to their end.</summary>
 internal static class Commands
 {
-    public static async Task<Ran> RunAsync(IEnumerable<string> line, IReadOnlyDictionary<string, string>? environment = null, TimeSpan? most = null, string? input = null)
+    public static async Task<Ran> RunAsync(
+        IEnumerable<string> line, IReadOnlyDictionary<string, string>? environment = null, TimeSpan? most = null, string? input = null)
     {
         string[] words = [.. line];
-        var start = new ProcessStartInfo(words[0], words[1..]) { RedirectStandardOutput = true, RedirectStandardError = true, RedirectStandardInput = true };
+        var start = new ProcessStartInfo(
+            words[0], words[1..])
+        { RedirectStandardOutput = true, RedirectStandardError = true, RedirectStandardInput = true };
         SetEnvironment(start, environment ?? new Dictionary<string, string>());
         using var process = Process.Start(start)!;
         var output = process.StandardOutput.ReadToEndAsync();
@@ -48,7 +51,8 @@ internal static class Commands
         catch (OperationCanceledException)
         {
             process.Kill(entireProcessTree: true);
-            throw new TimeoutException($"not within {(most ?? Wait.Long).TotalSeconds} s: {string.Join(' ', words)}\n{await output}\n{await error}");
+            throw new TimeoutException(
+                $"not within {(most ?? Wait.Long).TotalSeconds} s: {string.Join(' ', words)}\n{await output}\n{await error}");
         }
 
         return new Ran(process.ExitCode, await output, await error);

@@ -41,7 +41,9 @@ internal sealed partial class Daemon : IAsyncDisposable
     /// <summary>Starts a program. Variables CHEOPS_* of the test's own environment are not handed on.</summary>
     public static Daemon Start(IEnumerable<string> line, IReadOnlyDictionary<string, string> environment, string? networkNamespace = null)
     {
-        var start = new ProcessStartInfo("setsid") { RedirectStandardOutput = true, RedirectStandardError = true, RedirectStandardInput = true };
+        var start = new ProcessStartInfo(
+            "setsid")
+        { RedirectStandardOutput = true, RedirectStandardError = true, RedirectStandardInput = true };
         if (networkNamespace is not null)
         {
             foreach (var word in (string[])["ip", "netns", "exec", networkNamespace]) start.ArgumentList.Add(word);
@@ -107,7 +109,8 @@ internal sealed partial class Daemon : IAsyncDisposable
         StatusIn($"/proc/{pid}") is [_, var parent, ..] ? int.Parse(parent, global::System.Globalization.CultureInfo.InvariantCulture) : 0;
 
     private static bool HasStopped(int pid) =>
-        !Directory.Exists($"/proc/{pid}/task") || Directory.GetDirectories($"/proc/{pid}/task").All(static thread => StatusIn(thread) is not [not ("T" or "t" or "Z" or "X"), ..]);
+        !Directory.Exists($"/proc/{pid}/task")
+        || Directory.GetDirectories($"/proc/{pid}/task").All(static thread => StatusIn(thread) is not [not ("T" or "t" or "Z" or "X"), ..]);
 
     // Its state, its parent and so on; none when it has ended.
     private static string[] StatusIn(string directory)

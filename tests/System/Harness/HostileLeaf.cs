@@ -17,7 +17,9 @@ internal sealed class HostileLeaf : IAsyncDisposable
     public static async Task<HostileLeaf> JoinAsync(Site site, string abused)
     {
         var leaf = new HostileLeaf(await RawClient.ConnectAsync(new Uri($"tcp://{site.MeshAddress}")));
-        await leaf._client.SendAsync($$"""CONNECT {"user":"link_{{abused}}","pass":"loopback","name":"intruder","cluster":"intruder","headers":true}""" + "\r\nPING\r\n");
+        await leaf._client.SendAsync(
+            $$"""CONNECT {"user":"link_{{abused}}","pass":"loopback","name":"intruder","cluster":"intruder","headers":true}"""
+                + "\r\nPING\r\n");
 
         // Its subscriptions come first, then the answer to our ping: it has let us in.
         await Wait.ForAsync(leaf.SeesAsync("PONG"), "the mesh listener lets the intruder in");

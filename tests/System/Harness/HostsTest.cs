@@ -21,7 +21,8 @@ public abstract class HostsTest(int hosts) : IAsyncLifetime
         {
             var served = Directory.CreateDirectory(Path.Combine(_directory, $"www{host}")).FullName;
             await File.WriteAllTextAsync(Path.Combine(served, "who"), $"Site{host}");
-            _services.Add(Daemon.Start(["python3", "-m", "http.server", "8081", "--bind", "127.0.0.1", "--directory", served], new Dictionary<string, string>(), _network.Of(host)));
+            _services.Add(Daemon.Start(["python3", "-m", "http.server", "8081", "--bind", "127.0.0.1", "--directory", served],
+                new Dictionary<string, string>(), _network.Of(host)));
         }
     }
 
@@ -68,7 +69,8 @@ public abstract class HostsTest(int hosts) : IAsyncLifetime
     private protected Task<Ran> CheopsAsync(int host, params string[] arguments) =>
         Commands.RunAsync(["ip", "netns", "exec", _network.Of(host), Places.Cheops, .. arguments], SettingsOf(host), 2 * Wait.Long);
 
-    private protected async Task<string> InviteAsync(int host, string site, params string[] more) => (await CheopsAsync(host, ["invite", site, .. more])).Succeeded().Output.TrimEnd('\n');
+    private protected async Task<string> InviteAsync(int host, string site, params string[] more) =>
+        (await CheopsAsync(host, ["invite", site, .. more])).Succeeded().Output.TrimEnd('\n');
 
     private protected async Task FailsAsync(int host, string line, params string[] why) =>
         (await CheopsAsync(host, "join", line)).Failed(2, why);
@@ -99,7 +101,8 @@ public abstract class HostsTest(int hosts) : IAsyncLifetime
                 && reason.All(word => line[site.Length..].Contains(word, StringComparison.Ordinal))),
         more: () => _agents[host]!.Log);
 
-    private string AllLogs => $"{string.Join('\n', _logs)}\n{string.Join('\n', _agents.Select((agent, number) => $"==== Site{number}\n{agent?.Log}"))}";
+    private string AllLogs =>
+        $"{string.Join('\n', _logs)}\n{string.Join('\n', _agents.Select((agent, number) => $"==== Site{number}\n{agent?.Log}"))}";
 
     /// <summary>
     /// Waits until the first hosts all have direct links with each other, and requests go through. A site restarts its server for each
@@ -109,7 +112,8 @@ public abstract class HostsTest(int hosts) : IAsyncLifetime
     {
         var all = Enumerable.Range(1, count).ToArray();
         foreach (var host in all)
-            await SeesAsync(host, string.Join(' ', all.Where(other => other != host).Select(other => $"Site{other}").Order(StringComparer.Ordinal).Select(name => $"{name} up")));
+            await SeesAsync(host, string.Join(' ', all.Where(other =>
+                other != host).Select(other => $"Site{other}").Order(StringComparer.Ordinal).Select(name => $"{name} up")));
         var linked = Stopwatch.StartNew();
         foreach (var host in all)
         {
@@ -128,7 +132,9 @@ public abstract class HostsTest(int hosts) : IAsyncLifetime
 
     // A newcomer may be up through another site first. Its own link is still to come then, and restarts the nats-server that dials it.
     private static string StateOf(JsonElement site) =>
-        site.GetProperty("state").ValueEquals("up") && site.TryGetProperty("through", out var through) ? $"through {through}" : site.GetProperty("state").ToString();
+        site.GetProperty("state").ValueEquals("up") && site.TryGetProperty("through", out var through)
+            ? $"through {through}"
+            : site.GetProperty("state").ToString();
 
     private protected async Task<string> WhoAsync(int host, string scope) => (await AskWhoAsync(host, scope)).Succeeded().Output;
 

@@ -49,7 +49,8 @@ internal sealed class Mesh : IAsyncDisposable
         foreach (var site in sites)
         {
             site.Settings["CHEOPS_MESH_LISTEN"] = site.MeshAddress;
-            site.Settings["CHEOPS_PEERS"] = string.Join(',', sites.Where(other => other != site).Select(other => $"{other.Name}@{other.MeshAddress}"));
+            site.Settings["CHEOPS_PEERS"] = string.Join(
+                ',', sites.Where(other => other != site).Select(other => $"{other.Name}@{other.MeshAddress}"));
         }
     }
 

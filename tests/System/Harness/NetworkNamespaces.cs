@@ -127,7 +127,8 @@ internal sealed partial class NetworkNamespaces : IAsyncDisposable
     /// <param name="host">The host.</param>
     /// <param name="delayMs">How long on average, in milliseconds; a quarter more or less.</param>
     /// <param name="percent">How many of a hundred vanish.</param>
-    public async Task DelayAsync(int host, int delayMs, int percent) => (await Commands.RunAsync(Delay(host, delayMs, percent))).Succeeded();
+    public async Task DelayAsync(int host, int delayMs, int percent) =>
+        (await Commands.RunAsync(Delay(host, delayMs, percent))).Succeeded();
 
     /// <summary>Lets some of the packets that reach a host vanish.</summary>
     /// <param name="host">The host.</param>
@@ -135,7 +136,8 @@ internal sealed partial class NetworkNamespaces : IAsyncDisposable
     public async Task LoseAsync(int host, int percent) => (await LossAsync(host, percent)).Succeeded();
 
     private string[] Delay(int host, int delayMs, int percent) =>
-        ["tc", "-n", Bridge, "qdisc", "replace", "dev", $"p{host}", "root", "netem", "delay", $"{delayMs}ms", $"{delayMs / 4}ms", "loss", $"{percent}%"];
+        ["tc", "-n", Bridge, "qdisc", "replace", "dev", $"p{host}", "root", "netem", "delay", $"{delayMs}ms", $"{delayMs / 4}ms", "loss",
+            $"{percent}%"];
 
     private Task<Ran> LossAsync(int host, int percent) => Commands.ShellAsync($$"""
         ip netns exec {{Of(host)}} nft -f - <<'RULES'

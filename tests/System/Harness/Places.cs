@@ -14,7 +14,8 @@ internal static class Places
 
     /// <summary>The published executable: CHEOPS_BIN, else out/cheops.</summary>
     public static string Cheops { get; } = Existing(
-        Environment.GetEnvironmentVariable("CHEOPS_BIN") is { Length: > 0 } given ? given : Path.Combine(Repository, "out", "cheops"), "scripts/publish makes it");
+        Environment.GetEnvironmentVariable("CHEOPS_BIN") is { Length: > 0 } given ? given : Path.Combine(Repository, "out", "cheops"),
+        "scripts/publish makes it");
 
     /// <summary>The executable for arm64, as it runs on this machine.</summary>
     public static IReadOnlyList<string> CheopsForArm64
@@ -75,7 +76,9 @@ internal static class Places
         }
 
         // Artifacts may be kept elsewhere (CHEOPS_ARTIFACTS): then the tests run from the repository.
-        return File.Exists("Cheops.sln") ? Directory.GetCurrentDirectory() : throw new DirectoryNotFoundException("the repository was not found above the tests");
+        return File.Exists("Cheops.sln")
+            ? Directory.GetCurrentDirectory()
+            : throw new DirectoryNotFoundException("the repository was not found above the tests");
     }
 
     private static string Existing(string path, string otherwise) =>

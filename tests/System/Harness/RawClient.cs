@@ -41,7 +41,8 @@ internal sealed class RawClient : IAsyncDisposable
     public async Task<WireHead> AnswerAsync(TimeSpan? most = null) =>
         await Wait.ForAsync(Reader.ReadHeadAsync(), "an answer's head", most) ?? throw new IOException("closed without an answer");
 
-    public async Task<string> BodyAsync(WireHead head) => Encoding.UTF8.GetString(await Wait.ForAsync(Reader.ReadBodyAsync(head), "an answer's body"));
+    public async Task<string> BodyAsync(WireHead head) =>
+        Encoding.UTF8.GetString(await Wait.ForAsync(Reader.ReadBodyAsync(head), "an answer's body"));
 
     /// <summary>Cuts the connection with a reset.</summary>
     public void Reset() => _socket.Close(0);

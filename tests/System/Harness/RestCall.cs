@@ -29,7 +29,8 @@ internal sealed class RestCall(Socket socket, NetworkStream stream, WireReader r
     public async Task AnswerAsync(int status, string body = "", params (string Name, string Value)[] fields)
     {
         await SkipBodyAsync();
-        var text = new StringBuilder().Append(CultureInfo.InvariantCulture, $"HTTP/1.1 {status} Because\r\nContent-Length: {Encoding.UTF8.GetByteCount(body)}\r\n");
+        var text = new StringBuilder().Append(
+            CultureInfo.InvariantCulture, $"HTTP/1.1 {status} Because\r\nContent-Length: {Encoding.UTF8.GetByteCount(body)}\r\n");
         foreach (var (name, value) in fields) text.Append(name).Append(": ").Append(value).Append("\r\n");
         text.Append("\r\n");
         if (Method != "HEAD") text.Append(body);
@@ -43,7 +44,8 @@ internal sealed class RestCall(Socket socket, NetworkStream stream, WireReader r
 
     /// <summary>Begins a chunked answer.</summary>
     public Task BeginAsync(int status, params (string Name, string Value)[] fields) => WriteAsync(
-        $"HTTP/1.1 {status} Because\r\nTransfer-Encoding: chunked\r\n{string.Concat(fields.Select(field => $"{field.Name}: {field.Value}\r\n"))}\r\n");
+        $"HTTP/1.1 {status} Because\r\nTransfer-Encoding: chunked\r\n"
+        + $"{string.Concat(fields.Select(field => $"{field.Name}: {field.Value}\r\n"))}\r\n");
 
     public Task ChunkAsync(string text) => WriteAsync($"{Encoding.UTF8.GetByteCount(text):x}\r\n{text}\r\n");
 

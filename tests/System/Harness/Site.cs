@@ -117,7 +117,8 @@ internal sealed class Site(string name, string address) : IAsyncDisposable
     public async Task<Dictionary<string, JsonElement>> SitesAsync()
     {
         using var document = JsonDocument.Parse(await Api.GetStringAsync($"{ApiUrl}/_cheops/v1/sites"));
-        return document.RootElement.GetProperty("sites").EnumerateArray().ToDictionary(site => site.GetProperty("name").GetString()!, site => site.Clone());
+        return document.RootElement.GetProperty("sites").EnumerateArray()
+            .ToDictionary(site => site.GetProperty("name").GetString()!, site => site.Clone());
     }
 
     public Task SeesAsync(string site, string state, TimeSpan? most = null) => Wait.UntilAsync(
@@ -131,7 +132,8 @@ internal sealed class Site(string name, string address) : IAsyncDisposable
     {
         var text = await Api.GetStringAsync($"{ApiUrl}/metrics");
         return text.Split('\n')
-            .Where(line => line.StartsWith(metric, StringComparison.Ordinal) && line[metric.Length] is '{' or ' ' && line.Contains(labels, StringComparison.Ordinal))
+            .Where(line => line.StartsWith(metric, StringComparison.Ordinal) && line[metric.Length] is '{' or ' '
+                && line.Contains(labels, StringComparison.Ordinal))
             .Sum(line => double.Parse(line[(line.LastIndexOf(' ') + 1)..], CultureInfo.InvariantCulture));
     }
 

@@ -23,7 +23,8 @@ internal static class Wait
                 if (await holds()) return;
                 last = null;
             }
-            catch (Exception e) when (e is HttpRequestException or IOException or global::System.Net.Sockets.SocketException or TaskCanceledException)
+            catch (Exception e)
+                when (e is HttpRequestException or IOException or global::System.Net.Sockets.SocketException or TaskCanceledException)
             {
                 last = e;
             }

@@ -47,7 +47,8 @@ internal sealed class WireReader(Stream stream)
         var line = new List<byte>();
         while (true)
         {
-            if (_start == _end && !await FillAsync()) return line.Count == 0 ? null : throw new IOException("the stream ended within a line");
+            if (_start == _end && !await FillAsync())
+                return line.Count == 0 ? null : throw new IOException("the stream ended within a line");
             var one = _buffer[_start++];
             if (one == '\n') return Encoding.ASCII.GetString([.. line.Take(line.Count - 1)]);
             line.Add(one);
@@ -66,11 +67,13 @@ internal sealed class WireReader(Stream stream)
     {
         if (head.BodyRead) return 0;
         head.BodyRead = true;
-        if (head["Transfer-Encoding"] is null) return await TakeAsync(long.Parse(head["Content-Length"] ?? "0", CultureInfo.InvariantCulture), seen);
+        if (head["Transfer-Encoding"] is null)
+            return await TakeAsync(long.Parse(head["Content-Length"] ?? "0", CultureInfo.InvariantCulture), seen);
         long total = 0;
         while (true)
         {
-            var size = long.Parse((await ReadLineAsync() ?? throw new IOException("the body is incomplete")).Split(';')[0], NumberStyles.HexNumber, CultureInfo.InvariantCulture);
+            var size = long.Parse((await ReadLineAsync() ?? throw new IOException("the body is incomplete")).Split(';')[0],
+                NumberStyles.HexNumber, CultureInfo.InvariantCulture);
             total += await TakeAsync(size, seen);
             var end = await ReadLineAsync();
             if (size != 0) continue;

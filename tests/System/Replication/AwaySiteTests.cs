@@ -14,7 +14,8 @@ public sealed class AwaySiteTests
         // They have surely met when each has done something in a group with the other.
         foreach (var site in new[] { 1, 2 })
         {
-            var pair = await Client.PostAsync(sites.Mesh[site].Of(NumbersSites.Service), "/v1/things", JsonSerializer.Serialize(new { key = $"pair-{site}", value = "0" }), $"Site{site} & Site3");
+            var pair = await Client.PostAsync(sites.Mesh[site].Of(NumbersSites.Service), "/v1/things",
+                JsonSerializer.Serialize(new { key = $"pair-{site}", value = "0" }), $"Site{site} & Site3");
             Assert.True(pair.Status == 201, $"{pair.Status}: {pair.Body}\n{sites.Mesh.Logs()}");
         }
 

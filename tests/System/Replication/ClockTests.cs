@@ -60,13 +60,15 @@ public sealed class ClockTests
             async () =>
             {
                 var answer = await Client.GetAsync(sites.Mesh[site].Of(NumbersSites.Service), "/v1/things/0");
-                return (DateTimeOffset.Parse(answer.Fields["Date"], CultureInfo.InvariantCulture) - DateTimeOffset.UtcNow - jump).Duration() < TimeSpan.FromMinutes(10);
+                return (DateTimeOffset.Parse(answer.Fields["Date"], CultureInfo.InvariantCulture) - DateTimeOffset.UtcNow - jump).Duration()
+                    < TimeSpan.FromMinutes(10);
             });
     }
 
     internal static string ClockOf(Site site) => Path.Combine(site.Directory, "clock");
 
-    private static void SetClock(NumbersSites sites, int site, string offset) => File.WriteAllText(ClockOf(sites.Mesh[site]), offset + "\n");
+    private static void SetClock(NumbersSites sites, int site, string offset) =>
+        File.WriteAllText(ClockOf(sites.Mesh[site]), offset + "\n");
 
     // The wall clock alone: no machine's monotonic clock jumps.
     internal static void WithClock(Site site)

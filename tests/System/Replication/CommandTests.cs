@@ -51,15 +51,18 @@ public sealed class CommandTests
         await sites.QuietAsync();
         await using var table = Watch(sites.Mesh[1]);
         await using var json = Watch(sites.Mesh[1], "-o", "json");
-        await Wait.UntilAsync("both watch", () => table.Log.Contains("OPERATION", StringComparison.Ordinal) && Documents(json).Count > 0, more: () => table.Log + json.Log);
+        await Wait.UntilAsync("both watch", () => table.Log.Contains("OPERATION", StringComparison.Ordinal) && Documents(json).Count > 0,
+            more: () => table.Log + json.Log);
 
         var hold = new Hold(sites.Of(2), isExecuted: false);
         var id = (await sites.PutAsync(1, metaId, "thing", "1")).Fields["Cheops-Operation"];
         await hold.Arrived;
         await Wait.UntilAsync(
             "both show the operation, and for whom it waits",
-            () => Regex.IsMatch(table.Log, $"(?m)^{id} .*PUT /v1/things/{metaId} +accepted \\(Site1\\) +Site1=applied; Site2=pending; Site3=applied$")
-                && Documents(json).Any(document => document.GetProperty("operations").EnumerateArray().Any(one => StepAt(one, "Site2") == "pending" && StepAt(one, "Site3") == "applied")),
+            () => Regex.IsMatch(
+                table.Log, $"(?m)^{id} .*PUT /v1/things/{metaId} +accepted \\(Site1\\) +Site1=applied; Site2=pending; Site3=applied$")
+                && Documents(json).Any(document => document.GetProperty("operations").EnumerateArray()
+                    .Any(one => StepAt(one, "Site2") == "pending" && StepAt(one, "Site3") == "applied")),
             more: () => table.Log + json.Log);
 
         // Who waits for less time than it takes is told how it stands; who waits longer, that it is over.
@@ -67,10 +70,12 @@ public sealed class CommandTests
         Assert.Equal((200, false, "pending"), (early.Status, early.Json.GetProperty("finished").GetBoolean(), StepAt(early.Json, "Site2")));
         var late = sites.OperationAsync(3, id, waitSeconds: 40);
         hold.Release();
-        Assert.Equal((200, true, "applied"), ((await late).Status, (await late).Json.GetProperty("finished").GetBoolean(), StepAt((await late).Json, "Site2")));
+        Assert.Equal((200, true, "applied"),
+            ((await late).Status, (await late).Json.GetProperty("finished").GetBoolean(), StepAt((await late).Json, "Site2")));
         await Wait.UntilAsync(
             "both show that nothing is open",
-            () => table.Log.LastIndexOf(id, StringComparison.Ordinal) < table.Log.LastIndexOf("OPERATION", StringComparison.Ordinal) && Documents(json)[^1].GetProperty("operations").GetArrayLength() == 0,
+            () => table.Log.LastIndexOf(id, StringComparison.Ordinal) < table.Log.LastIndexOf("OPERATION", StringComparison.Ordinal)
+                && Documents(json)[^1].GetProperty("operations").GetArrayLength() == 0,
             more: () => table.Log + json.Log);
         Assert.False(table.HasExited);
         await sites.AssertReplicatedAsync("thing", metaId, 1, 2, 3);
@@ -97,7 +102,8 @@ public sealed class CommandTests
         };
         var id = (await sites.PutAsync(1, metaId, "thing", "1")).Fields["Cheops-Operation"];
         await FailedAsync(sites, id, """Site1=applied; Site2=failed \(400: \{"why":"not today"\}\); Site3=applied""");
-        using (var retried = JsonDocument.Parse((await sites.Mesh[1].CheopsAsync("operations", "retry", id, "--site", "Site2", "-o", "json")).Succeeded().Output))
+        using (var retried = JsonDocument.Parse(
+            (await sites.Mesh[1].CheopsAsync("operations", "retry", id, "--site", "Site2", "-o", "json")).Succeeded().Output))
             Assert.Equal(id, retried.RootElement.GetProperty("id").GetString());
         await sites.QuietAsync();
         Assert.Equal(["0", "1"], sites.Of(2).ValuesOf("thing"));
@@ -138,13 +144,16 @@ public sealed class CommandTests
         var table = "";
         return Wait.UntilAsync(
             $"{id} is shown as failed at Site2",
-            async () => Regex.IsMatch(table = (await sites.Mesh[1].CheopsAsync("operations")).Succeeded().Output, $"(?m)^{id} .* accepted \\(Site1\\) +{steps}$"),
+            async () => Regex.IsMatch(
+                table = (await sites.Mesh[1].CheopsAsync("operations")).Succeeded().Output, $"(?m)^{id} .* accepted \\(Site1\\) +{steps}$"),
             more: () => $"{table}\n{sites.Mesh.Logs()}");
     }
 
-    private static Daemon Watch(Site site, params string[] more) => Daemon.Start([Places.Cheops, "operations", "--watch", .. more], site.Environment());
+    private static Daemon Watch(Site site, params string[] more) =>
+        Daemon.Start([Places.Cheops, "operations", "--watch", .. more], site.Environment());
 
-    private static string? StepAt(JsonElement operation, string site) => operation.GetProperty("sites").GetProperty(site).GetProperty("step").GetString();
+    private static string? StepAt(JsonElement operation, string site) =>
+        operation.GetProperty("sites").GetProperty(site).GetProperty("step").GetString();
 
     // One after the other; the last may not be whole yet.
     private static IReadOnlyList<JsonElement> Documents(Daemon watch)

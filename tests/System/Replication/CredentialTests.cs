@@ -57,14 +57,16 @@ public sealed class CredentialTests
 
         // What was heard is kept at the next tick.
         var keys = Path.Combine(sites.Mesh[1].Directory, "data", "sites.keys");
-        await Wait.UntilAsync("Site1 has kept the key of Site2", () => File.Exists(keys) && File.ReadAllText(keys).Contains("Site2 ", StringComparison.Ordinal));
+        await Wait.UntilAsync("Site1 has kept the key of Site2", () =>
+            File.Exists(keys) && File.ReadAllText(keys).Contains("Site2 ", StringComparison.Ordinal));
         await sites.Mesh[2].KillAsync();
         await sites.Mesh[1].KillAsync();
         await sites.Mesh[1].StartAsync();
         await sites.Mesh[1].SeesAsync("Site3", "up");
 
         // Site3 votes with it.
-        var made = await Client.PostAsync(sites.Mesh[1].Of(NumbersSites.Service), "/v1/things", """{"key":"while away","value":"0"}""", sites.Scope, ("Authorization", Token), ("X-Service-Token", ServiceToken));
+        var made = await Client.PostAsync(sites.Mesh[1].Of(NumbersSites.Service), "/v1/things", """{"key":"while away","value":"0"}""",
+            sites.Scope, ("Authorization", Token), ("X-Service-Token", ServiceToken));
         Assert.True(made.Status == 201, $"{made.Status}: {made.Body}\n{sites.Mesh.Logs()}");
         await sites.Mesh[2].StartAsync();
         await sites.QuietAsync(1, 2);
@@ -95,7 +97,8 @@ public sealed class CredentialTests
     // By a program, since agents have their files locked against readers that ask.
     private static async Task<string> FilesWithAsync(NumbersSites sites, string text)
     {
-        var ran = await Commands.RunAsync(["grep", "-rlaF", text, .. sites.Mesh.Sites.Select(site => Path.Combine(site.Directory, "data"))]);
+        var ran = await Commands.RunAsync(
+            ["grep", "-rlaF", text, .. sites.Mesh.Sites.Select(site => Path.Combine(site.Directory, "data"))]);
         Assert.True(ran.ExitCode is 0 or 1, ran.All);
         return ran.Output;
     }

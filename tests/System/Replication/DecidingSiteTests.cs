@@ -2,7 +2,9 @@ using Cheops.Tests.System.Harness;
 
 namespace Cheops.Tests.System.Replication;
 
-/// <summary>The site that decides an operation, which leads the group as well, or one that follows, is killed while its service works.</summary>
+/// <summary>
+/// The site that decides an operation, which leads the group as well, or one that follows, is killed while its service works.
+/// </summary>
 public sealed class DecidingSiteTests
 {
     [Theory]
@@ -21,7 +23,9 @@ public sealed class DecidingSiteTests
         await sites.Mesh[1].KillAsync();
         await lost;
         hold.Release();
-        if (isReplaced) await Wait.UntilAsync("another site decides", () => sites.Of(2).Things.Any(thing => thing.Key == "held"), more: sites.Mesh.Logs);
+        if (isReplaced)
+            await Wait.UntilAsync(
+                "another site decides", () => sites.Of(2).Things.Any(thing => thing.Key == "held"), more: sites.Mesh.Logs);
         await sites.Mesh[1].StartAsync();
         await sites.Mesh.LinkedAsync();
         await sites.QuietAsync();
@@ -53,7 +57,9 @@ public sealed class DecidingSiteTests
         Assert.Equal(200, (await Client.GetAsync(sites.Mesh[1].Of(NumbersSites.Service), "/v1/things/1")).Status);
         var open = Assert.Single(await sites.OperationsAsync(1));
         Assert.Equal("none", open.GetProperty("decision").GetString());
-        if (isReplaced) await Wait.UntilAsync("another site decides", () => sites.Of(2).Things.Any(thing => thing.Key == "held"), more: sites.Mesh.Logs);
+        if (isReplaced)
+            await Wait.UntilAsync(
+                "another site decides", () => sites.Of(2).Things.Any(thing => thing.Key == "held"), more: sites.Mesh.Logs);
         await sites.Mesh[1].KillAsync();
         await lost;
         if (!isReplaced)

@@ -26,11 +26,14 @@ public sealed class ElsewhereTests
 
         // What Site3 has by the id of a replica elsewhere is its own, and what it has not is nothing.
         var local = sites.ThingAt(1, "thing").Id;
-        Assert.Equal(200, (await Client.SendAsync(HttpMethod.Put, sites.Mesh[3].Of(NumbersSites.Service), $"/v1/things/{local}", null, """{"key":"local-0","value":"own"}""")).Status);
-        Assert.Equal(404, (await Client.SendAsync(HttpMethod.Delete, sites.Mesh[3].Of(NumbersSites.Service), "/v1/things/4000", null, null)).Status);
+        Assert.Equal(200, (await Client.SendAsync(HttpMethod.Put, sites.Mesh[3].Of(NumbersSites.Service), $"/v1/things/{local}", null,
+            """{"key":"local-0","value":"own"}""")).Status);
+        Assert.Equal(
+            404, (await Client.SendAsync(HttpMethod.Delete, sites.Mesh[3].Of(NumbersSites.Service), "/v1/things/4000", null, null)).Status);
         Assert.Equal("5", sites.ThingAt(1, "thing").Value);
 
-        Assert.Equal(200, (await Client.SendAsync(HttpMethod.Delete, sites.Mesh[3].Of(NumbersSites.Service), $"/v1/things/{metaId}", null, null)).Status);
+        Assert.Equal(200,
+            (await Client.SendAsync(HttpMethod.Delete, sites.Mesh[3].Of(NumbersSites.Service), $"/v1/things/{metaId}", null, null)).Status);
         await sites.QuietAsync();
         sites.AssertNowhere("thing");
         Own404(await sites.GetAsync(3, metaId));

@@ -40,7 +40,8 @@ public sealed class FirstPeerTests : IAsyncLifetime
     {
         var (one, two) = (_sites[0], _sites[1]);
         var first = Start(one);
-        await Wait.UntilAsync("Site1 serves", async () => (await Client.GetAsync(new Uri(one.ApiUrl), "/readyz")).Status == 200, more: () => first.Log);
+        await Wait.UntilAsync(
+            "Site1 serves", async () => (await Client.GetAsync(new Uri(one.ApiUrl), "/readyz")).Status == 200, more: () => first.Log);
         Assert.Equal(404, (await Client.GetAsync(new Uri(one.ApiUrl), "/_cheops/v1/groups")).Status);
 
         // What is under way when replication opens is not disturbed by it.
@@ -54,7 +55,8 @@ public sealed class FirstPeerTests : IAsyncLifetime
             var (status, body) = execute();
             await call.AnswerJsonAsync(status, body);
         };
-        var local = Client.PostAsync(one.Of(NumbersSites.Service), "/v1/things", JsonSerializer.Serialize(new { key = "local", value = "0" }));
+        var local = Client.PostAsync(
+            one.Of(NumbersSites.Service), "/v1/things", JsonSerializer.Serialize(new { key = "local", value = "0" }));
         await arrived.Task.WaitAsync(Wait.Long);
         var second = Start(two, one);
         Write(one, two);
@@ -63,9 +65,11 @@ public sealed class FirstPeerTests : IAsyncLifetime
         released.SetResult();
         Assert.Equal(201, (await local).Status);
 
-        var made = await Client.PostAsync(one.Of(NumbersSites.Service), "/v1/things", JsonSerializer.Serialize(new { key = "shared", value = "0" }), "Site1 & Site2");
+        var made = await Client.PostAsync(
+            one.Of(NumbersSites.Service), "/v1/things", JsonSerializer.Serialize(new { key = "shared", value = "0" }), "Site1 & Site2");
         Assert.True(made.Status == 201, $"{made.Status}: {made.Body}\n{first.Log}\n----\n{second.Log}");
-        await Wait.UntilAsync("Site2 has its replica", () => _services[1].Things.Any(thing => thing.Key == "shared"), more: () => $"{first.Log}\n----\n{second.Log}");
+        await Wait.UntilAsync("Site2 has its replica", () => _services[1].Things.Any(thing => thing.Key == "shared"), more: () =>
+            $"{first.Log}\n----\n{second.Log}");
         Assert.DoesNotContain(_services[1].Things, thing => thing.Key == "local");
         Assert.DoesNotContain("event=DataDamaged", first.Log, StringComparison.Ordinal);
     }

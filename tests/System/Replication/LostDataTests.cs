@@ -71,7 +71,8 @@ public sealed class LostDataTests
         await Task.WhenAll(sites.Mesh[1].SeesAsync("Site3", "down"), sites.Mesh[2].SeesAsync("Site3", "down"));
         Lose(DataOf(sites.Mesh[3]), "disk");
         var made = sites.Of(3).Made;
-        for (var meanwhile = 0; meanwhile < Meanwhile; meanwhile++) ids[$"meanwhile-{meanwhile}"] = await sites.CreatedAsync(1, $"meanwhile-{meanwhile}");
+        for (var meanwhile = 0; meanwhile < Meanwhile; meanwhile++)
+            ids[$"meanwhile-{meanwhile}"] = await sites.CreatedAsync(1, $"meanwhile-{meanwhile}");
         await sites.Mesh[3].StartAsync();
         await sites.Mesh.LinkedAsync();
         await LetInAsync(sites);
@@ -91,7 +92,8 @@ public sealed class LostDataTests
     private static async Task<Dictionary<string, string>> CreateAsync(NumbersSites sites, string name, int count)
     {
         var ids = new Dictionary<string, string>();
-        for (var number = 0; number < count; number++) ids[$"{name}-{number}"] = await sites.CreatedAsync(1 + (number % 2), $"{name}-{number}");
+        for (var number = 0; number < count; number++)
+            ids[$"{name}-{number}"] = await sites.CreatedAsync(1 + (number % 2), $"{name}-{number}");
         return ids;
     }
 
@@ -106,10 +108,12 @@ public sealed class LostDataTests
         else FlipBit(Path.Combine(data, "log"));
     }
 
-    // In the middle of what is written, so that acknowledged records come after it; within a record, since nobody reads what lies between them.
+    // In the middle of what is written, so that acknowledged records come after it; within a record, since nobody reads what lies between
+    // them.
     private static void FlipBit(string log)
     {
-        var segment = Directory.GetFiles(log).OrderByDescending(file => new FileInfo(file).Length).ThenBy(file => file, StringComparer.Ordinal).First();
+        var segment = Directory.GetFiles(log).OrderByDescending(file => new FileInfo(file).Length)
+            .ThenBy(file => file, StringComparer.Ordinal).First();
         var bytes = File.ReadAllBytes(segment);
         var end = Array.FindLastIndex(bytes, one => one != 0);
         Assert.True(end > 4096, $"{segment} holds {end} bytes");
@@ -121,7 +125,8 @@ public sealed class LostDataTests
 
     private static Task LetInAsync(NumbersSites sites) => Wait.UntilAsync(
         "every site knows the group's new generation",
-        async () => (await Task.WhenAll(sites.Mesh.Sites.Select(GenerationAtAsync))) is var all && all.All(one => one >= 2 && one == all[0]),
+        async () => (await Task.WhenAll(sites.Mesh.Sites.Select(GenerationAtAsync))) is var all
+            && all.All(one => one >= 2 && one == all[0]),
         Wait.Long,
         sites.Mesh.Logs);
 

@@ -52,7 +52,12 @@ public sealed class MovingTests
         for (var round = 0; round < 3; round++)
         {
             var adding = round % 2 == 0;
-            var moving = sites.Mesh[1].CheopsAsync([.. adding ? new[] { "replicants", "add-site", metaId, "Site3" } : ["replicants", "remove-site", metaId, "Site3", "--delete-replica"]]);
+            var moving = sites.Mesh[1].CheopsAsync(
+            [
+                .. adding
+                    ? new[] { "replicants", "add-site", metaId, "Site3" }
+                    : ["replicants", "remove-site", metaId, "Site3", "--delete-replica"],
+            ]);
 
             // At another moment of the move each time.
             await Task.WhenAny(moving, Task.Delay(40 * round));
@@ -60,11 +65,16 @@ public sealed class MovingTests
             await sites.Mesh[killed].StartAsync();
             await moving;
             await sites.Mesh.LinkedAsync();
-            await Wait.UntilAsync("no move is under way", async () => (await sites.OperationsAsync(1)).All(one => one.GetProperty("kind").GetString() != "move"), Wait.Long, sites.Mesh.Logs);
+            await Wait.UntilAsync("no move is under way",
+                async () => (await sites.OperationsAsync(1)).All(one => one.GetProperty("kind").GetString() != "move"), Wait.Long,
+                sites.Mesh.Logs);
 
             // Killed before the move was recorded, it did not begin.
-            (await sites.Mesh[1].CheopsAsync(adding ? ["replicants", "add-site", metaId, "Site3"] : ["replicants", "remove-site", metaId, "Site3", "--delete-replica"])).Succeeded();
-            await Wait.UntilAsync("Site3 is as asked", () => sites.Of(3).Things.Any(thing => thing.Key == "moved") == adding, more: sites.Mesh.Logs);
+            (await sites.Mesh[1].CheopsAsync(adding
+                ? ["replicants", "add-site", metaId, "Site3"]
+                : ["replicants", "remove-site", metaId, "Site3", "--delete-replica"])).Succeeded();
+            await Wait.UntilAsync(
+                "Site3 is as asked", () => sites.Of(3).Things.Any(thing => thing.Key == "moved") == adding, more: sites.Mesh.Logs);
         }
 
         await done.CancelAsync();
@@ -84,10 +94,12 @@ public sealed class MovingTests
         for (var round = 0; round < 6; round++)
         {
             var adding = round % 2 == 0;
-            string[] command = adding ? ["replicants", "add-site", metaId, "Site3"] : ["replicants", "remove-site", metaId, "Site3", "--delete-replica"];
+            string[] command =
+                adding ? ["replicants", "add-site", metaId, "Site3"] : ["replicants", "remove-site", metaId, "Site3", "--delete-replica"];
             foreach (var ran in await Task.WhenAll(sites.Mesh[1].CheopsAsync(command), sites.Mesh[2].CheopsAsync(command))) ran.Succeeded();
             await sites.QuietAsync(1, 2);
-            await Wait.UntilAsync("Site3 is as asked", () => sites.Of(3).Things.Any(thing => thing.Key == "moved") == adding, more: sites.Mesh.Logs);
+            await Wait.UntilAsync(
+                "Site3 is as asked", () => sites.Of(3).Things.Any(thing => thing.Key == "moved") == adding, more: sites.Mesh.Logs);
         }
     }
 
@@ -97,7 +109,8 @@ public sealed class MovingTests
         return Wait.UntilAsync($"{more} more updates are acknowledged", () => written.Count >= before + more);
     }
 
-    private static async Task WriteAsync(NumbersSites sites, int site, string metaId, ConcurrentQueue<string> written, CancellationToken done)
+    private static async Task WriteAsync(
+        NumbersSites sites, int site, string metaId, ConcurrentQueue<string> written, CancellationToken done)
     {
         for (var number = 1; !done.IsCancellationRequested; number++)
         {

@@ -28,7 +28,8 @@ internal sealed class NumbersService : IAsyncDisposable
     private RestService _rest;
     private long _last;
 
-    public NumbersService(string address, int port, Func<Socket>? newSocket = null) => _rest = new RestService(AnswerAsync, address, port, newSocket);
+    public NumbersService(string address, int port, Func<Socket>? newSocket = null) =>
+        _rest = new RestService(AnswerAsync, address, port, newSocket);
 
     /// <summary>It comes back, after it was disposed of, with all that it had.</summary>
     public void ComeBack() => _rest = new RestService(AnswerAsync, _rest.Address, _rest.Port);
@@ -41,7 +42,10 @@ internal sealed class NumbersService : IAsyncDisposable
     /// <summary>Awaited before each GET is answered; null for nothing.</summary>
     public Func<Task>? BeforeRead { get; set; }
 
-    /// <summary>Told of every change while it is executed: the method, the thing's key, and what was given or added; for a DELETE what its query says as <c>op</c>.</summary>
+    /// <summary>
+    /// Told of every change while it is executed: the method, the thing's key, and what was given or added; for a DELETE what its query
+    /// says as <c>op</c>.
+    /// </summary>
     public Action<string, string, string>? Executed { get; init; }
 
     /// <summary>Everything that is there.</summary>
@@ -110,9 +114,12 @@ internal sealed class NumbersService : IAsyncDisposable
         var parts = path[Collection.Length..].Split('/', StringSplitOptions.RemoveEmptyEntries);
         lock (_gate)
         {
-            if (parts.Length == 0 && method == "GET") return (200, JsonSerializer.Serialize(_things.Values.OrderBy(thing => thing.Id).Select(Shown)));
+            if (parts.Length == 0 && method == "GET")
+                return (200, JsonSerializer.Serialize(_things.Values.OrderBy(thing => thing.Id).Select(Shown)));
             if (parts.Length == 0 && method == "POST") return (201, Text(Make(Member(body, "key"), Member(body, "value"))));
-            if (!long.TryParse(parts[0], NumberStyles.None, CultureInfo.InvariantCulture, out var id) || !_things.TryGetValue(id, out var thing)) return (404, "{}");
+            if (!long.TryParse(parts[0], NumberStyles.None, CultureInfo.InvariantCulture, out var id)
+                || !_things.TryGetValue(id, out var thing))
+                return (404, "{}");
             return (method, parts.ElementAtOrDefault(1)) switch
             {
                 ("GET", null) => (200, Text(thing)),
@@ -150,7 +157,8 @@ internal sealed class NumbersService : IAsyncDisposable
     }
 
     private static string Sum(string value, string number) =>
-        (long.Parse(value, CultureInfo.InvariantCulture) + long.Parse(number, CultureInfo.InvariantCulture)).ToString(CultureInfo.InvariantCulture);
+        (long.Parse(value, CultureInfo.InvariantCulture) + long.Parse(number, CultureInfo.InvariantCulture))
+            .ToString(CultureInfo.InvariantCulture);
 
     private static string Member(string body, string name)
     {

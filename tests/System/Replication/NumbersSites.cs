@@ -49,7 +49,9 @@ internal sealed class NumbersSites : IAsyncDisposable
                 site.Settings["CHEOPS_PROFILES"] = profile;
                 setUp?.Invoke(site);
             }, late);
-            return new NumbersSites(mesh, services) { Scope = string.Join(" & ", Enumerable.Range(1, replicas).Select(site => $"Site{site}")) };
+            return new NumbersSites(
+                mesh, services)
+            { Scope = string.Join(" & ", Enumerable.Range(1, replicas).Select(site => $"Site{site}")) };
         }
         catch
         {
@@ -74,7 +76,8 @@ internal sealed class NumbersSites : IAsyncDisposable
     public static string MetaIdOf(Answer created) => created.Json.GetProperty("id").GetInt64().ToString(CultureInfo.InvariantCulture);
 
     public Task<Answer> PutAsync(int site, string metaId, string key, string value, string? scope = null) =>
-        Client.SendAsync(HttpMethod.Put, Mesh[site].Of(Service), $"/v1/things/{metaId}", scope, JsonSerializer.Serialize(new { key, value }));
+        Client.SendAsync(
+            HttpMethod.Put, Mesh[site].Of(Service), $"/v1/things/{metaId}", scope, JsonSerializer.Serialize(new { key, value }));
 
     public Task<Answer> AddAsync(int site, string metaId, int n) =>
         Client.PostAsync(Mesh[site].Of(Service), $"/v1/things/{metaId}/add", JsonSerializer.Serialize(new { n }));
@@ -105,7 +108,8 @@ internal sealed class NumbersSites : IAsyncDisposable
     public async Task LeadAsync(int site)
     {
         var group = await GroupAsync(site);
-        var led = await Client.PostAsync(new Uri(Mesh[site].ApiUrl), $"/_cheops/v1/groups/{group.GetProperty("id").GetString()}/lead/Site{site}", "");
+        var led = await Client.PostAsync(
+            new Uri(Mesh[site].ApiUrl), $"/_cheops/v1/groups/{group.GetProperty("id").GetString()}/lead/Site{site}", "");
         Assert.True(led.Status == 200, $"{led.Status}: {led.Body}\n{Mesh.Logs()}");
     }
 
@@ -142,7 +146,8 @@ internal sealed class NumbersSites : IAsyncDisposable
     public Thing ThingAt(int site, string key)
     {
         var found = Of(site).Things.Where(thing => thing.Key == key).ToArray();
-        Assert.True(found.Length == 1, $"Site{site} has {found.Length} things of key {key}: {string.Join(", ", (object[])found)}\n{Mesh.Logs()}");
+        Assert.True(
+            found.Length == 1, $"Site{site} has {found.Length} things of key {key}: {string.Join(", ", (object[])found)}\n{Mesh.Logs()}");
         return found[0];
     }
 
@@ -153,7 +158,8 @@ internal sealed class NumbersSites : IAsyncDisposable
         foreach (var site in sites)
         {
             ThingAt(site, key);
-            Assert.True(first.SequenceEqual(Of(site).ValuesOf(key)), $"{key} at Site{sites[0]}: {string.Join(' ', first)}\nat Site{site}: {string.Join(' ', Of(site).ValuesOf(key))}\n{Mesh.Logs()}");
+            Assert.True(first.SequenceEqual(Of(site).ValuesOf(key)), $"{key} at Site{sites[0]}: {string.Join(' ', first)}\n"
+                + $"at Site{site}: {string.Join(' ', Of(site).ValuesOf(key))}\n{Mesh.Logs()}");
             if (metaId is null) continue;
             var seen = await GetAsync(site, metaId);
             Assert.True(seen.Status == 200, $"{key} as {metaId} at Site{site}: {seen.Status} {seen.Body}\n{Mesh.Logs()}");

@@ -25,7 +25,8 @@ public sealed class PartitionTests
             Assert.Contains("Site2=unreachable", (await sites.GetAsync(1, before)).Fields["Cheops-Replicas"], StringComparison.Ordinal);
 
             // Cut off, Site2 serves what is its own, and refuses what it cannot agree on.
-            Assert.Equal(201, (await Client.PostAsync(sites.Mesh[2].Of(NumbersSites.Service), "/v1/things", """{"key":"own","value":"1"}""")).Status);
+            Assert.Equal(201,
+                (await Client.PostAsync(sites.Mesh[2].Of(NumbersSites.Service), "/v1/things", """{"key":"own","value":"1"}""")).Status);
             var refused = await sites.CreateAsync(2, "alone");
             Assert.True(refused.Status is 503 or 504, refused.Body);
         }

@@ -30,7 +30,8 @@ public sealed class RandomKillTests(ITestOutputHelper output)
         await using var sites = await NumbersSites.StartAsync(3, 3, Slack.Remove);
         var written = new Written();
         using var done = new CancellationTokenSource();
-        Task[] writing = [.. Enumerable.Range(0, 3 * WritersPerSite).Select(writer => WriteAsync(sites, 1 + (writer % 3), writer, new Random(seed + writer + 1), written, done.Token))];
+        Task[] writing = [.. Enumerable.Range(0, 3 * WritersPerSite).Select(writer =>
+            WriteAsync(sites, 1 + (writer % 3), writer, new Random(seed + writer + 1), written, done.Token))];
         try
         {
             await KillAsync(sites, new Random(seed), written);
@@ -50,14 +51,16 @@ public sealed class RandomKillTests(ITestOutputHelper output)
     private static async Task AssertWrittenAsync(NumbersSites sites, Written written)
     {
         Assert.True(written.Acknowledged >= Operations && written.Kills >= Kills, written.ToString());
-        await Parallel.ForEachAsync(written.Created, async (created, _) => await sites.AssertReplicatedAsync(created.Key, created.Value, 1, 2, 3));
+        await Parallel.ForEachAsync(
+            written.Created, async (created, _) => await sites.AssertReplicatedAsync(created.Key, created.Value, 1, 2, 3));
         foreach (var (key, value) in written.Updated) Assert.Contains(value, sites.Of(1).ValuesOf(key));
         foreach (var key in written.Refused) sites.AssertNowhere(key);
 
         // What nobody was told of is everywhere or nowhere, and never twice.
         foreach (var key in written.Begun)
         {
-            if (Enumerable.Range(1, 3).Any(site => sites.Of(site).Things.Any(thing => thing.Key == key))) await sites.AssertReplicatedAsync(key, null, 1, 2, 3);
+            if (Enumerable.Range(1, 3).Any(site => sites.Of(site).Things.Any(thing => thing.Key == key)))
+                await sites.AssertReplicatedAsync(key, null, 1, 2, 3);
         }
 
         // Each value was given once; again only, and at once, what the agent may have sent just before it was killed.
@@ -75,7 +78,8 @@ public sealed class RandomKillTests(ITestOutputHelper output)
         while (written.Kills < Kills || written.Acknowledged < Operations)
         {
             var next = written.Acknowledged + random.Next(20, 150);
-            await Wait.UntilAsync("more is acknowledged", () => written.Acknowledged >= next, Most - Stopwatch.GetElapsedTime(started), () => $"{written}\n{sites.Mesh.Logs()}");
+            await Wait.UntilAsync("more is acknowledged", () => written.Acknowledged >= next, Most - Stopwatch.GetElapsedTime(started),
+                () => $"{written}\n{sites.Mesh.Logs()}");
             int[] chosen = [.. Enumerable.Range(1, 3).OrderBy(_ => random.Next()).Take(random.Next(4) == 0 ? 2 : 1)];
             foreach (var site in chosen) await sites.Mesh[site].KillAsync();
             written.Kills += chosen.Length;
@@ -121,7 +125,9 @@ public sealed class RandomKillTests(ITestOutputHelper output)
     }
 
     private static int Number(string variable, int otherwise) =>
-        int.TryParse(Environment.GetEnvironmentVariable(variable), NumberStyles.Integer, CultureInfo.InvariantCulture, out var number) ? number : otherwise;
+        int.TryParse(Environment.GetEnvironmentVariable(variable), NumberStyles.Integer, CultureInfo.InvariantCulture, out var number)
+            ? number
+            : otherwise;
 
     private sealed class Written
     {
@@ -144,6 +150,7 @@ public sealed class RandomKillTests(ITestOutputHelper output)
         public int Acknowledged => Created.Count + Updated.Count;
 
         public override string ToString() =>
-            $"{Kills} agents killed; acknowledged: {Created.Count} creates and {Updated.Count} updates; of {Begun.Count} creates begun, {Refused.Count} surely not executed";
+            $"{Kills} agents killed; acknowledged: {Created.Count} creates and {Updated.Count} updates; "
+            + $"of {Begun.Count} creates begun, {Refused.Count} surely not executed";
     }
 }

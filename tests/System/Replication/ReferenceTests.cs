@@ -10,15 +10,16 @@ using Cheops.Tests.System.Harness;
 namespace Cheops.Tests.System.Replication;
 
 /// <summary>
-/// A service that chooses integers as ids, or UUIDs, other ones at each site: whatever names a replicant, in paths, queries, lists, fields and
-/// bodies of any size, is understood by each site's service, and clients see the same everywhere.
+/// A service that chooses integers as ids, or UUIDs, other ones at each site: whatever names a replicant, in paths, queries, lists, fields
+/// and bodies of any size, is understood by each site's service, and clients see the same everywhere.
 /// </summary>
 public sealed class ReferenceTests : IAsyncLifetime
 {
     private const string Profile = """
         { "profile": "shop", "services": { "shop": { "resources": {
             "items": { "collection": "/v1/items", "naturalKey": ["name"] },
-            "orders": { "collection": "/v1/orders", "references": { "item": { "resource": "items", "dependency": "requirement" }, "more[].item": { "resource": "items", "dependency": "requirement" } } } } } } }
+            "orders": { "collection": "/v1/orders", "references": { "item": { "resource": "items", "dependency": "requirement" },
+              "more[].item": { "resource": "items", "dependency": "requirement" } } } } } } }
         """;
 
     private const string Both = "Site1 & Site2";
@@ -47,21 +48,27 @@ public sealed class ReferenceTests : IAsyncLifetime
     private Task<Answer> GetAsync(int site, string path) => Client.GetAsync(_mesh[site].Of("shop"), path);
 
     // The answer, whose body is JSON; its length is told, or it comes in chunks.
-    private async Task<(JsonNode Body, Uri? Location)> SendAsync(int site, HttpMethod method, string path, string? scope, string body, bool chunked = false)
+    private async Task<(JsonNode Body, Uri? Location)> SendAsync(
+        int site, HttpMethod method, string path, string? scope, string body, bool chunked = false)
     {
-        using var request = new HttpRequestMessage(method, new Uri(_mesh[site].Of("shop"), path)) { Content = new StringContent(body, Encoding.UTF8, new MediaTypeHeaderValue("application/json")) };
+        using var request = new HttpRequestMessage(method, new Uri(_mesh[site].Of("shop"), path))
+        {
+            Content = new StringContent(body, Encoding.UTF8, new MediaTypeHeaderValue("application/json")),
+        };
         if (scope is not null) request.Headers.Add("Scope", scope);
         if (chunked) request.Headers.TransferEncodingChunked = true;
         using var answer = await Http.SendAsync(request);
         var text = await answer.Content.ReadAsStringAsync();
-        Assert.True(answer.StatusCode is HttpStatusCode.OK or HttpStatusCode.Created, $"{answer.StatusCode}: {text[..Math.Min(500, text.Length)]}\n{_mesh.Logs()}");
+        Assert.True(answer.StatusCode is HttpStatusCode.OK or HttpStatusCode.Created,
+            $"{answer.StatusCode}: {text[..Math.Min(500, text.Length)]}\n{_mesh.Logs()}");
         return (JsonNode.Parse(text)!, answer.Headers.Location);
     }
 
     private static string IdOf(JsonNode node) => node["id"]!.ToString();
 
     private string Order(string first, string second, int size) =>
-        $$"""{ "item":{{Written(first)}}, "text": "{{new string('t', size)}}", "more": [{"item":{{Written(second)}}},{"item": {{Written(first)}} }] }""";
+        $$"""{ "item":{{Written(first)}}, "text": "{{new string('t', size)}}", "more": [{"item":{{Written(second)}}}"""
+        + $$""",{"item": {{Written(first)}} }] }""";
 
     private string Written(string id) => _shops[0].IdNode(id).ToJsonString();
 
@@ -72,7 +79,8 @@ public sealed class ReferenceTests : IAsyncLifetime
         {
             await Wait.UntilAsync(
                 $"no operation is open at Site{site}",
-                async () => JsonDocument.Parse(await _mesh[site].Api.GetStringAsync($"{_mesh[site].ApiUrl}/_cheops/v1/operations")).RootElement.GetProperty("operations").GetArrayLength() == 0,
+                async () => JsonDocument.Parse(await _mesh[site].Api.GetStringAsync($"{_mesh[site].ApiUrl}/_cheops/v1/operations"))
+                    .RootElement.GetProperty("operations").GetArrayLength() == 0,
                 more: _mesh.Logs);
         }
     }
@@ -103,7 +111,8 @@ public sealed class ReferenceTests : IAsyncLifetime
         }
 
         foreach (var shop in _shops.Take(2))
-            Assert.All(shop.All.Values.Where(of => of["item"] is not null), of => Assert.Equal((shop.IdOf("one"), shop.IdOf("two")), (of["item"]!.ToString(), of["more"]![0]!["item"]!.ToString())));
+            Assert.All(shop.All.Values.Where(of => of["item"] is not null), of =>
+                Assert.Equal((shop.IdOf("one"), shop.IdOf("two")), (of["item"]!.ToString(), of["more"]![0]!["item"]!.ToString())));
         var (changed, _) = await SendAsync(2, HttpMethod.Put, $"/v1/orders/{orders[0]}", null, Order(two, one, size), chunked);
         Assert.Equal(two, changed["item"]!.ToString());
         await ReplicatedAsync();
@@ -116,7 +125,8 @@ public sealed class ReferenceTests : IAsyncLifetime
         // Lists, queries and links tell meta-ids at both sites.
         foreach (var site in (int[])[1, 2])
         {
-            var listed = (await GetAsync(site, "/v1/items")).Json.EnumerateArray().Select(item => (item.GetProperty("id").ToString(), item.GetProperty("self").GetString())).ToArray();
+            var listed = (await GetAsync(site, "/v1/items")).Json.EnumerateArray()
+                .Select(item => (item.GetProperty("id").ToString(), item.GetProperty("self").GetString())).ToArray();
             Assert.Equivalent(new[] { (one, $"/v1/items/{one}"), (two, $"/v1/items/{two}") }, listed);
             var found = (await GetAsync(site, $"/v1/orders?item={one}")).Json.EnumerateArray().ToArray();
             Assert.Equal(orders[1], Assert.Single(found).GetProperty("id").ToString());
@@ -149,7 +159,8 @@ public sealed class ReferenceTests : IAsyncLifetime
         public bool MakesUuids { get; set; }
 
         /// <summary>An id as its bodies have it.</summary>
-        public JsonValue IdNode(string id) => MakesUuids ? JsonValue.Create(id) : JsonValue.Create(long.Parse(id, CultureInfo.InvariantCulture));
+        public JsonValue IdNode(string id) =>
+            MakesUuids ? JsonValue.Create(id) : JsonValue.Create(long.Parse(id, CultureInfo.InvariantCulture));
 
         /// <summary>Whether the last change came in chunks.</summary>
         public bool LastWasChunked { get; private set; }
@@ -172,7 +183,8 @@ public sealed class ReferenceTests : IAsyncLifetime
             else if (parts.Length == 2 && body is null)
             {
                 var item = query.StartsWith("item=", StringComparison.Ordinal) ? query["item=".Length..] : null;
-                var listed = All.Values.Where(of => of["self"]!.ToString().StartsWith(path, StringComparison.Ordinal) && (item is null || of["item"]!.ToString() == item));
+                var listed = All.Values.Where(of =>
+                    of["self"]!.ToString().StartsWith(path, StringComparison.Ordinal) && (item is null || of["item"]!.ToString() == item));
                 await call.AnswerJsonAsync(200, $"[{string.Join(',', listed.Select(of => of.ToJsonString()))}]");
             }
             else
@@ -192,13 +204,16 @@ public sealed class ReferenceTests : IAsyncLifetime
                     All[id] = body;
                 }
 
-                (string, string)[] fields = [("Content-Type", "application/json"), .. parts.Length == 2 ? new[] { ("Location", $"/v1/{parts[1]}/{id}") } : []];
+                (string, string)[] fields =
+                    [("Content-Type", "application/json"), .. parts.Length == 2 ? new[] { ("Location", $"/v1/{parts[1]}/{id}") } : []];
                 await call.AnswerAsync(parts.Length == 2 ? 201 : 200, All[id].ToJsonString(), fields);
             }
         }
 
         private string? Missing(JsonObject body) => (body["more"]?.AsArray().Select(one => one!["item"]) ?? [])
             .Append(body["item"])
-            .FirstOrDefault(item => item is not null && !(item.GetValueKind() == (MakesUuids ? JsonValueKind.String : JsonValueKind.Number) && All.GetValueOrDefault(item.ToString())?["name"] is not null))?.ToString();
+            .FirstOrDefault(item => item is not null
+                && !(item.GetValueKind() == (MakesUuids ? JsonValueKind.String : JsonValueKind.Number)
+                    && All.GetValueOrDefault(item.ToString())?["name"] is not null))?.ToString();
     }
 }

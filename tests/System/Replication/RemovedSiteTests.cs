@@ -12,7 +12,8 @@ public sealed class RemovedSiteTests
         await using var sites = await NumbersSites.StartAsync(4, 3);
         var here = await sites.CreatedAsync(1, "here");
         // A group that Site1, where the command is run, is no member of.
-        var made = await Client.PostAsync(sites.Mesh[2].Of(NumbersSites.Service), "/v1/things", """{"key":"there","value":"0"}""", "Site2 & Site3 & Site4");
+        var made = await Client.PostAsync(
+            sites.Mesh[2].Of(NumbersSites.Service), "/v1/things", """{"key":"there","value":"0"}""", "Site2 & Site3 & Site4");
         Assert.True(made.Status is 200 or 201, $"{made.Status}: {made.Body}\n{sites.Mesh.Logs()}");
         var there = NumbersSites.MetaIdOf(made);
         await sites.QuietAsync();
@@ -39,7 +40,9 @@ public sealed class RemovedSiteTests
         var unsure = await sites.Mesh[1].CheopsAsync("sites", "remove", "Site3", "--output", "json");
         Assert.True(unsure.ExitCode == 1, unsure.All);
         using var told = JsonDocument.Parse(unsure.Output);
-        Assert.All(told.RootElement.GetProperty("groups").EnumerateArray(), group => Assert.True(group.GetProperty("removed").GetBoolean(), unsure.All));
-        Assert.Equal("Site4", Assert.Single(told.RootElement.GetProperty("withoutAnswer").EnumerateArray()).GetProperty("site").GetString());
+        Assert.All(told.RootElement.GetProperty("groups").EnumerateArray(), group =>
+            Assert.True(group.GetProperty("removed").GetBoolean(), unsure.All));
+        Assert.Equal(
+            "Site4", Assert.Single(told.RootElement.GetProperty("withoutAnswer").EnumerateArray()).GetProperty("site").GetString());
     }
 }

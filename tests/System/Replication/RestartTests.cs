@@ -38,9 +38,11 @@ public sealed class RestartTests
         await Task.WhenAll(sites.Mesh[1].KillAsync(), sites.Mesh[2].KillAsync(), sites.Mesh[3].KillAsync());
         await sites.Mesh[1].StartAsync();
         Assert.Equal(200, (await sites.PutAsync(1, "1", "local-0", "own")).Status);
-        Assert.Equal(201, (await Client.PostAsync(sites.Mesh[1].Of(NumbersSites.Service), "/v1/things", """{"key":"own","value":"1"}""")).Status);
+        Assert.Equal(
+            201, (await Client.PostAsync(sites.Mesh[1].Of(NumbersSites.Service), "/v1/things", """{"key":"own","value":"1"}""")).Status);
         var refused = await sites.PutAsync(1, metaId, "thing", "alone");
-        Assert.True(refused.Status == 503 && refused.Json.GetProperty("retrySafe").GetBoolean(), $"{refused.Status} {refused.Body}\n{sites.Mesh.Logs()}");
+        Assert.True(refused.Status == 503 && refused.Json.GetProperty("retrySafe").GetBoolean(),
+            $"{refused.Status} {refused.Body}\n{sites.Mesh.Logs()}");
         Assert.Equal("1", sites.ThingAt(1, "thing").Value);
 
         await Task.WhenAll(sites.Mesh[2].StartAsync(), sites.Mesh[3].StartAsync());

@@ -8,7 +8,8 @@ namespace Cheops.Tests.System.Replication;
 public sealed class SameNameTests : IAsyncLifetime
 {
     private const string Profile = """
-        { "profile": "names", "services": { "names": { "resources": { "names": { "collection": "/v1/names", "id": "name", "idChosenBy": "client" } } } } }
+        { "profile": "names", "services": { "names": { "resources": { "names": { "collection": "/v1/names", "id": "name",
+          "idChosenBy": "client" } } } } }
         """;
 
     private readonly ConcurrentDictionary<(string Site, string Name), string> _made = new();
@@ -33,7 +34,8 @@ public sealed class SameNameTests : IAsyncLifetime
             "one of them failed at Site2",
             async () =>
             {
-                var open = (await Client.GetAsync(new Uri(mesh[2].ApiUrl), "/_cheops/v1/operations")).Json.GetProperty("operations").EnumerateArray().ToArray();
+                var open = (await Client.GetAsync(new Uri(mesh[2].ApiUrl), "/_cheops/v1/operations")).Json.GetProperty("operations")
+                    .EnumerateArray().ToArray();
                 failed = open.FirstOrDefault(one => one.GetProperty("diverged").GetBoolean());
                 return open.Length == 1 && failed.ValueKind == JsonValueKind.Object;
             },
@@ -51,7 +53,8 @@ public sealed class SameNameTests : IAsyncLifetime
         (await mesh[2].CheopsAsync("operations", "skip", failed.GetProperty("id").GetString()!)).Succeeded();
         await Wait.UntilAsync(
             "nothing is open",
-            async () => (await Client.GetAsync(new Uri(mesh[2].ApiUrl), "/_cheops/v1/operations")).Json.GetProperty("operations").GetArrayLength() == 0,
+            async () => (await Client.GetAsync(new Uri(mesh[2].ApiUrl), "/_cheops/v1/operations")).Json.GetProperty("operations")
+                .GetArrayLength() == 0,
             more: mesh.Logs);
         Assert.Equal(3, _made.Count);
     }
@@ -75,13 +78,15 @@ public sealed class SameNameTests : IAsyncLifetime
         {
             using var body = JsonDocument.Parse(await call.BodyAsync());
             var name = body.RootElement.GetProperty("name").GetString()!;
-            if (_made.TryAdd((site, name), body.RootElement.GetProperty("text").GetString()!)) await call.AnswerJsonAsync(201, body.RootElement.GetRawText());
+            if (_made.TryAdd((site, name), body.RootElement.GetProperty("text").GetString()!))
+                await call.AnswerJsonAsync(201, body.RootElement.GetRawText());
             else await call.AnswerJsonAsync(409, """{"error":"the name is taken"}""");
             return;
         }
 
         var named = call.Target.Split('/', '?')[^1];
-        if (_made.TryGetValue((site, named), out var text)) await call.AnswerJsonAsync(200, JsonSerializer.Serialize(new { name = named, text }));
+        if (_made.TryGetValue((site, named), out var text))
+            await call.AnswerJsonAsync(200, JsonSerializer.Serialize(new { name = named, text }));
         else await call.AnswerJsonAsync(404, "{}");
     }
 }

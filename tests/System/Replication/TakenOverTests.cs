@@ -60,7 +60,8 @@ public sealed class TakenOverTests : IAsyncLifetime
         }
     }
 
-    private Task HaveAsync(string shares) => Wait.UntilAsync($"the sites have {shares}", () => Shares() == shares, more: () => $"{Shares()}\n{_mesh.Logs()}");
+    private Task HaveAsync(string shares) =>
+        Wait.UntilAsync($"the sites have {shares}", () => Shares() == shares, more: () => $"{Shares()}\n{_mesh.Logs()}");
 
     [Fact]
     public async Task WhatAKilledSiteHadTheOthersHaveUntilItIsBack()

@@ -57,7 +57,8 @@ public sealed class UncommittedTests
         {
             var told = await sites.OperationAsync(site, id);
             Assert.True(told.Status == 200, $"Site{site}: {told.Status} {told.Body}\n{sites.Mesh.Logs()}");
-            Assert.Equal(("accepted", true), (told.Json.GetProperty("decision").GetString(), told.Json.GetProperty("finished").GetBoolean()));
+            Assert.Equal(
+                ("accepted", true), (told.Json.GetProperty("decision").GetString(), told.Json.GetProperty("finished").GetBoolean()));
         }
 
         await sites.AssertReplicatedAsync("held", null, 1, 2, 3);

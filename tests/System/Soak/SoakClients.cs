@@ -39,7 +39,8 @@ internal sealed class SoakClients(SoakSites sites)
     private readonly ConcurrentDictionary<string, IReadOnlyList<int>> _keys = new();
 
     public string Summary =>
-        $"{Interlocked.Read(ref _last)} operations, {_accepted} accepted, {_refused} refused, {_reads} reads, {_resolved} doubts resolved by a person";
+        $"{Interlocked.Read(ref _last)} operations, {_accepted} accepted, {_refused} refused, {_reads} reads, "
+        + $"{_resolved} doubts resolved by a person";
 
     /// <summary>How many operations were accepted.</summary>
     public long Accepted => Interlocked.Read(ref _accepted);
@@ -96,8 +97,11 @@ internal sealed class SoakClients(SoakSites sites)
         var key = $"thing-{number}";
         _keys[key] = group;
         sites.History.OnAsked(number, key, [.. group.Select(SoakSites.NameOf)]);
-        var answer = await TryAsync(site, HttpMethod.Post, $"/v1/things?op={number}", ScopeOf(group), JsonSerializer.Serialize(new { key, value = number }));
-        if (answer is { Status: 200 or 201 }) _made[key] = new Made(key, NumbersSites.MetaIdOf(answer), group, $"{SoakSites.NameOf(site)} answered {answer.Status}, {string.Join(", ", answer.Fields)}");
+        var answer = await TryAsync(
+            site, HttpMethod.Post, $"/v1/things?op={number}", ScopeOf(group), JsonSerializer.Serialize(new { key, value = number }));
+        if (answer is { Status: 200 or 201 })
+            _made[key] = new Made(key, NumbersSites.MetaIdOf(answer), group,
+                $"{SoakSites.NameOf(site)} answered {answer.Status}, {string.Join(", ", answer.Fields)}");
         return Tell(number, key, answer);
     }
 
@@ -107,7 +111,8 @@ internal sealed class SoakClients(SoakSites sites)
         sites.History.OnAsked(number, made.Key, [.. made.Sites.Select(SoakSites.NameOf)]);
         if (method == HttpMethod.Delete) _made.TryRemove(made.Key, out _);
         var (path, body) = method == HttpMethod.Put ? ("", JsonSerializer.Serialize(new { key = made.Key, value = number }))
-            : method == HttpMethod.Post ? ("/add", JsonSerializer.Serialize(new { n = long.Parse(number, global::System.Globalization.CultureInfo.InvariantCulture) }))
+            : method == HttpMethod.Post ? ("/add",
+                JsonSerializer.Serialize(new { n = long.Parse(number, global::System.Globalization.CultureInfo.InvariantCulture) }))
             : ("", null);
 
         // A site of the group knows the replicant by itself.
@@ -125,7 +130,8 @@ internal sealed class SoakClients(SoakSites sites)
         {
             var answer = await sites.SendAsync(site, method, path, scope, body, headers);
             if (number.Length > 0)
-                sites.Note(number, $"{SoakSites.NameOf(site)} answers {answer.Status} {answer.Fields.GetValueOrDefault("Cheops-Operation")} {answer.Fields.GetValueOrDefault("Cheops-Replicas")} {answer.Body}");
+                sites.Note(number, $"{SoakSites.NameOf(site)} answers {answer.Status} {answer.Fields.GetValueOrDefault("Cheops-Operation")}"
+                    + $" {answer.Fields.GetValueOrDefault("Cheops-Replicas")} {answer.Body}");
             return answer;
         }
         catch (Exception e) when (e is HttpRequestException or TaskCanceledException)
@@ -205,7 +211,9 @@ internal sealed class SoakClients(SoakSites sites)
             sites.History.OnSeen(answer.Site, made.Key, answer.Json.GetProperty("last").GetString()!);
     }
 
-    /// <summary>Looks at every site for what is in doubt, and tells what is true; what cannot be reached is looked at again later.</summary>
+    /// <summary>
+    /// Looks at every site for what is in doubt, and tells what is true; what cannot be reached is looked at again later.
+    /// </summary>
     public async Task ResolveAsync()
     {
         for (var site = 1; site <= sites.Count; site++)
@@ -214,7 +222,8 @@ internal sealed class SoakClients(SoakSites sites)
             {
                 foreach (var one in await sites.OpenAsync(site)) await ResolveAsync(site, one);
             }
-            catch (Exception e) when (e is HttpRequestException or TaskCanceledException or JsonException or KeyNotFoundException or InvalidOperationException)
+            catch (Exception e) when (e
+                is HttpRequestException or TaskCanceledException or JsonException or KeyNotFoundException or InvalidOperationException)
             {
                 // The agent is down, or just coming: next time.
             }
@@ -265,7 +274,9 @@ internal sealed class SoakClients(SoakSites sites)
             // Finished long ago, nobody remembers it: a 404 says nothing.
             var answer = await sites.AskAsync(1, HttpMethod.Get, $"/_cheops/v1/operations/{id}");
             if (answer.Status != 200) continue;
-            var told = answer.Json.GetProperty("decision").GetString() switch { "accepted" => Told.Accepted, "refused" => Told.Refused, _ => Told.Nothing };
+            var told = answer.Json.GetProperty("decision")
+                .GetString() switch
+            { "accepted" => Told.Accepted, "refused" => Told.Refused, _ => Told.Nothing };
             sites.History.OnTold(number, told);
         }
     }

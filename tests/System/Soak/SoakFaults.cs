@@ -13,13 +13,15 @@ internal sealed class SoakFaults(SoakSites sites, LinkTrouble linkTrouble)
     private readonly ConcurrentDictionary<string, int> _counts = new();
 
     /// <summary>What was done so far.</summary>
-    public string Summary => string.Join(", ", _counts.OrderBy(one => one.Key, StringComparer.Ordinal).Select(one => $"{one.Value} {one.Key}"));
+    public string Summary =>
+        string.Join(", ", _counts.OrderBy(one => one.Key, StringComparer.Ordinal).Select(one => $"{one.Value} {one.Key}"));
 
     /// <summary>How many faults there were.</summary>
     public int Count => _counts.Values.Sum();
 
     /// <summary>Goes on until it is told to stop; everything is repaired then.</summary>
-    public Task BreakAsync(int seed, CancellationToken stop) => Task.WhenAll(BreakAsync(new Random(seed), stop), BreakAsync(new Random(seed + 1), stop));
+    public Task BreakAsync(int seed, CancellationToken stop) =>
+        Task.WhenAll(BreakAsync(new Random(seed), stop), BreakAsync(new Random(seed + 1), stop));
 
     private async Task BreakAsync(Random random, CancellationToken stop)
     {
@@ -97,7 +99,8 @@ internal sealed class SoakFaults(SoakSites sites, LinkTrouble linkTrouble)
         var server = sites[site].NatsServer();
         Daemon.Signal(server, Daemon.SigKill);
         Note(site, "nats-server kills");
-        await Wait.UntilAsync("the agent starts its nats-server again", () => sites[site].NatsServers().Any(pid => pid != server), more: () => sites[site].Log);
+        await Wait.UntilAsync("the agent starts its nats-server again", () => sites[site].NatsServers().Any(pid => pid != server),
+            more: () => sites[site].Log);
     }
 
     private async Task CutAsync(int site, Random random, CancellationToken stop)

@@ -61,7 +61,8 @@ internal sealed class SoakSites : IAsyncDisposable
             if (areFar) await (soak._lines = new FarLines(soak.Hosts, count)).ConnectAsync();
             for (var number = 1; number <= count; number++) await soak.AddAsync(number);
             Mesh.Link(soak._sites);
-            var certificates = await MeshCertificates.IssueAsync(soak[1].Directory, [.. soak._sites.Select(site => (site.Name, site.Address))]);
+            var certificates = await MeshCertificates.IssueAsync(
+                soak[1].Directory, [.. soak._sites.Select(site => (site.Name, site.Address))]);
             foreach (var site in soak._sites) certificates.SetUp(site.Name, site.Settings);
             await Task.WhenAll(soak._sites.Select(site => site.StartAsync()));
             await soak.LinkedAsync();
@@ -136,7 +137,9 @@ internal sealed class SoakSites : IAsyncDisposable
 
     public string Logs() => string.Join("\n", _sites.Select(site => $"==== {site.Name}\n{site.Log}"));
 
-    /// <summary>What each site says of its oldest open operations and of its groups: where sites disagree, one alone tells nothing.</summary>
+    /// <summary>
+    /// What each site says of its oldest open operations and of its groups: where sites disagree, one alone tells nothing.
+    /// </summary>
     public async Task<string> StandingAsync()
     {
         var lines = new List<string>();
@@ -176,7 +179,8 @@ internal sealed class SoakSites : IAsyncDisposable
             var listed = (await AskAsync(site, HttpMethod.Get, "/_cheops/v1/replicants?limit=10000")).Json;
             foreach (var one in listed.GetProperty("replicants").EnumerateArray())
             {
-                if (one.GetProperty("replicas").TryGetProperty(NameOf(site), out var replica) && replica.GetProperty("localId").GetString() is { } local)
+                if (one.GetProperty("replicas").TryGetProperty(NameOf(site), out var replica)
+                    && replica.GetProperty("localId").GetString() is { } local)
                     History.OnMapped(NameOf(site), one.GetProperty("metaId").GetString()!, local);
             }
         }

@@ -58,12 +58,17 @@ public sealed class SoakTests(ITestOutputHelper output)
         }
         catch (Exception e) when (e is TimeoutException or InvalidOperationException)
         {
-            throw new InvalidOperationException($"seed {seed}: {e.Message}\n{await sites.StandingAsync()}\n{faults.Summary}\n{sites.Logs()}", e);
+            throw new InvalidOperationException(
+                $"seed {seed}: {e.Message}\n{await sites.StandingAsync()}\n{faults.Summary}\n{sites.Logs()}", e);
         }
 
         var broken = Check.Everything(sites.History).Select(one => $"{one.Promise}: {one.Detail}").Concat(clients.Lies).ToList();
-        Tell($"{clients.Summary}; {faults.Summary}; {(broken.Count == 0 ? "nothing lost, nothing doubled, one order, ids one to one, status true" : $"{broken.Count} promises broken")}");
-        Assert.True(broken.Count == 0, $"seed {seed}:\n{string.Join('\n', broken.Take(50).Select(one => $"{one}\n{sites.StoryOf(one)}"))}\n{sites.Logs()}");
+        Tell($"{clients.Summary}; {faults.Summary}; "
+            + (broken.Count == 0
+                ? "nothing lost, nothing doubled, one order, ids one to one, status true"
+                : $"{broken.Count} promises broken"));
+        Assert.True(broken.Count == 0,
+            $"seed {seed}:\n{string.Join('\n', broken.Take(50).Select(one => $"{one}\n{sites.StoryOf(one)}"))}\n{sites.Logs()}");
         Assert.True(clients.Accepted > 0 && faults.Count > 0, "nothing happened");
     }
 
@@ -104,5 +109,7 @@ public sealed class SoakTests(ITestOutputHelper output)
     }
 
     private static double Number(string variable, double otherwise) =>
-        double.TryParse(Environment.GetEnvironmentVariable(variable), NumberStyles.Float, CultureInfo.InvariantCulture, out var number) ? number : otherwise;
+        double.TryParse(Environment.GetEnvironmentVariable(variable), NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
+            ? number
+            : otherwise;
 }

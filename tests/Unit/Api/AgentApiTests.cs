@@ -55,7 +55,8 @@ public sealed class AgentApiTests
             new SiteStatus { Name = "Site1", IsSelf = true, State = SiteState.Up },
             new SiteStatus
             {
-                Name = "Site2", State = SiteState.Up, HeardAt = Now.AddSeconds(-1.5), RoundTrip = TimeSpan.FromMilliseconds(12.3456), RoundTripAt = Now.AddSeconds(-2),
+                Name = "Site2", State = SiteState.Up, HeardAt = Now.AddSeconds(-1.5), RoundTrip = TimeSpan.FromMilliseconds(12.3456),
+                RoundTripAt = Now.AddSeconds(-2),
                 Services = ImmutableDictionary<string, string>.Empty.Add("glance", "2.0"), AgentVersion = "0.1.0",
             },
             new SiteStatus { Name = "Site3", State = SiteState.Up, HeardAt = Now.AddSeconds(-60) },
@@ -92,12 +93,18 @@ public sealed class AgentApiTests
         Assert.Equal("text/plain; version=0.0.4; charset=utf-8", answer.MediaType);
         var metrics = MetricsText.Read(answer.Body);
         Assert.Equal("histogram", metrics.Kinds["http_server_request_duration_seconds"]);
-        Assert.Equal(0, metrics.Samples["http_server_request_duration_seconds_bucket{cheops_service=\"shop\",http_request_method=\"GET\",url_scheme=\"https\",http_response_status_code=\"200\",le=\"0.025\"}"]);
-        Assert.Equal(1, metrics.Samples["http_server_request_duration_seconds_bucket{cheops_service=\"shop\",http_request_method=\"GET\",url_scheme=\"https\",http_response_status_code=\"200\",le=\"0.05\"}"]);
-        Assert.Equal(0.03, metrics.Samples["http_server_request_duration_seconds_sum{cheops_service=\"shop\",http_request_method=\"GET\",url_scheme=\"https\",http_response_status_code=\"200\"}"], 6);
-        Assert.Equal(1, metrics.Samples["http_server_request_duration_seconds_count{cheops_service=\"shop\",http_request_method=\"_OTHER\",url_scheme=\"http\"}"]);
-        Assert.Equal(1, metrics.Samples["http_server_active_requests{cheops_service=\"shop\",http_request_method=\"GET\",url_scheme=\"https\"}"]);
-        Assert.Equal(0, metrics.Samples["http_server_active_requests{cheops_service=\"shop\",http_request_method=\"_OTHER\",url_scheme=\"http\"}"]);
+        Assert.Equal(0, metrics.Samples["http_server_request_duration_seconds_bucket{cheops_service=\"shop\",http_request_method=\"GET\","
+            + "url_scheme=\"https\",http_response_status_code=\"200\",le=\"0.025\"}"]);
+        Assert.Equal(1, metrics.Samples["http_server_request_duration_seconds_bucket{cheops_service=\"shop\",http_request_method=\"GET\","
+            + "url_scheme=\"https\",http_response_status_code=\"200\",le=\"0.05\"}"]);
+        Assert.Equal(0.03, metrics.Samples["http_server_request_duration_seconds_sum{cheops_service=\"shop\",http_request_method=\"GET\","
+            + "url_scheme=\"https\",http_response_status_code=\"200\"}"], 6);
+        Assert.Equal(1, metrics.Samples["http_server_request_duration_seconds_count{cheops_service=\"shop\",http_request_method=\"_OTHER\","
+            + "url_scheme=\"http\"}"]);
+        Assert.Equal(
+            1, metrics.Samples["http_server_active_requests{cheops_service=\"shop\",http_request_method=\"GET\",url_scheme=\"https\"}"]);
+        Assert.Equal(
+            0, metrics.Samples["http_server_active_requests{cheops_service=\"shop\",http_request_method=\"_OTHER\",url_scheme=\"http\"}"]);
         Assert.Equal(1, metrics.Samples["cheops_http_responses_total{cheops_service=\"shop\",class=\"none\"}"]);
         Assert.Equal(1, metrics.Samples["cheops_http_refusals_total{cheops_service=\"shop\",reason=\"BareLineFeed\"}"]);
         Assert.True(metrics.Samples["process_resident_memory_bytes"] > 1_000_000);
@@ -108,7 +115,8 @@ public sealed class AgentApiTests
     public void Labels_and_help_are_escaped()
     {
         var writer = new MetricsWriter();
-        writer.Metric("x", MetricKind.Gauge, "a \\ and\na line").Sample(double.NaN, new MetricLabel("l", "q\"u\\o\nte")).Sample(double.PositiveInfinity);
+        writer.Metric("x", MetricKind.Gauge, "a \\ and\na line").Sample(double.NaN, new MetricLabel("l", "q\"u\\o\nte"))
+            .Sample(double.PositiveInfinity);
         var metrics = MetricsText.Read(writer.Written);
         Assert.Equal(double.NaN, metrics.Samples["x{l=\"q\\\"u\\\\o\\nte\"}"]);
         Assert.Throws<InvalidOperationException>(() => writer.Metric("x", MetricKind.Gauge, "again"));
@@ -117,7 +125,8 @@ public sealed class AgentApiTests
     [Fact]
     public void A_scope_is_explained_as_text_or_json()
     {
-        Assert.Equal((200, "{\"scope\":\"a b\"}\n"), (Get("/_cheops/v1/explain?scope=a%20b&service=shop").Status, Text(Get("/_cheops/v1/explain?scope=a%20b&service=shop"))));
+        Assert.Equal((200, "{\"scope\":\"a b\"}\n"),
+            (Get("/_cheops/v1/explain?scope=a%20b&service=shop").Status, Text(Get("/_cheops/v1/explain?scope=a%20b&service=shop"))));
         Assert.Equal("text a b shop", Text(Get("/_cheops/v1/explain?scope=a+b&service=shop&format=text")));
         Assert.Equal(422, Get("/_cheops/v1/explain?scope=bad&service=shop").Status);
         Assert.Equal(400, Get("/_cheops/v1/explain?scope=a").Status);
@@ -129,7 +138,8 @@ public sealed class AgentApiTests
     {
         var missing = Get("/readyx");
         Assert.Equal((404, "application/problem+json"), (missing.Status, missing.MediaType));
-        Assert.Contains("did you mean '/readyz'?", Text(missing).Replace("\\u0027", "'", StringComparison.Ordinal), StringComparison.Ordinal);
+        Assert.Contains(
+            "did you mean '/readyz'?", Text(missing).Replace("\\u0027", "'", StringComparison.Ordinal), StringComparison.Ordinal);
         var posted = Get("/metrics", HttpMethod.Post);
         Assert.Equal(405, posted.Status);
         Assert.Equal("Allow: GET, HEAD\r\n", Encoding.ASCII.GetString(posted.Fields!.Written));
@@ -150,7 +160,8 @@ public sealed class AgentApiTests
 
         public void WriteMetrics(MetricsWriter metrics)
         {
-            InterceptionMetrics.Write(metrics, [new ServedService("shop", Counters), new ServedService("glance", new InterceptionCounters())]);
+            InterceptionMetrics.Write(
+                metrics, [new ServedService("shop", Counters), new ServedService("glance", new InterceptionCounters())]);
             ProcessMetrics.Write(metrics, "0.1.0", "Site1", Now);
             Gauges.Write(metrics, new Vitals(Site, time.GetUtcNow(), TimeSpan.FromSeconds(3)) { Readiness = Readiness, Sites = Sites });
         }

@@ -14,7 +14,8 @@ public sealed class ChangeGuardTests
 
     private static readonly IPEndPoint Here = IPEndPoint.Parse("127.0.1.1:7070");
 
-    private static string KindOf(ApiAnswer? answer) => answer is null ? "" : Encoding.UTF8.GetString(answer.Body.Span).Split("problem:")[1].Split('"')[0];
+    private static string KindOf(ApiAnswer? answer) =>
+        answer is null ? "" : Encoding.UTF8.GetString(answer.Body.Span).Split("problem:")[1].Split('"')[0];
 
     private static string Ask(string fields, int? user = 0, string client = "127.0.0.1", string? group = "operators")
     {
@@ -22,11 +23,13 @@ public sealed class ChangeGuardTests
         new HeadParser().Parse(Encoding.ASCII.GetBytes($"POST /x HTTP/1.1\r\n{fields}\r\n\r\n"), request, out _, out _);
         var guard = new ChangeGuard("Site1", group)
         {
-            UserOf = (end, reached) => end.Port == 4000 && reached.Equals(Here) ? user : throw new InvalidOperationException("another connection"),
+            UserOf = (end, reached) =>
+                end.Port == 4000 && reached.Equals(Here) ? user : throw new InvalidOperationException("another connection"),
             IsIn = (one, name) => (one, name) == (Operator, "operators"),
             OwnNames = () => ["localhost", "site1.example"],
         };
-        return KindOf(guard.Refuse(request, new ExchangeOrigin { Service = "api", Scheme = "http", ClientAddress = client, ClientPort = 4000, Reached = Here }));
+        return KindOf(guard.Refuse(
+            request, new ExchangeOrigin { Service = "api", Scheme = "http", ClientAddress = client, ClientPort = 4000, Reached = Here }));
     }
 
     [Theory]
@@ -50,7 +53,8 @@ public sealed class ChangeGuardTests
     [InlineData(Stranger, "127.0.0.1", "not-permitted")]
     [InlineData(null, "127.0.0.1", "user-unknown")] // gone already
     [InlineData(null, "192.0.2.7", "not-from-elsewhere")]
-    public void Only_those_on_the_machine_who_may_change_something(int? user, string client, string kind) => Assert.Equal(kind, Ask("Host: 127.0.1.1", user, client));
+    public void Only_those_on_the_machine_who_may_change_something(int? user, string client, string kind) =>
+        Assert.Equal(kind, Ask("Host: 127.0.1.1", user, client));
 
     [Fact]
     public void Without_a_group_root_and_the_agents_own_user_are_left()

@@ -45,12 +45,15 @@ internal sealed partial class MetricsText
         Assert.True(match.Success, $"no sample: {line}");
         var name = match.Groups["name"].Value;
         var kind = Kinds[current];
-        Assert.True(name == current || (kind == "histogram" && name[current.Length..] is "_bucket" or "_sum" or "_count"), $"{name} stands under {current}");
+        Assert.True(name == current || (kind == "histogram" && name[current.Length..] is "_bucket" or "_sum" or "_count"),
+            $"{name} stands under {current}");
         if (kind == "counter") Assert.EndsWith("_total", name, StringComparison.Ordinal);
         var labels = LabelPair().Matches(match.Groups["labels"].Value).Select(one => one.Groups[1].Value).ToArray();
         Assert.Equal(labels.Length, labels.Distinct().Count());
         var text = match.Groups["value"].Value;
-        var value = text == "+Inf" ? double.PositiveInfinity : text == "-Inf" ? double.NegativeInfinity : double.Parse(text, NumberStyles.Float, CultureInfo.InvariantCulture);
+        var value = text == "+Inf" ? double.PositiveInfinity
+            : text == "-Inf" ? double.NegativeInfinity
+            : double.Parse(text, NumberStyles.Float, CultureInfo.InvariantCulture);
         Assert.True(Samples.TryAdd(name + match.Groups["labels"].Value, value), $"twice: {line}");
     }
 
@@ -61,7 +64,8 @@ internal sealed partial class MetricsText
         {
             var labels = key[(name.Length + "_count".Length)..].Trim('{', '}');
             var prefix = name + "_bucket{" + (labels.Length > 0 ? labels + "," : "");
-            var buckets = Samples.Where(pair => pair.Key.StartsWith(prefix + "le=", StringComparison.Ordinal)).Select(pair => pair.Value).ToArray();
+            var buckets =
+                Samples.Where(pair => pair.Key.StartsWith(prefix + "le=", StringComparison.Ordinal)).Select(pair => pair.Value).ToArray();
             Assert.Equal(buckets.Order(), buckets);
             Assert.Equal(count, Samples[prefix + "le=\"+Inf\"}"]);
             Assert.Contains(key.Replace("_count", "_sum", StringComparison.Ordinal), Samples.Keys);
@@ -74,7 +78,8 @@ internal sealed partial class MetricsText
     [GeneratedRegex("^# TYPE ([a-zA-Z_:][a-zA-Z0-9_:]*) (counter|gauge|histogram|summary|untyped)$")]
     private static partial Regex TypeLine();
 
-    [GeneratedRegex("^(?<name>[a-zA-Z_:][a-zA-Z0-9_:]*)(?<labels>\\{[a-zA-Z_][a-zA-Z0-9_]*=\"(?:[^\"\\\\]|\\\\[\\\\\"n])*\"(?:,[a-zA-Z_][a-zA-Z0-9_]*=\"(?:[^\"\\\\]|\\\\[\\\\\"n])*\")*\\})? (?<value>NaN|[+-]Inf|-?[0-9.]+(?:E[+-]?[0-9]+)?)$")]
+    [GeneratedRegex("^(?<name>[a-zA-Z_:][a-zA-Z0-9_:]*)(?<labels>\\{[a-zA-Z_][a-zA-Z0-9_]*=\"(?:[^\"\\\\]|\\\\[\\\\\"n])*\"(?:,"
+        + "[a-zA-Z_][a-zA-Z0-9_]*=\"(?:[^\"\\\\]|\\\\[\\\\\"n])*\")*\\})? (?<value>NaN|[+-]Inf|-?[0-9.]+(?:E[+-]?[0-9]+)?)$")]
     private static partial Regex SampleLine();
 
     [GeneratedRegex("([a-zA-Z_][a-zA-Z0-9_]*)=\"(?:[^\"\\\\]|\\\\[\\\\\"n])*\"")]

@@ -116,7 +116,8 @@ public sealed class CommandLineTests : IDisposable
     {
         _environment["CHEOPS_PROFILES"] = "openstack";
         Assert.Equal(0, await RunAsync("check"));
-        Assert.StartsWith("warning: CHEOPS_PROFILES: openstack applies to no service of this site: it describes ", _error.ToString(), StringComparison.Ordinal);
+        Assert.StartsWith("warning: CHEOPS_PROFILES: openstack applies to no service of this site: it describes ", _error.ToString(),
+            StringComparison.Ordinal);
         _environment["CHEOPS_SERVICES"] = "glance@127.0.0.1:8080=http://127.0.0.1:8081";
         _error.GetStringBuilder().Clear();
         Assert.Equal(0, await RunAsync("check"));
@@ -131,7 +132,8 @@ public sealed class CommandLineTests : IDisposable
         {
             await File.WriteAllTextAsync(file, """
                 { "profile": "farm", "services": { "farm": { "resources": {
-                  "fields": { "collection": "/fields" }, "barns": { "collection": "/barns" }, "herds": { "collection": "/herds", "divisible": "cows" }, "weather": { "collection": "/weather", "visibility": "local" } } } } }
+                  "fields": { "collection": "/fields" }, "barns": { "collection": "/barns" }, "herds": { "collection": "/herds",
+                    "divisible": "cows" }, "weather": { "collection": "/weather", "visibility": "local" } } } } }
                 """);
             Assert.Equal(0, await RunAsync("profile", "check", file));
             Assert.EndsWith("\n  farm: barns, fields\n", _out.ToString(), StringComparison.Ordinal);
@@ -266,7 +268,9 @@ public sealed class CommandLineTests : IDisposable
 
     [Fact]
     public void Kubectl_is_asked_with_what_chooses_the_server() => Assert.Equal(
-        ["--context", "c", "--kubeconfig=k"], KubectlRun.Chosen(ImmutableArray.Create("get", "--context", "c", "-n", "x", "--kubeconfig=k", "--", "--cluster", "y")).AsEnumerable());
+        ["--context", "c", "--kubeconfig=k"],
+        KubectlRun.Chosen(ImmutableArray.Create("get", "--context", "c", "-n", "x", "--kubeconfig=k", "--", "--cluster", "y"))
+            .AsEnumerable());
 
     [Fact]
     public void The_openstack_plugin_is_laid_once_and_whole()
@@ -277,7 +281,8 @@ public sealed class CommandLineTests : IDisposable
             var first = OpenStackRun.LayPlugin(cache.FullName);
             Assert.Equal(first, OpenStackRun.LayPlugin(cache.FullName));
             Assert.Contains("class Carry", File.ReadAllText(Path.Combine(first, "cheops_scope.py")), StringComparison.Ordinal);
-            Assert.Contains("openstack.cli.extension", File.ReadAllText(Path.Combine(first, "cheops_scope-0.1.dist-info", "entry_points.txt")), StringComparison.Ordinal);
+            Assert.Contains("openstack.cli.extension",
+                File.ReadAllText(Path.Combine(first, "cheops_scope-0.1.dist-info", "entry_points.txt")), StringComparison.Ordinal);
             Assert.Single(Directory.GetDirectories(Path.Combine(cache.FullName, "cheops")));
         }
         finally
@@ -291,7 +296,8 @@ public sealed class CommandLineTests : IDisposable
     {
         const string body = """
             {"sites":[{"name":"Site1","self":true,"state":"up","services":{}},
-            {"name":"Site2","self":false,"state":"silent","heardSecondsAgo":300,"roundTripMs":12.5,"roundTripSecondsAgo":301,"services":{"glance":"2.0","x":""},"reason":"cut off"},
+            {"name":"Site2","self":false,"state":"silent","heardSecondsAgo":300,"roundTripMs":12.5,"roundTripSecondsAgo":301,
+              "services":{"glance":"2.0","x":""},"reason":"cut off"},
             {"name":"S","self":false,"state":"unknown","heardSecondsAgo":null,"services":{}}]}
             """;
         Assert.Equal(

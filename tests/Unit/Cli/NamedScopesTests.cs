@@ -43,7 +43,13 @@ public sealed class NamedScopesTests
         return scopes;
     }
 
-    private static Entrance At(string url) => new(url, url.IndexOf('/', "https://".Length) is >= 0 and var path ? path : url.Length) { Site = "Site1", Service = "x", Sites = Sites, Serving = Sites };
+    private static Entrance At(string url) => new(url, url.IndexOf('/', "https://".Length) is >= 0 and var path ? path : url.Length)
+    {
+        Site = "Site1",
+        Service = "x",
+        Sites = Sites,
+        Serving = Sites,
+    };
 
     [Fact]
     public void Scopes_get_names_and_a_form_for_urls() =>
@@ -83,7 +89,8 @@ public sealed class NamedScopesTests
     {
         var config = YamlText.Parse(Kubeconfig);
         string Put(YamlText now, out ImmutableArray<NamedChange> changes) =>
-            ContextPlan.Put(now, ContextPlan.Find(now, ContextPlan.Contexts, "home")!, ContextPlan.Find(now, ContextPlan.Clusters, "home")!, At("https://site1:16443"), Scopes(), out changes);
+            ContextPlan.Put(now, ContextPlan.Find(now, ContextPlan.Contexts, "home")!, ContextPlan.Find(now, ContextPlan.Clusters, "home")!,
+                At("https://site1:16443"), Scopes(), out changes);
 
         var text = Put(config, out var made);
         Assert.Equal(["site1 made", "site2 made", "everywhere made"], made.Select(one => $"{one.Name} {one.Done}"));
@@ -92,14 +99,19 @@ public sealed class NamedScopesTests
         Assert.Equal("home", ContextPlan.OriginOf(two));
         Assert.Equal("shop", YamlText.TextOf(YamlText.ValueOf(two, "context"), "namespace"));
         var cluster = YamlText.ValueOf(ContextPlan.Find(YamlText.Parse(text), ContextPlan.Clusters, "cheops-site2"), "cluster");
-        Assert.Equal(("https://site1:16443/@Site2", "pki/ca.crt"), (YamlText.TextOf(cluster, "server"), YamlText.TextOf(cluster, "certificate-authority")));
+        Assert.Equal(("https://site1:16443/@Site2", "pki/ca.crt"),
+            (YamlText.TextOf(cluster, "server"), YamlText.TextOf(cluster, "certificate-authority")));
 
-        var chosen = text.Replace("namespace: shop\n    user: me\n    extensions:\n    - name: cheops.io/scope\n      extension:\n        scope: Site2", "namespace: other\n    user: me\n    extensions:\n    - name: cheops.io/scope\n      extension:\n        scope: Site2", StringComparison.Ordinal);
+        var chosen = text.Replace(
+            "namespace: shop\n    user: me\n    extensions:\n    - name: cheops.io/scope\n      extension:\n        scope: Site2",
+            "namespace: other\n    user: me\n    extensions:\n    - name: cheops.io/scope\n      extension:\n        scope: Site2",
+            StringComparison.Ordinal);
         Assert.NotEqual(text, chosen);
         Assert.Equal(chosen, Put(YamlText.Parse(chosen), out var again));
         Assert.All(again, one => Assert.Equal("is there", one.Done));
         Assert.Equal(Kubeconfig, ContextPlan.Remove(YamlText.Parse(chosen), [], out _));
-        Assert.Equal(Kubeconfig, ContextPlan.Remove(YamlText.Parse(chosen.Replace("current-context: home", "current-context: site2", StringComparison.Ordinal)), [], out _));
+        Assert.Equal(Kubeconfig, ContextPlan.Remove(
+            YamlText.Parse(chosen.Replace("current-context: home", "current-context: site2", StringComparison.Ordinal)), [], out _));
         Assert.DoesNotContain("Site2", ContextPlan.Remove(YamlText.Parse(chosen), ["site2"], out var one), StringComparison.Ordinal);
         Assert.Equal(new NamedChange("site2", "Site2", "removed"), Assert.Single(one));
     }
@@ -109,7 +121,8 @@ public sealed class NamedScopesTests
     {
         var config = YamlText.Parse(Kubeconfig.Replace("name: home\ncurrent", "name: site2\ncurrent", StringComparison.Ordinal));
         var wrong = Assert.Throws<FormatException>(() =>
-            ContextPlan.Put(config, ContextPlan.Find(config, ContextPlan.Contexts, "site2")!, ContextPlan.Find(config, ContextPlan.Clusters, "home")!, At("https://site1:16443"), Scopes(), out _));
+            ContextPlan.Put(config, ContextPlan.Find(config, ContextPlan.Contexts, "site2")!,
+                ContextPlan.Find(config, ContextPlan.Clusters, "home")!, At("https://site1:16443"), Scopes(), out _));
         Assert.Contains("--prefix", wrong.Message, StringComparison.Ordinal);
         Assert.Equal(config.Text, ContextPlan.Remove(config, [], out _));
     }
@@ -124,7 +137,9 @@ public sealed class NamedScopesTests
         var text = Clouds.Replace("    region_name: RegionOne   # ours", line, StringComparison.Ordinal);
         var file = YamlText.Parse(text);
         Assert.Equal(home, RegionPlan.HomeOf(RegionPlan.Find(file, "edge")!));
-        ImmutableArray<RegionService> services = [new("image", "", At("http://site1:19292")), new("object-store", "", At("http://site1:18080/v1/AUTH_1")), new("network", "http://site1:9696")];
+        ImmutableArray<RegionService> services =
+            [new("image", "", At("http://site1:19292")), new("object-store", "", At("http://site1:18080/v1/AUTH_1")),
+                new("network", "http://site1:9696")];
         var edited = RegionPlan.Put(file, "edge", "RegionOne", services, Scopes(), out var made);
         Assert.Equal(3, made.Length);
         var cloud = RegionPlan.Find(YamlText.Parse(edited), "edge")!;
@@ -146,13 +161,18 @@ public sealed class NamedScopesTests
     {
         const string project = "0123456789abcdef0123456789abcdef";
         ImmutableArray<CatalogEntry> catalog = CloudCatalog.Read($$"""
-            [{"Name": "keystone", "Type": "identity", "Endpoints": [{"id": "k", "interface": "public", "region": "One", "region_id": "One", "url": "http://site1:15000/v3"}]},
+            [{"Name": "keystone", "Type": "identity", "Endpoints": [{"id": "k", "interface": "public", "region": "One", "region_id": "One",
+              "url": "http://site1:15000/v3"}]},
              {"Name": "cinder", "Type": "volumev3", "Endpoints": [
                {"id": "c", "interface": "public", "region": "One", "region_id": "One", "url": "http://site1:18776/v3/{{project}}"},
-               {"id": "d", "interface": "public", "region": "site1", "region_id": "site1", "url": "http://site1:18776/@Site1/v3/{{project}}"},
-               {"id": "e", "interface": "public", "region": "site2", "region_id": "site2", "url": "http://old:18776/@Site2/v3/{{project}}"}]}]
+               {"id": "d", "interface": "public", "region": "site1", "region_id": "site1",
+                 "url": "http://site1:18776/@Site1/v3/{{project}}"},
+               {"id": "e", "interface": "public", "region": "site2", "region_id": "site2",
+                 "url": "http://old:18776/@Site2/v3/{{project}}"}]}]
             """);
-        var commands = CatalogPlan.Put("edge", "One", catalog, [new("volumev3", "", At($"http://site1:18776/v3/{project}")), new("identity", "http://site1:15000/v3")], Scopes(), out var mistake);
+        var commands = CatalogPlan.Put(
+            "edge", "One", catalog, [new("volumev3", "", At($"http://site1:18776/v3/{project}")), new("identity", "http://site1:15000/v3")],
+            Scopes(), out var mistake);
         Assert.Equal("", mistake);
         Assert.Equal<string>(
         [
@@ -160,10 +180,12 @@ public sealed class NamedScopesTests
             "openstack --os-cloud edge endpoint set --url 'http://site1:18776/@Site2/v3/$(project_id)s' e",
             "openstack --os-cloud edge endpoint create --region site2 identity public http://site1:15000/v3",
             "openstack --os-cloud edge region create everywhere",
-            "openstack --os-cloud edge endpoint create --region everywhere volumev3 public 'http://site1:18776/@everywhere/v3/$(project_id)s'",
+            "openstack --os-cloud edge endpoint create --region everywhere volumev3 public 'http://site1:18776/@everywhere/v3/"
+                + "$(project_id)s'",
             "openstack --os-cloud edge endpoint create --region everywhere identity public http://site1:15000/v3",
         ], commands);
-        Assert.Equal<string>(["openstack --os-cloud edge endpoint delete e", "openstack --os-cloud edge region delete site2"], CatalogPlan.Remove("edge", catalog, ["site2", "One"]));
+        Assert.Equal<string>(["openstack --os-cloud edge endpoint delete e", "openstack --os-cloud edge region delete site2"],
+            CatalogPlan.Remove("edge", catalog, ["site2", "One"]));
         Assert.Equal(4, CatalogPlan.Remove("edge", catalog, []).Length);
         Assert.Empty(CatalogPlan.Put("edge", "site2", catalog, [], Scopes(), out mistake));
         Assert.Contains("--prefix", mistake, StringComparison.Ordinal);
@@ -178,7 +200,8 @@ public sealed class NamedScopesTests
         Task<ReadOnlyMemory<byte>> Ask(string one) => Task.FromResult<ReadOnlyMemory<byte>>(Encoding.UTF8.GetBytes(
             url.Contains("/image", StringComparison.Ordinal) && !one.Contains("/image/@", StringComparison.Ordinal)
                 ? "<html>not found</html>"
-                : """{"error": {"type": "urn:cheops:problem:scope-not-possible", "site": "Site1", "service": "x", "sites": ["Site2", "Site1"], "serving": ["Site1"]}}"""));
+                : """{"error": {"type": "urn:cheops:problem:scope-not-possible", "site": "Site1", "service": "x", "sites": ["Site2","""
+                    + """ "Site1"], "serving": ["Site1"]}}"""));
         var entrance = await Entrance.FindAsync(url, Ask);
         Assert.Equal(scoped, entrance!.With(new NamedScope("", "Site2")));
         Assert.Equal<string>(Sites, entrance.Sites);

@@ -52,7 +52,8 @@ public sealed class ServerCheckTests : IDisposable
     public async Task A_site_that_is_alone_needs_no_server_and_is_warned_of_one_that_would_refuse_an_invitation()
     {
         Assert.Equal((0, ""), await CheckAsync("no-such-nats-server"));
-        Assert.Contains("no other sites\nno-such-nats-server is not found: 'cheops invite' and 'cheops join' need it", _out.ToString(), StringComparison.Ordinal);
+        Assert.Contains("no other sites\nno-such-nats-server is not found: 'cheops invite' and 'cheops join' need it", _out.ToString(),
+            StringComparison.Ordinal);
         var (code, error) = await CheckAsync("/bin/false");
         Assert.Equal(0, code);
         Assert.Matches("^warning: CHEOPS_NATS_SERVER: .*'cheops invite' and 'cheops join' would fail", error);
@@ -78,7 +79,8 @@ public sealed class ServerCheckTests : IDisposable
     [Fact]
     public async Task The_summary_names_the_server_and_leaves_out_the_password_of_an_own_one()
     {
-        Assert.Equal((0, ""), await CheckAsync("nats-server", ("CHEOPS_PEERS", "Site2@127.0.2.1:7422"), ("CHEOPS_NATS_URL", "nats://cheops:secret@127.0.0.1:4333")));
+        Assert.Equal((0, ""), await CheckAsync(
+            "nats-server", ("CHEOPS_PEERS", "Site2@127.0.2.1:7422"), ("CHEOPS_NATS_URL", "nats://cheops:secret@127.0.0.1:4333")));
         Assert.Matches("\n1 other site, over nats://127.0.0.1:4333\n.* Site2\nnats-server 2[.0-9]+: /.*/nats-server\n", _out.ToString());
     }
 
@@ -88,7 +90,8 @@ public sealed class ServerCheckTests : IDisposable
         var peers = ("CHEOPS_PEERS", "Site0,Site1@127.0.1.1:7422,Site3@127.0.3.1:7422,Site4");
         Assert.Equal((0, ""), await CheckAsync("nats-server", ("CHEOPS_SITE", "Site2"), ("CHEOPS_MESH_LISTEN", "127.0.2.1:7422"), peers));
         Assert.Contains(
-            "this site dials Site1\nthis site waits to be dialed by Site0, Site3, Site4\nof these, CHEOPS_MESH_LISTEN must be empty at Site0\n",
+            "this site dials Site1\nthis site waits to be dialed by Site0, Site3, Site4\nof these, "
+                + "CHEOPS_MESH_LISTEN must be empty at Site0\n",
             _out.ToString(),
             StringComparison.Ordinal);
     }

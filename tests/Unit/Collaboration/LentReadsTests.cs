@@ -16,7 +16,8 @@ public sealed class LentReadsTests : IAsyncLifetime
           "shop": { "correlate": { "send": { "x-id": "<hex>" } }, "resources": {
             "orders": { "collection": "/orders", "references": { "item": { "resource": "items/items", "dependency": "requirement" } } },
             "notes": { "collection": "/notes" } } },
-          "items": { "correlate": { "send": { "x-id": "<hex>" } }, "resources": { "items": { "collection": "/items" }, "boxes": { "collection": "/boxes" } } } } }
+          "items": { "correlate": { "send": { "x-id": "<hex>" } }, "resources": { "items": { "collection": "/items" },
+            "boxes": { "collection": "/boxes" } } } } }
         """;
 
     private readonly SimulatedSites _sites = new(Shop(), new MemoryBodyStore(), "Site1", "Site2");
@@ -29,7 +30,8 @@ public sealed class LentReadsTests : IAsyncLifetime
 
     public LentReadsTests()
     {
-        _sites["Site2"].Services["items"] = asked => Task.FromResult<string?>(Answer(asked.FirstLine.StartsWith("GET /items/7", StringComparison.Ordinal) ? 200 : 404, "of Site2"));
+        _sites["Site2"].Services["items"] = asked =>
+            Task.FromResult<string?>(Answer(asked.FirstLine.StartsWith("GET /items/7", StringComparison.Ordinal) ? 200 : 404, "of Site2"));
         _sites["Site1"].Services["items"] = asked => Task.FromResult<string?>(Answer(404, "not at Site1"));
 
         // Whatever is asked of the shop, it looks at the item that the request's query names, and answers with what it got.
@@ -37,7 +39,8 @@ public sealed class LentReadsTests : IAsyncLifetime
         {
             var item = asked.FirstLine.Split(' ')[1].Split('?')[^1];
             var found = await _sites["Site1"].AskAsync("items", "GET", $"/{item}", $"x-id: {asked.Field("x-id") ?? "own"}\r\n");
-            return Answer(asked.FirstLine.StartsWith("POST", StringComparison.Ordinal) ? 201 : 200, found.Body, "Location: http://shop.test/orders/1\r\n");
+            return Answer(asked.FirstLine.StartsWith("POST", StringComparison.Ordinal) ? 201 : 200, found.Body,
+                "Location: http://shop.test/orders/1\r\n");
         };
     }
 
@@ -45,7 +48,8 @@ public sealed class LentReadsTests : IAsyncLifetime
 
     public async Task DisposeAsync() => await _sites.DisposeAsync();
 
-    private async Task<string> ShopAsync(string method, string target, string fields = "") => (await _sites["Site1"].AskAsync("shop", method, target, fields)).Body;
+    private async Task<string> ShopAsync(string method, string target, string fields = "") =>
+        (await _sites["Site1"].AskAsync("shop", method, target, fields)).Body;
 
     [Fact]
     public async Task What_an_order_was_made_with_is_found_again_for_it_and_for_clients_and_for_nothing_else()

@@ -99,7 +99,8 @@ public sealed class NeighbourTests : IAsyncLifetime
     [Fact]
     public async Task A_link_of_an_answer_to_a_request_with_a_path_prefix_leads_there_again()
     {
-        _sites["Site2"].Services["shop"] = asked => Task.FromResult<string?>(Answer(200, Uri.EscapeDataString(asked.Field("X-Forwarded-Prefix")!).Replace("%2F", "/", StringComparison.Ordinal) + "/next"));
+        _sites["Site2"].Services["shop"] = asked => Task.FromResult<string?>(
+            Answer(200, Uri.EscapeDataString(asked.Field("X-Forwarded-Prefix")!).Replace("%2F", "/", StringComparison.Ordinal) + "/next"));
         var link = "/%40%7Bshop:%20Site2%7D/v1";
         for (var i = 0; i < 4; i++)
         {
@@ -127,7 +128,8 @@ public sealed class NeighbourTests : IAsyncLifetime
     {
         _sites["Site1"].Services["shop"] = _ => Task.FromResult<string?>(Answer(200, ""));
         var trace = $"traceparent: 00-{new string('4', 32)}-{new string('a', 16)}-01\r\n";
-        await _sites["Site1"].AskAsync("shop", "GET", "/", $"Scope: Site1\r\n{trace}baggage: user=1\r\nBaggage: tenant=blue;x=y, a=b\r\ntracestate: one=1\r\ntracestate:\r\ntracestate: two=2\r\n");
+        await _sites["Site1"].AskAsync("shop", "GET", "/", $"Scope: Site1\r\n{trace}baggage: user=1\r\nBaggage: tenant=blue;x=y, a=b\r\n"
+            + $"tracestate: one=1\r\ntracestate:\r\ntracestate: two=2\r\n");
         var asked = _sites["Site1"].Log[^1].Asked;
         Assert.EndsWith(",user=1,tenant=blue;x=y,a=b", asked.Field("baggage"), StringComparison.Ordinal);
         Assert.EndsWith(",one=1,two=2", asked.Field("tracestate"), StringComparison.Ordinal);

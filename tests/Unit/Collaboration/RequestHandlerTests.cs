@@ -88,7 +88,8 @@ public sealed class RequestHandlerTests : IAsyncLifetime
         _sites["Site1"].Services["shop"] = async asked =>
         {
             await Task.Yield();
-            return Answer(200, (await _sites["Site1"].AskAsync("items", "GET", "/", $"traceparent: {asked.Field("traceparent")}\r\n")).Body);
+            return Answer(
+                200, (await _sites["Site1"].AskAsync("items", "GET", "/", $"traceparent: {asked.Field("traceparent")}\r\n")).Body);
         };
         var answers = await Task.WhenAll(Enumerable.Range(0, 200).Select(async i =>
         {
@@ -210,7 +211,8 @@ public sealed class RequestHandlerTests : IAsyncLifetime
     [InlineData(2, "Site2", 1)]
     public async Task A_request_goes_no_further_than_it_may(int hops, string answeredBy, int reached)
     {
-        var fields = $"Scope: Site2\r\nMax-Forwards: {hops}\r\nAuthorization: secret\r\nX-Auth-Token: secret\r\nCookie: secret\r\nX-Seen: yes\r\n";
+        var fields =
+            $"Scope: Site2\r\nMax-Forwards: {hops}\r\nAuthorization: secret\r\nX-Auth-Token: secret\r\nCookie: secret\r\nX-Seen: yes\r\n";
         var options = await _sites["Site1"].AskAsync("shop", "OPTIONS", "/", fields);
         var trace = await _sites["Site1"].AskAsync("shop", "TRACE", "/", fields);
         Assert.Equal((answeredBy, answeredBy), (options.Field("Cheops-Site"), trace.Field("Cheops-Site")));
@@ -238,7 +240,8 @@ public sealed class RequestHandlerTests : IAsyncLifetime
 
         var start = "GET / HTTP/1.1\r\nHost: shop.test\r\nConnection: close\r\nScope: Site2\r\nPad: \r\n\r\n".Length;
         var pad = $"Pad: {new string('x', Bounds.HeadSizeMax - start)}\r\n";
-        _sites["Site2"].Services["shop"] = asked => Task.FromResult<string?>(Answer(200, $"{asked.Field("Pad")!.Length}", pad[..^100] + "\r\n"));
+        _sites["Site2"].Services["shop"] = asked =>
+            Task.FromResult<string?>(Answer(200, $"{asked.Field("Pad")!.Length}", pad[..^100] + "\r\n"));
         var large = await _sites["Site1"].AskAsync("shop", "GET", "/", "Scope: Site2\r\n" + pad);
         Assert.Equal($"{Bounds.HeadSizeMax - start}", large.Body);
     }
@@ -255,7 +258,8 @@ public sealed class RequestHandlerTests : IAsyncLifetime
         // These agents do not replicate, and carry out these operators only where they read.
         foreach (var method in (string[])["POST", "PUT"])
         {
-            var answer = await _sites["Site1"].AskAsync("shop", method, "/", $"Scope: {scope}\r\n", method is "POST" or "PUT" ? "order" : "");
+            var answer = await _sites["Site1"].AskAsync(
+                "shop", method, "/", $"Scope: {scope}\r\n", method is "POST" or "PUT" ? "order" : "");
             Assert.Contains(" 501 ", answer.FirstLine, StringComparison.Ordinal);
             Assert.Contains(operators, Regex.Match(answer.Body, "\"operator\":\"([^\"]*)\"").Groups[1].Value.Split(", "));
         }
@@ -270,7 +274,8 @@ public sealed class RequestHandlerTests : IAsyncLifetime
     [InlineData("Scope: Site1\r\nscope: Site1\r\n", "/@Site2/x", 400, "more than one Scope")]
     [InlineData("", "/@/x", 400, "percent-encoded")]
     [InlineData("", "/@Site%ZZ/x", 400, "percent-encoded")]
-    public async Task A_scope_that_is_no_scope_is_answered_before_anything_is_executed(string fields, string target, int status, string told)
+    public async Task A_scope_that_is_no_scope_is_answered_before_anything_is_executed(
+        string fields, string target, int status, string told)
     {
         var answer = await _sites["Site1"].AskAsync("shop", "GET", target, fields);
         Assert.Contains($" {status} ", answer.FirstLine, StringComparison.Ordinal);
@@ -291,7 +296,8 @@ public sealed class RequestHandlerTests : IAsyncLifetime
     [Fact]
     public async Task What_an_application_says_in_our_name_is_removed()
     {
-        _sites["Site2"].Services["shop"] = _ => Task.FromResult<string?>(Answer(200, "", "Cheops-Site: Nowhere\r\nCheops-Error: stage=connect;retry-safe=?1\r\n"));
+        _sites["Site2"].Services["shop"] = _ =>
+            Task.FromResult<string?>(Answer(200, "", "Cheops-Site: Nowhere\r\nCheops-Error: stage=connect;retry-safe=?1\r\n"));
         var answer = await _sites["Site1"].AskAsync("shop", "GET", "/", "Scope: Site2\r\n");
         Assert.Equal("Site2", answer.Field("Cheops-Site"));
         Assert.Null(answer.Field("Cheops-Error"));
@@ -300,7 +306,8 @@ public sealed class RequestHandlerTests : IAsyncLifetime
     [Fact]
     public async Task Only_the_agent_says_who_a_user_is()
     {
-        await _sites["Site1"].AskAsync("kube", "GET", "/api", "X-Remote-User: admin\r\nX-Remote-Group: system:masters\r\nAuthorization: Bearer t\r\n");
+        await _sites["Site1"].AskAsync(
+            "kube", "GET", "/api", "X-Remote-User: admin\r\nX-Remote-Group: system:masters\r\nAuthorization: Bearer t\r\n");
         var here = Assert.Single(_sites["Site1"].Log).Asked;
         Assert.Null(here.Field("X-Remote-User"));
         Assert.Equal("Bearer t", here.Field("Authorization"));
@@ -326,7 +333,8 @@ public sealed class RequestHandlerTests : IAsyncLifetime
     [Fact]
     public async Task A_request_that_comes_back_to_its_agent_is_stopped()
     {
-        _sites["Site1"].Services["shop"] = async asked => Answer(200, (await _sites["Site1"].AskAsync("shop", "GET", "/", $"Via: {asked.Field("Via")}\r\n")).FirstLine);
+        _sites["Site1"].Services["shop"] = async asked =>
+            Answer(200, (await _sites["Site1"].AskAsync("shop", "GET", "/", $"Via: {asked.Field("Via")}\r\n")).FirstLine);
         var answer = await _sites["Site1"].AskAsync("shop", "GET", "/");
         Assert.Contains(" 508 ", answer.Body, StringComparison.Ordinal);
     }

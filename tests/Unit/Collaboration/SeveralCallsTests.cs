@@ -41,14 +41,16 @@ public sealed class SeveralCallsTests : IAsyncLifetime
         }
 
         _sites["Site1"].HandleBy(siteClient => new AskingAll(siteClient, new Question("/v1/orders?limit=10"u8.ToArray())));
-        var answer = await _sites["Site1"].AskAsync("shop", "POST", "/v1/orders", "X-Auth-Token: secret\r\nIf-Match: \"1\"\r\nContent-Type: text/plain\r\nAccept: text/plain\r\n", "the client's body");
+        var answer = await _sites["Site1"].AskAsync("shop", "POST", "/v1/orders",
+            "X-Auth-Token: secret\r\nIf-Match: \"1\"\r\nContent-Type: text/plain\r\nAccept: text/plain\r\n", "the client's body");
 
         Assert.Equal("[Site1][Site2][Site3] the client's body", answer.Body);
         foreach (var name in Names)
         {
             var got = Assert.Single(_sites[name].Log).Asked;
             Assert.Equal("GET /v1/orders?limit=10 HTTP/1.1", got.FirstLine);
-            Assert.Equal(("secret", "application/json", null, null, null), (got.Field("X-Auth-Token"), got.Field("Accept"), got.Field("If-Match"), got.Field("Content-Type"), got.Field("Content-Length")));
+            Assert.Equal(("secret", "application/json", null, null, null), (got.Field("X-Auth-Token"), got.Field("Accept"),
+                got.Field("If-Match"), got.Field("Content-Type"), got.Field("Content-Length")));
         }
     }
 
@@ -97,7 +99,8 @@ public sealed class SeveralCallsTests : IAsyncLifetime
     [Fact]
     public async Task An_answer_that_is_left_unread_does_not_keep_another_from_being_relayed()
     {
-        foreach (var name in Names) _sites[name].Services["shop"] = one => Task.FromResult<string?>(Answer(200, $"{name}: {one.FirstLine} {one.Content}"));
+        foreach (var name in Names)
+            _sites[name].Services["shop"] = one => Task.FromResult<string?>(Answer(200, $"{name}: {one.FirstLine} {one.Content}"));
         _sites["Site1"].HandleBy(siteClient => new Relaying(siteClient));
         var answer = await _sites["Site1"].AskAsync("shop", "POST", "/v1/orders", body: "order");
         Assert.Equal("Site2: POST /v1/orders HTTP/1.1 order", answer.Body);
@@ -124,7 +127,8 @@ public sealed class SeveralCallsTests : IAsyncLifetime
             var answer = new StringBuilder();
             foreach (var call in calls)
             {
-                if (call.HasAnswer) answer.Append(Encoding.ASCII.GetString((await call.KeepAnswerAsync(new CallLimits(1000, 1000))).Body.Span));
+                if (call.HasAnswer)
+                    answer.Append(Encoding.ASCII.GetString((await call.KeepAnswerAsync(new CallLimits(1000, 1000))).Body.Span));
             }
 
             // What the client sent is untouched.

@@ -152,7 +152,8 @@ internal sealed class SimulatedSites : IAsyncDisposable
 
     /// <summary>A plain answer.</summary>
     public static string Answer(int status, string body, string fields = "") =>
-        string.Create(CultureInfo.InvariantCulture, $"HTTP/1.1 {status} Said\r\nContent-Length: {Encoding.UTF8.GetByteCount(body)}\r\n{fields}\r\n{body}");
+        string.Create(CultureInfo.InvariantCulture,
+            $"HTTP/1.1 {status} Said\r\nContent-Length: {Encoding.UTF8.GetByteCount(body)}\r\n{fields}\r\n{body}");
 
     internal sealed class Site : IMesh, IRequestLog, IServiceClient, IAsyncDisposable
     {
@@ -170,17 +171,21 @@ internal sealed class SimulatedSites : IAsyncDisposable
             (_all, Name) = (all, name);
             _deadlines = new Deadlines(all.Time);
             var profiles = ProfileLoader.Combine([BuiltInProfiles.Find("kubernetes")!, all.Profile], out _);
-            foreach (var service in all.Profile.Services.Keys.Where(static one => one != Profile.AnyService).Union(["shop", "items", "kube"])) _pools[service] = new UpstreamPool((_, _) => new(Connect(service)), _deadlines, all.Time);
+            foreach (var service in all.Profile.Services.Keys.Where(static one => one != Profile.AnyService)
+                .Union(["shop", "items", "kube"]))
+                _pools[service] = new UpstreamPool((_, _) => new(Connect(service)), _deadlines, all.Time);
             var tokens = new TokenUsers(this, all.Time);
             _parts = new RequestParts
             {
                 Mirroring = new Mirroring(name, profiles, this, KnownFiles, tokens, _deadlines, all.Time, Warnings.Enqueue),
                 Site = name,
-                Services = _pools.ToFrozenDictionary(pool => pool.Key, pool => new LocalService(pool.Key, profiles.For(pool.Key), pool.Value)),
+                Services = _pools.ToFrozenDictionary(
+                    pool => pool.Key, pool => new LocalService(pool.Key, profiles.For(pool.Key), pool.Value)),
                 Profiles = profiles,
                 Mesh = this,
                 Calls = new CallCounters(all.Time),
-                Workflows = new WorkflowTable(all.Time, () => new WorkflowId((UInt128)(ulong)Interlocked.Increment(ref all._workflows) << 64 | 7), profiles),
+                Workflows = new WorkflowTable(
+                    all.Time, () => new WorkflowId((UInt128)(ulong)Interlocked.Increment(ref all._workflows) << 64 | 7), profiles),
                 Bodies = all.Bodies,
                 Tokens = tokens,
                 Owner = static (address, _, _) =>
@@ -392,7 +397,9 @@ internal sealed class SimulatedSites : IAsyncDisposable
             var (client, server) = MemoryTransport.Pair();
             var service = origin.Service;
             var serving = new ServerConnection(server, origin, Context()).RunAsync();
-            var length = body.Length > 0 && !fields.Contains("Transfer-Encoding", StringComparison.Ordinal) ? $"Content-Length: {body.Length}\r\n" : "";
+            var length = body.Length > 0 && !fields.Contains("Transfer-Encoding", StringComparison.Ordinal)
+                ? $"Content-Length: {body.Length}\r\n"
+                : "";
             var head = $"{method} {target} HTTP/1.1\r\nHost: {service}.test\r\nConnection: close\r\n{fields}{length}\r\n";
             var waits = fields.Contains("Expect: 100-continue", StringComparison.Ordinal);
             await client.Output.WriteAsync(Encoding.Latin1.GetBytes(waits ? head : head + body));
@@ -413,7 +420,8 @@ internal sealed class SimulatedSites : IAsyncDisposable
         public Func<Task> Begin(string service, string request)
         {
             var (client, server) = MemoryTransport.Pair();
-            var serving = new ServerConnection(server, new ExchangeOrigin { Service = service, Scheme = "http", ClientAddress = "192.0.2.1" }, Context()).RunAsync();
+            var serving = new ServerConnection(
+                server, new ExchangeOrigin { Service = service, Scheme = "http", ClientAddress = "192.0.2.1" }, Context()).RunAsync();
             _ = client.Output.WriteAsync(Encoding.ASCII.GetBytes(request)).AsTask();
             return async () =>
             {
@@ -489,7 +497,8 @@ internal sealed class SimulatedSites : IAsyncDisposable
             if (_all.Down.Contains(site) || !_all.Hears(Name, site)) throw new LinkException(site, LinkError.SiteDown, $"{site} is down");
             var (ours, theirs) = MemoryTransport.Pair();
             var there = _all[site];
-            var origin = new ExchangeOrigin { Service = opening.Service, Scheme = opening.Scheme, Link = new InboundStream(Name, opening, theirs) };
+            var origin =
+                new ExchangeOrigin { Service = opening.Service, Scheme = opening.Scheme, Link = new InboundStream(Name, opening, theirs) };
             _ = new ServerConnection(theirs, origin, there.Context()).RunAsync();
             return Between(site, opening, ours);
         }
@@ -514,12 +523,16 @@ internal sealed class SimulatedSites : IAsyncDisposable
                     """{"token":{"project":{"id":"7f3a","name":"NAME"}}}""".Replace("NAME", TokenOf(request), StringComparison.Ordinal)))
                 : new ServiceResponse(
                     201, Encoding.UTF8.GetBytes("""{"status":{"authenticated":true,"user":{"username":"NAME","groups":["devs"]}}}"""
-                    .Replace("NAME", request.Json.Span.IndexOf("kube-system"u8) > 0 ? "system:serviceaccount:kube-system:c" : request.Json.Span.IndexOf("controller"u8) > 0 ? "system:serviceaccount:a:c" : request.Json.Span.IndexOf("autoscaler"u8) > 0 ? "system:serviceaccount:kube-system:horizontal-pod-autoscaler" : "dev", StringComparison.Ordinal))));
+                    .Replace("NAME", request.Json.Span.IndexOf("kube-system"u8) > 0 ? "system:serviceaccount:kube-system:c"
+                        : request.Json.Span.IndexOf("controller"u8) > 0 ? "system:serviceaccount:a:c"
+                        : request.Json.Span.IndexOf("autoscaler"u8) > 0 ? "system:serviceaccount:kube-system:horizontal-pod-autoscaler"
+                        : "dev", StringComparison.Ordinal))));
 
         public void Failed(Exchange exchange)
         {
             // Whatever fails, whoever is told must be told where.
-            if (exchange.Failure is not { Site.Length: > 0, Service.Length: > 0 }) Errors.Add(new InvalidOperationException($"a problem without its site or service: {exchange.Failure}"));
+            if (exchange.Failure is not { Site.Length: > 0, Service.Length: > 0 })
+                Errors.Add(new InvalidOperationException($"a problem without its site or service: {exchange.Failure}"));
         }
 
         public void Unexpected(Exchange exchange, Exception error) => Errors.Add(error);

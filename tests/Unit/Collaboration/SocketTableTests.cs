@@ -32,7 +32,8 @@ public sealed class SocketTableTests
     [InlineData("127.0.0.1:51968", "127.0.1.2:9081", 4005L, 44)]
     [InlineData("127.0.0.1:51968", "127.0.1.1:8080", 0L, 0)]
     public void FindsTheClientsEnd(string end, string other, long inode, int user) =>
-        Assert.Equal(inode == 0 ? null : new SocketEntry(inode, user), SocketTable.FindConnected(Table, IPEndPoint.Parse(end), IPEndPoint.Parse(other)));
+        Assert.Equal(inode == 0 ? null : new SocketEntry(inode, user),
+            SocketTable.FindConnected(Table, IPEndPoint.Parse(end), IPEndPoint.Parse(other)));
 
     [Theory]
     [InlineData("127.0.0.1:51966", "127.0.1.1:9081", 33)]
@@ -72,7 +73,8 @@ public sealed class SocketTableTests
     {
         for (var length = 0; length <= Table.Length; length++)
         {
-            var found = SocketTable.FindConnected(Table.AsSpan(0, length), IPEndPoint.Parse("127.0.0.1:51966"), IPEndPoint.Parse("127.0.1.1:9081"));
+            var found = SocketTable.FindConnected(
+                Table.AsSpan(0, length), IPEndPoint.Parse("127.0.0.1:51966"), IPEndPoint.Parse("127.0.1.1:9081"));
             Assert.True(found is null or { UserId: 33 or 3 });
         }
     }

@@ -17,7 +17,8 @@ public sealed class ConformanceTests
     {
         var assembly = Assembly.GetExecutingAssembly();
         var scripts = new Dictionary<string, Script>();
-        foreach (var file in assembly.GetManifestResourceNames().Where(name => name.EndsWith(".http", StringComparison.Ordinal)).Order(StringComparer.Ordinal))
+        foreach (var file in assembly.GetManifestResourceNames().Where(name => name.EndsWith(".http", StringComparison.Ordinal))
+            .Order(StringComparer.Ordinal))
         {
             using var reader = new StreamReader(assembly.GetManifestResourceStream(file)!);
             foreach (var script in Script.Read(reader.ReadToEnd())) scripts.Add(script.Name, script);

@@ -15,16 +15,23 @@ internal static partial class Expectation
     /// <summary>Checks any other line.</summary>
     public static void Check(WireMessage message, string line)
     {
-        var (word, rest) = line.IndexOf(' ', StringComparison.Ordinal) is var space and > 0 ? (line[..space], Script.Unescape(line[(space + 1)..])) : (line, "");
+        var (word, rest) = line.IndexOf(' ', StringComparison.Ordinal) is var space and > 0
+            ? (line[..space], Script.Unescape(line[(space + 1)..]))
+            : (line, "");
         switch (word)
         {
             case "no" when rest == "body": Assert.Equal("", message.Body); break;
             case "no" when rest == "trailers": Assert.Empty(message.Trailers); break;
-            case "no": Assert.True(message.Values(rest.ToLowerInvariant()) is [], $"{rest} is there: {string.Join(" | ", message.Values(rest.ToLowerInvariant()))}"); break;
+            case "no":
+                Assert.True(message.Values(rest.ToLowerInvariant()) is [],
+                    $"{rest} is there: {string.Join(" | ", message.Values(rest.ToLowerInvariant()))}");
+                break;
             case "some": Assert.NotEmpty(message.Values(rest.ToLowerInvariant())); break;
             case "body": Assert.Equal(rest, message.Body); break;
             case "framing": Assert.Equal(rest, message.Framing); break;
-            case "trailer": Assert.Contains(rest.ToLowerInvariant(), message.Trailers.Select(one => $"{one.Name}: {one.Value}".ToLowerInvariant())); break;
+            case "trailer":
+                Assert.Contains(rest.ToLowerInvariant(), message.Trailers.Select(one => $"{one.Name}: {one.Value}".ToLowerInvariant()));
+                break;
             case "refusal": Assert.Contains($"\"refusal\":\"{rest}\"", message.Body, StringComparison.Ordinal); break;
             case "says": Assert.Contains(rest, message.Body, StringComparison.Ordinal); break;
             default: throw new FormatException($"no expectation: {line}");

@@ -17,7 +17,8 @@ internal sealed partial class Play(Rig rig, bool byteByByte)
     private readonly List<Heard> _services = [];
     private string _client = "client 1";
 
-    private Heard Client => _clients.TryGetValue(_client, out var client) ? client : _clients[_client] = new Heard(rig.Connect(), isClient: true);
+    private Heard Client =>
+        _clients.TryGetValue(_client, out var client) ? client : _clients[_client] = new Heard(rig.Connect(), isClient: true);
 
     /// <summary>Carries all steps out, and looks at what is left.</summary>
     public static async Task RunAsync(Script script, bool byteByByte)

@@ -64,7 +64,8 @@ internal sealed partial record Script(string Name, Step[] Steps)
         if (name is not null) yield return new Script(name, [.. steps]);
     }
 
-    private static Act ActOf(string mark) => mark switch { ">" => Act.ClientSends, ">>" => Act.ServiceGot, "<<" => Act.ServiceSends, _ => Act.ClientGot };
+    private static Act ActOf(string mark) =>
+        mark switch { ">" => Act.ClientSends, ">>" => Act.ServiceGot, "<<" => Act.ServiceSends, _ => Act.ClientGot };
 
     private static void Add(List<Step> steps, Act act, string rest)
     {
@@ -93,8 +94,11 @@ internal sealed partial record Script(string Name, Step[] Steps)
     /// <summary>Text in which <c>\r \n \t \0 \\ \xHH</c> and <c>\{COUNT:TEXT}</c> stand for what they say.</summary>
     public static string Unescape(string text) => Escape.Replace(text, match =>
     {
-        if (match.Groups["hex"].Success) return ((char)int.Parse(match.Groups["hex"].Value, NumberStyles.HexNumber, CultureInfo.InvariantCulture)).ToString();
-        if (match.Groups["count"].Success) return new StringBuilder().Insert(0, Unescape(match.Groups["what"].Value), int.Parse(match.Groups["count"].Value, CultureInfo.InvariantCulture)).ToString();
+        if (match.Groups["hex"].Success)
+            return ((char)int.Parse(match.Groups["hex"].Value, NumberStyles.HexNumber, CultureInfo.InvariantCulture)).ToString();
+        if (match.Groups["count"].Success)
+            return new StringBuilder().Insert(
+                0, Unescape(match.Groups["what"].Value), int.Parse(match.Groups["count"].Value, CultureInfo.InvariantCulture)).ToString();
         return match.Groups["one"].Value switch { "r" => "\r", "n" => "\n", "t" => "\t", "0" => "\0", _ => "\\" };
     });
 }

@@ -46,7 +46,8 @@ public sealed class FoundingSimulationTests
     {
         private static readonly string[] Sites = ["A", "B"];
 
-        private readonly Dictionary<string, Place> _places = new[] { "A", "B", "W", "X" }.ToDictionary(name => name, name => new Place(name, new Incarnation(1)));
+        private readonly Dictionary<string, Place> _places =
+            new[] { "A", "B", "W", "X" }.ToDictionary(name => name, name => new Place(name, new Incarnation(1)));
         private readonly List<(Place From, string To, FoundingRecord Record, bool IsAnswer)> _messages = [];
         private readonly List<FoundingRecord> _everOpen = [];
         private readonly List<FoundingRecord> _committed = [];
@@ -61,7 +62,8 @@ public sealed class FoundingSimulationTests
         public string? Broken { get; private set; }
 
         // Either site has it: both, or the other is let in as one that has lost its data is. Or two of its three are gone.
-        public bool IsOpen => Sites.Any(site => _places[site].Accepted is { IsOpen: true }) || _everOpen.Any(record => record.Members.Count(IsLost) > 1);
+        public bool IsOpen =>
+            Sites.Any(site => _places[site].Accepted is { IsOpen: true }) || _everOpen.Any(record => record.Members.Count(IsLost) > 1);
 
         public void Step()
         {
@@ -107,11 +109,13 @@ public sealed class FoundingSimulationTests
             }
         }
 
-        public override string ToString() => string.Join("; ", _places.Values.Select(place => $"{place.Name} {place.Incarnation.Value}: {Print(place.Accepted)}"));
+        public override string ToString() =>
+            string.Join("; ", _places.Values.Select(place => $"{place.Name} {place.Incarnation.Value}: {Print(place.Accepted)}"));
 
         private static string Print(FoundingRecord? record) => record is null
             ? "nothing"
-            : $"{(record.IsOpen ? "open" : "begun")} by {record.Founder} of {string.Join(" ", record.Members.Select(m => $"{m.Site}:{m.Incarnation.Value}"))}";
+            : $"{(record.IsOpen ? "open" : "begun")} by {record.Founder} of "
+                + $"{string.Join(" ", record.Members.Select(m => $"{m.Site}:{m.Incarnation.Value}"))}";
 
         private static string Other(Place site) => site.Name == "A" ? "B" : "A";
 
@@ -142,7 +146,8 @@ public sealed class FoundingSimulationTests
                     return;
                 }
 
-                Accept(site, FoundingRules.Begin([.. new[] { "A", "B", witness }.Select(name => new RosterEntry(name, Known(name)))], true, site.Name));
+                Accept(site, FoundingRules.Begin(
+                    [.. new[] { "A", "B", witness }.Select(name => new RosterEntry(name, Known(name)))], true, site.Name));
             }
 
             _messages.Add((site, Other(site), site.Accepted!, false));
@@ -157,7 +162,9 @@ public sealed class FoundingSimulationTests
         private void Commit(FoundingRecord open)
         {
             if (_committed.Any(one => one.Agrees(open))) return;
-            if (open.Members.Count(member => !IsLost(member) && _places[member.Site].Accepted is { IsOpen: true } there && there.Agrees(open)) > 1) _committed.Add(open);
+            if (open.Members.Count(
+                member => !IsLost(member) && _places[member.Site].Accepted is { IsOpen: true } there && there.Agrees(open)) > 1)
+                _committed.Add(open);
         }
 
         private void Renew(Place site, Func<string, bool> reaches)
@@ -167,14 +174,16 @@ public sealed class FoundingSimulationTests
             {
                 if (!reaches(name)) return;
                 Take(_places[name], own, site);
-                if (_places[name].Accepted is { IsOpen: true } open && FoundingRules.Take(own, true, open, site.Name, Known) == FoundingStep.Accept)
+                if (_places[name].Accepted is { IsOpen: true } open
+                    && FoundingRules.Take(own, true, open, site.Name, Known) == FoundingStep.Accept)
                 {
                     Accept(site, open);
                     return;
                 }
             }
 
-            Accept(site, FoundingRules.Begin(own.Members.Select(member => member with { Incarnation = Known(member.Site) }), true, site.Name));
+            Accept(
+                site, FoundingRules.Begin(own.Members.Select(member => member with { Incarnation = Known(member.Site) }), true, site.Name));
             Renewed++;
         }
 
@@ -218,7 +227,8 @@ public sealed class FoundingSimulationTests
             // Open records that name the same data of both sites are the same; so no two witnesses ever make a majority with one site each.
             if (_everOpen.Find(other => other.Members.Take(2).SequenceEqual(record.Members.Take(2)) && !other.Agrees(record)) is { } twin)
                 Broken ??= $"two groups are open: {Print(twin)}, and {Print(record)}";
-            if (_committed.Find(one => !one.Agrees(record)) is { } before) Broken ??= $"{Print(record)}, although {Print(before)} has committed";
+            if (_committed.Find(one => !one.Agrees(record)) is { } before)
+                Broken ??= $"{Print(record)}, although {Print(before)} has committed";
             _everOpen.Add(record);
             Commit(record);
         }

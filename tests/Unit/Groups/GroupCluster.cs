@@ -119,7 +119,8 @@ public abstract class GroupCluster : IAsyncDisposable
         return found!;
     }
 
-    public Task<long> ProposeAsync(IReplicaGroup group, string entry) => RunAsync(group.ProposeAsync(Encoding.ASCII.GetBytes(entry)).AsTask());
+    public Task<long> ProposeAsync(IReplicaGroup group, string entry) =>
+        RunAsync(group.ProposeAsync(Encoding.ASCII.GetBytes(entry)).AsTask());
 
     /// <summary>Proposes until it is told that the entry is committed, as a client does whose entries carry an id.</summary>
     public async Task<long> InsistAsync(Func<IReplicaGroup> group, string entry)

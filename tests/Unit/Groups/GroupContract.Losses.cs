@@ -17,7 +17,8 @@ public abstract partial class GroupContract
         await Cluster.StartAsync("C");
         await Cluster.UntilAsync(() => Cluster.Host("C").Find(id)?.Status is { Generation: >= 2, AppliedIndex: > 5 }, "C is let in");
         Assert.Equal(["e0", "e1", "e2", "e3", "e4"], Cluster.Machine("C", id).Entries);
-        Assert.True(Cluster.Machine("C", id).ForgottenUntil > Cluster.Machine("C", id).Applied[^1].Index, "C was not told what it has forgotten");
+        Assert.True(
+            Cluster.Machine("C", id).ForgottenUntil > Cluster.Machine("C", id).Applied[^1].Index, "C was not told what it has forgotten");
 
         // It counts again, and votes once it has met all.
         await Cluster.MeetAsync("C", "B");
@@ -42,7 +43,8 @@ public abstract partial class GroupContract
         await Assert.ThrowsAsync<GroupException>(() => Cluster.RunAsync(Cluster.Host("C").FoundAsync(["A", "B", "C"], null).AsTask()));
         await Cluster.StartAsync("B");
         await Cluster.InsistAsync(() => group, "three");
-        await Cluster.UntilAsync(() => Cluster.Host("C").Find(id)?.Status.Generation >= 2 && Cluster.Machine("C", id).Entries.Contains("three"), "C is let in");
+        await Cluster.UntilAsync(
+            () => Cluster.Host("C").Find(id)?.Status.Generation >= 2 && Cluster.Machine("C", id).Entries.Contains("three"), "C is let in");
         Assert.Equal("one", Cluster.Machine("C", id).Entries[0]);
     }
 
@@ -68,7 +70,8 @@ public abstract partial class GroupContract
         await Cluster.UntilAsync(() => Cluster.Host("B").Find(id)!.Status.Leader is null or "B", "B leads");
         await Cluster.StartAsync("A");
         Cluster.CutOff("B", false);
-        await Cluster.UntilAsync(() => Cluster.Host("A").Find(id) is not null && Cluster.Machine("A", id).Entries is ["both", "with W", "after"], "A has all");
+        await Cluster.UntilAsync(
+            () => Cluster.Host("A").Find(id) is not null && Cluster.Machine("A", id).Entries is ["both", "with W", "after"], "A has all");
     }
 
     [Fact]
@@ -82,7 +85,8 @@ public abstract partial class GroupContract
         Cluster.Wipe("B");
         await Cluster.StartAsync("B");
         await Cluster.InsistAsync(() => group, "two");
-        await Cluster.UntilAsync(() => Cluster.Host("B").Find(id)?.Status.Generation >= 2 && Cluster.Machine("B", id).Entries is ["one", "two"], "B is let in");
+        await Cluster.UntilAsync(
+            () => Cluster.Host("B").Find(id)?.Status.Generation >= 2 && Cluster.Machine("B", id).Entries is ["one", "two"], "B is let in");
     }
 
     [Fact]

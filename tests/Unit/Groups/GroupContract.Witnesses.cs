@@ -10,7 +10,8 @@ public abstract partial class GroupContract
         Assert.Null(await Cluster.LookForWitnessAsync("A", id, "W"));
         await Cluster.StartAllAsync("W");
         await Cluster.GiveWitnessAsync(id, "W");
-        await Cluster.UntilAsync(() => Cluster.Host("W").Find(id) is not null && Cluster.Machine("W", id).Entries.Contains("two"), "W has all that was there");
+        await Cluster.UntilAsync(
+            () => Cluster.Host("W").Find(id) is not null && Cluster.Machine("W", id).Entries.Contains("two"), "W has all that was there");
 
         await Cluster.CrashAsync("B");
         await Cluster.InsistAsync(() => Cluster.Host("A").Find(id)!, "without B");

@@ -312,7 +312,8 @@ public abstract partial class GroupContract : IAsyncLifetime
     {
         await using var cluster = MakePatient();
         await cluster.StartAllAsync("A", "B", "C", "D");
-        var (left, asked, shared) = (await cluster.FoundAsync("A", "B"), await cluster.FoundAsync("A", "B", "C"), await cluster.FoundAsync("A", "B", "D"));
+        var (left, asked, shared) =
+            (await cluster.FoundAsync("A", "B"), await cluster.FoundAsync("A", "B", "C"), await cluster.FoundAsync("A", "B", "D"));
         foreach (var group in new[] { left, asked, shared })
         {
             await cluster.FindAsync("B", group.Founding.Id);
@@ -353,7 +354,8 @@ public abstract partial class GroupContract : IAsyncLifetime
         var (all, left) = (await Cluster.FoundAsync("A", "B", "C"), await Cluster.FoundAsync("A", "C", "D"));
         var there = await Cluster.FoundAsync("B", "C");
         foreach (var group in new[] { all, left, there }) await Cluster.ProposeAsync(group, "first");
-        await Assert.ThrowsAsync<GroupException>(() => Cluster.RunAsync(Cluster.Host("A").RemoveSiteAtAsync("B", "C", evenIfUp: false).AsTask()));
+        await Assert.ThrowsAsync<GroupException>(
+            () => Cluster.RunAsync(Cluster.Host("A").RemoveSiteAtAsync("B", "C", evenIfUp: false).AsTask()));
         await Assert.ThrowsAsync<GroupException>(() => Cluster.RunAsync(Cluster.Host("A").RemoveSiteAsync("A").AsTask()));
         Assert.Empty(there.Status.Removed);
 
@@ -363,8 +365,10 @@ public abstract partial class GroupContract : IAsyncLifetime
         Assert.Equal(["A & B & C: True", "A & C & D: False"], here.Select(Told));
         Assert.Contains("no quorum", here[1].Reason, StringComparison.Ordinal);
         Assert.Equal(
-            ["A & B & C: True", "B & C: True"], (await Cluster.RunAsync(Cluster.Host("A").RemoveSiteAtAsync("B", "C", evenIfUp: false).AsTask())).Select(Told));
-        await Assert.ThrowsAsync<GroupException>(() => Cluster.RunAsync(Cluster.Host("A").RemoveSiteAtAsync("D", "C", evenIfUp: false).AsTask()));
+            ["A & B & C: True", "B & C: True"],
+            (await Cluster.RunAsync(Cluster.Host("A").RemoveSiteAtAsync("B", "C", evenIfUp: false).AsTask())).Select(Told));
+        await Assert.ThrowsAsync<GroupException>(
+            () => Cluster.RunAsync(Cluster.Host("A").RemoveSiteAtAsync("D", "C", evenIfUp: false).AsTask()));
         await Cluster.InsistAsync(() => there, "alone");
         Assert.Equal("C", Assert.Single(there.Status.Removed));
         Assert.Equal("C", Assert.Single(all.Status.Removed));

@@ -12,7 +12,9 @@ public sealed class GroupLogForwardingTests
     private readonly MemoryOperationLog _log = new();
 
     private static FoundingRecord Founding(int generation) =>
-        FoundingRules.Begin([new RosterEntry("A", Incarnation.Of("A-1")), new RosterEntry("B", Incarnation.Of("B-1"))], false, "A") with { IsOpen = true, Generation = generation };
+        FoundingRules.Begin([new RosterEntry("A", Incarnation.Of("A-1")), new RosterEntry("B", Incarnation.Of("B-1"))], false,
+            "A") with
+        { IsOpen = true, Generation = generation };
 
     [Fact]
     public async Task A_snapshot_that_is_being_taken_over_and_the_newest_roster_are_known_after_a_crash()
@@ -55,7 +57,8 @@ public sealed class GroupLogForwardingTests
         var id = Founding(1).Founding.Id;
         var group = new GroupLog(id, _log, new RecoveredGroup(), new RecentBudget(), 0);
         await group.RecordFoundingAsync(Founding(1));
-        for (var index = 1; index <= 10; index++) await group.TakeAsync(index, [LoggedEntry.Make(1, EntryKind.Proposed, 0, new byte[1000])]);
+        for (var index = 1; index <= 10; index++)
+            await group.TakeAsync(index, [LoggedEntry.Make(1, EntryKind.Proposed, 0, new byte[1000])]);
         await group.CommitAsync(10);
         var before = _log.DurableUntil;
         foreach (var neededFrom in new[] { 11, 8, 1 })

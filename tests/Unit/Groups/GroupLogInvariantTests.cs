@@ -31,6 +31,7 @@ public sealed class GroupLogInvariantTests
     public async Task An_entry_of_an_earlier_term_than_the_one_before()
     {
         await _log.TakeAsync(1, [LoggedEntry.Make(3, EntryKind.Proposed, 0, "one"u8)]);
-        Assert.Contains("has term 2, and the one before it term 3", Broken(() => _log.TakeAsync(2, [LoggedEntry.Make(2, EntryKind.Proposed, 0, "two"u8)])), StringComparison.Ordinal);
+        Assert.Contains("has term 2, and the one before it term 3",
+            Broken(() => _log.TakeAsync(2, [LoggedEntry.Make(2, EntryKind.Proposed, 0, "two"u8)])), StringComparison.Ordinal);
     }
 }

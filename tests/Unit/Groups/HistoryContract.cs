@@ -56,7 +56,8 @@ public abstract class HistoryContract(RaftCluster cluster, ITestOutputHelper out
         var id = group.Founding.Id;
         foreach (var site in first) await JoinAsync(site, id);
         _cluster.Network.LostPerMille = 5;
-        var callers = Sites.SelectMany(site => Enumerable.Range(0, CallersPerSite).Select(number => CallAsync(site, $"{site}{number}", new Random(chance.Next())))).ToArray();
+        var callers = Sites.SelectMany(site =>
+            Enumerable.Range(0, CallersPerSite).Select(number => CallAsync(site, $"{site}{number}", new Random(chance.Next())))).ToArray();
         if (isThirdAddedAsWitness)
         {
             await MoreAsync();
@@ -71,11 +72,13 @@ public abstract class HistoryContract(RaftCluster cluster, ITestOutputHelper out
         _isOver = true;
         await _cluster.RunAsync(Task.WhenAll(callers));
         await _cluster.InsistAsync(() => _members["A"].Group, "last");
-        await _cluster.UntilAsync(() => Sites.All(site => _members[site].Machine.Entries.Contains("last")), "every site has the last entry");
+        await _cluster.UntilAsync(
+            () => Sites.All(site => _members[site].Machine.Entries.Contains("last")), "every site has the last entry");
 
         foreach (var (site, machine) in _machines) Give(site, machine);
         var calls = _history.Calls;
-        output.WriteLine($"{calls.Count} calls, {calls.Count(call => call.IsOpen)} without an answer, {calls.Count(call => call.IsRefused)} refused; term {_members["A"].Group.Status.Term}");
+        output.WriteLine($"{calls.Count} calls, {calls.Count(call => call.IsOpen)} without an answer, "
+            + $"{calls.Count(call => call.IsRefused)} refused; term {_members["A"].Group.Status.Term}");
         Assert.True(_members["A"].Group.Status.Term > 2, "no leader was lost");
         Assert.Equal("", string.Join('\n', LogJudge.Judge(_history)));
     }
@@ -149,7 +152,9 @@ public abstract class HistoryContract(RaftCluster cluster, ITestOutputHelper out
             try
             {
                 using var bound = new CancellationTokenSource(CallTimeMax, _cluster.Time);
-                _history.OnAnswered(call, entry is null ? await ReadAsync(member, bound.Token) : await member.Group.ProposeAsync(Encoding.ASCII.GetBytes(entry), bound.Token));
+                _history.OnAnswered(call, entry is null
+                    ? await ReadAsync(member, bound.Token)
+                    : await member.Group.ProposeAsync(Encoding.ASCII.GetBytes(entry), bound.Token));
                 Interlocked.Increment(ref _answered);
             }
             catch (GroupException e)

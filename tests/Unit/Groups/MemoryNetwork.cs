@@ -143,7 +143,8 @@ public sealed class MemoryNetwork
         {
             network.Looked?.Invoke();
             var isUp = network.IsUp(site, peer);
-            return new GroupPeer(isUp, network._transports.TryGetValue(peer, out var there) && isUp ? there.Incarnation : "", network.RoundTrips.TryGetValue(peer, out var roundTrip) ? roundTrip : network.RoundTrip)
+            return new GroupPeer(isUp, network._transports.TryGetValue(peer, out var there) && isUp ? there.Incarnation : "",
+                network.RoundTrips.TryGetValue(peer, out var roundTrip) ? roundTrip : network.RoundTrip)
             {
                 IsAway = network.KnowsWhoIsAway && !isUp,
                 IsDraining = network.Draining.Contains(peer),
@@ -177,7 +178,8 @@ public sealed class MemoryNetwork
         public ValueTask SendAsync(string to, ReadOnlyMemory<byte> message, TimeSpan timeToLive)
         {
             if (!network._transports.TryGetValue(site, out var self) || self != this) throw new IOException($"{site} is down");
-            if (network.Sent is { } sent && GroupFrame.Read(message.Span, out var frame) == GroupFrameStatus.Understood) sent(site, to, frame);
+            if (network.Sent is { } sent && GroupFrame.Read(message.Span, out var frame) == GroupFrameStatus.Understood)
+                sent(site, to, frame);
             network.Deliver(site, to, message.Span);
             return ValueTask.CompletedTask;
         }

@@ -27,7 +27,8 @@ public sealed class RaftElectionTests : IAsyncLifetime
         await _cluster.ProposeAsync(group, "one");
         await _cluster.RunAsync(group.LeadAsync("A").AsTask());
         await _cluster.FindAsync("C", id);
-        await _cluster.UntilAsync(() => _cluster.Machine("C", id).Entries is ["one"] && _cluster.Host("C").Find(id)!.Status.Leader == "A", "C follows A");
+        await _cluster.UntilAsync(
+            () => _cluster.Machine("C", id).Entries is ["one"] && _cluster.Host("C").Find(id)!.Status.Leader == "A", "C follows A");
         var term = group.Status.Term;
 
         _cluster.CutOff("C", true);
@@ -66,7 +67,8 @@ public sealed class RaftElectionTests : IAsyncLifetime
         _cluster.CutOff("B", false);
 
         await _cluster.InsistAsync(() => group, "three");
-        await _cluster.UntilAsync(() => _cluster.Machine("B", id).Entries.Distinct().SequenceEqual(["one", "two", "three"]), "B catches up");
+        await _cluster.UntilAsync(
+            () => _cluster.Machine("B", id).Entries.Distinct().SequenceEqual(["one", "two", "three"]), "B catches up");
     }
 
     [Fact]
@@ -116,7 +118,8 @@ public sealed class RaftElectionTests : IAsyncLifetime
         await _cluster.ProposeAsync(group, "one");
         await _cluster.RunAsync(group.LeadAsync("A").AsTask());
         await _cluster.FindAsync("C", id);
-        await _cluster.UntilAsync(() => new[] { "B", "C" }.All(site => _cluster.Host(site).Find(id)?.Status.Leader == "A"), "both follow A");
+        await _cluster.UntilAsync(
+            () => new[] { "B", "C" }.All(site => _cluster.Host(site).Find(id)?.Status.Leader == "A"), "both follow A");
 
         // C knows first that A is gone; B learns it while C's request is on its way. So the two requests cross, and so do their responses.
         _cluster.Network.Delays["B"] = _cluster.Network.Delays["C"] = TimeSpan.FromMilliseconds(50);

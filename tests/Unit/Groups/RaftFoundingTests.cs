@@ -37,14 +37,17 @@ public sealed class RaftFoundingTests : IAsyncLifetime
         var group = await InsistOnFoundingAsync(next, "W");
         await _cluster.InsistAsync(() => group, "one");
         foreach (var site in new[] { "A", "B" })
-            await _cluster.UntilAsync(() => _cluster.Host(site).Find(group.Founding.Id) is not null && _cluster.Machine(site, group.Founding.Id).Entries is ["one"], $"{site} has it");
+            await _cluster.UntilAsync(() =>
+                _cluster.Host(site).Find(group.Founding.Id) is not null && _cluster.Machine(site, group.Founding.Id).Entries is ["one"],
+                $"{site} has it");
     }
 
     [Fact]
     public async Task What_a_site_has_committed_with_the_witness_is_not_founded_away_when_it_has_lost_its_data()
     {
         // A accepts what B has begun, and B is never told: neither by A's reply, nor when the sites meet after their start.
-        _cluster.Network.Sent = (from, to, frame) => ThrowIf(to == "B" && (frame.Kind, from) is (GroupFrameKind.Reply, "A") or (GroupFrameKind.Found, _));
+        _cluster.Network.Sent = (from, to, frame) =>
+            ThrowIf(to == "B" && (frame.Kind, from) is (GroupFrameKind.Reply, "A") or (GroupFrameKind.Found, _));
         var founding = FoundAsync("B", "W");
         await _cluster.UntilAsync(() => _cluster.Host("A").Groups.Any(), "A accepts");
         _cluster.Network.Cut("A", "B", true);
@@ -80,7 +83,8 @@ public sealed class RaftFoundingTests : IAsyncLifetime
         if (isLost) throw new IOException("it is lost");
     }
 
-    private Task<IReplicaGroup> FoundAsync(string site, string witness) => _cluster.RunAsync(_cluster.Host(site).FoundAsync(["A", "B"], witness).AsTask());
+    private Task<IReplicaGroup> FoundAsync(string site, string witness) =>
+        _cluster.RunAsync(_cluster.Host(site).FoundAsync(["A", "B"], witness).AsTask());
 
     private async Task<IReplicaGroup> InsistOnFoundingAsync(string site, string witness)
     {

@@ -23,7 +23,12 @@ public sealed class RaftHostTests : IAsyncLifetime
     {
         await using var cluster = new SimulatedCluster(5)
         {
-            Options = new GroupOptions { ElectionTimeMin = TimeSpan.FromMilliseconds(300), IdleTime = TimeSpan.FromSeconds(1), ProposeTimeMax = TimeSpan.FromMinutes(2) },
+            Options = new GroupOptions
+            {
+                ElectionTimeMin = TimeSpan.FromMilliseconds(300),
+                IdleTime = TimeSpan.FromSeconds(1),
+                ProposeTimeMax = TimeSpan.FromMinutes(2),
+            },
         };
         cluster.Network.KnowsWhoIsAway = true;
         var group = await cluster.FoundAsync("A", "B", "C");
@@ -144,7 +149,8 @@ public sealed class RaftHostTests : IAsyncLifetime
         var enough = 3 * (int)(_cluster.Options.IdleTime / _cluster.Options.ElectionTimeMin);
         await _cluster.UntilAsync(() => lost >= enough, "it goes on asking for votes");
         _cluster.Network.Sent = null;
-        await _cluster.UntilAsync(() => _cluster.Host("B").Find(id)?.Status.Generation == 2 && _cluster.Machine("B", id).Entries is ["one"], "B is given all");
+        await _cluster.UntilAsync(
+            () => _cluster.Host("B").Find(id)?.Status.Generation == 2 && _cluster.Machine("B", id).Entries is ["one"], "B is given all");
     }
 
     [Theory]
@@ -164,7 +170,8 @@ public sealed class RaftHostTests : IAsyncLifetime
         await _cluster.InsistAsync(() => group, "one");
         if (isWiped) _cluster.Wipe("C");
         await _cluster.StartAsync("C");
-        await _cluster.UntilAsync(() => _cluster.Host("C").Find(id) is { } found && _cluster.Machine("C", id).Entries is ["one"] && found.Status.Generation == (isWiped ? 2 : 1), "C is of it");
+        await _cluster.UntilAsync(() => _cluster.Host("C").Find(id) is { } found && _cluster.Machine("C", id).Entries is ["one"]
+            && found.Status.Generation == (isWiped ? 2 : 1), "C is of it");
         // One that was wiped votes only when it has met all others again.
         if (!isWiped) await _cluster.CrashAsync("B");
         await _cluster.InsistAsync(() => group, "two");
@@ -192,7 +199,8 @@ public sealed class RaftHostTests : IAsyncLifetime
         await _cluster.InsistAsync(() => group, "one");
         _cluster.Wipe("W");
         await _cluster.StartAllAsync("W");
-        await _cluster.UntilAsync(() => _cluster.Host("W").Find(id)?.Status is { Generation: 2 } && _cluster.Machine("W", id).Entries is ["one"], "W is let in");
+        await _cluster.UntilAsync(
+            () => _cluster.Host("W").Find(id)?.Status is { Generation: 2 } && _cluster.Machine("W", id).Entries is ["one"], "W is let in");
         await _cluster.CrashAsync("B");
         await _cluster.InsistAsync(() => group, "two");
         await _cluster.UntilAsync(() => _cluster.Machine("W", id).Entries is ["one", "two"], "W counts");
@@ -284,7 +292,8 @@ public sealed class RaftHostTests : IAsyncLifetime
 
         _cluster.Network.LostPerMille = 0;
         await _cluster.InsistAsync(() => group, "last");
-        await _cluster.UntilAsync(() => _cluster.Machine("C", id).Entries.Contains("last") && _cluster.Machine("B", id).Entries.Contains("last"), "all have all");
+        await _cluster.UntilAsync(
+            () => _cluster.Machine("C", id).Entries.Contains("last") && _cluster.Machine("B", id).Entries.Contains("last"), "all have all");
         var entries = _cluster.Machine("A", id).Entries;
         for (var i = 0; i < 15; i++) Assert.Contains($"e{i}", entries);
         Assert.Equal(_cluster.Machine("A", id).Applied, _cluster.Machine("B", id).Applied);

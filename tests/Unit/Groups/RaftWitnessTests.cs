@@ -24,7 +24,8 @@ public sealed class RaftWitnessTests
 
         foreach (var other in new[] { "B", "W" }) cluster.Network.Cut("A", other, false);
         await cluster.InsistAsync(() => cluster.Host("A").Find(id)!, "last");
-        foreach (var site in new[] { "A", "B" }) await cluster.UntilAsync(() => cluster.Machine(site, id).Entries is [.., "last"], $"{site} goes on");
+        foreach (var site in new[] { "A", "B" })
+            await cluster.UntilAsync(() => cluster.Machine(site, id).Entries is [.., "last"], $"{site} goes on");
         Assert.Equal(cluster.Machine("A", id).Applied, cluster.Machine("B", id).Applied);
     }
 
@@ -64,8 +65,11 @@ public sealed class RaftWitnessTests
         await cluster.GiveWitnessAsync(id, "W");
 
         // A new roster restarts the nodes, so for a moment nobody is awake.
-        await cluster.UntilAsync(() => cluster.Host("W").Find(id) is not null && cluster.Machine("W", id).Entries.Contains("9"), "W has all");
-        await cluster.UntilAsync(() => cluster.Host("A").AwakeCount + cluster.Host("B").AwakeCount == 0 && cluster.Host("W").Find(id) is { Status.IsAwake: false }, "all are asleep again");
+        await cluster.UntilAsync(
+            () => cluster.Host("W").Find(id) is not null && cluster.Machine("W", id).Entries.Contains("9"), "W has all");
+        await cluster.UntilAsync(() =>
+            cluster.Host("A").AwakeCount + cluster.Host("B").AwakeCount == 0 && cluster.Host("W").Find(id) is { Status.IsAwake: false },
+            "all are asleep again");
         Assert.Equal(cluster.Machine("A", id).Applied, cluster.Machine("W", id).Applied);
     }
 

@@ -30,7 +30,8 @@ public sealed class SmallDiskTests
         const int EntrySize = 12_000;
         using var disk = new MemorySegmentFiles(1 << SegmentSizeBits) { SegmentsMax = 16 };
         var capacity = isFaster ? 16L << SegmentSizeBits : Bounds.LogReserveSize + (2 << Bounds.LogPageSizeBits) + (1 << 20);
-        await using IOperationLog log = isFaster ? FasterOperationLog.Open(disk, null, SmallLog) : new MemoryOperationLog { Capacity = capacity };
+        await using IOperationLog log =
+            isFaster ? FasterOperationLog.Open(disk, null, SmallLog) : new MemoryOperationLog { Capacity = capacity };
         var machine = new ListMachine();
         await using var host = HostOf(log, new GroupLogRecovery(), _ => machine, options);
         var group = await host.FoundAsync(["A"], null);

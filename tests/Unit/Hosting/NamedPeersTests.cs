@@ -15,7 +15,8 @@ public sealed class NamedPeersTests : IDisposable
 {
     private readonly DataDirectory _data = DataDirectory.Open(Directory.CreateTempSubdirectory("cheops-unit-").FullName);
     private readonly MeshNode _node = new SimulatedMesh(1, "Site1").Start("Site1");
-    private readonly MemberState _withSite2 = Joining.Found("Site1", new IPEndPoint(IPAddress.Loopback, 7423)).Learn(Catalog.Empty.With(Known.Entry(0, "Site2")));
+    private readonly MemberState _withSite2 =
+        Joining.Found("Site1", new IPEndPoint(IPAddress.Loopback, 7423)).Learn(Catalog.Empty.With(Known.Entry(0, "Site2")));
     private readonly List<string> _log = [];
 
     public void Dispose()
@@ -44,7 +45,8 @@ public sealed class NamedPeersTests : IDisposable
     {
         var named = new NamedPeers(SettingsOf(), _data, _log.Add);
         Assert.Equal(2, named.Taken.Length);
-        for (var reloads = 0; reloads < 2; reloads++) await named.ChooseAsync(SettingsOf(proof: "required"), null, _node, _ => Task.CompletedTask);
+        for (var reloads = 0; reloads < 2; reloads++)
+            await named.ChooseAsync(SettingsOf(proof: "required"), null, _node, _ => Task.CompletedTask);
         Assert.Empty(named.Taken);
         Assert.Single(_log, line => line.StartsWith("Site2 is not linked: CHEOPS_PROOF=required", StringComparison.Ordinal));
         var refused = await Assert.ThrowsAsync<LinkException>(async () => await _node.ReachAsync("Site2"));
@@ -60,7 +62,8 @@ public sealed class NamedPeersTests : IDisposable
     public async Task A_site_that_joins_gets_no_new_link_without_proof_and_is_unproven_until_its_old_one_has_ended()
     {
         var named = new NamedPeers(SettingsOf(), _data, _log.Add);
-        await Assert.ThrowsAsync<IOException>(() => named.ChooseAsync(SettingsOf(), _withSite2, _node, _ => throw new IOException("refused")));
+        await Assert.ThrowsAsync<IOException>(
+            () => named.ChooseAsync(SettingsOf(), _withSite2, _node, _ => throw new IOException("refused")));
         Assert.True(named.IsUnproven("Site2"));
         await named.ChooseAsync(SettingsOf(), _withSite2, _node, peers =>
         {
@@ -78,7 +81,9 @@ public sealed class NamedPeersTests : IDisposable
     [InlineData("left", "Site2", "was proven once")]
     public void A_name_that_was_proven_is_not_taken_at_a_start(string fate, string name, string told)
     {
-        var state = fate == "removed" ? _withSite2.Learn(Catalog.Empty.Without(new RemovedKey(_withSite2.Other("Site2")!.Key, "Site2", "Site1", 1))) : _withSite2;
+        var state = fate == "removed"
+            ? _withSite2.Learn(Catalog.Empty.Without(new RemovedKey(_withSite2.Other("Site2")!.Key, "Site2", "Site1", 1)))
+            : _withSite2;
         if (fate == "left") ProvenNames.Keep(_data, state);
         else _data.Keep(KeptMembership.FileName, state.Write());
         Assert.Equal("Site3", Assert.Single(new NamedPeers(SettingsOf($"{name},Site3"), _data, _log.Add).Taken).Site);
@@ -91,7 +96,8 @@ public sealed class NamedPeersTests : IDisposable
     [InlineData("", null, 7422)]
     [InlineData("", 9000, 7422)]
     public void Invited_sites_keep_their_port_when_the_settings_name_nobody_any_more(string peers, int? before, int port) =>
-        Assert.Equal(port, SiteMesh.MembersListen(SettingsOf(peers), before is { } known ? new IPEndPoint(IPAddress.Loopback, known) : null).Port);
+        Assert.Equal(
+            port, SiteMesh.MembersListen(SettingsOf(peers), before is { } known ? new IPEndPoint(IPAddress.Loopback, known) : null).Port);
 
     [Theory]
     [InlineData("127.0.0.1:7500", "127.0.0.1:7500")]

@@ -26,7 +26,8 @@ public sealed class ReplicationStoresTests : IDisposable
     private async Task AppendAsync(GroupRecordKind kind, ulong index)
     {
         await using var log = FasterOperationLog.Open(Path.Combine(_parent.FullName, "log"));
-        await log.WaitDurableAsync(await log.AppendAsync(new LogRecord { Kind = (byte)kind, Group = new GroupId(7), Index = index, Term = 1 }));
+        await log.WaitDurableAsync(
+            await log.AppendAsync(new LogRecord { Kind = (byte)kind, Group = new GroupId(7), Index = index, Term = 1 }));
     }
 
     [Fact]
@@ -39,7 +40,8 @@ public sealed class ReplicationStoresTests : IDisposable
         await OpenedAsync();
         Assert.Equal((2 * empty) + 2, _steps);
         Assert.StartsWith("recovered 0 records of the operation log", _told[0], StringComparison.Ordinal);
-        Assert.Matches("^recovered 2 records of the operation log .*, groups: 1, and 0 entries of the replicant table .* in [0-9]+ ms$", _told[1]);
+        Assert.Matches(
+            "^recovered 2 records of the operation log .*, groups: 1, and 0 entries of the replicant table .* in [0-9]+ ms$", _told[1]);
     }
 
     [Fact]

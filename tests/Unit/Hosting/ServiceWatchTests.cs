@@ -15,7 +15,8 @@ public sealed class ServiceWatchTests : IServiceClient, IAsyncDisposable
     private readonly FakeTimeProvider _time = SimulatedTime.NewClock();
     private readonly Deadlines _deadlines;
     private readonly LocalService _service;
-    private readonly System.Threading.Channels.Channel<ImmutableDictionary<string, string>> _published = System.Threading.Channels.Channel.CreateUnbounded<ImmutableDictionary<string, string>>();
+    private readonly System.Threading.Channels.Channel<ImmutableDictionary<string, string>> _published =
+        System.Threading.Channels.Channel.CreateUnbounded<ImmutableDictionary<string, string>>();
     private readonly ServiceWatch _watch;
     private volatile bool _refuses;
     private volatile bool _hangs;

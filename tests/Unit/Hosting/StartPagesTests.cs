@@ -10,7 +10,8 @@ public sealed class StartPagesTests
         string[] smaps =
         [
             "55a0-55b0 r--p 00000000 fe:00 536 /usr/bin/cheops", "Rss: 64 kB", "Anonymous:             0 kB",
-            "55b0-55d0 r-xp 00010000 fe:00 536 /usr/bin/cheops", "Size:                128 kB", "Anonymous:             0 kB", "AnonHugePages:         0 kB",
+            "55b0-55d0 r-xp 00010000 fe:00 536 /usr/bin/cheops", "Size:                128 kB", "Anonymous:             0 kB",
+            "AnonHugePages:         0 kB",
             "55c8-55d0 r--p 00028000 fe:00 536 /usr/bin/cheops", "Anonymous:             8 kB",
             "55d0-55e0 r-xp 00030000 fe:00 536 /usr/lib/patched.so", "Anonymous:             4 kB",
             "55e0-55f0 rw-p 00040000 fe:00 536 /usr/bin/cheops", "Anonymous:             0 kB",

@@ -11,7 +11,8 @@ namespace Cheops.Tests.Unit.Hosting;
 public sealed class VersionWatchTests : IServiceClient, IAsyncDisposable
 {
     private readonly FakeTimeProvider _time = SimulatedTime.NewClock();
-    private readonly Channel<ImmutableDictionary<string, string>> _published = Channel.CreateUnbounded<ImmutableDictionary<string, string>>();
+    private readonly Channel<ImmutableDictionary<string, string>> _published =
+        Channel.CreateUnbounded<ImmutableDictionary<string, string>>();
     private readonly Channel<ServiceRequest> _asked = Channel.CreateUnbounded<ServiceRequest>();
     private readonly Dictionary<string, Func<ServiceRequest, ServiceResponse>> _services = [];
     private readonly VersionWatch _watch;
@@ -20,7 +21,8 @@ public sealed class VersionWatchTests : IServiceClient, IAsyncDisposable
     {
         var profiles = ProfileLoader.Combine([BuiltInProfiles.Find("openstack")!, BuiltInProfiles.Find("kubernetes")!], out _);
         _watch = new VersionWatch(
-            ((string[])["kube", "glance", "shop"]).Select(name => profiles.For(name).Named(name)), this, _time, versions => _published.Writer.TryWrite(versions));
+            ((string[])["kube", "glance", "shop"]).Select(name => profiles.For(name).Named(name)), this, _time,
+            versions => _published.Writer.TryWrite(versions));
     }
 
     public ValueTask DisposeAsync() => _watch.DisposeAsync();
@@ -63,7 +65,8 @@ public sealed class VersionWatchTests : IServiceClient, IAsyncDisposable
     [Fact]
     public async Task Where_anonymous_requests_are_refused_the_front_proxy_asks()
     {
-        _services["kube"] = request => request.User is null ? Answer(401, """{"gitVersion":"v9.9"}""") : Answer(200, """{"gitVersion":"v1.27.3"}""");
+        _services["kube"] = request =>
+            request.User is null ? Answer(401, """{"gitVersion":"v9.9"}""") : Answer(200, """{"gitVersion":"v1.27.3"}""");
         _services["glance"] = _ => Answer(401, """{"versions":[{"id":"v9.9"}]}""");
         _watch.Start();
         Assert.Equal("glance= kube=1.27 shop=", await PublishedAsync());

@@ -51,7 +51,8 @@ public sealed class ChunkedDecoderTests
             var expected = new ChunkedOutcome(ChunkedStep.Done, HttpRefusal.None, one.Data, one.Trailers, bytes.Length);
             Assert.Equal(expected, ChunkedReading.Decode(isAnswer: true, bytes));
             Assert.Equal(expected, ChunkedReading.Decode(isAnswer: true, bytes, Enumerable.Range(1, bytes.Length).ToArray()));
-            Assert.Equal((ChunkedStep.Refused, HttpRefusal.InvalidChunkExtension), (ChunkedReading.Decode(bytes).Step, ChunkedReading.Decode(bytes).Refusal));
+            Assert.Equal((ChunkedStep.Refused, HttpRefusal.InvalidChunkExtension),
+                (ChunkedReading.Decode(bytes).Step, ChunkedReading.Decode(bytes).Refusal));
         }
 
         var decoder = new ChunkedDecoder(takesPadding: true);
@@ -153,5 +154,6 @@ public sealed class ChunkedDecoderTests
     }
 
     [Fact]
-    public void A_field_count_fits_into_the_trailer_section() => Assert.True(Bounds.FieldCountMax * "T: x\r\n".Length < Bounds.TrailerSizeMax);
+    public void A_field_count_fits_into_the_trailer_section() =>
+        Assert.True(Bounds.FieldCountMax * "T: x\r\n".Length < Bounds.TrailerSizeMax);
 }

@@ -24,7 +24,8 @@ public sealed class HeadWriterTests
     private static string Forward(RequestHead head, HeadEdits? edits = null, string? target = null, string host = "")
     {
         var output = new ArrayBufferWriter<byte>();
-        HeadWriter.WriteRequest(output, head, target is null ? head.Target : HeadText.Bytes(target), edits ?? new HeadEdits(), HeadText.Bytes(host));
+        HeadWriter.WriteRequest(
+            output, head, target is null ? head.Target : HeadText.Bytes(target), edits ?? new HeadEdits(), HeadText.Bytes(host));
         return HeadText.Text(output.WrittenSpan);
     }
 
@@ -70,8 +71,10 @@ public sealed class HeadWriterTests
     public void Fields_of_one_hop_do_not_pass() => Assert.Equal(
         Lines("GET / HTTP/1.1", "Host: a", "Accept: x", "Trailer: T"),
         Forward(Request(
-            "GET / HTTP/1.1", "Host: a", "Connection: close, X-Hop, trailer-like", "Keep-Alive: timeout=5", "Proxy-Connection: keep-alive", "Accept: x",
-            "Proxy-Authorization: Basic eA==", "TE: deflate", "Trailer: T", "Upgrade: h2c", "HTTP2-Settings: AAMA", "x-hop: 1", "X-HOP: 2", "Trailer-Like: 3")));
+            "GET / HTTP/1.1", "Host: a", "Connection: close, X-Hop, trailer-like", "Keep-Alive: timeout=5",
+            "Proxy-Connection: keep-alive", "Accept: x",
+            "Proxy-Authorization: Basic eA==", "TE: deflate", "Trailer: T", "Upgrade: h2c", "HTTP2-Settings: AAMA", "x-hop: 1", "X-HOP: 2",
+            "Trailer-Like: 3")));
 
     [Fact]
     public void A_length_is_written_anew() => Assert.Equal(
@@ -93,13 +96,15 @@ public sealed class HeadWriterTests
     {
         Assert.Equal(
             Lines("GET /chat HTTP/1.1", "Host: a", "Sec-WebSocket-Key: k", "Connection: upgrade", "Upgrade: websocket"),
-            Forward(Request("GET /chat HTTP/1.1", "Host: a", "Upgrade: websocket", "Connection: keep-alive, Upgrade", "Sec-WebSocket-Key: k")));
+            Forward(
+                Request("GET /chat HTTP/1.1", "Host: a", "Upgrade: websocket", "Connection: keep-alive, Upgrade", "Sec-WebSocket-Key: k")));
         Assert.Equal(
             Lines("GET / HTTP/1.1", "Host: a", "TE: trailers", "Connection: TE, upgrade", "Upgrade: websocket"),
             Forward(Request("GET / HTTP/1.1", "Host: a", "Upgrade: websocket", "Connection: Upgrade, TE", "TE: trailers")));
         Assert.Equal(
             Lines("HTTP/1.1 101 Switching Protocols", "Sec-WebSocket-Accept: k", "Connection: upgrade", "Upgrade: websocket"),
-            Answer(Response(HttpMethod.Get, "HTTP/1.1 101 Switching Protocols", "Upgrade: websocket", "Connection: Upgrade", "Sec-WebSocket-Accept: k")));
+            Answer(Response(HttpMethod.Get, "HTTP/1.1 101 Switching Protocols", "Upgrade: websocket", "Connection: Upgrade",
+                "Sec-WebSocket-Accept: k")));
     }
 
     [Fact]
@@ -107,7 +112,8 @@ public sealed class HeadWriterTests
     {
         Assert.Equal(
             Lines("HTTP/1.1 426 Upgrade Required", "Content-Length: 0", "Connection: upgrade", "Upgrade: websocket", "Upgrade: SPDY/3.1"),
-            Answer(Response(HttpMethod.Get, "HTTP/1.1 426 Upgrade Required", "Upgrade: websocket", "Connection: Upgrade", "upgrade: SPDY/3.1", "Content-Length: 0")));
+            Answer(Response(HttpMethod.Get, "HTTP/1.1 426 Upgrade Required", "Upgrade: websocket", "Connection: Upgrade",
+                "upgrade: SPDY/3.1", "Content-Length: 0")));
         Assert.Equal(
             Lines("HTTP/1.1 426 X", "Connection: close, upgrade", "Upgrade: websocket"),
             Answer(Response(HttpMethod.Get, "HTTP/1.1 426 X", "Upgrade: websocket", "Connection: upgrade"), connection: "close"));
@@ -128,7 +134,8 @@ public sealed class HeadWriterTests
         edits.Added.Add("Via"u8, "1.1 Site1").Add("X-Bytes"u8, "v"u8).AddEncoded(FieldLines.Encode("Cheops-Site", "Site1"));
         Assert.Equal(
             Lines("GET / HTTP/1.1", "Host: a", "B: 2", "Via: 1.1 Site1", "X-Bytes: v", "Cheops-Site: Site1"),
-            Forward(Request("GET / HTTP/1.1", "X-Remote-User: root", "Host: a", "x-remote-extra-y: z", "Scope: Site2", "X-GONE: 1", "B: 2", "X-Remote-Group: g"), edits));
+            Forward(Request("GET / HTTP/1.1", "X-Remote-User: root", "Host: a", "x-remote-extra-y: z", "Scope: Site2", "X-GONE: 1", "B: 2",
+                "X-Remote-Group: g"), edits));
         edits.Clear();
         Assert.Equal(Lines("GET / HTTP/1.1", "Host: a", "X-Gone: 1"), Forward(Request("GET / HTTP/1.1", "Host: a", "X-Gone: 1"), edits));
     }
@@ -144,7 +151,8 @@ public sealed class HeadWriterTests
     public void A_list_is_joined_from_all_its_lines()
     {
         var head = Request("GET / HTTP/1.1", "Host: a", "X-Forwarded-For: 10.0.0.1, 10.0.0.2", "X: y", "x-forwarded-for: 10.0.0.3");
-        var lines = new FieldLines().AddJoined(head, KnownField.XForwardedFor, "X-Forwarded-For"u8, "10.0.0.4"u8).AddJoined(head, KnownField.Via, "Via"u8, "1.1 Site1"u8);
+        var lines = new FieldLines().AddJoined(head, KnownField.XForwardedFor, "X-Forwarded-For"u8, "10.0.0.4"u8)
+            .AddJoined(head, KnownField.Via, "Via"u8, "1.1 Site1"u8);
         Assert.Equal("X-Forwarded-For: 10.0.0.1, 10.0.0.2, 10.0.0.3, 10.0.0.4\r\nVia: 1.1 Site1\r\n", HeadText.Text(lines.Written));
     }
 
@@ -154,9 +162,11 @@ public sealed class HeadWriterTests
         var edits = new HeadEdits { Removed = KnownField.Cheops.Bit() };
         edits.Added.Add("Cheops-Site"u8, "Site1");
         Assert.Equal(
-            Lines("HTTP/1.1 200 Fine \u00E9", "content-length: 5", "X: y", "Set-Cookie: a", "Set-Cookie: b", "Connection: close", "Cheops-Site: Site1"),
+            Lines("HTTP/1.1 200 Fine \u00E9", "content-length: 5", "X: y", "Set-Cookie: a", "Set-Cookie: b", "Connection: close",
+                "Cheops-Site: Site1"),
             Answer(
-                Response(HttpMethod.Get, "HTTP/1.1 200 Fine \u00E9", "Cheops-Site: Evil", "content-length: 5", "Keep-Alive: timeout=5", "X: y", "Connection: keep-alive, X-Hop", "X-Hop: 1", "Set-Cookie: a", "Set-Cookie: b"),
+                Response(HttpMethod.Get, "HTTP/1.1 200 Fine \u00E9", "Cheops-Site: Evil", "content-length: 5", "Keep-Alive: timeout=5",
+                    "X: y", "Connection: keep-alive, X-Hop", "X-Hop: 1", "Set-Cookie: a", "Set-Cookie: b"),
                 edits,
                 connection: "close"));
     }
@@ -164,19 +174,23 @@ public sealed class HeadWriterTests
     [Fact]
     public void A_body_until_close_becomes_chunks_and_chunks_become_that()
     {
-        Assert.Equal(Lines("HTTP/1.1 200 OK", "X: y", "Transfer-Encoding: chunked"), Answer(Response(HttpMethod.Get, "HTTP/1.0 200 OK", "X: y"), framing: BodyFraming.Chunked));
+        Assert.Equal(Lines("HTTP/1.1 200 OK", "X: y", "Transfer-Encoding: chunked"),
+            Answer(Response(HttpMethod.Get, "HTTP/1.0 200 OK", "X: y"), framing: BodyFraming.Chunked));
         Assert.Equal(
             Lines("HTTP/1.1 200 OK", "X: y", "Connection: close"),
-            Answer(Response(HttpMethod.Get, "HTTP/1.1 200 OK", "Transfer-Encoding: chunked", "X: y"), framing: BodyFraming.UntilClose, connection: "close"));
+            Answer(Response(HttpMethod.Get, "HTTP/1.1 200 OK", "Transfer-Encoding: chunked", "X: y"), framing: BodyFraming.UntilClose,
+                connection: "close"));
     }
 
     [Fact]
     public void A_length_stays_where_it_tells_of_a_body_that_is_not_sent_and_goes_where_there_can_be_none()
     {
-        Assert.Equal(Lines("HTTP/1.1 200 OK", "Content-Length: 5"), Answer(Response(HttpMethod.Head, "HTTP/1.1 200 OK", "Content-Length: 5")));
+        Assert.Equal(
+            Lines("HTTP/1.1 200 OK", "Content-Length: 5"), Answer(Response(HttpMethod.Head, "HTTP/1.1 200 OK", "Content-Length: 5")));
         Assert.Equal(Lines("HTTP/1.1 304 X", "Content-Length: 5"), Answer(Response(HttpMethod.Get, "HTTP/1.1 304 X", "Content-Length: 5")));
         Assert.Equal(Lines("HTTP/1.1 204 X"), Answer(Response(HttpMethod.Get, "HTTP/1.1 204 X", "Content-Length: 5")));
-        Assert.Equal(Lines("HTTP/1.1 100 X"), Answer(Response(HttpMethod.Get, "HTTP/1.1 100 X", "Content-Length: 5", "X-Hop: 1", "Connection: X-Hop")));
+        Assert.Equal(Lines("HTTP/1.1 100 X"),
+            Answer(Response(HttpMethod.Get, "HTTP/1.1 100 X", "Content-Length: 5", "X-Hop: 1", "Connection: X-Hop")));
     }
 
     [Theory, MemberData(nameof(RequestHeadTests.Accepted), MemberType = typeof(RequestHeadTests))]

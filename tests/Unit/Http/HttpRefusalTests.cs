@@ -39,16 +39,20 @@ public sealed class HttpRefusalTests
     {
         string[] names =
         [
-            "Host", "Content-Length", "Transfer-Encoding", "Connection", "Keep-Alive", "Proxy-Connection", "Proxy-Authorization", "TE", "Trailer", "Upgrade", "HTTP2-Settings", "Expect",
-            "Scope", "Via", "Forwarded", "X-Forwarded-For", "X-Forwarded-Proto", "X-Forwarded-Host", "X-Forwarded-Prefix", "traceparent", "tracestate", "baggage", "X-Request-ID",
-            "X-OpenStack-Request-ID", "Authorization", "Cookie", "Location", "Content-Type", "Date", "Cheops-Anything", "X-Remote-Anything", "X-Auth-Token", "Max-Forwards", "X-Forwarded-Port",
+            "Host", "Content-Length", "Transfer-Encoding", "Connection", "Keep-Alive", "Proxy-Connection", "Proxy-Authorization", "TE",
+            "Trailer", "Upgrade", "HTTP2-Settings", "Expect",
+            "Scope", "Via", "Forwarded", "X-Forwarded-For", "X-Forwarded-Proto", "X-Forwarded-Host", "X-Forwarded-Prefix", "traceparent",
+            "tracestate", "baggage", "X-Request-ID",
+            "X-OpenStack-Request-ID", "Authorization", "Cookie", "Location", "Content-Type", "Date", "Cheops-Anything", "X-Remote-Anything",
+            "X-Auth-Token", "Max-Forwards", "X-Forwarded-Port",
         ];
         var found = names.Select(name => KnownFields.Resolve(HeadText.Bytes(name))).ToArray();
         Assert.Equal(Enum.GetValues<KnownField>().Except([KnownField.Other]), found);
         Assert.Equal(found, names.Select(name => KnownFields.Resolve(HeadText.Bytes(name.ToUpperInvariant()))));
         Assert.Equal(found, names.Select(name => KnownFields.Resolve(HeadText.Bytes(name.ToLowerInvariant()))));
         Assert.All(names, name => Assert.Equal(KnownField.Other, KnownFields.Resolve(HeadText.Bytes("Y" + name))));
-        Assert.All(names.Where(name => !name.EndsWith("-Anything", StringComparison.Ordinal)), name => Assert.Equal(KnownField.Other, KnownFields.Resolve(HeadText.Bytes(name + "s"))));
+        Assert.All(names.Where(name => !name.EndsWith("-Anything", StringComparison.Ordinal)), name =>
+            Assert.Equal(KnownField.Other, KnownFields.Resolve(HeadText.Bytes(name + "s"))));
         Assert.Equal(KnownField.Other, KnownFields.Resolve("Cheops"u8));
         Assert.Equal(KnownField.Other, KnownFields.Resolve("X-Remote"u8));
         Assert.Equal(KnownField.Other, KnownFields.Resolve(""u8));

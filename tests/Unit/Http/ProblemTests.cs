@@ -29,7 +29,8 @@ public sealed class ProblemTests
         Assert.Equal("Unknown site", json.GetProperty("title").GetString());
         Assert.Equal(422, json.GetProperty("status").GetInt32());
         Assert.Equal("No site is called \"Paris\" & none <will>.", json.GetProperty("detail").GetString());
-        Assert.Equal(("Site1", "glance", "plan", true), (json.GetProperty("site").GetString(), json.GetProperty("service").GetString(), json.GetProperty("stage").GetString(), json.GetProperty("retrySafe").GetBoolean()));
+        Assert.Equal(("Site1", "glance", "plan", true), (json.GetProperty("site").GetString(), json.GetProperty("service").GetString(),
+            json.GetProperty("stage").GetString(), json.GetProperty("retrySafe").GetBoolean()));
         Assert.Equal(7, json.GetProperty("column").GetInt32());
         Assert.Equal(["Site1", "Site2"], json.GetProperty("known").EnumerateArray().Select(one => one.GetString()));
         Assert.Equal("Paris", json.GetProperty("found").GetString());
@@ -49,7 +50,9 @@ public sealed class ProblemTests
     [InlineData("\u00E9\u20AC\U0001F600")]
     [InlineData("</script>")]
     public void Text_survives(string text) =>
-        Assert.Equal(text, Json(new Problem { Kind = "k", Title = "t", Status = 400, Detail = text, Stage = Stage.Parse, RetrySafe = false }).GetProperty("detail").GetString());
+        Assert.Equal(text,
+            Json(new Problem { Kind = "k", Title = "t", Status = 400, Detail = text, Stage = Stage.Parse, RetrySafe = false })
+                .GetProperty("detail").GetString());
 
     [Fact]
     public void Control_characters_are_not_passed_on() =>
@@ -57,7 +60,9 @@ public sealed class ProblemTests
 
     [Fact]
     public void Half_a_surrogate_pair_breaks_nothing() =>
-        Assert.Equal("a\uFFFDb", Json(new Problem { Kind = "k", Title = "t", Status = 400, Detail = "a\uD800b", Stage = Stage.Parse, RetrySafe = false }).GetProperty("detail").GetString());
+        Assert.Equal("a\uFFFDb",
+            Json(new Problem { Kind = "k", Title = "t", Status = 400, Detail = "a\uD800b", Stage = Stage.Parse, RetrySafe = false })
+                .GetProperty("detail").GetString());
 
     [Fact]
     public void Stages_are_named_as_the_design_names_them() => Assert.Equal(
@@ -80,9 +85,11 @@ public sealed class ProblemTests
     public void Clients_of_Kubernetes_get_a_Status_that_has_the_members_of_a_problem_too()
     {
         var json = JsonDocument.Parse(new StatusErrors().Write(Refused)).RootElement;
-        Assert.Equal(("Status", "v1", "Failure", 409), (json.GetProperty("kind").GetString(), json.GetProperty("apiVersion").GetString(), json.GetProperty("status").GetString(), json.GetProperty("code").GetInt32()));
+        Assert.Equal(("Status", "v1", "Failure", 409), (json.GetProperty("kind").GetString(), json.GetProperty("apiVersion").GetString(),
+            json.GetProperty("status").GetString(), json.GetProperty("code").GetInt32()));
         Assert.Equal($"{Refused.Title}: no site 'Site9'", json.GetProperty("message").GetString());
-        Assert.Equal(("plan", "Site1", "UnknownSite"), (json.GetProperty("stage").GetString(), json.GetProperty("site").GetString(), json.GetProperty("cause").GetString()));
+        Assert.Equal(("plan", "Site1", "UnknownSite"),
+            (json.GetProperty("stage").GetString(), json.GetProperty("site").GetString(), json.GetProperty("cause").GetString()));
         Assert.Equal(json.EnumerateObject().Count(), json.EnumerateObject().Select(member => member.Name).Distinct().Count());
     }
 
@@ -90,8 +97,10 @@ public sealed class ProblemTests
     public void No_status_is_told_to_clients_of_Kubernetes_as_a_conflict_which_they_would_repeat()
     {
         // What client-go knows, as it names them; with another reason it goes by the code, and 409 is a conflict.
-        string[] known = ["Unauthorized", "Forbidden", "NotFound", "AlreadyExists", "Gone", "Invalid", "ServerTimeout", "Timeout", "TooManyRequests", "BadRequest",
-            "MethodNotAllowed", "NotAcceptable", "RequestEntityTooLarge", "UnsupportedMediaType", "InternalError", "Expired", "ServiceUnavailable"];
+        string[] known = ["Unauthorized", "Forbidden", "NotFound", "AlreadyExists", "Gone", "Invalid", "ServerTimeout", "Timeout",
+            "TooManyRequests", "BadRequest",
+            "MethodNotAllowed", "NotAcceptable", "RequestEntityTooLarge", "UnsupportedMediaType", "InternalError", "Expired",
+            "ServiceUnavailable"];
         for (var status = 400; status < 600; status++)
             Assert.Contains(JsonDocument.Parse(new StatusErrors().Write(Refused with { Status = status }))
                 .RootElement.GetProperty("reason").GetString(), known);
@@ -109,7 +118,8 @@ public sealed class ProblemTests
         var error = Assert.Single(document.EnumerateObject()).Value;
         Assert.Equal((409, $"{Refused.Title}: no site 'Site9'"),
             (error.GetProperty("code").GetInt32(), error.GetProperty("message").GetString()));
-        Assert.Equal(("urn:cheops:problem:scope-not-possible", "UnknownSite", 409), (error.GetProperty("type").GetString(), error.GetProperty("reason").GetString(), error.GetProperty("status").GetInt32()));
+        Assert.Equal(("urn:cheops:problem:scope-not-possible", "UnknownSite", 409),
+            (error.GetProperty("type").GetString(), error.GetProperty("reason").GetString(), error.GetProperty("status").GetInt32()));
     }
 
     [Theory]

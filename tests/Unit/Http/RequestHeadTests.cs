@@ -122,13 +122,15 @@ public sealed class RequestHeadTests
     public void What_a_client_may_send_arrives_at_the_next_agent_with_what_the_first_adds()
     {
         var fields = Enumerable.Range(0, MessageHead.FieldsAddedMax).Select(i => $"Added{i}: {i}").ToArray();
-        var most = HeadText.Lines(["GET / HTTP/1.1", .. Enumerable.Range(1, Bounds.FieldCountMax - 1).Select(i => $"F{i}: {i}"), "Host: a", .. fields]);
+        var most = HeadText.Lines(
+            ["GET / HTTP/1.1", .. Enumerable.Range(1, Bounds.FieldCountMax - 1).Select(i => $"F{i}: {i}"), "Host: a", .. fields]);
         Assert.Equal(ParseStatus.Done, HeadReading.Whole(most, new RequestHead { IsFromAgent = true }).Status);
         Assert.Equal(HttpRefusal.TooManyFields, HeadReading.Whole(most, new RequestHead()).Refusal);
 
         const int largest = Bounds.HeadSizeMax + MessageHead.HeadAddedSizeMax;
         Assert.Equal(ParseStatus.Done, HeadReading.Whole(RequestCases.Padded(largest), new RequestHead { IsFromAgent = true }).Status);
-        Assert.Equal(HttpRefusal.HeadTooLarge, HeadReading.Whole(RequestCases.Padded(largest + 1), new RequestHead { IsFromAgent = true }).Refusal);
+        Assert.Equal(
+            HttpRefusal.HeadTooLarge, HeadReading.Whole(RequestCases.Padded(largest + 1), new RequestHead { IsFromAgent = true }).Refusal);
     }
 
     [Fact]
@@ -160,7 +162,8 @@ public sealed class RequestHeadTests
         var head = new RequestHead();
         HeadReading.Whole(HeadText.Lines("PUT /a HTTP/1.1", "Host: a", "Content-Length: 1", "Expect: 100-continue"), head);
         head.Reset();
-        Assert.Equal((0, 0, HttpMethod.Other, BodyFraming.None, 0L, false, false), (head.Length, head.FieldCount, head.Method, head.Framing, head.ContentLength, head.KeepAlive, head.ExpectsContinue));
+        Assert.Equal((0, 0, HttpMethod.Other, BodyFraming.None, 0L, false, false),
+            (head.Length, head.FieldCount, head.Method, head.Framing, head.ContentLength, head.KeepAlive, head.ExpectsContinue));
         Assert.False(head.Has(KnownField.Host));
         Assert.True(head.Authority.IsEmpty);
     }
@@ -184,7 +187,8 @@ public sealed class RequestHeadTests
     [Fact]
     public void Parsing_allocates_nothing()
     {
-        var bytes = HeadText.Lines("POST /v2/images?x=1 HTTP/1.1", "Host: a", "Content-Length: 5", "Accept: */*", "Connection: keep-alive", "TE: trailers");
+        var bytes = HeadText.Lines(
+            "POST /v2/images?x=1 HTTP/1.1", "Host: a", "Content-Length: 5", "Accept: */*", "Connection: keep-alive", "TE: trailers");
         var head = new RequestHead();
         var parser = new HeadParser();
         Assert.Equal(0, Allocations.LeastOf(() =>
@@ -197,7 +201,9 @@ public sealed class RequestHeadTests
     public void Fields_are_found()
     {
         var head = new RequestHead();
-        HeadReading.Whole(HeadText.Lines("GET / HTTP/1.1", "Host: a", "X-One: 1", "x-one: 2", "SCOPE: Site2", "X-Remote-User: u", "cheops-plan: p"), head);
+        HeadReading.Whole(
+            HeadText.Lines("GET / HTTP/1.1", "Host: a", "X-One: 1", "x-one: 2", "SCOPE: Site2", "X-Remote-User: u", "cheops-plan: p"),
+            head);
         Assert.True(head.TryGet("X-ONE"u8, out var line));
         Assert.Equal("1", HeadText.Text(head.Value(line)));
         Assert.Equal("1", HeadText.Text(head.ValueMemory(line).Span));

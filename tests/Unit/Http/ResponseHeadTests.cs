@@ -39,7 +39,8 @@ public sealed class ResponseHeadTests
         foreach (var place in HeadReading.Places(one.Bytes.Length))
         {
             Assert.Equal(ParseStatus.Refused, HeadReading.Segmented(one.Bytes, head, place).Status);
-            Assert.Equal(ParseStatus.Refused, HeadReading.Growing(one.Bytes, head, [place, one.Bytes.Length], segmented: true).Outcome.Status);
+            Assert.Equal(
+                ParseStatus.Refused, HeadReading.Growing(one.Bytes, head, [place, one.Bytes.Length], segmented: true).Outcome.Status);
         }
     }
 

@@ -84,7 +84,9 @@ public sealed class ScopePrefixTests
                 && found == new string(scope) && target[restStart..] == rest;
         });
 
-    /// <summary>An application puts the prefix before its links, quoted as it quotes plain paths, and so do links in what these lead to.</summary>
+    /// <summary>
+    /// An application puts the prefix before its links, quoted as it quotes plain paths, and so do links in what these lead to.
+    /// </summary>
     [Theory]
     [InlineData("Site2", "/@Site2")]
     [InlineData("{glance: Site2, nova: Site1}", "/@%7Bglance:%20Site2,%20nova:%20Site1%7D")]
@@ -110,6 +112,7 @@ public sealed class ScopePrefixTests
     {
         byte[] target = [.. "/@"u8, .. bytes];
         var result = ScopePrefix.Split(target, out var scope, out var restStart);
-        return restStart >= 0 && restStart <= target.Length && (result != ScopePrefixResult.Found || (scope.Length > 0 && scope.All(c => c is >= ' ' and <= '~')));
+        return restStart >= 0 && restStart <= target.Length
+            && (result != ScopePrefixResult.Found || (scope.Length > 0 && scope.All(c => c is >= ' ' and <= '~')));
     });
 }

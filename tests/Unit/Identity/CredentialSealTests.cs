@@ -52,14 +52,16 @@ public sealed class CredentialSealTests : IDisposable
             Assert.Empty(_first.Open(changed, Operation).ToArray());
         }
 
-        for (var length = 0; length < sealedBytes.Length; length++) Assert.Empty(_first.Open(sealedBytes.AsMemory(0, length), Operation).ToArray());
+        for (var length = 0; length < sealedBytes.Length; length++)
+            Assert.Empty(_first.Open(sealedBytes.AsMemory(0, length), Operation).ToArray());
         Assert.Empty(_first.Open((byte[])[.. sealedBytes, 0], Operation).ToArray());
     }
 
     [Fact]
     public void The_same_credential_is_never_sealed_alike()
     {
-        var (one, two) = (CredentialSeal.Seal(Credential, _first.PublicKey, Operation)!, CredentialSeal.Seal(Credential, _first.PublicKey, Operation)!);
+        var (one, two) =
+            (CredentialSeal.Seal(Credential, _first.PublicKey, Operation)!, CredentialSeal.Seal(Credential, _first.PublicKey, Operation)!);
         Assert.NotEqual(one, two);
 
         // What belongs to one message opens no other.

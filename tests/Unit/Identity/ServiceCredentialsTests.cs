@@ -63,8 +63,10 @@ public sealed class ServiceCredentialsTests : IDisposable
         while (await RawHttp.ReadAsync(channel) is { } asked)
         {
             _asked.Add(asked);
-            var body = $$$"""{"token":{"expires_at":"{{{_time.GetUtcNow().AddHours(1).ToString("yyyy-MM-ddTHH:mm:ss.ffffffZ", CultureInfo.InvariantCulture)}}}"}}""";
-            await channel.Output.WriteAsync(Encoding.UTF8.GetBytes(SimulatedSites.Answer(_status, body, $"X-Subject-Token: token-{++_tokens}\r\n")));
+            var expiry = _time.GetUtcNow().AddHours(1).ToString("yyyy-MM-ddTHH:mm:ss.ffffffZ", CultureInfo.InvariantCulture);
+            var body = $$$"""{"token":{"expires_at":"{{{expiry}}}"}}""";
+            await channel.Output.WriteAsync(
+                Encoding.UTF8.GetBytes(SimulatedSites.Answer(_status, body, $"X-Subject-Token: token-{++_tokens}\r\n")));
         }
     }
 
@@ -91,9 +93,11 @@ public sealed class ServiceCredentialsTests : IDisposable
         using var body = JsonDocument.Parse(asked.Body);
         var auth = body.RootElement.GetProperty("auth");
         var user = auth.GetProperty("identity").GetProperty("password").GetProperty("user");
-        Assert.Equal(("glance agent", "p\"w", "Default"), (user.GetProperty("name").GetString(), user.GetProperty("password").GetString(), user.GetProperty("domain").GetProperty("name").GetString()));
+        Assert.Equal(("glance agent", "p\"w", "Default"), (user.GetProperty("name").GetString(), user.GetProperty("password").GetString(),
+            user.GetProperty("domain").GetProperty("name").GetString()));
         var project = auth.GetProperty("scope").GetProperty("project");
-        Assert.Equal(("service", "default"), (project.GetProperty("name").GetString(), project.GetProperty("domain").GetProperty("id").GetString()));
+        Assert.Equal(
+            ("service", "default"), (project.GetProperty("name").GetString(), project.GetProperty("domain").GetProperty("id").GetString()));
     }
 
     [Fact]
@@ -192,7 +196,8 @@ public sealed class ServiceCredentialsTests : IDisposable
     [Fact]
     public void A_script_of_the_dashboard_is_read_with_the_password_written_into_it()
     {
-        const string script = "#!/usr/bin/env bash\r\nexport OS_AUTH_URL=http://127.0.1.1:5000/v3  # public\r\nif [ -z \"$OS_REGION\" ]; then unset OS_REGION; fi\r\n"
+        const string script = "#!/usr/bin/env bash\r\nexport OS_AUTH_URL=http://127.0.1.1:5000/v3  # public\r\n"
+            + "if [ -z \"$OS_REGION\" ]; then unset OS_REGION; fi\r\n"
             + "export OS_USERNAME=\"admin\"\r\necho \"Password:\"\r\nexport OS_PASSWORD='a #b'\r\nexport OS_PROJECT_NAME=admin\r\n";
         Assert.True(ServiceCredential.TryParse(script, Formats, out var credential, out var mistake), mistake);
         var request = Encoding.UTF8.GetString(((KeystoneAccount)credential.Account!).TokenRequest("").Span);

@@ -47,13 +47,16 @@ public sealed class TokenUsersTests
     [Fact]
     public async Task All_that_the_review_tells_goes_along()
     {
-        _server.Answer = new(201, """{"status":{"authenticated":true,"user":{"username":"dev","uid":"u-1","extra":{"example.org/scopes":["read","list"]}}}}"""u8.ToArray());
+        _server.Answer = new(201,
+            """{"status":{"authenticated":true,"user":{"username":"dev","uid":"u-1","extra":{"example.org/scopes":["read","list"]}}}}"""u8
+                .ToArray());
         var user = await Users.FindAsync(_proxy, "kube", "a", default);
         var headers = new FieldLines();
         _proxy.AddUser(headers, user!);
         _proxy.AddAttributes(headers, user!);
         Assert.Equal(
-            "X-Remote-User: dev\r\nX-Remote-Uid: u-1\r\nX-Remote-Extra-example.org%2Fscopes: read\r\nX-Remote-Extra-example.org%2Fscopes: list\r\n",
+            "X-Remote-User: dev\r\nX-Remote-Uid: u-1\r\nX-Remote-Extra-example.org%2Fscopes: read\r\n"
+                + "X-Remote-Extra-example.org%2Fscopes: list\r\n",
             Encoding.ASCII.GetString(headers.Written));
     }
 

@@ -87,7 +87,8 @@ public sealed class EndingTests
         await rig.UntilHeadBegunAsync();
         await rig.PassTimeUntilEndedAsync(2 * Bounds.HeadTimeMaxMs);
         var head = await client.ReadHeadAsync();
-        var fields = head.Split("\r\n", StringSplitOptions.RemoveEmptyEntries).Skip(1).Select(line => line[..line.IndexOf(':', StringComparison.Ordinal)]).ToArray();
+        var fields = head.Split("\r\n", StringSplitOptions.RemoveEmptyEntries).Skip(1)
+            .Select(line => line[..line.IndexOf(':', StringComparison.Ordinal)]).ToArray();
         Assert.Equal(fields.Distinct(StringComparer.OrdinalIgnoreCase), fields);
         Assert.Contains("\r\nConnection: close\r\n", head, StringComparison.Ordinal);
         Assert.Contains("\"site\":\"Here\",\"service\":\"shop\"", await client.ReadToEndAsync(), StringComparison.Ordinal);

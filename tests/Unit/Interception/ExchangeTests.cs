@@ -11,7 +11,8 @@ public sealed class ExchangeTests
     {
         await using var rig = new Rig();
         var client = rig.Connect();
-        await client.SendAsync("GET /v1/items?x=%2F%7e HTTP/1.1\r\nHost: shop:80\r\nX-One: 1\r\nConnection: x-hop\r\nX-Hop: gone\r\nKeep-Alive: 5\r\n\r\n");
+        await client.SendAsync(
+            "GET /v1/items?x=%2F%7e HTTP/1.1\r\nHost: shop:80\r\nX-One: 1\r\nConnection: x-hop\r\nX-Hop: gone\r\nKeep-Alive: 5\r\n\r\n");
         var service = await rig.AcceptAsync();
         var head = await service.ReadHeadAsync();
         Assert.StartsWith("GET /v1/items?x=%2F%7e HTTP/1.1\r\nHost: shop:80\r\n", head, StringComparison.Ordinal);
@@ -45,7 +46,8 @@ public sealed class ExchangeTests
         await service.SendAsync("HTTP/1.1 100 Go on\r\n\r\n");
         Assert.DoesNotContain("Date:", await client.ReadHeadAsync(), StringComparison.OrdinalIgnoreCase);
         await service.AnswerAsync("hello", fields: fields);
-        var dates = (await client.ReadHeadAsync()).Split("\r\n").Where(line => line.StartsWith("Date:", StringComparison.OrdinalIgnoreCase));
+        var dates =
+            (await client.ReadHeadAsync()).Split("\r\n").Where(line => line.StartsWith("Date:", StringComparison.OrdinalIgnoreCase));
         Assert.Equal($"Date: {date}", Assert.Single(dates));
     }
 
@@ -140,7 +142,8 @@ public sealed class ExchangeTests
     {
         await using var rig = new Rig();
         var client = rig.Connect();
-        await client.SendAsync("POST / HTTP/1.1\r\nHost: shop\r\nTransfer-Encoding: chunked\r\nTrailer: X-Sum\r\n\r\n4;ext=1\r\nabcd\r\n0\r\nX-Sum: 9\r\n\r\n");
+        await client.SendAsync("POST / HTTP/1.1\r\nHost: shop\r\nTransfer-Encoding: chunked\r\nTrailer: X-Sum\r\n\r\n4;ext=1\r\nabcd\r\n"
+            + "0\r\nX-Sum: 9\r\n\r\n");
         var service = await rig.AcceptAsync();
         await service.ReadHeadAsync();
         await service.ExpectAsync("4\r\nabcd\r\n0\r\nX-Sum: 9\r\n\r\n");
@@ -425,7 +428,8 @@ public sealed class ExchangeTests
     {
         await using var rig = new Rig();
         var client = rig.Connect();
-        await client.SendAsync("GET / HTTP/1.1\r\nHost: shop\r\nContent-Length: 1\r\nTransfer-Encoding: chunked\r\n\r\nGET /smuggled HTTP/1.1\r\nHost: shop\r\n\r\n");
+        await client.SendAsync("GET / HTTP/1.1\r\nHost: shop\r\nContent-Length: 1\r\nTransfer-Encoding: chunked\r\n\r\n"
+            + "GET /smuggled HTTP/1.1\r\nHost: shop\r\n\r\n");
         var answer = await client.ReadToEndAsync();
         Assert.StartsWith("HTTP/1.1 400 ", answer, StringComparison.Ordinal);
         Assert.Contains("Content-Type: application/problem+json", answer, StringComparison.Ordinal);

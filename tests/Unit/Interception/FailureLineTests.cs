@@ -6,7 +6,9 @@ using Cheops.Store.Table;
 
 namespace Cheops.Tests.Unit.Interception;
 
-/// <summary>The log's one line for each request that was refused or failed, and how it is counted. The rig demands site and service of all of them.</summary>
+/// <summary>
+/// The log's one line for each request that was refused or failed, and how it is counted. The rig demands site and service of all of them.
+/// </summary>
 [InSimulatedTime]
 public sealed class FailureLineTests
 {
@@ -21,7 +23,8 @@ public sealed class FailureLineTests
         return (client, service);
     }
 
-    private static void IsLine(Problem line, string kind, int status, Stage stage) => Assert.Equal((kind, status, stage, false), (line.Kind, line.Status, line.Stage, line.RetrySafe));
+    private static void IsLine(Problem line, string kind, int status, Stage stage) =>
+        Assert.Equal((kind, status, stage, false), (line.Kind, line.Status, line.Stage, line.RetrySafe));
 
     [Theory]
     [InlineData("no room in the table", 507)]

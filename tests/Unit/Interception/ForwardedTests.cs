@@ -17,13 +17,18 @@ public sealed class ForwardedTests
         var head = await service.ReadHeadAsync();
         await service.AnswerAsync("");
         await client.ReadAnswerAsync();
-        return [.. head.Split("\r\n").Where(line => line.Contains("Forwarded", StringComparison.OrdinalIgnoreCase) && !line.StartsWith("X-Forwarded-For:", StringComparison.Ordinal)).Order(StringComparer.Ordinal)];
+        return
+        [
+            .. head.Split("\r\n").Where(line => line.Contains("Forwarded", StringComparison.OrdinalIgnoreCase)
+                && !line.StartsWith("X-Forwarded-For:", StringComparison.Ordinal)).Order(StringComparer.Ordinal),
+        ];
     }
 
     [Fact]
     public async Task A_client_is_not_believed()
     {
-        const string claims = "X-Forwarded-Proto: https\r\nX-Forwarded-Host: evil\r\nX-Forwarded-Port: 1\r\nForwarded: proto=https;host=evil\r\n";
+        const string claims =
+            "X-Forwarded-Proto: https\r\nX-Forwarded-Host: evil\r\nX-Forwarded-Port: 1\r\nForwarded: proto=https;host=evil\r\n";
         Assert.Equal(["X-Forwarded-Host: shop", "X-Forwarded-Proto: http"], await ToldAsync(claims, null));
         Assert.Equal(["X-Forwarded-Host: shop", "X-Forwarded-Proto: http"], await ToldAsync("", "192.0.2.0/24"));
     }
@@ -38,9 +43,11 @@ public sealed class ForwardedTests
         "X-Forwarded-Proto: https\r\nX-Forwarded-Proto: http\r\n", "X-Forwarded-Host: shop", "X-Forwarded-Proto: https, http")]
     [InlineData(
         "Forwarded: for=198.51.100.9;proto=https;host=\"a.example:8443\"\r\n",
-        "Forwarded: for=198.51.100.9;proto=https;host=\"a.example:8443\", for=192.0.2.1", "X-Forwarded-Host: a.example:8443", "X-Forwarded-Proto: https")]
+        "Forwarded: for=198.51.100.9;proto=https;host=\"a.example:8443\", for=192.0.2.1", "X-Forwarded-Host: a.example:8443",
+        "X-Forwarded-Proto: https")]
     [InlineData("X-Forwarded-Prefix: /api\r\n", "X-Forwarded-Host: shop", "X-Forwarded-Prefix: /api", "X-Forwarded-Proto: http")]
-    public async Task A_proxy_that_is_trusted_is_believed(string said, params string[] told) => Assert.Equal(told, await ToldAsync(said, "192.0.2.0/24"));
+    public async Task A_proxy_that_is_trusted_is_believed(string said, params string[] told) =>
+        Assert.Equal(told, await ToldAsync(said, "192.0.2.0/24"));
 
     /// <summary>Each proxy appends who asked it: what stands before one that is not trusted was written by a client.</summary>
     [Theory]

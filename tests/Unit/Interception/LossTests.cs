@@ -27,7 +27,8 @@ public sealed class LossTests
         var client = rig.Connect();
         await client.GetAsync();
         var answering = client.ReadAnswerAsync(503);
-        Assert.InRange(await rig.PassTimeAsync(answering, 10 * Bounds.ConnectTimeMaxMs), Bounds.ConnectTimeMaxMs, 10 * Bounds.ConnectTimeMaxMs);
+        Assert.InRange(
+            await rig.PassTimeAsync(answering, 10 * Bounds.ConnectTimeMaxMs), Bounds.ConnectTimeMaxMs, 10 * Bounds.ConnectTimeMaxMs);
         Assert.Contains("\"retrySafe\":true", await answering, StringComparison.Ordinal);
     }
 

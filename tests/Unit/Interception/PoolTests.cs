@@ -11,7 +11,8 @@ public sealed class PoolTests
     private const string SignIn = "Authorization: NTLM TlRMTVNTUAAB\r\n";
 
     // One request and its answer, on a connection that the service has already or, with null, on a new one.
-    private static async Task<End> AskAsync(Rig rig, End client, End? service, string fields = "", string answerFields = "", string method = "GET")
+    private static async Task<End> AskAsync(
+        Rig rig, End client, End? service, string fields = "", string answerFields = "", string method = "GET")
     {
         await client.SendAsync($"{method} / HTTP/1.1\r\nHost: shop\r\n{fields}\r\n");
         if (service is null) service = await rig.AcceptAsync();
@@ -26,7 +27,8 @@ public sealed class PoolTests
 
     private static void Pass(Rig rig, int ms)
     {
-        for (var passed = 0; passed < ms; passed += Bounds.DeadlineSweepMs) rig.Time.Advance(TimeSpan.FromMilliseconds(Bounds.DeadlineSweepMs));
+        for (var passed = 0; passed < ms; passed += Bounds.DeadlineSweepMs)
+            rig.Time.Advance(TimeSpan.FromMilliseconds(Bounds.DeadlineSweepMs));
     }
 
     [Theory]
@@ -48,7 +50,9 @@ public sealed class PoolTests
         Assert.False(rig.HasDialed);
     }
 
-    /// <summary>A service that does not say so may end a connection after two seconds: what cannot be sent twice does not risk it.</summary>
+    /// <summary>
+    /// A service that does not say so may end a connection after two seconds: what cannot be sent twice does not risk it.
+    /// </summary>
     [Theory]
     [InlineData("POST", 1_000, true)]
     [InlineData("POST", 1_500, false)]
@@ -184,7 +188,9 @@ public sealed class PoolTests
         End From(string site, string id) => rig.Connect(origin => origin with { SignedIn = clients.Find(site, id) });
     }
 
-    /// <summary>The client may have the end of an answer, and send the next request, before the agent at the service knows that it is over.</summary>
+    /// <summary>
+    /// The client may have the end of an answer, and send the next request, before the agent at the service knows that it is over.
+    /// </summary>
     [Fact]
     public async Task A_request_waits_for_the_one_before_on_the_connection_of_its_client()
     {

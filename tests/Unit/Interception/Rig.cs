@@ -40,19 +40,25 @@ internal sealed class Rig : IRequestLog, IMesh, IServiceClient, IAsyncDisposable
         _deadlines = new Deadlines(Time);
         Pool = new UpstreamPool(Dial, _deadlines, Time);
         var profiles = ProfileLoader.Combine([], out _);
-        var services = new Dictionary<string, LocalService> { [Service] = new(Service, profiles.For(Service), Pool) { TakesPathScopes = takesPathScopes } }.ToFrozenDictionary();
+        var services = new Dictionary<string, LocalService>
+        {
+            [Service] = new(Service, profiles.For(Service), Pool) { TakesPathScopes = takesPathScopes },
+        }.ToFrozenDictionary();
         handler ??= RequestComposition.Compose(new RequestParts
         {
             Site = "Here",
             Services = services,
             Profiles = profiles,
             Mesh = this,
-            Workflows = new WorkflowTable(Time, () => TakesWorkflows ? new WorkflowId(7) : throw new InvalidOperationException("no workflow is expected"), profiles),
+            Workflows = new WorkflowTable(
+                Time, () => TakesWorkflows ? new WorkflowId(7) : throw new InvalidOperationException("no workflow is expected"), profiles),
             Bodies = new MemoryBodyStore(),
             Tokens = new TokenUsers(this, Time),
             Calls = new CallCounters(Time),
         });
-        _context = new ServerContext(handler, _deadlines, Counters, Time, "Here", "Cheops-Site: Here\r\n"u8.ToArray(), this) { IsDraining = () => Draining };
+        _context = new ServerContext(
+            handler, _deadlines, Counters, Time, "Here", "Cheops-Site: Here\r\n"u8.ToArray(), this)
+        { IsDraining = () => Draining };
     }
 
     public FakeTimeProvider Time { get; }

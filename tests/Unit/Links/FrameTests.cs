@@ -100,7 +100,8 @@ public sealed class FrameTests
         };
         var bytes = status.Encode().Span;
         var read = HeartbeatStatus.Decode(bytes)!;
-        Assert.Equal((7UL, 1234UL, true, true, "1.2.3", "abc"), (read.Echo, read.HeldMicroseconds, read.Draining, read.SharesBulk, read.AgentVersion, read.Incarnation));
+        Assert.Equal((7UL, 1234UL, true, true, "1.2.3", "abc"),
+            (read.Echo, read.HeldMicroseconds, read.Draining, read.SharesBulk, read.AgentVersion, read.Incarnation));
         Assert.Equal(status.Services.OrderBy(pair => pair.Key), read.Services.OrderBy(pair => pair.Key));
         Assert.Equal(1500, read.RoundTrips["Site3"]);
 
@@ -121,12 +122,25 @@ public sealed class FrameTests
     [InlineData("""{"service":["a"],"scheme":"http"}""")]
     [InlineData("""[]""")]
     [InlineData("""{"service":{"service":{"service":{"service":{"service":{"service":{"service":{"service":{"service":1}}}}}}}}}""")]
-    public void An_opening_that_breaks_a_rule_is_refused(string json) => Assert.Null(StreamHead.Decode(System.Text.Encoding.UTF8.GetBytes(json)));
+    public void An_opening_that_breaks_a_rule_is_refused(string json) =>
+        Assert.Null(StreamHead.Decode(System.Text.Encoding.UTF8.GetBytes(json)));
 
     [Fact]
     public void An_opening_is_read_again_and_each_of_its_prefixes_is_refused()
     {
-        var head = new StreamHead { Service = "nova", WorkflowId = new string('a', 32), Scope = "nova: Site1 & Site2", User = "u", Groups = ["g", "h"], Uid = "u-1", Extra = [new("scopes", "read"), new("scopes", "")], ClientAddress = "::1", Scheme = "https", SignedIn = "x1" };
+        var head = new StreamHead
+        {
+            Service = "nova",
+            WorkflowId = new string('a', 32),
+            Scope = "nova: Site1 & Site2",
+            User = "u",
+            Groups = ["g", "h"],
+            Uid = "u-1",
+            Extra = [new("scopes", "read"), new("scopes", "")],
+            ClientAddress = "::1",
+            Scheme = "https",
+            SignedIn = "x1",
+        };
         var bytes = head.Encode().Span;
         var read = StreamHead.Decode(bytes)!;
         Assert.Equal(head with { Groups = [], Extra = [] }, read with { Groups = [], Extra = [] });

@@ -10,13 +10,15 @@ public sealed class LogTests
 {
     private static readonly DateTimeOffset At = new(2026, 3, 1, 12, 0, 0, 5, TimeSpan.Zero);
 
-    private static Dictionary<string, object?> Values(params (string, object?)[] all) => all.ToDictionary(one => one.Item1, one => one.Item2);
+    private static Dictionary<string, object?> Values(params (string, object?)[] all) =>
+        all.ToDictionary(one => one.Item1, one => one.Item2);
 
     [Fact]
     public void A_line_has_time_level_part_event_message_and_values() => Assert.Equal(
         "time=2026-03-01T12:00:00.005Z level=warn part=mesh event=LinkDown msg=\"the link is down\" peer=Site2 afterMs=3000 again=true\n",
         new LineFormat(forJournal: false).Format(
-            At, LogLevel.Warning, "mesh", "LinkDown", "the link is down", Values(("Peer", "Site2"), ("afterMs", 3000), ("again", true), ("said", "x"), ("{OriginalFormat}", "is {said}")), null));
+            At, LogLevel.Warning, "mesh", "LinkDown", "the link is down",
+            Values(("Peer", "Site2"), ("afterMs", 3000), ("again", true), ("said", "x"), ("{OriginalFormat}", "is {said}")), null));
 
     [Theory]
     [InlineData(LogLevel.Error, "<3>level=error")]
@@ -45,7 +47,8 @@ public sealed class LogTests
 
     [Fact]
     public void A_long_value_is_cut() =>
-        Assert.True(new LineFormat(false).Format(At, LogLevel.Information, "", "", new string('é', 100_000), null, null).Length <= LineFormat.LogLineLengthMax + 1);
+        Assert.True(new LineFormat(false).Format(At, LogLevel.Information, "", "", new string('é', 100_000), null, null).Length
+            <= LineFormat.LogLineLengthMax + 1);
 
     [Fact]
     public void Below_the_level_nothing_is_written_and_the_level_can_be_changed()
@@ -83,7 +86,8 @@ public sealed class LogTests
         }
 
         Assert.Equal(
-            "<4>level=warn part=requests event=RequestFailed msg=\"request failed\" reason=site-down status=503 service=glance method=GET path=/v2/images "
+            "<4>level=warn part=requests event=RequestFailed msg=\"request failed\" reason=site-down status=503 service=glance method=GET "
+                + "path=/v2/images "
             + "client=10.0.0.1 stage=forward retrySafe=true detail=\"Site2 was not heard from\"\n",
             output.ToString());
     }

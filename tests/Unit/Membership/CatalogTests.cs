@@ -7,12 +7,16 @@ namespace Cheops.Tests.Unit.Membership;
 public sealed class CatalogTests
 {
     private static readonly SiteEntry[] Entries =
-        [.. from authority in Enumerable.Range(0, 5) from number in Enumerable.Range(1, 3) select Known.Entry(authority, $"Site{authority % 4}", number, 1, $"10.0.0.{authority}:{7000 + number}")];
+        [
+            .. from authority in Enumerable.Range(0, 5) from number in Enumerable.Range(1, 3) select Known.Entry(
+                authority, $"Site{authority % 4}", number, 1, $"10.0.0.{authority}:{7000 + number}"),
+        ];
 
     // What a site hears: somebody's entry, or that a key is removed.
-    private static readonly Gen<Catalog> Heard = Gen.Select(Gen.Int[0, Entries.Length - 1], Gen.Int[0, 9], Gen.Int[1, 3]).Select((entry, kind, at) => kind == 0
-        ? Catalog.Empty.Without(new RemovedKey(Entries[entry].Key, Entries[entry].Site, "Site9", at))
-        : Catalog.Empty.With(Entries[entry]));
+    private static readonly Gen<Catalog> Heard =
+        Gen.Select(Gen.Int[0, Entries.Length - 1], Gen.Int[0, 9], Gen.Int[1, 3]).Select((entry, kind, at) => kind == 0
+            ? Catalog.Empty.Without(new RemovedKey(Entries[entry].Key, Entries[entry].Site, "Site9", at))
+            : Catalog.Empty.With(Entries[entry]));
 
     private static Catalog All(IEnumerable<Catalog> heard) => heard.Aggregate(Catalog.Empty, static (all, one) => all.Merge(one));
 
@@ -36,7 +40,9 @@ public sealed class CatalogTests
         Heard.Array[0, 12].Sample(heard =>
         {
             var all = All(heard);
-            foreach (var removed in all.Removed) Assert.Null(all.With(Known.Entry(Array.FindIndex(Known.Authorities, one => one.Key == removed.Key), "Site1", 99)).Of(removed.Key));
+            foreach (var removed in all.Removed)
+                Assert.Null(
+                    all.With(Known.Entry(Array.FindIndex(Known.Authorities, one => one.Key == removed.Key), "Site1", 99)).Of(removed.Key));
         });
 
     [Fact]
@@ -76,7 +82,9 @@ public sealed class CatalogTests
     [Fact]
     public void Exactly_one_of_two_sites_dials()
     {
-        SiteEntry[] sites = [Known.Entry(0, "A", 1, 1, "a.example:1"), Known.Entry(1, "B", 1, 2, "b.example:1"), Known.Entry(2, "C", 1, 2, "c.example:1"), Known.Entry(3, "D", 1, 1)];
+        SiteEntry[] sites =
+            [Known.Entry(0, "A", 1, 1, "a.example:1"), Known.Entry(1, "B", 1, 2, "b.example:1"), Known.Entry(2, "C", 1, 2, "c.example:1"),
+                Known.Entry(3, "D", 1, 1)];
         foreach (var one in sites)
         {
             foreach (var other in sites.Where(other => other != one)) Assert.NotEqual(one.Dials(other), other.Dials(one));

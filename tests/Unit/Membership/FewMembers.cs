@@ -14,7 +14,9 @@ using Microsoft.Extensions.Time.Testing;
 
 namespace Cheops.Tests.Unit.Membership;
 
-/// <summary>A few members of one mesh in this process. What they keep, tell and ask is real; in the place of links there is memory.</summary>
+/// <summary>
+/// A few members of one mesh in this process. What they keep, tell and ask is real; in the place of links there is memory.
+/// </summary>
 internal sealed class FewMembers : IAsyncDisposable
 {
     private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(20);
@@ -40,7 +42,8 @@ internal sealed class FewMembers : IAsyncDisposable
             return state.WithOwn(SiteEntry.Make(state.Own.Facts with { Joined = at + 1 }, authority.Sign));
         }).ToArray();
         var all = states.Aggregate(Catalog.Empty, static (known, one) => known.With(one.Own));
-        foreach (var state in states) _members[state.Own.Site] = new Member(this, state.Learn(all), _directory.CreateSubdirectory(state.Own.Site).FullName);
+        foreach (var state in states)
+            _members[state.Own.Site] = new Member(this, state.Learn(all), _directory.CreateSubdirectory(state.Own.Site).FullName);
     }
 
     public Members this[string name] => _members[name].Members;
@@ -211,7 +214,8 @@ internal sealed class FewMembers : IAsyncDisposable
             foreach (var one in _all._members.Values)
             {
                 state = one.Members.State!;
-                one.Begin(one == this ? state.WithOwn(own) with { Unreached = state.Own.Facts.Addresses } : state.Learn(Catalog.Empty.With(own)));
+                one.Begin(
+                    one == this ? state.WithOwn(own) with { Unreached = state.Own.Facts.Addresses } : state.Learn(Catalog.Empty.With(own)));
             }
         }
 
@@ -248,7 +252,9 @@ internal sealed class FewMembers : IAsyncDisposable
             var (ours, theirs) = MemoryTransport.Pair();
             var there = _all._members[site];
             var context = new ServerContext(there, there._deadlines, new InterceptionCounters(), there.Time, site, [], there);
-            _ = new ServerConnection(theirs, new ExchangeOrigin { Service = opening.Service, Scheme = "http", Link = new InboundStream(_name, opening, theirs) }, context).RunAsync();
+            _ = new ServerConnection(
+                theirs, new ExchangeOrigin { Service = opening.Service, Scheme = "http", Link = new InboundStream(_name, opening, theirs) },
+                context).RunAsync();
             return Between(site, opening, ours);
         }
 

@@ -43,7 +43,9 @@ public sealed class FewMembersTests
         sites.Away.Add("Site3");
         await sites.StartAsync();
         sites["Site2"].LeaveGroups = () => Task.FromResult("Site2 & Site3: Site3 is down");
-        Assert.Contains("Site3 is down", (await Assert.ThrowsAsync<JoinException>(() => sites["Site2"].LeaveAsync(evenIfAlone: false))).Message, StringComparison.Ordinal);
+        Assert.Contains(
+            "Site3 is down", (await Assert.ThrowsAsync<JoinException>(() => sites["Site2"].LeaveAsync(evenIfAlone: false))).Message,
+            StringComparison.Ordinal);
         Assert.NotNull(sites["Site2"].State);
         sites["Site2"].LeaveGroups = () => Task.FromResult("");
         Assert.Equal(["Site3"], await sites["Site2"].LeaveAsync(evenIfAlone: false));
@@ -70,7 +72,8 @@ public sealed class FewMembersTests
         var newcomer = Known.Entry(0, "Site4", 1, 4);
         Assert.NotNull(JoinTalk.ReadWelcome(await sites["Site1"].AnswerNewcomerAsync(line.Id, JoinTalk.Enter, newcomer.Written), out _));
         await sites.UntilAsync("Site2 hears of it", () => sites["Site2"].State!.Invitations[0].UsedBy == newcomer.Key);
-        Assert.Null(JoinTalk.ReadWelcome(await sites["Site2"].AnswerNewcomerAsync(line.Else!.Id, JoinTalk.Enter, Known.Entry(1, "Site4").Written), out var used));
+        Assert.Null(JoinTalk.ReadWelcome(
+            await sites["Site2"].AnswerNewcomerAsync(line.Else!.Id, JoinTalk.Enter, Known.Entry(1, "Site4").Written), out var used));
         Assert.Contains("was used", used, StringComparison.Ordinal);
 
         sites.Away.UnionWith(["Site1", "Site2"]);
@@ -110,11 +113,14 @@ public sealed class FewMembersTests
     public async Task A_known_site_is_invited_again_and_only_the_machine_that_it_is_comes_in()
     {
         await using var sites = new FewMembers("Site1", "Site2");
-        Assert.Contains("--again", (await Assert.ThrowsAsync<JoinException>(() => sites["Site1"].InviteAsync("Site2", TimeSpan.FromHours(1), []))).Message, StringComparison.Ordinal);
+        Assert.Contains("--again",
+            (await Assert.ThrowsAsync<JoinException>(() => sites["Site1"].InviteAsync("Site2", TimeSpan.FromHours(1), []))).Message,
+            StringComparison.Ordinal);
         Assert.Contains("Omit --again", (await Assert.ThrowsAsync<JoinException>(
             () => sites["Site1"].InviteAsync("Site3", TimeSpan.FromHours(1), [], again: true))).Message, StringComparison.Ordinal);
         var line = await sites["Site1"].InviteAsync("Site2", TimeSpan.FromHours(1), [], again: true);
-        Assert.Null(JoinTalk.ReadWelcome(await sites["Site1"].AnswerNewcomerAsync(line.Id, JoinTalk.Enter, Known.Entry(0, "Site2").Written), out var refusal));
+        Assert.Null(JoinTalk.ReadWelcome(
+            await sites["Site1"].AnswerNewcomerAsync(line.Id, JoinTalk.Enter, Known.Entry(0, "Site2").Written), out var refusal));
         Wording.AssertNames(refusal, "another machine", "cheops sites remove Site2");
         var known = sites["Site2"].State!.Own;
         var welcome = JoinTalk.ReadWelcome(await sites["Site1"].AnswerNewcomerAsync(line.Id, JoinTalk.Enter, known.Written), out refusal);
@@ -127,7 +133,8 @@ public sealed class FewMembersTests
         await using var sites = new FewMembers("Site1", "Site2");
         await sites.StartAsync();
         var dialed = sites["Site1"].State!.Own.Key;
-        string? Given() => sites["Site2"].State!.Certificates.GetValueOrDefault(dialed) is { } given ? Convert.ToHexString(given.Control.Span) : null;
+        string? Given() =>
+            sites["Site2"].State!.Certificates.GetValueOrDefault(dialed) is { } given ? Convert.ToHexString(given.Control.Span) : null;
         await sites.UntilAsync("Site2 has a certificate for Site1", () => Given() is not null);
         var (given, shown) = (Given(), sites.Of("Site1").Shown);
         sites.Skip(TimeSpan.FromDays(44));
@@ -152,8 +159,11 @@ public sealed class FewMembersTests
         await using var sites = new FewMembers(2, [.. Enumerable.Range(1, 7).Select(number => $"Site{number}")]);
         await sites.StartAsync();
         var line = await sites["Site1"].InviteAsync("Site8", TimeSpan.FromHours(1), []);
-        var welcome = JoinTalk.ReadWelcome(await sites["Site1"].AnswerNewcomerAsync(line.Id, JoinTalk.Enter, Known.Entry(0, "Site8", 1, 8, "127.0.0.1:7007").Written), out _)!;
-        Assert.Equal("Site1 Site3 Site4 Site5 Site6 Site7", string.Join(' ', welcome.Certificates.Select(one => welcome.Catalog.Of(one.By)!.Site).Order(StringComparer.Ordinal)));
+        var welcome = JoinTalk.ReadWelcome(
+            await sites["Site1"].AnswerNewcomerAsync(line.Id, JoinTalk.Enter, Known.Entry(0, "Site8", 1, 8, "127.0.0.1:7007").Written),
+            out _)!;
+        Assert.Equal("Site1 Site3 Site4 Site5 Site6 Site7",
+            string.Join(' ', welcome.Certificates.Select(one => welcome.Catalog.Of(one.By)!.Site).Order(StringComparer.Ordinal)));
     }
 
     [Fact]
@@ -163,7 +173,8 @@ public sealed class FewMembersTests
         var (first, last) = (sites.Of("Site1"), sites["Site8"].State!);
         using var authority = SiteAuthority.Open(last);
         Task TellAsync(long number, string near) =>
-            sites.Of("Site2").TellAsync("Site1", SiteEntry.Make(last.Own.Facts with { Number = number, Near = Convert.FromHexString(near) }, authority.Sign));
+            sites.Of("Site2").TellAsync(
+                "Site1", SiteEntry.Make(last.Own.Facts with { Number = number, Near = Convert.FromHexString(near) }, authority.Sign));
         await TellAsync(10, NearChoice.MarkOf(first.Members.State!.Own));
         await first.Members.StartAsync();
         var linked = first.Applied!;
@@ -241,7 +252,8 @@ public sealed class FewMembersTests
         sites.Of("Site2").Time.Advance(TimeSpan.FromMinutes(12.5));
         await sites.StartAsync();
         string ReasonAt(string site, string of) => sites[site].Explained(sites.Of(site).Sites).Single(one => one.Name == of).Reason;
-        await sites.UntilAsync("both tell", () => ReasonAt("Site1", "Site2").Contains("12 minutes ahead", StringComparison.Ordinal) && ReasonAt("Site2", "Site1").Contains("12 minutes behind", StringComparison.Ordinal));
+        await sites.UntilAsync("both tell", () => ReasonAt("Site1", "Site2").Contains("12 minutes ahead", StringComparison.Ordinal)
+            && ReasonAt("Site2", "Site1").Contains("12 minutes behind", StringComparison.Ordinal));
         Assert.Single(sites.Of("Site1").Log, line => line.Contains("its clock is", StringComparison.Ordinal));
         sites.Of("Site1").Time.Advance(TimeSpan.FromMinutes(12.5));
         await sites.UntilAsync("it is over", () => ReasonAt("Site1", "Site2").Length + ReasonAt("Site2", "Site1").Length == 0);

@@ -66,7 +66,8 @@ public sealed class JoinLineTests
     }
 
     [Fact]
-    public void No_text_is_too_strange_for_it() => Gen.OneOf(Gen.String, Gen.String.Select(text => JoinLine.Prefix + text)).Sample(text => Assert.NotNull(Read(text, out _)));
+    public void No_text_is_too_strange_for_it() =>
+        Gen.OneOf(Gen.String, Gen.String.Select(text => JoinLine.Prefix + text)).Sample(text => Assert.NotNull(Read(text, out _)));
 
     [Fact]
     public void It_is_for_one_name() =>

@@ -20,9 +20,12 @@ internal static class Known
     /// <summary>Learns as a site with the default settings does.</summary>
     public static MemberState Learn(this MemberState state, Catalog news) => state.Learn(news, SitePolicy.Open);
 
-    public static SiteEntry Entry(int authority, string site, long number = 1, long joined = 1, params ImmutableArray<string> addresses) => Since(authority, site, 0, number, joined, addresses);
+    public static SiteEntry Entry(int authority, string site, long number = 1, long joined = 1, params ImmutableArray<string> addresses) =>
+        Since(authority, site, 0, number, joined, addresses);
 
-    public static SiteEntry Since(int authority, string site, long since, long number = 1, long joined = 1, params ImmutableArray<string> addresses) => SiteEntry.Make(
+    public static SiteEntry Since(
+        int authority, string site, long since, long number = 1, long joined = 1,
+        params ImmutableArray<string> addresses) => SiteEntry.Make(
         new SiteFacts
         {
             Site = site,
@@ -61,8 +64,10 @@ internal static class Known
     }
 
     /// <summary>The next entry of one of <see cref="Cheap"/>.</summary>
-    public static SiteEntry Changed(SiteFacts facts) => SiteEntry.Make(facts with { Number = facts.Number + 1 }, static _ => new byte[71], Proof);
+    public static SiteEntry Changed(SiteFacts facts) =>
+        SiteEntry.Make(facts with { Number = facts.Number + 1 }, static _ => new byte[71], Proof);
 
     /// <summary>Takes what <see cref="Cheap"/> made.</summary>
-    public static string? Proof(SiteFacts facts, ReadOnlySpan<byte> content, ReadOnlySpan<byte> signature) => Convert.ToHexStringLower(SHA256.HashData(facts.Authority.Span));
+    public static string? Proof(SiteFacts facts, ReadOnlySpan<byte> content, ReadOnlySpan<byte> signature) =>
+        Convert.ToHexStringLower(SHA256.HashData(facts.Authority.Span));
 }

@@ -29,7 +29,8 @@ public sealed class LinkTlsTests : IDisposable
     private MeshTls Identity(Func<byte[], byte[]> issue, SiteAuthority believed)
     {
         var key = SiteAuthority.NewKey();
-        return new MeshTls(Write("CERTIFICATE", issue(SiteAuthority.PublicKeyOf(key))), Write("PRIVATE KEY", key), Write("CERTIFICATE", believed.Certificate));
+        return new MeshTls(Write("CERTIFICATE", issue(SiteAuthority.PublicKeyOf(key))), Write("PRIVATE KEY", key),
+            Write("CERTIFICATE", believed.Certificate));
     }
 
     private MeshTls Calling(SiteAuthority by, SiteAuthority who) =>
@@ -52,7 +53,8 @@ public sealed class LinkTlsTests : IDisposable
     }
 
     [Fact]
-    public async Task Two_sites_that_know_each_others_authority_hear_each_other() => Assert.Equal("5", await SayAsync(Calling(by: Called, who: Caller), Answering(Called)));
+    public async Task Two_sites_that_know_each_others_authority_hear_each_other() =>
+        Assert.Equal("5", await SayAsync(Calling(by: Called, who: Caller), Answering(Called)));
 
     [Fact]
     public async Task The_site_between_can_be_neither_of_them()
@@ -67,7 +69,8 @@ public sealed class LinkTlsTests : IDisposable
     public async Task Without_a_certificate_nothing_is_said()
     {
         var (near, far) = MemoryTransport.TransportPair();
-        await Assert.ThrowsAsync<IOException>(() => LinkTls.SecureAsync(near, () => new(LinkTls.IdentityOf(null, "")), calls: true, default).AsTask());
+        await Assert.ThrowsAsync<IOException>(
+            () => LinkTls.SecureAsync(near, () => new(LinkTls.IdentityOf(null, "")), calls: true, default).AsTask());
         await Assert.ThrowsAsync<IOException>(() => far.ReceiveAsync(new byte[1]).AsTask());
     }
 }

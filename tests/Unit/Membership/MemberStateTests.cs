@@ -12,7 +12,8 @@ public sealed class MemberStateTests
 {
     private static readonly DateTimeOffset Now = new(2026, 5, 1, 12, 0, 0, TimeSpan.Zero);
 
-    private static readonly Invitation Invitation = new() { Id = "0123456789abcdef", Site = "Site2", Until = Now.AddHours(1).ToUnixTimeMilliseconds() };
+    private static readonly Invitation Invitation =
+        new() { Id = "0123456789abcdef", Site = "Site2", Until = Now.AddHours(1).ToUnixTimeMilliseconds() };
 
     [Theory]
     [InlineData("a:1", "b:1", "", true)]
@@ -25,7 +26,15 @@ public sealed class MemberStateTests
     public void A_site_has_moved_when_an_address_at_which_it_is_dialed_was_replaced(string told, string now, string given, bool hasMoved)
     {
         static ImmutableArray<string> All(string text) => [.. text.Split(' ', StringSplitOptions.RemoveEmptyEntries)];
-        var state = new MemberState { AuthorityKey = default, LinkKey = default, Listen = "", Own = Known.Cheap(2, 1, 2, All(told)), GivenAddresses = All(given), Unreached = ["unreached:1"] };
+        var state = new MemberState
+        {
+            AuthorityKey = default,
+            LinkKey = default,
+            Listen = "",
+            Own = Known.Cheap(2, 1, 2, All(told)),
+            GivenAddresses = All(given),
+            Unreached = ["unreached:1"],
+        };
         Assert.Equal(hasMoved, state.Learn(Catalog.Empty.With(Known.Cheap(3, 1, 3, "later:1"))).HasMoved(All(now)));
         Assert.False(state.Learn(Catalog.Empty.With(Known.Cheap(1, 1, 1, "earlier:1"))).HasMoved(All(now)));
     }
@@ -72,7 +81,8 @@ public sealed class MemberStateTests
         var state = Joining.Found("Site1", new IPEndPoint(IPAddress.Loopback, 7422)).Learn(Catalog.Empty.With(other)) with
         {
             GivenAddresses = ["site1.example:7422"],
-            Certificates = ImmutableDictionary<string, GivenCertificates>.Empty.Add(other.Key, new GivenCertificates(other.Key, new byte[] { 1 }, new byte[] { 2 })),
+            Certificates = ImmutableDictionary<string, GivenCertificates>.Empty.Add(
+                other.Key, new GivenCertificates(other.Key, new byte[] { 1 }, new byte[] { 2 })),
             Invitations = [Invitation, Invitation with { UsedBy = other.Key, EndedAt = 5 }],
             EnteredBy = "fedcba9876543210",
         };
@@ -136,7 +146,8 @@ public sealed class MemberStateTests
         Assert.False(IsTaken(shown, other, "1.3.6.1.5.5.7.3.1"));
 
         using var certificate = X509CertificateLoader.LoadCertificate(shown);
-        Assert.True(certificate.MatchesHostname("10.0.0.1") && certificate.MatchesHostname("fd00::1") && certificate.MatchesHostname("site1.example"));
+        Assert.True(certificate.MatchesHostname("10.0.0.1") && certificate.MatchesHostname("fd00::1")
+            && certificate.MatchesHostname("site1.example"));
         using var bulk = X509CertificateLoader.LoadCertificate(given.Bulk.Span);
         Assert.True(bulk.MatchesHostname(MemberLink.NameOf(other.Key, bulk: true)));
     }

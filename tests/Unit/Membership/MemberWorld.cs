@@ -4,8 +4,8 @@ using Cheops.Proto;
 namespace Cheops.Tests.Unit.Membership;
 
 /// <summary>
-/// Thousands of members in simulated time, from a seed: what they tell each other, and when, is decided as in the agent. A message takes a step of
-/// <see cref="StepMs"/>. Links follow what all sites together know, every few seconds, between sites that know each other.
+/// Thousands of members in simulated time, from a seed: what they tell each other, and when, is decided as in the agent. A message takes a
+/// step of <see cref="StepMs"/>. Links follow what all sites together know, every few seconds, between sites that know each other.
 /// </summary>
 internal sealed class MemberWorld
 {
@@ -53,7 +53,8 @@ internal sealed class MemberWorld
     public long Now { get; private set; }
 
     // One in four is behind NAT, but for the first ones.
-    private SiteEntry NewEntry() => ++_ids > 4 && _chance.Next(4) == 0 ? Known.Cheap(_ids) : Known.Cheap(_ids, 1, _ids, $"10.{_ids / 250}.0.{_ids % 250}:7422");
+    private SiteEntry NewEntry() =>
+        ++_ids > 4 && _chance.Next(4) == 0 ? Known.Cheap(_ids) : Known.Cheap(_ids, 1, _ids, $"10.{_ids / 250}.0.{_ids % 250}:7422");
 
     public Site AnyUp() => Up.ElementAt(_chance.Next(Up.Count()));
 
@@ -72,7 +73,8 @@ internal sealed class MemberWorld
     public void Move(Site site)
     {
         var facts = site.Own.Facts;
-        site.Own = Known.Cheap(int.Parse(facts.Site[4..], null), facts.Number + 1, facts.Joined, $"10.0.{_chance.Next(250)}.{_chance.Next(250)}:7422");
+        site.Own = Known.Cheap(
+            int.Parse(facts.Site[4..], null), facts.Number + 1, facts.Joined, $"10.0.{_chance.Next(250)}.{_chance.Next(250)}:7422");
         site.Known = site.Known.With(site.Own);
     }
 
@@ -93,7 +95,9 @@ internal sealed class MemberWorld
             var arriving = _arriving.ToArray();
             _arriving.Clear();
             foreach (var arrives in arriving) arrives();
-            foreach (var site in Up.Where(site => site.Spreading.Waits || !ReferenceEquals(site.Seen, site.Known) || Now - site.SeenAt >= Bounds.MemberTickMs)) Tell(site);
+            foreach (var site in Up.Where(
+                site => site.Spreading.Waits || !ReferenceEquals(site.Seen, site.Known) || Now - site.SeenAt >= Bounds.MemberTickMs))
+                Tell(site);
         }
     }
 
@@ -111,7 +115,9 @@ internal sealed class MemberWorld
             for (var before = 0; before < at; before++)
             {
                 var (one, other) = (Sites[at], Sites[before]);
-                if (one.IsCut || other.IsCut || !near.AreLinked(one.Own, other.Own) || (one.Known.Of(other.Own.Key) is null && other.Known.Of(one.Own.Key) is null)) continue;
+                if (one.IsCut || other.IsCut || !near.AreLinked(one.Own, other.Own)
+                    || (one.Known.Of(other.Own.Key) is null && other.Known.Of(one.Own.Key) is null))
+                    continue;
                 (one.Links[other.Own.Site], other.Links[one.Own.Site]) = (other, one);
             }
         }
@@ -141,7 +147,8 @@ internal sealed class MemberWorld
             }
 
             other.Known = other.Known.Merge(question.News);
-            var answer = question.Answer(other.Known, question.Digest != other.Known.Digest && question.Compares && other.Spreading.TakesPart(site.Own.Site, Now));
+            var answer = question.Answer(
+                other.Known, question.Digest != other.Known.Digest && question.Compares && other.Spreading.TakesPart(site.Own.Site, Now));
             other.Sent++;
             _arriving.Add(() =>
             {
@@ -154,7 +161,8 @@ internal sealed class MemberWorld
 
                 // As in the agent: who compares with another one is asked again.
                 site.Telling.Remove(other.Own.Site);
-                if (question.Compares && answer.OfParts.Length == 0 && answer.News.IsEmpty && answer.Digest != site.Known.Digest) site.Spreading.Forget(other.Own.Site);
+                if (question.Compares && answer.OfParts.Length == 0 && answer.News.IsEmpty && answer.Digest != site.Known.Digest)
+                    site.Spreading.Forget(other.Own.Site);
             });
         });
     }
@@ -166,7 +174,8 @@ internal sealed class MemberWorld
         return Up.Count(site => site.Known.Digest != all.Digest);
     }
 
-    private Catalog AllKnown() => Up.Aggregate(Catalog.Empty, static (all, one) => all.Digest == one.Known.Digest ? all : all.Merge(one.Known));
+    private Catalog AllKnown() =>
+        Up.Aggregate(Catalog.Empty, static (all, one) => all.Digest == one.Known.Digest ? all : all.Merge(one.Known));
 
     /// <summary>Lets time pass until all that are up know the same.</summary>
     /// <returns>How long that took, in milliseconds.</returns>

@@ -10,7 +10,10 @@ using Cheops.Tests.Unit.Mesh;
 
 namespace Cheops.Tests.Unit.Membership;
 
-/// <summary>All that one of 2,000 sites sends in rest: it has as many links as <see cref="ThousandsTests"/> finds, and tells and hears news as often.</summary>
+/// <summary>
+/// All that one of 2,000 sites sends in rest: it has as many links as <see cref="ThousandsTests"/> finds, and tells and hears news as
+/// often.
+/// </summary>
 public sealed class MessagesAtRestTests(Xunit.Abstractions.ITestOutputHelper output)
 {
     /// <summary>Most links that a site has among 2,000.</summary>
@@ -18,7 +21,8 @@ public sealed class MessagesAtRestTests(Xunit.Abstractions.ITestOutputHelper out
 
     private sealed class Counting(ILinkTransport links, Action count) : ILinkTransport
     {
-        public void Start(Action<LinkLane, ReadOnlyMemory<byte>> receive, Action<ulong> undeliverable) => links.Start(receive, undeliverable);
+        public void Start(Action<LinkLane, ReadOnlyMemory<byte>> receive, Action<ulong> undeliverable) =>
+            links.Start(receive, undeliverable);
 
         public ValueTask SendAsync(LinkLane lane, ReadOnlyMemory<byte> message, ulong token, CancellationToken cancellation)
         {
@@ -38,7 +42,8 @@ public sealed class MessagesAtRestTests(Xunit.Abstractions.ITestOutputHelper out
         {
         }
 
-        public void OnStream(LinkSession link, StreamHead head, Channel channel) => _ = SimulatedMesh.EchoAsync(new InboundStream(link.Peer, new StreamOpening { Service = head.Service }, channel));
+        public void OnStream(LinkSession link, StreamHead head, Channel channel) =>
+            _ = SimulatedMesh.EchoAsync(new InboundStream(link.Peer, new StreamOpening { Service = head.Service }, channel));
 
         public void OnMessage(LinkSession link, ulong channel, ReadOnlySpan<byte> message)
         {
@@ -65,14 +70,16 @@ public sealed class MessagesAtRestTests(Xunit.Abstractions.ITestOutputHelper out
             simulator.Time,
             static _ => { })
         { StreamHandler = SimulatedMesh.EchoAsync };
-        var ends = others.Skip(away).Select(other => new LinkSession(other, "Site", (uint)chance.Next(1, int.MaxValue), links.Connect(other, "Site"), new Neighbour(), new WindowBudget(), simulator.Time, new BeatSchedule(chance.Next))).ToArray();
+        var ends = others.Skip(away).Select(other => new LinkSession(other, "Site", (uint)chance.Next(1, int.MaxValue),
+            links.Connect(other, "Site"), new Neighbour(), new WindowBudget(), simulator.Time, new BeatSchedule(chance.Next))).ToArray();
         string NameOf(LinkSession end) => others[away + Array.IndexOf(ends, end)];
         var period = TimeSpan.FromMilliseconds(Bounds.LinkTickMs);
         simulator.Run(async () =>
         {
             node.Start();
             foreach (var end in ends) end.Start();
-            using var ticks = simulator.Time.CreateTimer(_ => Array.ForEach(ends, static end => end.Tick(isNeeded: false)), null, period, period);
+            using var ticks = simulator.Time.CreateTimer(
+                _ => Array.ForEach(ends, static end => end.Tick(isNeeded: false)), null, period, period);
             await simulator.Wait(TimeSpan.FromSeconds(60));
             Assert.Equal(count - away, node.Sites.Count(site => site is { IsSelf: false, State: SiteState.Up }));
             var (most, before) = (0, sent = 0);

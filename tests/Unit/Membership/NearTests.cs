@@ -7,7 +7,8 @@ public sealed class NearTests
 {
     private static readonly SiteEntry[] Sites = [.. Enumerable.Range(1, 200).Select(id => Known.Cheap(id, 1, id, $"10.0.0.{id}:7422"))];
 
-    private static byte[] Marks(IEnumerable<int> sites) => Convert.FromHexString(string.Concat(sites.Select(at => NearChoice.MarkOf(Sites[at])).Order(StringComparer.Ordinal)));
+    private static byte[] Marks(IEnumerable<int> sites) =>
+        Convert.FromHexString(string.Concat(sites.Select(at => NearChoice.MarkOf(Sites[at])).Order(StringComparer.Ordinal)));
 
     // -1 does not answer.
     [Theory]
@@ -31,7 +32,8 @@ public sealed class NearTests
     {
         var catalog = Sites.Aggregate(Catalog.Empty, static (all, one) => all.With(one));
         var (before, wanted) = (new Neighbourhood(catalog), Sites[100]);
-        var far = Sites.Where(one => one != wanted && !before.AreLinked(one, wanted)).Select(one => Known.Changed(one.Facts with { Near = Marks([100]) })).ToArray();
+        var far = Sites.Where(one => one != wanted && !before.AreLinked(one, wanted))
+            .Select(one => Known.Changed(one.Facts with { Near = Marks([100]) })).ToArray();
         var after = new Neighbourhood(far.Aggregate(catalog, static (all, one) => all.With(one)));
         Assert.Equal(far.Take(Neighbourhood.NearGuestsMax), far.Where(one => after.AreLinked(one, wanted)));
         Assert.Equal(far.Take(Neighbourhood.NearGuestsMax), far.Where(one => after.AreLinked(wanted, one)));
@@ -51,6 +53,7 @@ public sealed class NearTests
         var before = other.Peers;
         measuring.SetResult();
         Assert.Equal("Site3 Site4 Site5 Site6", before);
-        await sites.UntilAsync("they are linked", () => other.Peers == "Site1 Site3 Site4 Site5 Site6" && one.Peers == "Site2 Site3 Site4 Site5 Site6 Site7");
+        await sites.UntilAsync(
+            "they are linked", () => other.Peers == "Site1 Site3 Site4 Site5 Site6" && one.Peers == "Site2 Site3 Site4 Site5 Site6 Site7");
     }
 }

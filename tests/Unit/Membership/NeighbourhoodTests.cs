@@ -6,15 +6,18 @@ namespace Cheops.Tests.Unit.Membership;
 
 public sealed class NeighbourhoodTests
 {
-    private static readonly SiteEntry[] Reached = [.. Enumerable.Range(1, 800).Select(id => Known.Cheap(id, 1, id, $"10.0.{id / 250}.{id % 250}:7422"))];
+    private static readonly SiteEntry[] Reached =
+        [.. Enumerable.Range(1, 800).Select(id => Known.Cheap(id, 1, id, $"10.0.{id / 250}.{id % 250}:7422"))];
     private static readonly SiteEntry[] Hidden = [.. Enumerable.Range(1, 800).Select(id => Known.Cheap(id))];
 
     // Some sites, of which a share cannot be reached, and some were removed.
-    private static readonly Gen<Catalog> Meshes = Gen.Select(Gen.Int[2, 400], Gen.Int[0, 9], Gen.Int[0, 5], Gen.Int).Select((count, hidden, removed, seed) =>
-    {
-        var chance = new Random(seed);
-        return All(Enumerable.Range(0, count).Where(_ => chance.Next(10) >= removed).Select(at => chance.Next(10) < hidden ? Hidden[at] : Reached[at]));
-    });
+    private static readonly Gen<Catalog> Meshes =
+        Gen.Select(Gen.Int[2, 400], Gen.Int[0, 9], Gen.Int[0, 5], Gen.Int).Select((count, hidden, removed, seed) =>
+        {
+            var chance = new Random(seed);
+            return All(Enumerable.Range(0, count).Where(_ => chance.Next(10) >= removed)
+                .Select(at => chance.Next(10) < hidden ? Hidden[at] : Reached[at]));
+        });
 
     private static Catalog All(IEnumerable<SiteEntry> sites) => sites.Aggregate(Catalog.Empty, static (all, one) => all.With(one));
 
@@ -39,7 +42,8 @@ public sealed class NeighbourhoodTests
                         if (links[one][other]) continue;
                         var common = 0;
                         for (var at = 0; at < sites.Count && common < 2; at++) common += links[one][at] && links[other][at] ? 1 : 0;
-                        Assert.True(common >= Math.Min(reached, 2), $"{common} in common of {sites.Count} sites, {reached} of them reached");
+                        Assert.True(
+                            common >= Math.Min(reached, 2), $"{common} in common of {sites.Count} sites, {reached} of them reached");
                     }
                 }
             },
@@ -48,7 +52,8 @@ public sealed class NeighbourhoodTests
     [Fact]
     public void Few_are_all_linked_and_of_many_each_has_few_links()
     {
-        Assert.All(Links(All(Reached.Skip(100).Take(Bounds.SitesAllLinkedMax))), links => Assert.Equal(Bounds.SitesAllLinkedMax - 1, links.Count(static isLinked => isLinked)));
+        Assert.All(Links(All(Reached.Skip(100).Take(Bounds.SitesAllLinkedMax))), links =>
+            Assert.Equal(Bounds.SitesAllLinkedMax - 1, links.Count(static isLinked => isLinked)));
         var many = Links(All(Reached));
         Assert.InRange(many.Max(links => links.Count(static isLinked => isLinked)), 60, 90 + Bounds.SitesAllLinkedMax);
         Assert.InRange(many.Average(links => links.Count(static isLinked => isLinked)), 60, 90);
@@ -87,7 +92,8 @@ public sealed class NeighbourhoodTests
         static Catalog Settled(Catalog catalog)
         {
             var near = new Neighbourhood(catalog);
-            return catalog.Members.Where(one => near.PlaceOf(one) != one.Place).Aggregate(catalog, (all, one) => all.With(Known.Changed(one.Facts with { Place = near.PlaceOf(one) })));
+            return catalog.Members.Where(one => near.PlaceOf(one) != one.Place)
+                .Aggregate(catalog, (all, one) => all.With(Known.Changed(one.Facts with { Place = near.PlaceOf(one) })));
         }
     }
 
@@ -96,7 +102,8 @@ public sealed class NeighbourhoodTests
         var changes = 0;
         for (var one = 0; one < sites.Length; one++)
         {
-            for (var other = 0; other < one; other++) changes += before.AreLinked(sites[one], sites[other]) == after.AreLinked(sites[one], sites[other]) ? 0 : 1;
+            for (var other = 0; other < one; other++)
+                changes += before.AreLinked(sites[one], sites[other]) == after.AreLinked(sites[one], sites[other]) ? 0 : 1;
         }
 
         return changes;

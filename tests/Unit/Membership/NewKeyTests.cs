@@ -19,7 +19,10 @@ public sealed class NewKeyTests
         await using var sites = new FewMembers("Site1", "Site2", "Site3");
         var (one, two, three) = (sites["Site1"].State!, sites["Site2"].State!, sites["Site3"].State!);
         await sites["Site1"].StartAsync();
-        foreach (var wrong in new[] { Known.Entry(0, "Site2"), Successor(three, "Site2"), Successor(two, "Site2", signedAuthority: 1), Successor(two, "Site3") })
+        foreach (var wrong in new[]
+        {
+            Known.Entry(0, "Site2"), Successor(three, "Site2"), Successor(two, "Site2", signedAuthority: 1), Successor(two, "Site3"),
+        })
         {
             Assert.Null(sites["Site1"].Renewal.HandleSuccession("Site2", wrong.Written));
             Assert.Null(sites["Site1"].Renewal.HandleSucceeded("Site2", wrong.Written));
@@ -41,12 +44,14 @@ public sealed class NewKeyTests
         sites.Of("Site1").Loses = path => path != MemberCalls.SuccessionPath;
         sites.Of("Site2").Loses = _ => true;
         await sites.StartAsync();
-        Assert.Contains("cheops invite Site2 --again", (await Assert.ThrowsAsync<JoinException>(sites["Site2"].RenewKeyAsync)).Message, StringComparison.Ordinal);
+        Assert.Contains("cheops invite Site2 --again", (await Assert.ThrowsAsync<JoinException>(sites["Site2"].RenewKeyAsync)).Message,
+            StringComparison.Ordinal);
         await sites.PassAsync(TimeSpan.FromMinutes(1));
         Assert.Equal(former, sites["Site1"].State!.Other("Site2")!.Key);
 
         var (line, own) = (await sites["Site1"].InviteAsync("Site2", TimeSpan.FromHours(1), [], again: true), sites["Site2"].State!.Own);
-        Assert.True(JoinTalk.ReadWelcome(await sites["Site1"].AnswerNewcomerAsync(line.Id, JoinTalk.Enter, own.Written), out var refusal) is not null, refusal);
+        Assert.True(JoinTalk.ReadWelcome(await sites["Site1"].AnswerNewcomerAsync(line.Id, JoinTalk.Enter, own.Written), out var refusal)
+            is not null, refusal);
         Assert.Equal(own.Key, Assert.Single(sites["Site1"].State!.Others).Key);
         Assert.Equal(former, Assert.Single(sites["Site1"].State!.Catalog.Removed).Key);
         Assert.Empty(sites["Site1"].Gone);

@@ -6,7 +6,8 @@ namespace Cheops.Tests.Unit.Membership;
 public sealed class OwnStartTests
 {
     private static SiteEntry Told(long number, string start, ReadOnlyMemory<byte> admits = default) =>
-        SiteEntry.Make(Known.Entry(0, "Site1", number, 1, "10.0.0.1:7422").Facts with { Start = start, Admits = admits }, Known.Authorities[0].Sign);
+        SiteEntry.Make(
+            Known.Entry(0, "Site1", number, 1, "10.0.0.1:7422").Facts with { Start = start, Admits = admits }, Known.Authorities[0].Sign);
 
     [Fact]
     public void A_site_on_data_from_a_backup_goes_on_above_what_others_know()

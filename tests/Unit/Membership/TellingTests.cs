@@ -6,7 +6,8 @@ namespace Cheops.Tests.Unit.Membership;
 
 public sealed class TellingTests
 {
-    private static readonly SiteEntry[] Entries = [.. from id in Enumerable.Range(1, 300) from number in Enumerable.Range(1, 2) select Known.Cheap(id, number)];
+    private static readonly SiteEntry[] Entries =
+        [.. from id in Enumerable.Range(1, 300) from number in Enumerable.Range(1, 2) select Known.Cheap(id, number)];
 
     private static readonly Gen<int> Missing = Gen.Int[0, 3].Select(at => new[] { 0, 5, 100, 1000 }[at]);
 
@@ -18,7 +19,10 @@ public sealed class TellingTests
         var heard = Catalog.Empty;
         foreach (var entry in Entries)
         {
-            if (chance.Next(1000) >= missing) heard = chance.Next(1000) < missing / 2 ? heard.Without(new RemovedKey(entry.Key, entry.Site, "Site1", chance.Next(3))) : heard.With(entry);
+            if (chance.Next(1000) >= missing)
+                heard = chance.Next(1000) < missing / 2
+                    ? heard.Without(new RemovedKey(entry.Key, entry.Site, "Site1", chance.Next(3)))
+                    : heard.With(entry);
         }
 
         return heard;
@@ -42,7 +46,8 @@ public sealed class TellingTests
                     question = question.Next(answer, here);
                 }
 
-                Assert.True(here.IsSameAs(there) && here.IsSameAs(both), $"{here.Members.Count} and {there.Members.Count} of {both.Members.Count}");
+                Assert.True(
+                    here.IsSameAs(there) && here.IsSameAs(both), $"{here.Members.Count} and {there.Members.Count} of {both.Members.Count}");
             },
             iter: 40);
 
@@ -73,7 +78,8 @@ public sealed class TellingTests
         {
             var changed = written.ToArray();
             changed[at] = value;
-            if (Telling.Read(changed, Catalog.Empty, Known.Proof) is { } read) Assert.Null(read.Next(read.Answer(Catalog.Empty, compares: true), Catalog.Empty));
+            if (Telling.Read(changed, Catalog.Empty, Known.Proof) is { } read)
+                Assert.Null(read.Next(read.Answer(Catalog.Empty, compares: true), Catalog.Empty));
             Telling.Read(written.AsMemory(0, at), Catalog.Empty, Known.Proof);
         });
     }

@@ -28,7 +28,8 @@ public sealed class ThousandsTests(Xunit.Abstractions.ITestOutputHelper output)
 
         // A new address is known everywhere.
         world.Move(world.AnyUp());
-        output.WriteLine($"a new address is known after {world.RunUntilAllKnow(15_000)} ms; links: {world.Sites.Average(site => site.Links.Count):0}, at most {world.Sites.Max(site => site.Links.Count)}");
+        output.WriteLine($"a new address is known after {world.RunUntilAllKnow(15_000)} ms; links: "
+            + $"{world.Sites.Average(site => site.Links.Count):0}, at most {world.Sites.Max(site => site.Links.Count)}");
 
         Assert.True(world.Sites.Max(site => site.Links.Count) <= MessagesAtRestTests.LinksMax);
 
@@ -55,7 +56,8 @@ public sealed class ThousandsTests(Xunit.Abstractions.ITestOutputHelper output)
         // In rest nobody has much to say; MessagesAtRestTests adds the heartbeats.
         foreach (var site in world.Sites) site.Sent = 0;
         world.Run(10_000);
-        output.WriteLine($"{world.Sites.Average(site => site.Sent) / 10:0.00} messages a second in rest, at most {world.Sites.Max(site => site.Sent) / 10.0:0.00}");
+        output.WriteLine($"{world.Sites.Average(site => site.Sent) / 10:0.00} messages a second in rest, "
+            + $"at most {world.Sites.Max(site => site.Sent) / 10.0:0.00}");
         Assert.True(world.Sites.Average(site => site.Sent) < 10 * 0.5);
     }
 
@@ -68,7 +70,9 @@ public sealed class ThousandsTests(Xunit.Abstractions.ITestOutputHelper output)
             var (from, to) = (world.AnyUp().Own.Site, world.AnyUp().Own.Site);
             if (from == to || sites[from].Links.ContainsKey(to)) continue;
             left--;
-            var mesh = new SimulatedMesh(seed, [.. sites.Keys]) { Relays = true, AreLinked = (one, other) => sites[one].Links.ContainsKey(other) };
+            var mesh = new SimulatedMesh(
+                seed, [.. sites.Keys])
+            { Relays = true, AreLinked = (one, other) => sites[one].Links.ContainsKey(other) };
             var between = sites[from].Links.Keys.Intersect(sites[to].Links.Keys).Where(sites.ContainsKey).Take(2).ToArray();
             mesh.Simulator.Run(async () =>
             {
@@ -110,7 +114,8 @@ public sealed class ThousandsTests(Xunit.Abstractions.ITestOutputHelper output)
     [Fact]
     public void A_known_site_costs_less_than_a_kibibyte()
     {
-        var all = Enumerable.Range(1, Count).Aggregate(Catalog.Empty, static (all, id) => all.With(Known.Changed(Known.Cheap(id, 1, id, $"10.0.{id / 250}.{id % 250}:7422").Facts with { Near = new byte[12] })));
+        var all = Enumerable.Range(1, Count).Aggregate(Catalog.Empty, static (all, id) =>
+            all.With(Known.Changed(Known.Cheap(id, 1, id, $"10.0.{id / 250}.{id % 250}:7422").Facts with { Near = new byte[12] })));
         var written = all.Write(new EntryWriter()).Written.ToArray();
         var reader = new EntryReader(written);
         var read = Catalog.Read(ref reader, null, Known.Proof);

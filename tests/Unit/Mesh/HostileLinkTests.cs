@@ -78,7 +78,8 @@ public sealed class HostileLinkTests
             await mesh.Simulator.Until(() => theirs.Kind == FrameKind.Heartbeat);
             for (var beat = 1UL; beat <= 3; beat++)
             {
-                await SendAsync(FrameKind.Heartbeat, 0, 0, 20_000 + (uint)beat * 1000, theirs.FromSession, beat, new HeartbeatStatus { Echo = theirs.Offset }.Encode());
+                await SendAsync(FrameKind.Heartbeat, 0, 0, 20_000 + (uint)beat * 1000, theirs.FromSession, beat,
+                    new HeartbeatStatus { Echo = theirs.Offset }.Encode());
                 await mesh.Simulator.Wait(TimeSpan.FromSeconds(1));
             }
 
@@ -94,7 +95,8 @@ public sealed class HostileLinkTests
             Assert.Equal(1, executed);
             Assert.Equal([(4UL, LinkError.Late), (8UL, LinkError.ServiceRefused)], resets.Where(reset => reset.Stream != 6));
 
-            ValueTask SendAsync(FrameKind kind, ulong stream, ulong sequence, uint sentAt, uint to, ulong offset, ReadOnlyMemory<byte> payload)
+            ValueTask SendAsync(
+                FrameKind kind, ulong stream, ulong sequence, uint sentAt, uint to, ulong offset, ReadOnlyMemory<byte> payload)
             {
                 var message = new byte[Frame.HeaderSize + payload.Length];
                 payload.CopyTo(message.AsMemory(Frame.HeaderSize));
@@ -196,7 +198,8 @@ public sealed class HostileLinkTests
             TimeToLiveMs = (uint)chance.Next(10_000),
             SentAtMs = (uint)chance.Next(10) * 1000,
             Stream = (ulong)chance.Next(2, 40),
-            Offset = kind == FrameKind.Heartbeat ? (ulong)sequences.Sum(s => (long)s) : (ulong)(chance.Next(3) == 0 ? chance.Next(200_000) : 0),
+            Offset =
+                kind == FrameKind.Heartbeat ? (ulong)sequences.Sum(s => (long)s) : (ulong)(chance.Next(3) == 0 ? chance.Next(200_000) : 0),
             Sequence = sequence,
         }.Write(message);
         if (chance.Next(100) == 0) chance.NextBytes(message.AsSpan(0, chance.Next(message.Length)));

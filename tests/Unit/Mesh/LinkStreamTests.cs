@@ -286,7 +286,8 @@ public sealed class LinkStreamTests(ITestOutputHelper output)
 
     private static async Task SendForeverAsync(SimulatedMesh mesh, int index)
     {
-        var channel = mesh["Site1"].OpenStream("Site2", new StreamOpening { Service = "shop", ClientAddress = index.ToString(CultureInfo.InvariantCulture) });
+        var channel = mesh["Site1"].OpenStream(
+            "Site2", new StreamOpening { Service = "shop", ClientAddress = index.ToString(CultureInfo.InvariantCulture) });
         var piece = new byte[100_000];
         while (true) await channel.Output.WriteAsync(piece);
     }

@@ -79,7 +79,9 @@ public sealed class LivenessTests
         {
             Now += 1000;
             var (frame, said) = _sessions[from].Next(new HeartbeatStatus(), Now);
-            foreach (var one in to) _sessions[one].OnHeartbeat(frame with { FromSession = from, SentAtMs = (uint)(Now / 1000) }, HeartbeatStatus.Decode(said.Encode().Span)!, Now);
+            foreach (var one in to)
+                _sessions[one].OnHeartbeat(
+                    frame with { FromSession = from, SentAtMs = (uint)(Now / 1000) }, HeartbeatStatus.Decode(said.Encode().Span)!, Now);
         }
 
         public void Seconds(int count, params uint[] alive)
@@ -215,8 +217,10 @@ public sealed class LivenessTests
                 var cutAt = mesh.Simulator.Now;
                 mesh.Cut("Site1", "Site2", cutThere);
                 mesh.Cut("Site2", "Site1", cutBack);
-                await mesh.Simulator.Until(() => mesh.Status("Site1", "Site2").State == SiteState.Down && mesh.Status("Site2", "Site1").State == SiteState.Down);
-                Assert.True(mesh.Simulator.Now - cutAt <= Bound + TimeSpan.FromMilliseconds(10), $"noticed after {mesh.Simulator.Now - cutAt}");
+                await mesh.Simulator.Until(
+                    () => mesh.Status("Site1", "Site2").State == SiteState.Down && mesh.Status("Site2", "Site1").State == SiteState.Down);
+                Assert.True(
+                    mesh.Simulator.Now - cutAt <= Bound + TimeSpan.FromMilliseconds(10), $"noticed after {mesh.Simulator.Now - cutAt}");
 
                 // It stays down, without flapping, for as long as the cut lasts.
                 for (var i = 0; i < 100; i++)
@@ -229,7 +233,8 @@ public sealed class LivenessTests
                 mesh.CutBoth(false);
                 var healedAt = mesh.Simulator.Now;
                 await mesh.UntilUp("Site1", "Site2");
-                Assert.True(mesh.Simulator.Now - healedAt <= TimeSpan.FromMilliseconds(1_100), $"healed after {mesh.Simulator.Now - healedAt}");
+                Assert.True(
+                    mesh.Simulator.Now - healedAt <= TimeSpan.FromMilliseconds(1_100), $"healed after {mesh.Simulator.Now - healedAt}");
                 Assert.Equal(10, (await mesh.RoundTripAsync(new byte[10], 3)).Length);
             });
         }
@@ -337,14 +342,23 @@ public sealed class LivenessTests
             Frame.Read(heard[^1], out var last, out _);
             var json = "{\"future\":[1,{}],\"draining\":false}"u8;
             var message = new byte[60 + 16 + json.Length];
-            new Frame { Kind = FrameKind.Heartbeat, FromSession = 7, ToSession = last.FromSession, Offset = beat, TimeToLiveMs = 3000, SentAtMs = (uint)beat }.Write(message);
+            new Frame
+            {
+                Kind = FrameKind.Heartbeat,
+                FromSession = 7,
+                ToSession = last.FromSession,
+                Offset = beat,
+                TimeToLiveMs = 3000,
+                SentAtMs = (uint)beat,
+            }.Write(message);
             message[2] = 9;
             message[5] = 60;
             BitConverter.TryWriteBytes(message.AsSpan(60), last.Offset);
             json.CopyTo(message.AsSpan(76));
             await peer.SendAsync(LinkLane.Control, message, 0, default);
             var unknown = new byte[48];
-            new Frame { Kind = (FrameKind)200, FromSession = 7, ToSession = last.FromSession, Sequence = beat, Epoch = last.Epoch }.Write(unknown);
+            new Frame { Kind = (FrameKind)200, FromSession = 7, ToSession = last.FromSession, Sequence = beat, Epoch = last.Epoch }
+                .Write(unknown);
             await mesh.Simulator.Wait(TimeSpan.FromMilliseconds(100));
             await peer.SendAsync(LinkLane.Control, unknown, 0, default);
             await mesh.Simulator.Wait(TimeSpan.FromMilliseconds(100));

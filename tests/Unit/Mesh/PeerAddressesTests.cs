@@ -20,7 +20,9 @@ public sealed class PeerAddressesTests
     private Task<IPAddress[]> LookUp(string name, CancellationToken cancellation)
     {
         Assert.Equal("site1.example", name);
-        return _answer is null ? Task.FromException<IPAddress[]>(new SocketException()) : Task.FromResult(_answer.Select(IPAddress.Parse).ToArray());
+        return _answer is null
+            ? Task.FromException<IPAddress[]>(new SocketException())
+            : Task.FromResult(_answer.Select(IPAddress.Parse).ToArray());
     }
 
     [Fact]

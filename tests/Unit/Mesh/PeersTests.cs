@@ -73,6 +73,7 @@ public sealed class PeersTests
         }
 
         Assert.All(since, ticks => Assert.True(ticks < most));
-        Assert.All(beats, together => Assert.True(together < schedules.Length * 2 / 3, $"{together} of {schedules.Length} links beat at once"));
+        Assert.All(
+            beats, together => Assert.True(together < schedules.Length * 2 / 3, $"{together} of {schedules.Length} links beat at once"));
     }
 }

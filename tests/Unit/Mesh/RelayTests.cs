@@ -96,7 +96,8 @@ public sealed class RelayTests
         mesh.CutBoth(one: "Site2", other: "Site4");
         mesh.Simulator.Run(async () =>
         {
-            await mesh.Simulator.Until(() => mesh.Status("Site1", "Site3").Through == "Site4" && mesh.Status("Site2", "Site4").Through == "Site3");
+            await mesh.Simulator.Until(
+                () => mesh.Status("Site1", "Site3").Through == "Site4" && mesh.Status("Site2", "Site4").Through == "Site3");
             await mesh.Simulator.Wait(2 * Soon);
             Assert.NotEqual(SiteState.Up, mesh.Status("Site1", "Site2").State);
         });
@@ -112,11 +113,14 @@ public sealed class RelayTests
             Relays = relays,
             Through = through,
             RoundTrip = TimeSpan.FromMilliseconds(ms),
-            RoundTripsFromThere = onMs < 0 ? ImmutableDictionary<string, TimeSpan>.Empty : ImmutableDictionary<string, TimeSpan>.Empty.Add("Far", TimeSpan.FromMilliseconds(onMs)),
+            RoundTripsFromThere = onMs < 0
+                ? ImmutableDictionary<string, TimeSpan>.Empty
+                : ImmutableDictionary<string, TimeSpan>.Empty.Add("Far", TimeSpan.FromMilliseconds(onMs)),
         };
         ImmutableArray<SiteStatus> known =
         [
-            Site("A", 30, 1), Site("B", 5, 5), Site("C", 1, 20), Site("D", 50, 50), Site("Old", 1, 1, relays: false), Site("Also", 1, 1, through: "A"),
+            Site("A", 30, 1), Site("B", 5, 5), Site("C", 1, 20), Site("D", 50, 50), Site("Old", 1, 1, relays: false),
+            Site("Also", 1, 1, through: "A"),
             Site("Gone", 1, 1, state: SiteState.Down), Site("Apart", 1, -1), Site("Far", 1, 1),
         ];
         Assert.Equal(["B", "C", "A"], RelayChoice.Next("Far", known, 0));
@@ -151,7 +155,8 @@ public sealed class RelayTests
     [InlineData("100MB/s,300", false)]
     [InlineData("25,64", false)]
     [InlineData("25MB/s", false)]
-    public void A_rate_and_a_number_bound_what_is_relayed(string text, bool isRead) => Assert.Equal(isRead ? text : null, RelayLimits.Read(text)?.ToString());
+    public void A_rate_and_a_number_bound_what_is_relayed(string text, bool isRead) =>
+        Assert.Equal(isRead ? text : null, RelayLimits.Read(text)?.ToString());
 
     [Fact]
     public void No_more_than_the_rate_goes_and_each_piece_waits_its_turn()

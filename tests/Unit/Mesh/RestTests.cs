@@ -47,7 +47,8 @@ public sealed class RestTests
     /// <summary>Two ends of a link, and what becomes of their heartbeats.</summary>
     private sealed class Pair(int seed, int here, int there)
     {
-        private readonly Liveness[] _ends = [new(1, new BeatSchedule(new Random(seed).Next)), new(2, new BeatSchedule(new Random(seed + 100).Next))];
+        private readonly Liveness[] _ends =
+            [new(1, new BeatSchedule(new Random(seed).Next)), new(2, new BeatSchedule(new Random(seed + 100).Next))];
         private readonly int[] _rests = [here, there];
 
         public long Now { get; private set; } = 1_000_000;
@@ -66,7 +67,8 @@ public sealed class RestTests
             var (frame, said) = _ends[from].Next(new HeartbeatStatus { RestMs = _rests[from] }, Now);
             if (!Arrives(from)) return;
             var status = HeartbeatStatus.Decode(said.Encode().Span)!;
-            var change = _ends[1 - from].OnHeartbeat(frame with { FromSession = (uint)from + 1, SentAtMs = (uint)(Now / 1000) }, status, Now);
+            var change = _ends[1 - from].OnHeartbeat(
+                frame with { FromSession = (uint)from + 1, SentAtMs = (uint)(Now / 1000) }, status, Now);
             if (change != LivenessChange.Ignored && _ends[1 - from].ShouldAnswer(change, status.Asks, Now)) Send(1 - from);
         }
 

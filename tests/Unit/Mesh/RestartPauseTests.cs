@@ -11,7 +11,8 @@ public sealed class RestartPauseTests
         var pause = new RestartPause();
         for (var expected = Bounds.NatsRestartPauseMinMs; expected < RestartPause.NatsRestartPauseMaxMs; expected *= 2)
             Assert.Equal(expected, pause.AfterMs(TimeSpan.FromMilliseconds(expected)));
-        for (var i = 0; i < 3; i++) Assert.Equal(RestartPause.NatsRestartPauseMaxMs, pause.AfterMs(TimeSpan.FromMilliseconds(RestartPause.NatsRestartPauseMaxMs)));
+        for (var i = 0; i < 3; i++)
+            Assert.Equal(RestartPause.NatsRestartPauseMaxMs, pause.AfterMs(TimeSpan.FromMilliseconds(RestartPause.NatsRestartPauseMaxMs)));
         Assert.Equal(Bounds.NatsRestartPauseMinMs, pause.AfterMs(TimeSpan.FromMilliseconds(RestartPause.NatsRestartPauseMaxMs + 1)));
         Assert.Equal(2 * Bounds.NatsRestartPauseMinMs, pause.AfterMs(TimeSpan.Zero));
     }

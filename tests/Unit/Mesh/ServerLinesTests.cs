@@ -10,7 +10,10 @@ public sealed class ServerLinesTests
     private static readonly MeshOptions Options = new()
     {
         Site = "Site3",
-        Peers = [new MeshPeer("Site1", "10.0.0.1", 7422), new MeshPeer("Site2", "site2.example", 7422), new MeshPeer("Site4", "10.0.0.4", 7422)],
+        Peers =
+        [
+            new MeshPeer("Site1", "10.0.0.1", 7422), new MeshPeer("Site2", "site2.example", 7422), new MeshPeer("Site4", "10.0.0.4", 7422),
+        ],
         Addresses = ImmutableDictionary<string, ImmutableArray<IPAddress>>.Empty.Add("site2.example", [IPAddress.Parse("fd00::2")]),
         Directory = "",
     };
@@ -24,7 +27,8 @@ public sealed class ServerLinesTests
     public void A_neighbour_that_is_away_for_a_weekend_is_told_once_and_once_more_when_it_goes_again()
     {
         static string Attempt(int number) =>
-            $"[ERR] Error trying to connect as leafnode to remote server \"10.0.0.1:7422\" (attempt {number}): dial tcp 10.0.0.1:7422: connect: connection refused";
+            $"[ERR] Error trying to connect as leafnode to remote server \"10.0.0.1:7422\" (attempt {number}): dial tcp 10.0.0.1:7422: "
+            + $"connect: connection refused";
         Assert.Contains("10.0.0.1:7422", NewsOf(Attempt(1)), StringComparison.Ordinal);
         const int weekend = 2 * 24 * 3600;
         for (var second = 1; second < weekend; second += 10) Assert.Null(NewsOf(Attempt(second), second));
@@ -41,7 +45,8 @@ public sealed class ServerLinesTests
     [InlineData("read tcp 10.0.0.3:7422->10.0.0.9:59406: read: connection reset by peer", false)]
     [InlineData("remote error: tls: bad certificate", true)]
     public void A_member_that_only_measures_its_distance_is_no_news(string error, bool isNews) => Assert.Equal(
-        isNews, _lines.NewsOf($"[ERR] 10.0.0.9:59406 - lid:45 - TLS leafnode handshake error: {error}", Options with { IsOfMembers = true }, TimeSpan.Zero) is not null);
+        isNews, _lines.NewsOf($"[ERR] 10.0.0.9:59406 - lid:45 - TLS leafnode handshake error: {error}", Options with { IsOfMembers = true },
+            TimeSpan.Zero) is not null);
 
     [Fact]
     public void Handshakes_that_fail_are_told_by_name_and_once_for_both_lanes_and_all_ports()
@@ -50,19 +55,24 @@ public sealed class ServerLinesTests
         Assert.Equal($"Site1 (10.0.0.1:7422): {refused}", NewsOf($"[ERR] 10.0.0.1:7422 - lid:11 - {refused}"));
         Assert.Null(NewsOf($"[ERR] 10.0.0.1:7422 - lid:12 - {refused}"));
         Assert.Equal($"Site2 ([fd00::2]:7422): {refused}", NewsOf($"[ERR] [fd00::2]:7422 - lid:13 - {refused}"));
-        const string expired = "TLS leafnode handshake error: tls: failed to verify client certificate: x509: certificate has expired or is not yet valid";
-        Assert.Equal($"10.0.0.9: {expired}", NewsOf($"[ERR] 10.0.0.9:59406 - lid:45 - {expired}: current time 2026-12-18T18:58:08Z is after 2026-12-18T18:56:56Z"));
-        Assert.Null(NewsOf($"[ERR] 10.0.0.9:59408 - lid:46 - {expired}: current time 2026-12-18T18:58:09Z is after 2026-12-18T18:56:56Z", 1));
+        const string expired =
+            "TLS leafnode handshake error: tls: failed to verify client certificate: x509: certificate has expired or is not yet valid";
+        Assert.Equal($"10.0.0.9: {expired}",
+            NewsOf($"[ERR] 10.0.0.9:59406 - lid:45 - {expired}: current time 2026-12-18T18:58:08Z is after 2026-12-18T18:56:56Z"));
+        Assert.Null(
+            NewsOf($"[ERR] 10.0.0.9:59408 - lid:46 - {expired}: current time 2026-12-18T18:58:09Z is after 2026-12-18T18:56:56Z", 1));
     }
 
     [Fact]
     public void Two_machines_with_one_key_are_told() =>
-        Assert.StartsWith("two machines run as Site3 with the same key", NewsOf("[ERR] 10.0.0.1:7422 - lid:10 - Leafnode Error 'Duplicate Remote LeafNode Connection'"), StringComparison.Ordinal);
+        Assert.StartsWith("two machines run as Site3 with the same key",
+            NewsOf("[ERR] 10.0.0.1:7422 - lid:10 - Leafnode Error 'Duplicate Remote LeafNode Connection'"), StringComparison.Ordinal);
 
     [Fact]
     public void A_site_that_is_not_listed_is_told_why_on_both_sides()
     {
-        Assert.Contains("Site1 refuses this site: CHEOPS_PEERS there does not name Site3", NewsOf("[ERR] 10.0.0.1:7422 - lid:10 - Leafnode Error 'Authorization Violation'"), StringComparison.Ordinal);
+        Assert.Contains("Site1 refuses this site: CHEOPS_PEERS there does not name Site3",
+            NewsOf("[ERR] 10.0.0.1:7422 - lid:10 - Leafnode Error 'Authorization Violation'"), StringComparison.Ordinal);
         const string hidden = "[ERR] 10.0.0.9:54668 - lid:42 - authentication error - User \"\"";
         Assert.True(ServerLines.HidesName(hidden));
         Assert.Null(NewsOf(hidden));
@@ -81,12 +91,21 @@ public sealed class ServerLinesTests
     public void An_invited_site_that_is_not_known_is_told_how_it_gets_in_again()
     {
         var key = new string('a', 64);
-        var members = Options with { IsOfMembers = true, Peers = [new MeshPeer("Site1", null, 0) { Member = new MemberLink(key, "site1.example:7422,10.0.0.1:7422", new MeshTls("a.crt", "a.key", "ca.crt")) }] };
+        var members = Options with
+        {
+            IsOfMembers = true,
+            Peers = [new MeshPeer("Site1", null, 0)
+            {
+                Member = new MemberLink(key, "site1.example:7422,10.0.0.1:7422", new MeshTls("a.crt", "a.key", "ca.crt")),
+            }],
+        };
         Assert.Contains(
             "Site1 refuses this site: run 'cheops sites' there to see why. If that lists Site3, run 'cheops invite Site3 --again' there",
             _lines.NewsOf("[ERR] 10.0.0.1:7422 - lid:10 - Leafnode Error 'Authorization Violation'", members, TimeSpan.Zero),
             StringComparison.Ordinal);
-        string? Refused(string its) => _lines.NewsOf($"[DBG] 10.0.0.9:54668 - lid:42 - User in cert [\"CN={MemberLink.NameOf(its, bulk: true)}\"], not found", members, TimeSpan.Zero);
+        string? Refused(string its) => _lines.NewsOf(
+            $"[DBG] 10.0.0.9:54668 - lid:42 - User in cert [\"CN={MemberLink.NameOf(its, bulk: true)}\"], not found", members,
+            TimeSpan.Zero);
         Assert.Contains("no site known here has that key", Refused(new string('b', 64)), StringComparison.Ordinal);
         Assert.Equal("a link from Site1 is refused. Run 'cheops sites' to see why", Refused(key));
     }
@@ -146,7 +165,8 @@ public sealed class ServerLinesTests
     public void What_is_no_complaint_is_no_news_and_strangers_cannot_fill_the_log()
     {
         Assert.Null(NewsOf("[INF] Server is ready"));
-        Assert.Null(NewsOf("[ERR] Error trying to connect as leafnode to remote server \"site1.cheops.internal\" (attempt 1): address site1.cheops.internal: missing port in address"));
+        Assert.Null(NewsOf("[ERR] Error trying to connect as leafnode to remote server \"site1.cheops.internal\" (attempt 1): "
+            + "address site1.cheops.internal: missing port in address"));
         Assert.NotNull(NewsOf("[FTL] no port"));
         var told = Enumerable.Range(0, 5000).Count(i => NewsOf($"[ERR] 10.1.{i / 250}.{i % 250}:5 - lid:{i} - bad") is not null);
         Assert.InRange(told, 200, 256);

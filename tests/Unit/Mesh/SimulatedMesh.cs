@@ -66,7 +66,8 @@ internal sealed class SimulatedMesh
             Security = Relays ? (bytes, _, _, _) => ValueTask.FromResult(bytes) : null,
         };
         _nodes[site] = node;
-        node.SetOccasional(_sites.Where(other => other != site && !AreLinked(site, other)).Select(other => new OccasionalSite(other, new SiteStatus { Name = other, State = SiteState.Up, IsOccasional = true })));
+        node.SetOccasional(_sites.Where(other => other != site && !AreLinked(site, other))
+            .Select(other => new OccasionalSite(other, new SiteStatus { Name = other, State = SiteState.Up, IsOccasional = true })));
         node.Start();
         return node;
     }
@@ -140,7 +141,8 @@ internal sealed class SimulatedMesh
         var reading = ReadAllAsync(channel);
         try
         {
-            for (var at = 0; at < sent.Length; at += pieceSize) await channel.Output.WriteAsync(sent.AsMemory(at, Math.Min(pieceSize, sent.Length - at)));
+            for (var at = 0; at < sent.Length; at += pieceSize)
+                await channel.Output.WriteAsync(sent.AsMemory(at, Math.Min(pieceSize, sent.Length - at)));
             await channel.CompleteOutputAsync();
         }
         catch (IOException)

@@ -12,7 +12,8 @@ public class CompanionsTests
 {
     private static readonly string[] Services = ["nova", "neutron", "placement", "glance"];
     private static readonly Planner Planner = new("Site1", Services, EmptyReplicantIndex.Instance);
-    private static readonly ImmutableArray<SiteStatus> Mesh = [Sites.Self("Site1", Services), Sites.Of("Site2", 3, Services), Sites.Of("Site3", 9, Services)];
+    private static readonly ImmutableArray<SiteStatus> Mesh =
+        [Sites.Self("Site1", Services), Sites.Of("Site2", 3, Services), Sites.Of("Site3", 9, Services)];
     private static readonly ServiceProfile Nova = BuiltInProfiles.Find("openstack")!.Services["nova"];
 
     [Theory]
@@ -26,8 +27,10 @@ public class CompanionsTests
     [InlineData("Site2", "Site2", "Site2")]
     [InlineData("glance: Site2, nova: Site1", "Site1", "glance: Site2, nova: Site1")]
     [InlineData("nova: Site2, neutron: Site2", "Site2", "nova: Site2, neutron: Site2")]
-    [InlineData("nova: Site1 & Site2, neutron: Site1", "Site1 & Site2", "nova: Site1 & Site2, neutron: Site1")] // each site's nova has its own neutron
-    [InlineData("nova: Site1 ; Site2, neutron: Site2", "Site2", "nova: Site1; Site2, neutron: Site2")] // an alternative that cannot work is left out
+    // each site's nova has its own neutron
+    [InlineData("nova: Site1 & Site2, neutron: Site1", "Site1 & Site2", "nova: Site1 & Site2, neutron: Site1")]
+    // an alternative that cannot work is left out
+    [InlineData("nova: Site1 ; Site2, neutron: Site2", "Site2", "nova: Site1; Site2, neutron: Site2")]
     [InlineData("nova: Site2, neutron: Site1 & Site2", "Site2", "nova: Site2, neutron: Site2")] // of several sites, the server's is meant
     public void A_server_is_made_where_its_ports_are(string text, string? expected, string? carriedOutIn)
     {
@@ -51,14 +54,17 @@ public class CompanionsTests
         Assert.Empty(Made("/v2.1/servers", "GET"));
 
         static IEnumerable<string> Made(string path, string method) =>
-            OperationRules.MadeBy(Nova.Paths.Match(System.Text.Encoding.ASCII.GetBytes(path)), System.Text.Encoding.ASCII.GetBytes(method)).Select(made => made.Resource);
+            OperationRules.MadeBy(Nova.Paths.Match(System.Text.Encoding.ASCII.GetBytes(path)), System.Text.Encoding.ASCII.GetBytes(method))
+                .Select(made => made.Resource);
     }
 
     [Fact]
     public void Explaining_a_scope_tells_it()
     {
         var explained = ScopeExplanation.Explain("{nova: Site1, neutron: Site2}", "nova", Planner, Mesh, Sites.Now, profile: Nova);
-        Assert.Contains("note     new servers are refused: the scope has nova at Site1 and neutron at Site2", explained.Text, StringComparison.Ordinal);
-        Assert.DoesNotContain("refused", ScopeExplanation.Explain("{glance: Site2}", "nova", Planner, Mesh, Sites.Now, profile: Nova).Text, StringComparison.Ordinal);
+        Assert.Contains(
+            "note     new servers are refused: the scope has nova at Site1 and neutron at Site2", explained.Text, StringComparison.Ordinal);
+        Assert.DoesNotContain("refused", ScopeExplanation.Explain("{glance: Site2}", "nova", Planner, Mesh, Sites.Now, profile: Nova).Text,
+            StringComparison.Ordinal);
     }
 }

@@ -51,7 +51,8 @@ public class FirstDecisionTests
     [InlineData(true, "lost 404", "Answer 1 False")]
     [InlineData(true, "500 lost", "Answer 0 False")]
     [InlineData(true, "500 200", "Answer 1 False")]
-    public void Both_of_two(bool idempotent, string outcomes, string expected) => Assert.Equal(expected, Run(idempotent, outcomes.Split(' ')));
+    public void Both_of_two(bool idempotent, string outcomes, string expected) =>
+        Assert.Equal(expected, Run(idempotent, outcomes.Split(' ')));
 
     /// <summary>All runs of up to four locations, against the rules stated over the whole list at once.</summary>
     [Fact]
@@ -62,7 +63,8 @@ public class FirstDecisionTests
         {
             for (var code = 0; code < Math.Pow(outcomes.Length, count); code++)
             {
-                var run = Enumerable.Range(0, count).Select(i => outcomes[code / (int)Math.Pow(outcomes.Length, i) % outcomes.Length]).ToArray();
+                var run =
+                    Enumerable.Range(0, count).Select(i => outcomes[code / (int)Math.Pow(outcomes.Length, i) % outcomes.Length]).ToArray();
                 Assert.Equal(Expected(false, run), Run(false, run));
                 Assert.Equal(Expected(true, run), Run(true, run));
             }

@@ -12,7 +12,10 @@ internal static partial class PlanOracle
 {
     private sealed record Item(string Kind, List<string> Parts)
     {
-        public string Text => Kind == "" ? Parts[0] : string.Join(Kind == ";" ? "; " : $" {Kind} ", Parts.Select(part => part.Contains(' ', StringComparison.Ordinal) ? $"({part})" : part));
+        public string Text => Kind == ""
+            ? Parts[0]
+            : string.Join(
+                Kind == ";" ? "; " : $" {Kind} ", Parts.Select(part => part.Contains(' ', StringComparison.Ordinal) ? $"({part})" : part));
     }
 
     public static string Evaluate(string location, string here, IReadOnlyDictionary<(string From, string To), double> roundTripsMs)

@@ -10,7 +10,8 @@ public class PlannerPropertyTests
 {
     private static readonly string[] Names = ["Alpha", "Beta", "Gamma", "Delta", "beta"];
 
-    private static readonly Gen<Location> Sites = Gen.OneOf([.. Names, SiteLocation.HereName]).Select(Location (name) => new SiteLocation(name));
+    private static readonly Gen<Location> Sites =
+        Gen.OneOf([.. Names, SiteLocation.HereName]).Select(Location (name) => new SiteLocation(name));
 
     // Few distinct latencies, so that equally near sites and exact bounds are frequent.
     private static readonly Gen<double> Milliseconds = Gen.Int[0, 6].Select(i => i * 2.5);
@@ -38,17 +39,21 @@ public class PlannerPropertyTests
     // Of a service that no binding may name, and of those that '*' may stand for.
     private static readonly string[] Services = ["s", "t", "u", "unnamed"];
 
-    private static readonly Gen<Scope> Scopes = Gen.Select(Gen.Shuffle(Services[..3].Append(Binding.AnyOther).ToArray()), Gen.Int[1, 4], Trees(1).Array[4]).Select(
-        (names, count, locations) => new Scope([.. names.Take(count).Zip(locations, (name, location) => new Binding(name, location))]));
+    private static readonly Gen<Scope> Scopes =
+        Gen.Select(Gen.Shuffle(Services[..3].Append(Binding.AnyOther).ToArray()), Gen.Int[1, 4], Trees(1).Array[4]).Select(
+            (names, count, locations) => new Scope([.. names.Take(count).Zip(locations, (name, location) => new Binding(name, location))]));
 
     [Fact]
     public void The_binding_that_counts_for_a_service_is_that_of_an_independent_oracle() =>
         Gen.Select(Scopes, Gen.OneOf(Services), Gen.OneOf(Names), RoundTrips).Sample((scope, service, here, roundTrips) =>
         {
             var result = new Planner(here, Services, EmptyReplicantIndex.Instance)
-                .Plan(new PlanRequest { Service = service, Scope = scope, Origin = RequestOrigin.Workflow }, Mesh(here, roundTrips, Services));
+                .Plan(new PlanRequest { Service = service, Scope = scope, Origin = RequestOrigin.Workflow },
+                    Mesh(here, roundTrips, Services));
             var expected = PlanOracle.Evaluate(PlanOracle.LocationOf(scope.ToString(), service) ?? here, here, roundTrips);
-            return result.Plan?.ToString() == expected ? true : throw new InvalidOperationException($"{scope} for {service}: {result.Plan} instead of {expected}");
+            return result.Plan?.ToString() == expected
+                ? true
+                : throw new InvalidOperationException($"{scope} for {service}: {result.Plan} instead of {expected}");
         });
 
     [Fact]
@@ -64,11 +69,14 @@ public class PlannerPropertyTests
 
     private static string? PlanAt(string site, Scope scope, ImmutableDictionary<(string, string), double> roundTrips) =>
         new Planner(site, ["s"], EmptyReplicantIndex.Instance)
-            .Plan(new PlanRequest { Service = "s", Scope = scope, Origin = RequestOrigin.Workflow }, Mesh(site, roundTrips)).Plan?.ToString();
+            .Plan(new PlanRequest { Service = "s", Scope = scope, Origin = RequestOrigin.Workflow }, Mesh(site, roundTrips)).Plan
+            ?.ToString();
 
-    private static ImmutableArray<SiteStatus> Mesh(string here, ImmutableDictionary<(string From, string To), double> roundTrips) => Mesh(here, roundTrips, ["s"]);
+    private static ImmutableArray<SiteStatus> Mesh(string here, ImmutableDictionary<(string From, string To), double> roundTrips) =>
+        Mesh(here, roundTrips, ["s"]);
 
-    private static ImmutableArray<SiteStatus> Mesh(string here, ImmutableDictionary<(string From, string To), double> roundTrips, string[] services) =>
+    private static ImmutableArray<SiteStatus> Mesh(
+        string here, ImmutableDictionary<(string From, string To), double> roundTrips, string[] services) =>
     [
         .. Names.Select(name =>
         {
@@ -88,7 +96,8 @@ public class PlannerPropertyTests
         return Gen.Frequency<Location>(
             (1, leaf),
             (4, operands.Select(Location (some) => new FirstLocation(some))),
-            (2, Gen.Select(Gen.OneOf(ReplicationOperator.Eventual, ReplicationOperator.Strong, ReplicationOperator.Mergeable), operands).Select(Location (pair) => new AllLocation(pair.Item1, pair.Item2))),
+            (2, Gen.Select(Gen.OneOf(ReplicationOperator.Eventual, ReplicationOperator.Strong, ReplicationOperator.Mergeable), operands)
+                .Select(Location (pair) => new AllLocation(pair.Item1, pair.Item2))),
             (1, operands.Select(Location (some) => new SpreadLocation(some))));
     }
 }

@@ -83,7 +83,8 @@ public class PlannerTests
     public void Everywhere_leaves_out_who_cannot_and_is_a_site_where_one_is_called_so()
     {
         Wording.AssertNames(Assert.Single(Plan("everywhere").Notes), "left out", "glance at Site5", "3.0", "2.1");
-        var named = Planner.Plan(new PlanRequest { Service = "glance", Scope = ScopeParserTests.Parse("everywhere") }, [.. Mesh, Sites.Of("everywhere", 9, "glance")]);
+        var named = Planner.Plan(new PlanRequest { Service = "glance", Scope = ScopeParserTests.Parse("everywhere") },
+            [.. Mesh, Sites.Of("everywhere", 9, "glance")]);
         Assert.Equal("everywhere", named.Plan?.ToString());
         Assert.Equal("a site is called everywhere: the scope means that one site, not all sites", Assert.Single(named.Notes));
         Assert.Equal(PlanRefusalKind.UnknownSite, Plan("around(everywhere, 1s)").Refusal?.Kind);
@@ -113,11 +114,14 @@ public class PlannerTests
     }
 
     [Theory]
-    [InlineData("Sit2", PlanRefusalKind.UnknownSite, "no site 'Sit2' is known; known sites: Site1, Site2, Site3, Site4, Site5, Site6; did you mean 'Site2'?")]
-    [InlineData("Site1; Paris", PlanRefusalKind.UnknownSite, "no site 'Paris' is known; known sites: Site1, Site2, Site3, Site4, Site5, Site6")]
+    [InlineData("Sit2", PlanRefusalKind.UnknownSite,
+        "no site 'Sit2' is known; known sites: Site1, Site2, Site3, Site4, Site5, Site6; did you mean 'Site2'?")]
+    [InlineData(
+        "Site1; Paris", PlanRefusalKind.UnknownSite, "no site 'Paris' is known; known sites: Site1, Site2, Site3, Site4, Site5, Site6")]
     [InlineData("around(Paris, 1s)", PlanRefusalKind.UnknownSite, "no site 'Paris'")]
     [InlineData("nova: Site1 & (Site2 % Paris)", PlanRefusalKind.UnknownSite, "no site 'Paris'")]
-    [InlineData("glnace: Site1", PlanRefusalKind.UnknownService, "no service 'glnace' is known; known services: cinder, glance, heat, nova; did you mean 'glance'?")]
+    [InlineData("glnace: Site1", PlanRefusalKind.UnknownService,
+        "no service 'glnace' is known; known services: cinder, glance, heat, nova; did you mean 'glance'?")]
     [InlineData("Site5", PlanRefusalKind.VersionMismatch, "glance at Site5 has version 3.0, but this site has 2.1")]
     [InlineData("Site2 & Site5", PlanRefusalKind.VersionMismatch, "Site5")]
     [InlineData("Site5; Site5", PlanRefusalKind.VersionMismatch, "Site5")]
@@ -162,7 +166,8 @@ public class PlannerTests
     [Fact]
     public void A_plan_is_bounded()
     {
-        ImmutableArray<SiteStatus> large = [Sites.Self("Site1", "glance"), .. Enumerable.Range(2, 500).Select(i => Sites.Of($"Site{i}", i, "glance"))];
+        ImmutableArray<SiteStatus> large =
+            [Sites.Self("Site1", "glance"), .. Enumerable.Range(2, 500).Select(i => Sites.Of($"Site{i}", i, "glance"))];
         var some = Planner.Plan(new PlanRequest { Service = "glance", Scope = ScopeParserTests.Parse("around(here, 1s)") }, large);
         Assert.Equal(501, Assert.IsType<FirstPlan>(some.Plan).Alternatives.Length);
         var many = string.Join(" & ", Enumerable.Repeat("around(here, 1s)", 20));
@@ -198,6 +203,8 @@ public class PlannerTests
         public bool MayName(string service, ReadOnlySpan<byte> path) => true;
 
         public Replicant? Find(string service, ReadOnlySpan<byte> path) =>
-            Encoding.ASCII.GetString(path) == "/v2/images/42" ? new Replicant("42", ReplicationOperator.Eventual, ["Site1", "Site2"]) : null;
+            Encoding.ASCII.GetString(path) == "/v2/images/42"
+                ? new Replicant("42", ReplicationOperator.Eventual, ["Site1", "Site2"])
+                : null;
     }
 }

@@ -57,7 +57,8 @@ public class BuiltInProfileTests
     public void Know_real_paths(string service, string path, PathKind kind, string? resource, string id, string action)
     {
         var match = Known().For(service).Paths.Match(Encoding.ASCII.GetBytes(path));
-        Assert.Equal((kind, resource, id, action), (match.Kind, match.Resource?.Name, Encoding.ASCII.GetString(match.Id), Encoding.ASCII.GetString(match.Action)));
+        Assert.Equal((kind, resource, id, action),
+            (match.Kind, match.Resource?.Name, Encoding.ASCII.GetString(match.Id), Encoding.ASCII.GetString(match.Action)));
     }
 
     [Fact]
@@ -76,7 +77,8 @@ public class BuiltInProfileTests
     [Theory]
     [InlineData("kube", "/version", """{"major": "1", "minor": "27", "gitVersion": "v1.27.3"}""", "1.27")]
     [InlineData("keystone", "/v3", """{"version": {"id": "v3.14", "status": "stable", "links": []}}""", "3.14")]
-    [InlineData("glance", "/", """{"versions": [{"id": "v2.9", "status": "SUPPORTED"}, {"id": "v2.15", "status": "CURRENT"}, {"id": "v1"}]}""", "2.15")]
+    [InlineData("glance", "/",
+        """{"versions": [{"id": "v2.9", "status": "SUPPORTED"}, {"id": "v2.15", "status": "CURRENT"}, {"id": "v1"}]}""", "2.15")]
     [InlineData("nova", "/", """{"versions": [{"id": "v2.0"}, {"id": "v2.1", "version": "2.93"}]}""", "2.1")]
     [InlineData("placement", "/", """{"versions": [{"id": "v1.0", "max_version": "1.39", "min_version": "1.0"}]}""", "1.39")]
     public void Know_where_services_tell_their_version(string service, string path, string answer, string version)

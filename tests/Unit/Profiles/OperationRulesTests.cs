@@ -60,7 +60,8 @@ public sealed class OperationRulesTests
     [InlineData("keystone", "POST", "/v3/users", "share one identity")]
     [InlineData("keystone", "POST", "/v3/projects", "share one identity")]
     [InlineData("neutron", "POST", "/v2.0/routers", "routers belong to their site")]
-    public void Says_why_a_request_is_neither_replicated_nor_carried_out_at_one_site(string service, string method, string path, string? why)
+    public void Says_why_a_request_is_neither_replicated_nor_carried_out_at_one_site(
+        string service, string method, string path, string? why)
     {
         var match = ProfileLoader.Combine([BuiltInProfiles.Find("openstack")!, BuiltInProfiles.Find("kubernetes")!], out _).For(service)
             .Paths.Match(Encoding.ASCII.GetBytes(path));
@@ -83,9 +84,11 @@ public sealed class OperationRulesTests
     [InlineData("shop", "GET", "/v1/items/1099511627776", true)]
     [InlineData("shop", "GET", "/v1/items/7", false)]
     [InlineData("shop", "GET", "/v1/items/web", false)]
-    public void Says_whether_a_request_is_of_one_resource_that_other_sites_may_have(string service, string method, string path, bool isOfOne)
+    public void Says_whether_a_request_is_of_one_resource_that_other_sites_may_have(
+        string service, string method, string path, bool isOfOne)
     {
         var profiles = ProfileLoader.Combine([BuiltInProfiles.Find("openstack")!, BuiltInProfiles.Find("kubernetes")!], out _);
-        Assert.Equal(isOfOne, OperationRules.IsOfOneResource(profiles.For(service).Paths.Match(Encoding.ASCII.GetBytes(path)), Encoding.ASCII.GetBytes(method)));
+        Assert.Equal(isOfOne, OperationRules.IsOfOneResource(
+            profiles.For(service).Paths.Match(Encoding.ASCII.GetBytes(path)), Encoding.ASCII.GetBytes(method)));
     }
 }

@@ -43,7 +43,8 @@ public class PathMatcherTests
     public void Agrees_with_regular_expressions()
     {
         var segment = Gen.OneOf("a", "b", "c", "{x}");
-        var collections = segment.Array[1, 3].Select(segments => "/" + string.Join('/', segments.Select((one, i) => one == "{x}" ? $"{{x{i}}}" : one)));
+        var collections = segment.Array[1, 3].Select(
+            segments => "/" + string.Join('/', segments.Select((one, i) => one == "{x}" ? $"{{x{i}}}" : one)));
         var paths = Gen.OneOf("a", "b", "c", "d", "").Array[1, 5].Select(segments => "/" + string.Join('/', segments));
         Gen.Select(collections.Array[1, 4], paths).Sample((templates, path) =>
         {
@@ -58,13 +59,18 @@ public class PathMatcherTests
             {
                 var prefix = path[..^(path.EndsWith('/') && path.Length > 1 ? trimmed.Length + 1 : trimmed.Length)];
                 var begins = prefix.Length == 0 ? "" : "(?!/[{])";
-                var full = distinct.Concat(items).Where(one => Regex.IsMatch(one, $"^{begins}") && Regex.IsMatch(trimmed, $"^{Pattern(one)}$")).OrderBy(Shape, StringComparer.Ordinal).FirstOrDefault();
+                var full = distinct.Concat(items)
+                    .Where(one => Regex.IsMatch(one, $"^{begins}") && Regex.IsMatch(trimmed, $"^{Pattern(one)}$"))
+                    .OrderBy(Shape, StringComparer.Ordinal).FirstOrDefault();
                 if (full is not null)
-                    return (match.Kind is PathKind.Item or PathKind.Collection) && match.Template?.Text == full && Encoding.ASCII.GetString(match.Prefix) == prefix;
-                var below = items.Where(one => Regex.IsMatch(one, $"^{begins}") && Regex.IsMatch(trimmed, $"^{Pattern(one)}/")).OrderByDescending(one => one.Count(c => c == '/'))
+                    return (match.Kind is PathKind.Item or PathKind.Collection) && match.Template?.Text == full
+                        && Encoding.ASCII.GetString(match.Prefix) == prefix;
+                var below = items.Where(one => Regex.IsMatch(one, $"^{begins}") && Regex.IsMatch(trimmed, $"^{Pattern(one)}/"))
+                    .OrderByDescending(one => one.Count(c => c == '/'))
                     .ThenBy(Shape, StringComparer.Ordinal).FirstOrDefault();
                 if (below is not null)
-                    return match.Kind == PathKind.Action && match.Template?.Text == below && Encoding.ASCII.GetString(match.Prefix) == prefix;
+                    return match.Kind == PathKind.Action && match.Template?.Text == below
+                        && Encoding.ASCII.GetString(match.Prefix) == prefix;
                 if (trimmed.LastIndexOf('/') <= 0 || prefix.Count(c => c == '/') == 3)
                     return match.Kind == PathKind.None;
             }

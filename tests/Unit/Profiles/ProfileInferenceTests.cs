@@ -11,20 +11,23 @@ public sealed class ProfileInferenceTests
     private const string Shop = """
         { "openapi": "3.0.0", "servers": [{ "url": "https://shop.example/api/v1/" }],
           "paths": {
-            "/orders": { "get": {}, "post": { "responses": { "201": { "content": { "application/json": { "schema": { "$ref": "#/components/schemas/Order" } } } } } } },
+            "/orders": { "get": {}, "post": { "responses": { "201": { "content": { "application/json": { "schema": { "$ref":
+              "#/components/schemas/Order" } } } } } } },
             "/orders/{orderId}": { "get": {}, "delete": {} },
             "/orders/{orderId}/cancel": { "post": {} },
             "/orders/{orderId}/history": { "get": {} },
             "/orders/{orderId}/lines": { "get": {}, "post": {} },
             "/orders/{orderId}/lines/{line}": { "get": {} },
-            "/items/{sku}": { "put": { "responses": { "200": { "content": { "application/json": { "schema": { "properties": { "sku": {}, "price": {} } } } } } } } },
+            "/items/{sku}": { "put": { "responses": { "200": { "content": { "application/json": { "schema": { "properties": { "sku": {},
+              "price": {} } } } } } } } },
             "/archive/orders": { "get": {} },
             "/archive/orders/{id}": { "get": {} },
             "/health": { "get": {} }
           },
           "components": { "schemas": {
             "Order": { "allOf": [ { "$ref": "#/components/schemas/Base" }, { "properties": { "key": {} } } ] },
-            "Base": { "properties": { "id": { "readOnly": true }, "created": { "readOnly": true }, "self": { "$ref": "#/components/schemas/Base" } } } } } }
+            "Base": { "properties": { "id": { "readOnly": true }, "created": { "readOnly": true },
+              "self": { "$ref": "#/components/schemas/Base" } } } } } }
         """;
 
     private static JsonElement Resources(string json) =>
@@ -35,7 +38,8 @@ public sealed class ProfileInferenceTests
     {
         var resources = Resources(
             ProfileInference.Infer(KnownApplications.Catalog, Encoding.UTF8.GetBytes(Shop), "my-shop", "shop", out _));
-        Assert.Equal(["archive-orders", "items", "lines", "orders"], resources.EnumerateObject().Select(one => one.Name).Order(StringComparer.Ordinal));
+        Assert.Equal(["archive-orders", "items", "lines", "orders"],
+            resources.EnumerateObject().Select(one => one.Name).Order(StringComparer.Ordinal));
         var byPath = resources.EnumerateObject().ToDictionary(one => one.Value.GetProperty("collection").GetString()!, one => one.Value);
         var orders = byPath["/api/v1/orders"];
         Assert.Equal("/api/v1/orders/{id}", orders.GetProperty("item").GetString());
@@ -87,7 +91,9 @@ public sealed class ProfileInferenceTests
     [Fact]
     public void Aliases_of_aliases_have_a_bound()
     {
-        var yaml = "a0: &a0 [xxxxxxxxxxxxxxxx]\n" + string.Concat(Enumerable.Range(1, 12).Select(i => $"a{i}: &a{i} [{string.Join(',', Enumerable.Repeat($"*a{i - 1}", 10))}]\n"));
+        var yaml = "a0: &a0 [xxxxxxxxxxxxxxxx]\n"
+            + string.Concat(
+                Enumerable.Range(1, 12).Select(i => $"a{i}: &a{i} [{string.Join(',', Enumerable.Repeat($"*a{i - 1}", 10))}]\n"));
         Assert.Contains("too large", Assert.Throws<FormatException>(() => ProfileInference.Infer(
             KnownApplications.Catalog, Encoding.UTF8.GetBytes(yaml), "x", "shop", out _)).Message, StringComparison.Ordinal);
     }
@@ -105,7 +111,8 @@ public sealed class ProfileInferenceTests
     [Fact]
     public void Swagger_2_has_its_base_path()
     {
-        const string swagger = """{"swagger":"2.0","basePath":"/v2","paths":{"/pets":{"post":{"responses":{"200":{"schema":{"properties":{"pet":{},"uuid":{}}}}}}},"/pets/{pet}":{"get":{}}}}""";
+        const string swagger = """{"swagger":"2.0","basePath":"/v2","paths":{"/pets":{"post":{"responses":{"200":{"schema":{"properties":"""
+            + """{"pet":{},"uuid":{}}}}}}},"/pets/{pet}":{"get":{}}}}""";
         var pets = Resources(ProfileInference.Infer(KnownApplications.Catalog, Encoding.UTF8.GetBytes(swagger), "x", "shop", out _))
             .GetProperty("pets");
         Assert.Equal("/v2/pets", pets.GetProperty("collection").GetString());
@@ -129,7 +136,8 @@ public sealed class ProfileInferenceTests
     [Fact]
     public void Any_damage_gives_a_correct_profile_or_a_reason()
     {
-        var damage = Gen.Select(Gen.Int[0, Shop.Length - 1], Gen.Int[0, 9], Gen.OneOf("", "{", "}", "\"", "/", "{id}", "é", " ", ".", "orders", "\\ud800"));
+        var damage = Gen.Select(
+            Gen.Int[0, Shop.Length - 1], Gen.Int[0, 9], Gen.OneOf("", "{", "}", "\"", "/", "{id}", "é", " ", ".", "orders", "\\ud800"));
         damage.Array[1, 3].Sample(changes =>
         {
             var text = Shop;

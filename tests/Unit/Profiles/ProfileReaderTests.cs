@@ -18,10 +18,12 @@ public class ProfileReaderTests
             "correlate": { "send": { "x-shop-request": "shop-<uuid>" }, "learn": ["x-shop-answer"], "keep": "30m" },
             "ambiguous": "local", "identity": "serviceCredential", "version": { "path": "/about", "field": "api.version" },
             "resources": {
-              "orders": { "collection": "/v1/orders", "item": "/v1/orders/{id}", "naturalKey": ["key"], "lookup": "/v1/orders?key={key}", "divisible": "quantity",
+              "orders": { "collection": "/v1/orders", "item": "/v1/orders/{id}", "naturalKey": ["key"], "lookup": "/v1/orders?key={key}",
+                "divisible": "quantity",
                           "references": { "item": { "resource": "items", "dependency": "requirement" } },
                           "actions": { "/pay": "operation", "/invoice": "never" },
-                          "operations": { "pay": { "method": "POST", "action": "/pay", "contentType": "application/json", "idempotent": true } },
+                          "operations": { "pay": { "method": "POST", "action": "/pay", "contentType": "application/json",
+                            "idempotent": true } },
                           "resolution": { "update": { "delete": "second", "pay": "reverse" }, "pay": { "pay": "first" } } },
               "items":  { "collection": "/v1/items", "item": "/v1/items/{id}", "id": "name", "idChosenBy": "client",
                           "visibility": "local", "siteSpecific": ["stockroom"], "identity": "passCredential" } } } } }
@@ -31,7 +33,8 @@ public class ProfileReaderTests
     public void Reads_every_member()
     {
         var shop = Read(Shop).Services["shop"];
-        Assert.Equal("x-shop-request=shop-<uuid>, x-shop-trace=<hex>", string.Join(", ", shop.Correlation.Send.Select(field => $"{field.Name}={field.Format}")));
+        Assert.Equal("x-shop-request=shop-<uuid>, x-shop-trace=<hex>",
+            string.Join(", ", shop.Correlation.Send.Select(field => $"{field.Name}={field.Format}")));
         Assert.Equal("x-shop-request x-shop-trace", string.Join(' ', shop.Correlation.Match));
         Assert.Equal("x-shop-answer", shop.Correlation.Learn.Single());
         Assert.Equal(TimeSpan.FromMinutes(30), shop.Correlation.Keep);
@@ -39,16 +42,19 @@ public class ProfileReaderTests
         Assert.Equal((AmbiguityRule.Local, IdentityRule.ServiceCredential), (shop.Ambiguous, shop.Identity));
 
         var orders = shop.Resources["orders"];
-        Assert.Equal(("/v1/orders", "/v1/orders/{id}", "key", "quantity"), (orders.Collection.Text, orders.Item.Text, orders.NaturalKey.Single().Text, orders.Divisible.Single().Text));
+        Assert.Equal(("/v1/orders", "/v1/orders/{id}", "key", "quantity"),
+            (orders.Collection.Text, orders.Item.Text, orders.NaturalKey.Single().Text, orders.Divisible.Single().Text));
         Assert.Equal("/v1/orders?key={key}", orders.Lookup?.Text);
         Assert.Equal(new ResourceReference(FieldPath.Parse("item")!, "shop", "items", Dependency.Requirement), orders.References.Single());
         Assert.Equal((ActionRule.Operation, ActionRule.Never), (orders.Actions["/pay"], orders.Actions["/invoice"]));
         var pay = orders.Operations.Single();
-        Assert.Equal(("pay", "POST", "/pay", "application/json", true), (pay.Kind, pay.Method, pay.Action, pay.ContentTypes.Single(), pay.Idempotent));
+        Assert.Equal(("pay", "POST", "/pay", "application/json", true),
+            (pay.Kind, pay.Method, pay.Action, pay.ContentTypes.Single(), pay.Idempotent));
         Assert.Equal(IdentityRule.ServiceCredential, orders.Identity);
 
         var items = shop.Resources["items"];
-        Assert.Equal(("name", IdChooser.Client, Visibility.Local, "stockroom", IdentityRule.PassCredential), (items.Id?.Text, items.IdChosenBy, items.Visibility, items.SiteSpecific.Single().Text, items.Identity));
+        Assert.Equal(("name", IdChooser.Client, Visibility.Local, "stockroom", IdentityRule.PassCredential),
+            (items.Id?.Text, items.IdChosenBy, items.Visibility, items.SiteSpecific.Single().Text, items.Identity));
     }
 
     [Theory]
@@ -105,7 +111,8 @@ public class ProfileReaderTests
     [InlineData("""{"version": {"path": "v", "field": "a"}}""", "$.services.s.version.path", "'v' is not a path such as /version")]
     [InlineData("""{"version": {"path": "/v", "field": "a..b"}}""", "$.services.s.version.field", "'a..b'")]
     [InlineData("""{"version": {"path": "/v", "field": "a", "header": "b"}}""", "$.services.s.version.header", "is not known here")]
-    [InlineData("""{"trial": {"query": "dryRun", "openApi": "/o"}}""", "$.services.s.trial.query", "'dryRun' is not a parameter with a value")]
+    [InlineData(
+        """{"trial": {"query": "dryRun", "openApi": "/o"}}""", "$.services.s.trial.query", "'dryRun' is not a parameter with a value")]
     [InlineData("""{"trial": {"query": "?dryRun=All", "openApi": "o"}}""", "$.services.s.trial.openApi", "'o' is not a path")]
     [InlineData("""{"propagate": ["x y"]}""", "$.services.s.propagate", "'x y' is not a header name")]
     [InlineData("""{"propagate": [1]}""", "$.services.s.propagate[0]", "a string is expected")]
@@ -132,9 +139,11 @@ public class ProfileReaderTests
     [InlineData("""{"collection": "/a", "item": "/a/{name}"}""", ".item", "does not end in /{id}")]
     [InlineData("""{"collection": "/{p}/a", "item": "/{q}/a/{id}"}""", ".item", "has the variable 'q', which neither")]
     [InlineData("""{"collection": "/a", "id": "a..b"}""", ".id", "'a..b' is not a field")]
-    [InlineData("""{"collection": "/a", "siteSpecificExcept": ["a"]}""", ".siteSpecificExcept", "'a' is not a field with a value, such as spec.clusterIP=None")]
+    [InlineData("""{"collection": "/a", "siteSpecificExcept": ["a"]}""", ".siteSpecificExcept",
+        "'a' is not a field with a value, such as spec.clusterIP=None")]
     [InlineData("""{"collection": "/a", "rest": {"status": "a"}}""", ".rest.values", "at which nothing is under way")]
-    [InlineData("""{"collection": "/a", "rest": {"status": "a[].b", "values": "x"}}""", ".rest.status", "'a[].b' is not a field of one resource")]
+    [InlineData(
+        """{"collection": "/a", "rest": {"status": "a[].b", "values": "x"}}""", ".rest.status", "'a[].b' is not a field of one resource")]
     [InlineData("""{"collection": "/a", "idChosenBy": "user"}""", ".idChosenBy", "service, client")]
     [InlineData("""{"collection": "/a", "idShape": "number"}""", ".idShape", "any, uuid")]
     [InlineData("""{"collection": "/a", "visibility": "globl"}""", ".visibility", "did you mean 'global'?")]
@@ -148,17 +157,23 @@ public class ProfileReaderTests
     [InlineData("""{"collection": "/a", "actions": {"/file": "nver"}}""", ".actions['/file']", "did you mean 'never'?")]
     [InlineData("""{"collection": "/a", "references": {"b": {"dependency": "reliance"}}}""", ".references.b", "'resource' is missing")]
     [InlineData("""{"collection": "/a", "references": {"b": {"resource": "r"}}}""", ".references.b", "'dependency' is missing")]
-    [InlineData("""{"collection": "/a", "references": {"b": {"resource": "rr", "dependency": "reliance"}}}""", ".references['b'].resource", "no resource 'rr' in this profile; did you mean 'r'?")]
-    [InlineData("""{"collection": "/a", "references": {"b": {"resource": "t/r", "dependency": "reliance"}}}""", ".references['b'].resource", "no resource 't/r'")]
+    [InlineData("""{"collection": "/a", "references": {"b": {"resource": "rr", "dependency": "reliance"}}}""", ".references['b'].resource",
+        "no resource 'rr' in this profile; did you mean 'r'?")]
+    [InlineData("""{"collection": "/a", "references": {"b": {"resource": "t/r", "dependency": "reliance"}}}""", ".references['b'].resource",
+        "no resource 't/r'")]
     [InlineData("""{"collection": "/a", "references": {"b": [{"resource": "r", "when": "x.y=z"}]}}""", ".references.b[0].when", "beside")]
     [InlineData("""{"collection": "/a", "embeds": {"b": "later"}}""", ".embeds.b", "no resource 'later' is defined before this one")]
     [InlineData("""{"collection": "/a", "placed": "twice"}""", ".placed", "once, each, refused")]
     [InlineData("""{"collection": "/a", "operations": {"x": {"method": "patch"}}}""", ".operations.x.method", "is not a method")]
-    [InlineData("""{"collection": "/a", "operations": {"x": {"method": "PUT", "idempotent": "yes"}}}""", ".operations.x.idempotent", "true or false is expected")]
-    [InlineData("""{"collection": "/a", "resolution": {"update": {"remove": "first"}}}""", ".resolution.update.remove", "is not a kind of operation")]
-    [InlineData("""{"collection": "/a", "resolution": {"update": {"delete": "any"}}}""", ".resolution.update.delete", "both, first, second, inOrder, reverse")]
+    [InlineData("""{"collection": "/a", "operations": {"x": {"method": "PUT", "idempotent": "yes"}}}""", ".operations.x.idempotent",
+        "true or false is expected")]
+    [InlineData("""{"collection": "/a", "resolution": {"update": {"remove": "first"}}}""", ".resolution.update.remove",
+        "is not a kind of operation")]
+    [InlineData("""{"collection": "/a", "resolution": {"update": {"delete": "any"}}}""", ".resolution.update.delete",
+        "both, first, second, inOrder, reverse")]
     public void Names_mistakes_of_a_resource(string resource, string path, string message) =>
-        AssertMistake($$"""{"profile": "p", "services": {"s": {"resources": {"r": {{resource}} } } } }""", "$.services.s.resources.r" + path, message);
+        AssertMistake($$"""{"profile": "p", "services": {"s": {"resources": {"r": {{resource}} } } } }""",
+            "$.services.s.resources.r" + path, message);
 
     [Fact]
     public void Two_resources_cannot_have_the_same_path() => AssertMistake(
@@ -192,7 +207,8 @@ public class ProfileReaderTests
     {
         Assert.False(ProfileLoader.TryRead(
             """{"profil": "p", "services": {"s": {"ambiguous": "x", "resources": {"r": {}}}}}"""u8.ToArray(), out _, out var mistakes));
-        Assert.Equal(["$", "$.profil", "$.services.s.ambiguous", "$.services.s.resources.r"], mistakes.Select(mistake => mistake.Path).Order(StringComparer.Ordinal));
+        Assert.Equal(["$", "$.profil", "$.services.s.ambiguous", "$.services.s.resources.r"],
+            mistakes.Select(mistake => mistake.Path).Order(StringComparer.Ordinal));
         var many = $$"""{"profile": "p", "services": { {{string.Join(',', Enumerable.Range(0, 500).Select(i => $"\"-{i}\": {{}}"))}} } }""";
         Assert.False(ProfileLoader.TryRead(Encoding.UTF8.GetBytes(many), out _, out mistakes));
         Assert.Equal(ProfileObject.ProfileMistakeCountMax, mistakes.Length);
@@ -203,8 +219,10 @@ public class ProfileReaderTests
     [Fact]
     public void Any_damage_gives_a_profile_or_mistakes_with_paths()
     {
-        var documents = BuiltInProfiles.Names.Select(name => Encoding.UTF8.GetString(BuiltInProfiles.Json(name).Span)).Append(Shop).ToArray();
-        var damage = Gen.Select(Gen.OneOf(documents), Gen.Int[0, 10_000], Gen.Int[0, 12], Gen.OneOf("", "\"", "{", "}", "[", "]", ",", "null", "/", "{id}", "é", "0"));
+        var documents =
+            BuiltInProfiles.Names.Select(name => Encoding.UTF8.GetString(BuiltInProfiles.Json(name).Span)).Append(Shop).ToArray();
+        var damage = Gen.Select(Gen.OneOf(documents), Gen.Int[0, 10_000], Gen.Int[0, 12],
+            Gen.OneOf("", "\"", "{", "}", "[", "]", ",", "null", "/", "{id}", "é", "0"));
         damage.Sample((document, at, removed, inserted) =>
         {
             at %= document.Length;

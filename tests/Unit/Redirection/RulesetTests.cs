@@ -30,12 +30,15 @@ public sealed class RulesetTests
         }
 
         """,
-        Ruleset.Install("Site-1", [To("10.0.0.1:9292", "10.0.0.1:19292"), To("127.0.0.1:80", "0.0.0.0:8080"), To("[fd00::1]:80", "[fd00::2]:8080")], new OwnTraffic.OfUser("cheops")));
+        Ruleset.Install(
+            "Site-1", [To("10.0.0.1:9292", "10.0.0.1:19292"), To("127.0.0.1:80", "0.0.0.0:8080"), To("[fd00::1]:80", "[fd00::2]:8080")],
+            new OwnTraffic.OfUser("cheops")));
 
     [Fact]
     public void Other_hosts_reach_a_loopback_listener_and_nothing_else_there()
     {
-        var rules = Ruleset.Install("S", [To("10.0.0.1:9292", "127.0.0.1:8080"), To("127.0.0.1:80", "127.0.0.1:8080")], new OwnTraffic.OfUser("1"));
+        var rules = Ruleset.Install(
+            "S", [To("10.0.0.1:9292", "127.0.0.1:8080"), To("127.0.0.1:80", "127.0.0.1:8080")], new OwnTraffic.OfUser("1"));
         Assert.Contains(
             """
               chain loopback_guard {
@@ -46,7 +49,9 @@ public sealed class RulesetTests
             """,
             rules,
             StringComparison.Ordinal);
-        Assert.DoesNotContain("guard", Ruleset.Install("S", [To("127.0.0.1:80", "127.0.0.1:8080"), To("10.0.0.1:80", "0.0.0.0:8080")], new OwnTraffic.OfUser("1")), StringComparison.Ordinal);
+        Assert.DoesNotContain("guard",
+            Ruleset.Install("S", [To("127.0.0.1:80", "127.0.0.1:8080"), To("10.0.0.1:80", "0.0.0.0:8080")], new OwnTraffic.OfUser("1")),
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -55,7 +60,9 @@ public sealed class RulesetTests
         const string chains = "table inet cheops_A {\n\tchain output {\n\t\ttype nat hook output priority -100; policy accept;\n\t}\n}\n"
             + "table inet other {\n\tchain loopback_guard {\n\t}\n}\n";
         Assert.Null(Ruleset.OtherThatCrosses(chains));
-        Assert.Equal("Site-2", Ruleset.OtherThatCrosses(chains + "table inet cheops_Site-2 {\n\tchain loopback_guard {\n\t\ttype filter hook prerouting priority mangle; policy accept;\n\t}\n}\n"));
+        Assert.Equal("Site-2", Ruleset.OtherThatCrosses(chains
+            + "table inet cheops_Site-2 {\n\tchain loopback_guard {\n\t\ttype filter hook prerouting priority mangle; "
+            + "policy accept;\n\t}\n}\n"));
         Assert.Equal("add chain inet cheops_S route_localnet_was_off\n", Ruleset.NotePutOn("S"));
         Assert.True(Ruleset.TellsPutOn("table inet cheops_S {\n\tchain route_localnet_was_off {\n\t}\n}\n"));
         Assert.False(Ruleset.TellsPutOn(chains));
@@ -64,7 +71,8 @@ public sealed class RulesetTests
     [Fact]
     public void A_control_group_or_a_numeric_user_may_be_the_agent_s()
     {
-        Assert.Contains("socket cgroupv2 level 2 \"system.slice/cheops.service\" accept\n", Ruleset.Install("S", [], new OwnTraffic.OfControlGroup("system.slice/cheops.service")), StringComparison.Ordinal);
+        Assert.Contains("socket cgroupv2 level 2 \"system.slice/cheops.service\" accept\n",
+            Ruleset.Install("S", [], new OwnTraffic.OfControlGroup("system.slice/cheops.service")), StringComparison.Ordinal);
         Assert.Contains("meta skuid 998 accept\n", Ruleset.Install("S", [], new OwnTraffic.OfUser("998")), StringComparison.Ordinal);
     }
 
@@ -76,10 +84,23 @@ public sealed class RulesetTests
             Site = "S",
             Services =
             [
-                new ServiceSettings { Name = "a", Listen = [IPEndPoint.Parse("127.0.0.1:80"), IPEndPoint.Parse("[::1]:80"), IPEndPoint.Parse("[fd00::1]:80")], Upstream = new UpstreamAddress(false, "x.test", 81) },
-                new ServiceSettings { Name = "b", Listen = [IPEndPoint.Parse("127.0.0.1:82")], Upstream = new UpstreamAddress(false, "::1", 83) },
-                new ServiceSettings { Name = "c", Listen = [IPEndPoint.Parse("[::1]:82")], Upstream = new UpstreamAddress(false, "fd00::1", 83) },
-                new ServiceSettings { Name = "d", Listen = [IPEndPoint.Parse("[::]:82")], Upstream = new UpstreamAddress(false, "10.0.0.9", 83) },
+                new ServiceSettings
+                {
+                    Name = "a", Listen = [IPEndPoint.Parse("127.0.0.1:80"), IPEndPoint.Parse("[::1]:80"), IPEndPoint.Parse("[fd00::1]:80")],
+                    Upstream = new UpstreamAddress(false, "x.test", 81),
+                },
+                new ServiceSettings
+                {
+                    Name = "b", Listen = [IPEndPoint.Parse("127.0.0.1:82")], Upstream = new UpstreamAddress(false, "::1", 83),
+                },
+                new ServiceSettings
+                {
+                    Name = "c", Listen = [IPEndPoint.Parse("[::1]:82")], Upstream = new UpstreamAddress(false, "fd00::1", 83),
+                },
+                new ServiceSettings
+                {
+                    Name = "d", Listen = [IPEndPoint.Parse("[::]:82")], Upstream = new UpstreamAddress(false, "10.0.0.9", 83),
+                },
             ],
         };
         var redirects = RedirectPlan.Of(settings, ["a"], _ => [IPAddress.Parse("10.0.0.9"), IPAddress.Parse("fd00::9")], out var none);

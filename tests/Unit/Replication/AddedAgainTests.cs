@@ -33,7 +33,8 @@ public sealed class AddedAgainTests : IAsyncLifetime
         await TellAsync("Site1", ("add", "Site4"));
         Assert.Equal(202, (await _sites.TellAsync("Site4", MovingSites.SitesOf("web"), HttpMethod.Post, ("add", "Site2"))).Status);
         Assert.Equal("200", MovingSites.Status(await _sites.PutAsync("Site4", "web", "later")));
-        await _sites.Sites.UntilAsync("the copy waits, and says why", () => Copies("Site2", SiteStep.Pending, (runner, one) => runner.WhyWaiting(one)).Any(
+        await _sites.Sites.UntilAsync(
+            "the copy waits, and says why", () => Copies("Site2", SiteStep.Pending, (runner, one) => runner.WhyWaiting(one)).Any(
             why => why?.Contains("former group, Site1 & Site2", StringComparison.Ordinal) == true));
         Assert.DoesNotContain("later", _sites.PodsAt("Site2")["web"], StringComparison.Ordinal);
 
@@ -70,6 +71,8 @@ public sealed class AddedAgainTests : IAsyncLifetime
         Assert.True(status == 200, told.ToString());
     }
 
-    private T[] Copies<T>(string site, SiteStep step, Func<GroupRunner, OperationState, T> look) => [.. _sites.Sites[site].Replication!.Groups.SelectMany(
-        runner => runner.Read(state => state.Open.Where(one => one.Kind == OperationKind.Create && one.StepAt(site) == step).Select(one => look(runner, one)).ToArray()))];
+    private T[] Copies<T>(string site, SiteStep step, Func<GroupRunner, OperationState, T> look) =>
+        [.. _sites.Sites[site].Replication!.Groups.SelectMany(
+            runner => runner.Read(state => state.Open.Where(one => one.Kind == OperationKind.Create && one.StepAt(site) == step)
+                .Select(one => look(runner, one)).ToArray()))];
 }

@@ -14,10 +14,12 @@ namespace Cheops.Tests.Unit.Replication;
 [InSimulatedTime]
 public sealed class AdoptedImageTests : IAsyncLifetime
 {
-    private const string First = "11111111-1111-4111-8111-111111111111", Second = "22222222-2222-4222-8222-222222222222", Third = "33333333-3333-4333-8333-333333333333";
+    private const string First = "11111111-1111-4111-8111-111111111111", Second = "22222222-2222-4222-8222-222222222222", Third =
+        "33333333-3333-4333-8333-333333333333";
     private const string Profile = """
         { "profile": "p", "services": { "shop": { "resources": {
-            "images": { "collection": "/v2/images", "id": "id", "idChosenBy": "client", "idShape": "uuid", "naturalKey": "name", "siteSpecific": "hash", "equalBy": ["hash", "name"] } } } } }
+            "images": { "collection": "/v2/images", "id": "id", "idChosenBy": "client", "idShape": "uuid", "naturalKey": "name",
+              "siteSpecific": "hash", "equalBy": ["hash", "name"] } } } } }
         """;
 
     private readonly SimulatedSites _sites;
@@ -52,17 +54,21 @@ public sealed class AdoptedImageTests : IAsyncLifetime
         var id = words[1][(words[1].LastIndexOf('/') + 1)..];
         lock (images)
         {
-            if (id.StartsWith("images", StringComparison.Ordinal) && words[0] == "GET") return Said(200, new JsonObject { ["images"] = new JsonArray([.. images.Values.Select(one => one.DeepClone())]) });
-            if (words[0] == "POST") images[(id = JsonNode.Parse(asked.Content)!["id"]!.ToString())] = JsonNode.Parse(asked.Content)!.AsObject();
+            if (id.StartsWith("images", StringComparison.Ordinal) && words[0] == "GET")
+                return Said(200, new JsonObject { ["images"] = new JsonArray([.. images.Values.Select(one => one.DeepClone())]) });
+            if (words[0] == "POST")
+                images[(id = JsonNode.Parse(asked.Content)!["id"]!.ToString())] = JsonNode.Parse(asked.Content)!.AsObject();
             if (!images.TryGetValue(id, out var known)) return Said(404, []);
             if (words[0] == "DELETE") images.Remove(id);
             return Said(words[0] == "POST" ? 201 : 200, known);
         }
     }
 
-    private static string Said(int status, JsonObject body) => SimulatedSites.Answer(status, body.ToJsonString(), "Content-Type: application/json\r\n");
+    private static string Said(int status, JsonObject body) =>
+        SimulatedSites.Answer(status, body.ToJsonString(), "Content-Type: application/json\r\n");
 
-    private void Put(string site, string id, string hash) => _images[site][id] = new JsonObject { ["id"] = id, ["name"] = "debian", ["hash"] = hash };
+    private void Put(string site, string id, string hash) =>
+        _images[site][id] = new JsonObject { ["id"] = id, ["name"] = "debian", ["hash"] = hash };
 
     [Theory]
     [InlineData("h1", false, new[] { Second })]
@@ -75,16 +81,19 @@ public sealed class AdoptedImageTests : IAsyncLifetime
         if (hasAnother) Put("Site2", Third, "h1");
         var api = _sites["Site1"].Replication!.Api;
         var path = $"{ReplicationPaths.Replicants}/{Uri.EscapeDataString($"/v2/images/{First}")}/sites";
-        var answer = await _sites.WithTimeAsync(api.AnswerAsync(new ApiRequest(HttpMethod.Post, path, ImmutableDictionary<string, string>.Empty.Add("add", "Site2"), MayChange: true)).AsTask());
+        var answer = await _sites.WithTimeAsync(api.AnswerAsync(new ApiRequest(
+            HttpMethod.Post, path, ImmutableDictionary<string, string>.Empty.Add("add", "Site2"), MayChange: true)).AsTask());
         Assert.True(answer.Status == 200, Encoding.UTF8.GetString(answer.Body.Span));
         await QuietAsync();
         Assert.Equal(after, _images["Site2"].Keys.Order(StringComparer.Ordinal));
 
         // Either id names it at Site2, and what is not it stays.
-        Assert.Contains(" 200 ", (await _sites.WithTimeAsync(_sites["Site1"].AskAsync("shop", "DELETE", $"/v2/images/{First}"))).FirstLine, StringComparison.Ordinal);
+        Assert.Contains(" 200 ", (await _sites.WithTimeAsync(_sites["Site1"].AskAsync("shop", "DELETE", $"/v2/images/{First}"))).FirstLine,
+            StringComparison.Ordinal);
         await QuietAsync();
         Assert.Equal(after.Length == 1 ? [] : after[1..], _images["Site2"].Keys.Order(StringComparer.Ordinal));
     }
 
-    private Task QuietAsync() => _sites.UntilAsync("nothing is open", () => _images.Keys.All(site => _sites[site].Replication!.Groups.All(runner => runner.Read(state => state.OpenCount == 0))));
+    private Task QuietAsync() => _sites.UntilAsync("nothing is open", () =>
+        _images.Keys.All(site => _sites[site].Replication!.Groups.All(runner => runner.Read(state => state.OpenCount == 0))));
 }

@@ -3,7 +3,9 @@ using Cheops.Tests.Twins.Kubernetes;
 
 namespace Cheops.Tests.Unit.Replication;
 
-/// <summary>A request names several sites for something that one of them has had for long, or has lost: all of them come to what it says.</summary>
+/// <summary>
+/// A request names several sites for something that one of them has had for long, or has lost: all of them come to what it says.
+/// </summary>
 public sealed class AdoptionTests : TwoClusters
 {
     private const string Apply = "Kubectl-Command: kubectl apply\r\n";
@@ -95,7 +97,8 @@ public sealed class AdoptionTests : TwoClusters
         Assert.True(status == 200, told);
         Assert.Matches($"Site2 may lack .*'cheops replicants repair {Web}' at Site1",
             JsonNode.Parse(told)!["problem"]?.ToString());
-        await Sites.UntilAsync("nothing is under way", () => Clusters.Keys.All(site => Sites[site].Replication!.Groups.All(runner => runner.Read(state => state.Open.All(one => !one.Sites.Any(one.IsOpenAt))))));
+        await Sites.UntilAsync("nothing is under way", () => Clusters.Keys.All(site =>
+            Sites[site].Replication!.Groups.All(runner => runner.Read(state => state.Open.All(one => !one.Sites.Any(one.IsOpenAt))))));
         Assert.Equal(("meanwhile", "one"), Seen);
 
         Clusters["Site2"].Fault = null;
@@ -135,7 +138,8 @@ public sealed class AdoptionTests : TwoClusters
     [Fact]
     public async Task What_a_controller_is_to_own_is_made_at_one_site_and_its_client_is_told()
     {
-        var answer = await AskAsync("Site1", "POST", Maps, Both + Json, ConfigMaps.Object("web", "one", ""","ownerReferences":[{"uid":"u","controller":true}]"""));
+        var answer = await AskAsync(
+            "Site1", "POST", Maps, Both + Json, ConfigMaps.Object("web", "one", ""","ownerReferences":[{"uid":"u","controller":true}]"""));
         Assert.Contains(" 201 ", answer.FirstLine, StringComparison.Ordinal);
         Assert.Contains("web is created at Site1 alone", answer.Field("Warning"), StringComparison.Ordinal);
     }
@@ -143,7 +147,8 @@ public sealed class AdoptionTests : TwoClusters
     [Fact]
     public async Task What_a_controller_of_its_site_owns_is_changed_there_and_becomes_no_replicant()
     {
-        await StatusAsync("Site1", "POST", Maps, Json, ConfigMaps.Object("web", "one", ""","ownerReferences":[{"uid":"u","controller":true}]"""));
+        await StatusAsync(
+            "Site1", "POST", Maps, Json, ConfigMaps.Object("web", "one", ""","ownerReferences":[{"uid":"u","controller":true}]"""));
         var answer = await AskAsync("Site1", "PATCH", Web, Both + Merge, """{"data":{"of":"now"}}""");
         Assert.Contains(" 200 ", answer.FirstLine, StringComparison.Ordinal);
         Wording.AssertNames(answer.Warnings, "web", "Site1 alone", "metadata.ownerReferences[].controller=true");
@@ -160,7 +165,8 @@ public sealed class AdoptionTests : TwoClusters
     [InlineData("\"generateName\":\"web-\"")]
     public async Task What_a_controller_of_its_site_owns_is_made_there_alone_however_large_it_is(string name)
     {
-        var body = $$$"""{"data":{"of":"{{{new string('x', 300_000)}}}"},"metadata":{{{{name}}},"ownerReferences":[{"uid":"u","controller":true}]}}""";
+        var body = $$$"""{"data":{"of":"{{{new string('x', 300_000)}}}"},"metadata":{{{{name}}}"""
+            + $$$""","ownerReferences":[{"uid":"u","controller":true}]}}""";
         Assert.Equal("201", await StatusAsync("Site1", "POST", Maps, Both + Json, body));
         await QuietAsync();
         Assert.Equal((1, 0), (Clusters["Site1"].TakeWrites().Length, Clusters["Site2"].TakeWrites().Length));
@@ -205,7 +211,8 @@ public sealed class AdoptionTests : TwoClusters
         await IsReplicatedAsync();
     }
 
-    private Task RefusedAsync() => Sites.UntilAsync("it is refused", () => Sites["Site1"].Replication!.Groups.Any(runner => runner.Read(state => state.Open.Any(one => one.IsDiverged))));
+    private Task RefusedAsync() => Sites.UntilAsync("it is refused", () =>
+        Sites["Site1"].Replication!.Groups.Any(runner => runner.Read(state => state.Open.Any(one => one.IsDiverged))));
 
     [Fact]
     public async Task Commands_that_read_from_slow_services_wait_for_them()
@@ -262,7 +269,8 @@ public sealed class AdoptionTests : TwoClusters
         await QuietAsync();
         Clusters["Site2"].Change("web", "drifted");
         Assert.Equal(("both", "drifted"), Seen);
-        Assert.Contains("\"Site2\":{\"was\":\"different\",\"detail\":\"data.of\"}", (await TellAsync("repair")).Told, StringComparison.Ordinal);
+        Assert.Contains(
+            "\"Site2\":{\"was\":\"different\",\"detail\":\"data.of\"}", (await TellAsync("repair")).Told, StringComparison.Ordinal);
         await QuietAsync();
         Assert.Equal(("both", "both"), Seen);
     }

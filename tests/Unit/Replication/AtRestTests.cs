@@ -14,7 +14,8 @@ public sealed class AtRestTests : IDisposable
 {
     private const string Profile = """
         { "profile": "p", "services": { "shop": { "resources": {
-            "machines": { "collection": "/v1/machines", "naturalKey": "name", "names": "shared", "rest": { "status": "status", "values": "READY", "failed": "BROKEN", "reason": "why" } } } } } }
+            "machines": { "collection": "/v1/machines", "naturalKey": "name", "names": "shared", "rest": { "status": "status",
+              "values": "READY", "failed": "BROKEN", "reason": "why" } } } } } }
         """;
 
     private readonly Shop _shop = new();
@@ -106,7 +107,11 @@ public sealed class AtRestTests : IDisposable
         Assert.Equal(("Site1", "1003"), (made.Site, made.LocalId));
 
         _shop.Status = "READY";
-        var known = ExecutionBench.ReplicantOf(create.Operation, "") with { CreatedBy = create.View.Makes, LocalIds = ImmutableSortedDictionary<string, string>.Empty.Add("Site1", "1003") };
+        var known = ExecutionBench.ReplicantOf(create.Operation, "") with
+        {
+            CreatedBy = create.View.Makes,
+            LocalIds = ImmutableSortedDictionary<string, string>.Empty.Add("Site1", "1003"),
+        };
         var mended = await _bench.CarryOutAsync(create with { Replicant = known });
         Assert.Equal((OutcomeKind.Done, "1003", 1), (mended.Kind, mended.Result.LocalId, _shop.Made));
     }
@@ -118,7 +123,14 @@ public sealed class AtRestTests : IDisposable
     public async Task Asks_again_what_was_refused_while_something_else_was_under_way(int status)
     {
         var create = Create();
-        var stop = create.Operation with { Kind = OperationKind.Update, RetrySafety = RetrySafety.Idempotent, Method = "PUT", Target = "/v1/machines/1099511627777", Replicant = create.Operation.Replicant };
+        var stop = create.Operation with
+        {
+            Kind = OperationKind.Update,
+            RetrySafety = RetrySafety.Idempotent,
+            Method = "PUT",
+            Target = "/v1/machines/1099511627777",
+            Replicant = create.Operation.Replicant,
+        };
         var task = _bench.TaskOf(stop, decides: false, mayBeExecuted: false);
         var course = _bench.Begin(task);
         _shop.Refuses = status;
@@ -140,7 +152,9 @@ public sealed class AtRestTests : IDisposable
 
         public bool FailsAfterMaking { get; set; }
 
-        public Task<ServiceReply> ReadAsync(InstanceRequest send, Func<ReadOnlyMemory<byte>, ValueTask> take, CancellationToken cancellation) => throw new NotSupportedException();
+        public Task<ServiceReply> ReadAsync(
+            InstanceRequest send, Func<ReadOnlyMemory<byte>, ValueTask> take, CancellationToken cancellation) =>
+            throw new NotSupportedException();
 
         public Task<ServiceReply> SendAsync(InstanceRequest send, CancellationToken cancellation)
         {
@@ -154,7 +168,8 @@ public sealed class AtRestTests : IDisposable
                 _ => (202, """{"id":1003}"""),
             };
             if (send.Method == "POST") Made++;
-            return Task.FromResult(new ServiceReply(ReplyKind.Responded, new BufferedResponse(status, default, Encoding.UTF8.GetBytes(body)), ""));
+            return Task.FromResult(
+                new ServiceReply(ReplyKind.Responded, new BufferedResponse(status, default, Encoding.UTF8.GetBytes(body)), ""));
         }
     }
 }

@@ -23,7 +23,8 @@ public sealed class BelongingTests
     [InlineData(OperationKind.Create, "servers", "/v2.1/servers", "<server/>", "own")]
     [InlineData(OperationKind.Delete, "servers", "/v2.1/servers", "", "own")]
     [InlineData(OperationKind.Create, "networks", "/v2.0/networks", """{"network":{"tenant_id":"p2"}}""", "own")]
-    public async Task The_site_acts_in_the_project_of_the_owner(OperationKind kind, string resource, string collection, string body, string token)
+    public async Task The_site_acts_in_the_project_of_the_owner(
+        OperationKind kind, string resource, string collection, string body, string token)
     {
         var service = new Guarded();
         using var bench = new ExecutionBench(Profile, service, new Projects());
@@ -56,10 +57,13 @@ public sealed class BelongingTests
         public Task<ServiceReply> SendAsync(InstanceRequest send, CancellationToken cancellation)
         {
             Taken = Encoding.ASCII.GetString(send.Headers.Span);
-            return Task.FromResult(new ServiceReply(ReplyKind.Responded, new BufferedResponse(Taken.Length == 0 ? 401 : 201, default, default), ""));
+            return Task.FromResult(
+                new ServiceReply(ReplyKind.Responded, new BufferedResponse(Taken.Length == 0 ? 401 : 201, default, default), ""));
         }
 
-        public Task<ServiceReply> ReadAsync(InstanceRequest send, Func<ReadOnlyMemory<byte>, ValueTask> take, CancellationToken cancellation) => SendAsync(send, cancellation);
+        public Task<ServiceReply> ReadAsync(
+            InstanceRequest send, Func<ReadOnlyMemory<byte>, ValueTask> take, CancellationToken cancellation) =>
+            SendAsync(send, cancellation);
     }
 
     private sealed class Projects : IServiceCredentials
@@ -70,8 +74,10 @@ public sealed class BelongingTests
 
         public bool KnowsUsers(string service) => true;
 
-        public ValueTask<ReadOnlyMemory<byte>> GetAsync(string service, ReadOnlyMemory<byte> refused, CancellationToken cancellation) => new("X-Auth-Token: own\r\n"u8.ToArray());
+        public ValueTask<ReadOnlyMemory<byte>> GetAsync(string service, ReadOnlyMemory<byte> refused, CancellationToken cancellation) =>
+            new("X-Auth-Token: own\r\n"u8.ToArray());
 
-        public ValueTask<ReadOnlyMemory<byte>> GetForAsync(string service, string project, CancellationToken cancellation) => new(Encoding.ASCII.GetBytes($"X-Auth-Token: own-for-{project}\r\n"));
+        public ValueTask<ReadOnlyMemory<byte>> GetForAsync(string service, string project, CancellationToken cancellation) =>
+            new(Encoding.ASCII.GetBytes($"X-Auth-Token: own-for-{project}\r\n"));
     }
 }

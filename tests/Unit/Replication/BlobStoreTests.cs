@@ -156,7 +156,8 @@ public sealed class BlobStoreTests : IAsyncDisposable
         {
             public override long Length => writer.Length;
 
-            public override ValueTask AppendAsync(ReadOnlyMemory<byte> data, CancellationToken cancellation = default) => writer.AppendAsync(data, cancellation);
+            public override ValueTask AppendAsync(ReadOnlyMemory<byte> data, CancellationToken cancellation = default) =>
+                writer.AppendAsync(data, cancellation);
 
             public override async ValueTask<ContentHash> CompleteAsync(CancellationToken cancellation = default)
             {

@@ -101,7 +101,8 @@ public sealed class ClientWaitTests : IAsyncLifetime
     {
         var headers = $"Scope: {scope}\r\nContent-Type: application/json\r\n";
         var begun = _sites.Time.GetTimestamp();
-        var asking = _sites["Site1"].AskAsync("kube", "POST", "/api/v1/namespaces/a/pods", headers, $$$"""{"metadata":{"name":"{{{name}}}"}}""");
+        var asking = _sites["Site1"].AskAsync(
+            "kube", "POST", "/api/v1/namespaces/a/pods", headers, $$$"""{"metadata":{"name":"{{{name}}}"}}""");
         return (await _sites.WithTimeAsync(asking), _sites.Time.GetElapsedTime(begun).TotalMilliseconds);
     }
 

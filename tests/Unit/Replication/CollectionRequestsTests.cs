@@ -22,7 +22,8 @@ public sealed class CollectionRequestsTests : IAsyncLifetime
             "security-groups": { "collection": "/v2.0/security-groups", "id": "security_group.id" },
             "security-group-rules": { "collection": "/v2.0/security-group-rules", "id": "security_group_rule.id",
                 "references": { "security_group_rule.security_group_id": { "resource": "security-groups", "dependency": "composition" } } },
-            "keypairs": { "collection": "/v2.1/os-keypairs", "id": "keypair.name", "idChosenBy": "client", "belongsTo": "user", "sameness": ["keypair.user_id", "keypair.public_key"], "handedOn": "keypair.public_key" } } } } }
+            "keypairs": { "collection": "/v2.1/os-keypairs", "id": "keypair.name", "idChosenBy": "client", "belongsTo": "user",
+              "sameness": ["keypair.user_id", "keypair.public_key"], "handedOn": "keypair.public_key" } } } } }
         """;
 
     private readonly SimulatedSites _sites = new(ProfileReaderTests.Read(Profile), new MemoryBodyStore(), "Site1", "Site2");
@@ -54,12 +55,15 @@ public sealed class CollectionRequestsTests : IAsyncLifetime
 
     private async Task<Asked> AskAsync(string service, string method, string target, string fields = "", string body = "")
     {
-        var answer = await _sites.WithTimeAsync(_sites["Site1"].AskAsync(service, method, target, fields + (body.Length > 0 && !fields.Contains("Content-Type", StringComparison.Ordinal) ? Json : ""), body));
-        await _sites.UntilAsync("no operation is open", () => _things.Keys.All(site => _sites[site].Replication!.Groups.All(runner => runner.Read(state => state.OpenCount == 0))));
+        var answer = await _sites.WithTimeAsync(_sites["Site1"].AskAsync(service, method, target,
+            fields + (body.Length > 0 && !fields.Contains("Content-Type", StringComparison.Ordinal) ? Json : ""), body));
+        await _sites.UntilAsync("no operation is open", () =>
+            _things.Keys.All(site => _sites[site].Replication!.Groups.All(runner => runner.Read(state => state.OpenCount == 0))));
         return answer;
     }
 
-    private static string IdIn(Asked answer) => JsonNode.Parse(answer.Content)!["security_group"]?["id"]?.ToString() ?? throw new InvalidOperationException(answer.ToString());
+    private static string IdIn(Asked answer) =>
+        JsonNode.Parse(answer.Content)!["security_group"]?["id"]?.ToString() ?? throw new InvalidOperationException(answer.ToString());
 
     private string[] At(string site, string collection) =>
         collection.StartsWith("/api", StringComparison.Ordinal) ? _clusters[site].NamesIn(collection) : _things[site].In(collection);
@@ -80,10 +84,12 @@ public sealed class CollectionRequestsTests : IAsyncLifetime
         await AskAsync("kube", "POST", Maps, "", """{"metadata":{"name":"own","labels":{"app":"shop"}}}""");
         Assert.Equal(["one", "other", "two"], At("Site2", Maps));
 
-        Assert.Contains(" 200 ", (await AskAsync("kube", "DELETE", Maps + "?labelSelector=app%3Dshop&dryRun=All")).FirstLine, StringComparison.Ordinal);
+        Assert.Contains(
+            " 200 ", (await AskAsync("kube", "DELETE", Maps + "?labelSelector=app%3Dshop&dryRun=All")).FirstLine, StringComparison.Ordinal);
         Assert.Equal(["one", "other", "two"], At("Site2", Maps));
 
-        Assert.Contains(" 200 ", (await AskAsync("kube", "DELETE", Maps + "?labelSelector=app%3Dshop")).FirstLine, StringComparison.Ordinal);
+        Assert.Contains(
+            " 200 ", (await AskAsync("kube", "DELETE", Maps + "?labelSelector=app%3Dshop")).FirstLine, StringComparison.Ordinal);
         Assert.Equal(["other"], At("Site1", Maps));
         Assert.Equal(["other"], At("Site2", Maps));
     }
@@ -107,8 +113,12 @@ public sealed class CollectionRequestsTests : IAsyncLifetime
     {
         var shared = IdIn(await AskAsync("shop", "POST", Groups, Both, """{"security_group":{"name":"web"}}"""));
         var own = IdIn(await AskAsync("shop", "POST", Groups, "", """{"security_group":{"name":"own"}}"""));
-        Assert.Contains(" 201 ", (await AskAsync("shop", "POST", Rules, "", $$$"""{"security_group_rule":{"security_group_id":"{{{shared}}}","direction":"ingress"}}""")).FirstLine, StringComparison.Ordinal);
-        Assert.Contains(" 201 ", (await AskAsync("shop", "POST", Rules, "", $$$"""{"security_group_rule":{"security_group_id":"{{{own}}}","direction":"egress"}}""")).FirstLine, StringComparison.Ordinal);
+        Assert.Contains(" 201 ", (await AskAsync("shop", "POST", Rules, "",
+            $$$"""{"security_group_rule":{"security_group_id":"{{{shared}}}","direction":"ingress"}}""")).FirstLine,
+            StringComparison.Ordinal);
+        Assert.Contains(" 201 ", (await AskAsync(
+            "shop", "POST", Rules, "", $$$"""{"security_group_rule":{"security_group_id":"{{{own}}}","direction":"egress"}}""")).FirstLine,
+            StringComparison.Ordinal);
 
         // Each site's rule names the group by the id that it has there.
         Assert.Equal([.. ((string[])[shared, own]).Order(StringComparer.Ordinal)], _things["Site1"].GroupsOfRules);
@@ -121,13 +131,16 @@ public sealed class CollectionRequestsTests : IAsyncLifetime
         const string keys = "/v2.1/os-keypairs";
         await AskAsync("shop", "POST", keys, Both + "X-Auth-Token: alice\r\n", """{"keypair":{"name":"laptop"}}""");
         foreach (var site in _things.Values) site.Add($"{keys}/laptop-of-bob", "bob");
-        Assert.Contains(" 200 ", (await AskAsync("shop", "DELETE", $"{keys}/laptop", "X-Auth-Token: bob\r\n")).FirstLine, StringComparison.Ordinal);
+        Assert.Contains(
+            " 200 ", (await AskAsync("shop", "DELETE", $"{keys}/laptop", "X-Auth-Token: bob\r\n")).FirstLine, StringComparison.Ordinal);
         Assert.Equal(["laptop-of-alice"], At("Site1", keys));
         Assert.Equal(["laptop-of-alice", "laptop-of-bob"], At("Site2", keys));
 
         // He has none here any more, and hers is not his.
-        Assert.Contains(" 404 ", (await AskAsync("shop", "DELETE", $"{keys}/laptop", "X-Auth-Token: bob\r\n")).FirstLine, StringComparison.Ordinal);
-        Assert.Contains(" 200 ", (await AskAsync("shop", "DELETE", $"{keys}/laptop", "X-Auth-Token: alice\r\n")).FirstLine, StringComparison.Ordinal);
+        Assert.Contains(
+            " 404 ", (await AskAsync("shop", "DELETE", $"{keys}/laptop", "X-Auth-Token: bob\r\n")).FirstLine, StringComparison.Ordinal);
+        Assert.Contains(
+            " 200 ", (await AskAsync("shop", "DELETE", $"{keys}/laptop", "X-Auth-Token: alice\r\n")).FirstLine, StringComparison.Ordinal);
         Assert.Empty(At("Site1", keys));
         Assert.Equal(["laptop-of-bob"], At("Site2", keys));
     }
@@ -159,20 +172,25 @@ public sealed class CollectionRequestsTests : IAsyncLifetime
         await AskAsync("kube", "POST", Maps, "", """{"metadata":{"name":"own"}}""");
         var (shared, own) = (UidAt("Site1", Maps + "/owner"), UidAt("Site1", Maps + "/own"));
         await AskAsync("kube", "POST", Maps, Both, $$$"""
-            {"metadata":{"name":"child","ownerReferences":[{"apiVersion":"v1","kind":"ConfigMap","name":"own","uid":"{{{own}}}"},{"apiVersion":"v1","kind":"ConfigMap","name":"owner","uid":"{{{shared}}}"}]}}
+            {"metadata":{"name":"child","ownerReferences":[{"apiVersion":"v1","kind":"ConfigMap","name":"own","uid":"{{{own}}}"},
+              {"apiVersion":"v1","kind":"ConfigMap","name":"owner","uid":"{{{shared}}}"}]}}
             """);
         Assert.Equal([own, shared], OwnersAt("Site1", Maps + "/child"));
         Assert.Equal([UidAt("Site2", Maps + "/owner")], OwnersAt("Site2", Maps + "/child"));
 
         // By a patch, whose places are those of the deciding site.
-        await AskAsync("kube", "PATCH", Maps + "/child", "Content-Type: application/json-patch+json\r\n", """[{"op":"remove","path":"/metadata/ownerReferences/1"}]""");
+        await AskAsync("kube", "PATCH", Maps + "/child", "Content-Type: application/json-patch+json\r\n",
+            """[{"op":"remove","path":"/metadata/ownerReferences/1"}]""");
         Assert.Equal([own], OwnersAt("Site1", Maps + "/child"));
-        await AskAsync("kube", "PATCH", Maps + "/child", "Content-Type: application/json-patch+json\r\n", $$$"""[{"op":"add","path":"/metadata/ownerReferences","value":[{"apiVersion":"v1","kind":"ConfigMap","name":"owner","uid":"{{{shared}}}"}]}]""");
+        await AskAsync("kube", "PATCH", Maps + "/child",
+            "Content-Type: application/json-patch+json\r\n", $$$"""[{"op":"add","path":"/metadata/ownerReferences","value":"""
+                + $$$"""[{"apiVersion":"v1","kind":"ConfigMap","name":"owner","uid":"{{{shared}}}"}]}]""");
         Assert.Equal([shared], OwnersAt("Site1", Maps + "/child"));
         Assert.Equal([UidAt("Site2", Maps + "/owner")], OwnersAt("Site2", Maps + "/child"));
 
         // A controller makes one at each site itself.
-        await AskAsync("kube", "POST", Maps, Both, $$$"""{"metadata":{"name":"made","ownerReferences":[{"apiVersion":"v1","kind":"ConfigMap","name":"owner","uid":"{{{shared}}}","controller":true}]}}""");
+        await AskAsync("kube", "POST", Maps, Both, $$$"""{"metadata":{"name":"made","ownerReferences":"""
+            + $$$"""[{"apiVersion":"v1","kind":"ConfigMap","name":"owner","uid":"{{{shared}}}","controller":true}]}}""");
         Assert.Equal(["child", "made", "own", "owner"], At("Site1", Maps));
         Assert.Equal(["child", "owner"], At("Site2", Maps));
     }
@@ -185,7 +203,8 @@ public sealed class CollectionRequestsTests : IAsyncLifetime
         // A dry run does not look whether an address is taken.
         _clusters["Site2"].Fault = new(422, request => !request.IsDryRun && request.Body.Contains("10.0.0.8", StringComparison.Ordinal));
         foreach (var (name, address) in ((string, string)[])[("free", "10.0.0.7"), ("taken", "10.0.0.8")])
-            await AskAsync("kube", "POST", services, Both, $$$"""{"metadata":{"name":"{{{name}}}"},"spec":{"clusterIP":"{{{address}}}"} }""");
+            await AskAsync(
+                "kube", "POST", services, Both, $$$"""{"metadata":{"name":"{{{name}}}"},"spec":{"clusterIP":"{{{address}}}"} }""");
         Assert.Equal(["10.0.0.7", "10.0.0.8"], AddressesAt("Site1", services));
         Assert.Equal(["10.0.0.7", ""], AddressesAt("Site2", services));
     }
@@ -219,7 +238,8 @@ public sealed class CollectionRequestsTests : IAsyncLifetime
         await AskAsync("kube", "DELETE", Maps + "/web");
         Assert.Empty(At("Site2", Maps));
         Assert.Null((await AskAsync("kube", "POST", Maps, "", """{"metadata":{"name":"new"}}""")).Field("Warning"));
-        Assert.Contains("web was at Site1 & Site2", (await AskAsync("kube", "POST", Maps, "", """{"metadata":{"name":"web"}}""")).Field("Warning"), StringComparison.Ordinal);
+        Assert.Contains("web was at Site1 & Site2",
+            (await AskAsync("kube", "POST", Maps, "", """{"metadata":{"name":"web"}}""")).Field("Warning"), StringComparison.Ordinal);
         Assert.Equal(["new", "web"], At("Site1", Maps));
         Assert.Equal(["web"], At("Site2", Maps));
 
@@ -239,13 +259,20 @@ public sealed class CollectionRequestsTests : IAsyncLifetime
         {
             get
             {
-                lock (_all) return [.. _all.Where(one => one.Key.StartsWith(Rules, StringComparison.Ordinal)).Select(one => one.Value["security_group_id"]!.ToString()).Order(StringComparer.Ordinal)];
+                lock (_all)
+                    return
+                    [
+                        .. _all.Where(one => one.Key.StartsWith(Rules, StringComparison.Ordinal))
+                            .Select(one => one.Value["security_group_id"]!.ToString()).Order(StringComparer.Ordinal),
+                    ];
             }
         }
 
         public string[] In(string collection)
         {
-            lock (_all) return [.. _all.Keys.Where(path => path.StartsWith(collection + "/", StringComparison.Ordinal)).Select(path => path[(collection.Length + 1)..])];
+            lock (_all)
+                return [.. _all.Keys.Where(path => path.StartsWith(collection + "/", StringComparison.Ordinal)).Select(path =>
+                    path[(collection.Length + 1)..])];
         }
 
         public string KeyOf(string path)
@@ -255,7 +282,12 @@ public sealed class CollectionRequestsTests : IAsyncLifetime
 
         public void Add(string path, string user, string key = "")
         {
-            lock (_all) _all[path] = new JsonObject { ["keypair"] = new JsonObject { ["user_id"] = user, ["public_key"] = key.Length > 0 ? key : $"made at {Guid.NewGuid()}" } };
+            lock (_all)
+                _all[path] = new JsonObject
+                {
+                    ["keypair"] =
+                        new JsonObject { ["user_id"] = user, ["public_key"] = key.Length > 0 ? key : $"made at {Guid.NewGuid()}" },
+                };
         }
 
         public Task<string?> AnswerAsync(Asked asked)
@@ -286,7 +318,8 @@ public sealed class CollectionRequestsTests : IAsyncLifetime
             if (method != "POST") return OfOne(method, $"{path}-of-{user}");
             path = $"{path}/laptop-of-{user}";
             Add(path, user, JsonNode.Parse(body)!["keypair"]!["public_key"]?.ToString() ?? "");
-            return SimulatedSites.Answer(201, $$$"""{"keypair":{"name":"laptop","user_id":"{{{user}}}","public_key":"{{{KeyOf(path)}}}"} }""", Json);
+            return SimulatedSites.Answer(
+                201, $$$"""{"keypair":{"name":"laptop","user_id":"{{{user}}}","public_key":"{{{KeyOf(path)}}}"} }""", Json);
         }
 
         private string OfOne(string method, string path)

@@ -9,7 +9,9 @@ using Microsoft.Extensions.Time.Testing;
 
 namespace Cheops.Tests.Unit.Replication;
 
-/// <summary>As whom an operation goes on whose user's token a service does not take any more: never as more than this site gives that user.</summary>
+/// <summary>
+/// As whom an operation goes on whose user's token a service does not take any more: never as more than this site gives that user.
+/// </summary>
 public sealed class CredentialFallbackTests
 {
     private const string TooOld = "too long ago";
@@ -19,23 +21,27 @@ public sealed class CredentialFallbackTests
     private readonly FakeTimeProvider _time = new(Expiry + TimeSpan.FromMinutes(5));
     private readonly Identities _own = new();
 
-    private static Operation OperationOf(OperationKind kind, string method = "PATCH", string target = "/v2.1/servers/s", string body = "") => new()
-    {
-        Id = new OperationId(1),
-        Kind = kind,
-        Origin = "Site1",
-        Replicant = new ReplicantKey("nova", "/v2.1/servers", "s"),
-        Resource = "servers",
-        Method = method,
-        Target = target,
-        Body = Encoding.UTF8.GetBytes(body),
-    };
+    private static Operation OperationOf(
+        OperationKind kind, string method = "PATCH", string target = "/v2.1/servers/s", string body = "") => new()
+        {
+            Id = new OperationId(1),
+            Kind = kind,
+            Origin = "Site1",
+            Replicant = new ReplicantKey("nova", "/v2.1/servers", "s"),
+            Resource = "servers",
+            Method = method,
+            Target = target,
+            Body = Encoding.UTF8.GetBytes(body),
+        };
 
-    private static Caller CallerOf(string token) => new(Encoding.ASCII.GetBytes($"X-Auth-Token: {token}\r\nX-Service-Token: of-nova\r\n"), AsFrontProxy: false, IsOwn: false);
+    private static Caller CallerOf(string token) =>
+        new(Encoding.ASCII.GetBytes($"X-Auth-Token: {token}\r\nX-Service-Token: of-nova\r\n"), AsFrontProxy: false, IsOwn: false);
 
-    private async Task<string> FindAsync(Operation? operation = null, string token = "expired", bool byPerson = false, params string[] later)
+    private async Task<string> FindAsync(
+        Operation? operation = null, string token = "expired", bool byPerson = false, params string[] later)
     {
-        var standIn = new FallbackOptions(byPerson, () => Task.FromResult<IReadOnlyList<Operation>>([.. later.Select(one => OperationOf(OperationKind.Update) with { Method = one })]));
+        var standIn = new FallbackOptions(byPerson, () =>
+            Task.FromResult<IReadOnlyList<Operation>>([.. later.Select(one => OperationOf(OperationKind.Update) with { Method = one })]));
         var fallback = new CredentialFallback("Site2", _own, ProfileLoader.Combine([], out _), _time);
         var (caller, why) = await fallback.FindAsync(
             operation ?? OperationOf(OperationKind.Update), CallerOf(token), standIn, one => CallerOf(one.Method), default);
@@ -73,7 +79,8 @@ public sealed class CredentialFallbackTests
     {
         _time.Advance(TimeSpan.FromHours(5));
         Assert.Contains(TooOld, await FindAsync(later: ["of-another", "other-project"]), StringComparison.Ordinal);
-        Assert.StartsWith("X-Auth-Token: fresh;", await FindAsync(later: ["of-another", "other-project", "fresh"]), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "X-Auth-Token: fresh;", await FindAsync(later: ["of-another", "other-project", "fresh"]), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -94,9 +101,11 @@ public sealed class CredentialFallbackTests
 
         public bool KnowsUsers(string service) => true;
 
-        public ValueTask<ReadOnlyMemory<byte>> GetAsync(string service, ReadOnlyMemory<byte> refused, CancellationToken cancellation) => new("X-Auth-Token: own\r\n"u8.ToArray());
+        public ValueTask<ReadOnlyMemory<byte>> GetAsync(string service, ReadOnlyMemory<byte> refused, CancellationToken cancellation) =>
+            new("X-Auth-Token: own\r\n"u8.ToArray());
 
-        public ValueTask<ReadOnlyMemory<byte>> GetForAsync(string service, string project, CancellationToken cancellation) => new(Encoding.ASCII.GetBytes($"X-Auth-Token: own-for-{project}\r\n"));
+        public ValueTask<ReadOnlyMemory<byte>> GetForAsync(string service, string project, CancellationToken cancellation) =>
+            new(Encoding.ASCII.GetBytes($"X-Auth-Token: own-for-{project}\r\n"));
 
         public ValueTask<UserToken?> FindUserAsync(string service, string token, CancellationToken cancellation)
         {

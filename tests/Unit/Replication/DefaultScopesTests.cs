@@ -17,7 +17,8 @@ public sealed class DefaultScopesTests : IAsyncLifetime
     private const string Groups = "/v2.1/os-server-groups";
 
     private const string Profile = """
-        { "profile": "compute", "services": { "shop": { "identity": "serviceCredential", "correlate": { "match": ["x-openstack-request-id"] }, "resources": {
+        { "profile": "compute", "services": { "shop": { "identity": "serviceCredential",
+          "correlate": { "match": ["x-openstack-request-id"] }, "resources": {
             "server-groups": { "collection": "/v2.1/os-server-groups", "id": "name", "idChosenBy": "client" } } } } }
         """;
 
@@ -55,7 +56,10 @@ public sealed class DefaultScopesTests : IAsyncLifetime
         var path = words[1].Split('?')[0];
         lock (things)
         {
-            if (words[0] == "GET") return things.TryGetValue(path, out var found) ? SimulatedSites.Answer(200, found, json) : SimulatedSites.Answer(404, "{}", json);
+            if (words[0] == "GET")
+                return things.TryGetValue(path, out var found)
+                    ? SimulatedSites.Answer(200, found, json)
+                    : SimulatedSites.Answer(404, "{}", json);
             var body = JsonNode.Parse(asked.Content)!;
             if (words[0] == "POST") path += $"/{body["name"]}";
             if (words[0] == "POST" && things.ContainsKey(path)) return SimulatedSites.Answer(409, "{}", json);
@@ -71,7 +75,8 @@ public sealed class DefaultScopesTests : IAsyncLifetime
         var body = service == "kube" ? $$$"""{"metadata":{"name":"{{{name}}}"}}""" : $$"""{"name":"{{name}}"}""";
         if (!fields.Contains("Content-Type", StringComparison.Ordinal)) fields += "Content-Type: application/json\r\n";
         var answer = await _sites.WithTimeAsync(_sites["Site1"].AskAsync(service, method, target, fields, body));
-        await _sites.UntilAsync("no operation is open", () => _things.Keys.All(site => _sites[site].Replication!.Groups.All(runner => runner.Read(state => state.OpenCount == 0))));
+        await _sites.UntilAsync("no operation is open", () =>
+            _things.Keys.All(site => _sites[site].Replication!.Groups.All(runner => runner.Read(state => state.OpenCount == 0))));
         return answer;
     }
 

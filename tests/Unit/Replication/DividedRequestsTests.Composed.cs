@@ -27,13 +27,15 @@ public sealed partial class DividedRequestsTests
 
     [Theory]
     [MemberData(nameof(Composed))]
-    public async Task A_scope_means_the_same_at_every_site_for_all_of_a_resources_life(string scope, string kind, string made, string changed)
+    public async Task A_scope_means_the_same_at_every_site_for_all_of_a_resources_life(
+        string scope, string kind, string made, string changed)
     {
         var scoped = $"Scope: {scope}\r\n";
         foreach (var (site, isApplied) in Names.SelectMany(name => new[] { (name, false), (name, true) }))
         {
             Assert.Equal(7, Replicas(isApplied
-                ? await AskAsync(site, "PATCH", $"{kind}/web?fieldManager=me", $"Content-Type: application/apply-patch+yaml\r\nAccept: application/json\r\n{scoped}", Seven)
+                ? await AskAsync(site, "PATCH", $"{kind}/web?fieldManager=me",
+                    $"Content-Type: application/apply-patch+yaml\r\nAccept: application/json\r\n{scoped}", Seven)
                 : await AskAsync(site, "POST", kind, Json + scoped, Seven)));
             await HaveAsync(made);
             await _sites.UntilAsync("the agents know it", () => Names.All(
@@ -44,7 +46,8 @@ public sealed partial class DividedRequestsTests
             await HaveAsync(changed);
             await AskAsync(site, "DELETE", $"{kind}/web", Json + scoped);
             await HaveAsync("- - -");
-            await _sites.UntilAsync("it is forgotten", () => Names.All(name => _sites[name].Replication!.Index.Find(new Proto.Operations.ReplicantKey("kube", kind, "web")) is null));
+            await _sites.UntilAsync("it is forgotten", () =>
+                Names.All(name => _sites[name].Replication!.Index.Find(new Proto.Operations.ReplicantKey("kube", kind, "web")) is null));
         }
     }
 
@@ -55,7 +58,8 @@ public sealed partial class DividedRequestsTests
     {
         _sites["Site3"].Services["kube"] = static _ => Task.FromResult<string?>(SimulatedSites.Answer(403, "no quota"));
         var large = Seven.Replace("}}", $",\"image\":\"{new string('x', 150_000)}\"}}}}", StringComparison.Ordinal);
-        var answer = await _sites.WithTimeAsync(_sites[site].AskAsync("kube", "POST", Deployments, Json + "Scope: Site3 ; Site1 % Site2\r\n", large));
+        var answer = await _sites.WithTimeAsync(
+            _sites[site].AskAsync("kube", "POST", Deployments, Json + "Scope: Site3 ; Site1 % Site2\r\n", large));
         Assert.Matches("failed at Site3.* Site1 % Site2", answer.Warnings);
         await HaveAsync("4 3 -");
         Assert.Equal(150_000, ImageAt("Site2")!.Length);
@@ -67,7 +71,8 @@ public sealed partial class DividedRequestsTests
     public async Task What_may_have_been_made_is_not_made_by_the_next_alternative()
     {
         _sites["Site3"].Services["kube"] = static _ => Task.FromResult<string?>(SimulatedSites.Answer(500, "perhaps"));
-        var answer = await _sites.WithTimeAsync(_sites["Site1"].AskAsync("kube", "POST", Deployments, Json + "Scope: Site3 ; Site1 & Site2\r\n", Seven));
+        var answer = await _sites.WithTimeAsync(
+            _sites["Site1"].AskAsync("kube", "POST", Deployments, Json + "Scope: Site3 ; Site1 & Site2\r\n", Seven));
         Assert.Equal("perhaps", answer.Content);
         await HaveAsync("- - -");
     }
@@ -101,7 +106,8 @@ public sealed partial class DividedRequestsTests
     public async Task Whoever_changes_one_replica_from_a_third_site_is_warned()
     {
         await AskAsync("Site1", "POST", Deployments, Json + "Scope: Site1 & Site2\r\n", Seven);
-        await _sites.UntilAsync("Site2 knows its replica", () => ReplicasAt("Site2", "web") == "7" && _sites["Site2"].Replication!.Index.Find(new Proto.Operations.ReplicantKey("kube", Deployments, "web")) is not null);
+        await _sites.UntilAsync("Site2 knows its replica", () => ReplicasAt("Site2", "web") == "7"
+            && _sites["Site2"].Replication!.Index.Find(new Proto.Operations.ReplicantKey("kube", Deployments, "web")) is not null);
         var answer = await _sites.WithTimeAsync(_sites["Site3"].AskAsync("kube", "PATCH", Web, Patch + "Scope: Site2\r\n", Two));
         Wording.AssertNames(answer.Warnings, "web", "Site1 & Site2", "only Site2");
     }
@@ -118,14 +124,16 @@ public sealed partial class DividedRequestsTests
     [Fact]
     public async Task Of_a_number_that_is_said_twice_the_last_is_divided()
     {
-        await AskAsync("Site1", "POST", Deployments, Json + Both, """{"metadata":{"name":"web"},"spec":{"replicas":2,"args":[1,null,{"a":"b"}],"replicas":6}}""");
+        await AskAsync("Site1", "POST", Deployments, Json + Both,
+            """{"metadata":{"name":"web"},"spec":{"replicas":2,"args":[1,null,{"a":"b"}],"replicas":6}}""");
         await HaveAsync("3 3 -");
     }
 
     [Fact]
     public async Task No_site_gets_two_shares()
     {
-        var answer = await _sites.WithTimeAsync(_sites["Site1"].AskAsync("kube", "POST", Deployments, Json + "Scope: (Site1 & Site2) % (Site1 & Site3)\r\n", Seven));
+        var answer = await _sites.WithTimeAsync(
+            _sites["Site1"].AskAsync("kube", "POST", Deployments, Json + "Scope: (Site1 & Site2) % (Site1 & Site3)\r\n", Seven));
         Assert.Contains(" 422 ", answer.FirstLine, StringComparison.Ordinal);
         Assert.Contains("gives Site1 two shares", answer.Content, StringComparison.Ordinal);
         await HaveAsync("- - -");

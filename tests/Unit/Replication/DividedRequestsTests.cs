@@ -102,7 +102,8 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
     [Fact]
     public async Task Each_site_has_its_share_and_people_see_the_whole()
     {
-        var made = await AskAsync("Site1", "POST", Deployments, Json + Both, """{"metadata":{"name":"web"},"spec":{"replicas":7,"image":"a"}}""");
+        var made = await AskAsync(
+            "Site1", "POST", Deployments, Json + Both, """{"metadata":{"name":"web"},"spec":{"replicas":7,"image":"a"}}""");
         Assert.Equal(7, Replicas(made));
         await HaveAsync("3 4 -");
         foreach (var site in Names[..2])
@@ -113,7 +114,8 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
 
         // Whoever names a site sees that one.
         Assert.Equal(3, Replicas(await AskAsync("Site2", "GET", Web, Json + "Scope: Site1\r\n")));
-        Assert.Equal(7, Replicas((await AskAsync("Site3", "GET", Deployments, Json + "Scope: Site1 % Site2\r\n"))["items"]!.AsArray().Single()!));
+        Assert.Equal(
+            7, Replicas((await AskAsync("Site3", "GET", Deployments, Json + "Scope: Site1 % Site2\r\n"))["items"]!.AsArray().Single()!));
 
         // A site that has none of it sees the whole, too, and changes it.
         Assert.Equal(7, Replicas(await AskAsync("Site3", "GET", Web, Json + "Scope: Site1 % Site2\r\n")));
@@ -132,7 +134,8 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
         await AskAsync("Site1", "PATCH", Web, Patch, """{"spec":{"image":"b"}}""");
         await HaveAsync("1 1 -");
         await _sites.UntilAsync("both have the image", () => ImageAt("Site1") == "b" && ImageAt("Site2") == "b");
-        await AskAsync("Site1", "PATCH", Web, "Content-Type: application/json-patch+json\r\n", """[{"op":"test","path":"/spec/replicas","value":2},{"op":"replace","path":"/spec/replicas","value":5}]""");
+        await AskAsync("Site1", "PATCH", Web, "Content-Type: application/json-patch+json\r\n",
+            """[{"op":"test","path":"/spec/replicas","value":2},{"op":"replace","path":"/spec/replicas","value":5}]""");
         await HaveAsync("3 2 -");
     }
 
@@ -171,7 +174,8 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
     [Fact]
     public async Task Weights_stay_when_the_total_changes_and_the_others_take_over_what_a_removed_site_had()
     {
-        await AskAsync("Site1", "POST", Deployments, Json + "Scope: everywhere\r\n", """{"metadata":{"name":"web"},"spec":{"replicas":6}}""");
+        await AskAsync(
+            "Site1", "POST", Deployments, Json + "Scope: everywhere\r\n", """{"metadata":{"name":"web"},"spec":{"replicas":6}}""");
         await HaveAsync("2 2 2");
         var replication = _sites["Site1"].Replication!;
         ReplicantRecord Record() => replication.Index.Find(new ReplicantKey("kube", Deployments, "web"))!;
@@ -185,10 +189,12 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
     [Fact]
     public async Task A_total_and_weights_that_are_set_at_the_same_time_both_hold()
     {
-        await AskAsync("Site1", "POST", Deployments, Json + "Scope: everywhere\r\n", """{"metadata":{"name":"web"},"spec":{"replicas":6}}""");
+        await AskAsync(
+            "Site1", "POST", Deployments, Json + "Scope: everywhere\r\n", """{"metadata":{"name":"web"},"spec":{"replicas":6}}""");
         await HaveAsync("2 2 2");
         var replication = _sites["Site1"].Replication!;
-        var weighing = DivideAsync(replication.Index.Find(new ReplicantKey("kube", Deployments, "web"))!, [new Named("Site1", 1), new Named("Site3", 2)], default);
+        var weighing = DivideAsync(
+            replication.Index.Find(new ReplicantKey("kube", Deployments, "web"))!, [new Named("Site1", 1), new Named("Site3", 2)], default);
         var scaled = await AskAsync("Site2", "PATCH", Web, Patch, """{"spec":{"replicas":9}}""");
         await _sites.WithTimeAsync(weighing);
         Assert.Equal(9, Replicas(scaled));
@@ -219,7 +225,8 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
     [Fact]
     public async Task Another_set_of_sites_divides_anew()
     {
-        await AskAsync("Site1", "POST", Deployments, Json + "Scope: Site1 % Site2\r\n", """{"metadata":{"name":"web"},"spec":{"replicas":7}}""");
+        await AskAsync(
+            "Site1", "POST", Deployments, Json + "Scope: Site1 % Site2\r\n", """{"metadata":{"name":"web"},"spec":{"replicas":7}}""");
         await HaveAsync("4 3 -");
         var replication = _sites["Site2"].Replication!;
         ReplicantRecord Record() => replication.Index.Find(new ReplicantKey("kube", Deployments, "web"))!;
@@ -246,7 +253,8 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
     [Fact]
     public async Task What_a_silent_site_had_the_others_take_over_until_it_is_back()
     {
-        await AskAsync("Site1", "POST", Deployments, Json + "Scope: everywhere\r\n", """{"metadata":{"name":"web"},"spec":{"replicas":6}}""");
+        await AskAsync(
+            "Site1", "POST", Deployments, Json + "Scope: everywhere\r\n", """{"metadata":{"name":"web"},"spec":{"replicas":6}}""");
         await HaveAsync("2 2 2");
 
         // The side without a majority takes nothing over, though it hears nobody.
@@ -259,8 +267,10 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
             told => told.Contains("Site3 has been down for 5s", StringComparison.Ordinal));
 
         // What is made meanwhile is not left to wait for it either.
-        await AskAsync("Site1", "POST", Deployments, Json + "Scope: everywhere\r\n", """{"metadata":{"name":"api"},"spec":{"replicas":3}}""");
-        await _sites.UntilAsync("the others have all of the new one", () => ReplicasAt("Site1", "api") == "2" && ReplicasAt("Site2", "api") == "1");
+        await AskAsync(
+            "Site1", "POST", Deployments, Json + "Scope: everywhere\r\n", """{"metadata":{"name":"api"},"spec":{"replicas":3}}""");
+        await _sites.UntilAsync(
+            "the others have all of the new one", () => ReplicasAt("Site1", "api") == "2" && ReplicasAt("Site2", "api") == "1");
 
         // It is told its newest share, and none on the way that would end what runs there.
         CutOff("Site3", false);
@@ -275,11 +285,13 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
     [InlineData("Site2", "6 - 2")]
     public async Task A_share_is_taken_over_also_where_the_leader_has_lost_its_own(string lost, string shares)
     {
-        await AskAsync(lost, "POST", Deployments, Json + "Scope: Site1 % Site2 % Site3\r\n", """{"metadata":{"name":"web"},"spec":{"replicas":6}}""");
+        await AskAsync(
+            lost, "POST", Deployments, Json + "Scope: Site1 % Site2 % Site3\r\n", """{"metadata":{"name":"web"},"spec":{"replicas":6}}""");
         await HaveAsync("2 2 2");
         _clusters[lost].Remove(Web);
         await AskAsync("Site3", "PATCH", Web, Patch, """{"spec":{"image":"b"}}""");
-        await _sites.UntilAsync("all know that it is lost", () => Names.All(site => !_sites[site].Replication!.Index.Find(new ReplicantKey("kube", Deployments, "web"))!.LocalIds.ContainsKey(lost)));
+        await _sites.UntilAsync("all know that it is lost", () => Names.All(site =>
+            !_sites[site].Replication!.Index.Find(new ReplicantKey("kube", Deployments, "web"))!.LocalIds.ContainsKey(lost)));
         CutOff("Site3", true);
         await HaveAsync(shares);
     }
@@ -361,16 +373,19 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
         await HaveAsync("3 3 -");
         _clusters["Site2"].Patch(Web, """{"spec":{"replicas":4}}""");
         await AskAsync("Site1", "PATCH", Web + "/scale", Patch + "Authorization: Bearer autoscaler\r\n", """{"spec":{"replicas":5}}""");
-        await _sites.UntilAsync("both have done it", () => TotalAt("Site2") == 8 && _sites["Site2"].Replication!.Groups.All(runner => runner.Read(state => state.OpenCount == 0)));
+        await _sites.UntilAsync("both have done it", () =>
+            TotalAt("Site2") == 8 && _sites["Site2"].Replication!.Groups.All(runner => runner.Read(state => state.OpenCount == 0)));
         Assert.Equal("4", ReplicasAt("Site2", "web"));
     }
 
-    private long TotalAt(string site) => Division.Parse(_sites[site].Replication!.Index.Find(new ReplicantKey("kube", Deployments, "web"))!.Shares)!.TotalOf("spec.replicas");
+    private long TotalAt(string site) => Division.Parse(
+        _sites[site].Replication!.Index.Find(new ReplicantKey("kube", Deployments, "web"))!.Shares)!.TotalOf("spec.replicas");
 
     [Fact]
     public async Task Without_its_number_each_site_has_the_default_and_the_total_is_their_sum()
     {
-        await AskAsync("Site1", "POST", Deployments, Json + "Scope: everywhere\r\n", """{"metadata":{"name":"web"},"spec":{"replicas":9}}""");
+        await AskAsync(
+            "Site1", "POST", Deployments, Json + "Scope: everywhere\r\n", """{"metadata":{"name":"web"},"spec":{"replicas":9}}""");
         await HaveAsync("3 3 3");
         await AskAsync("Site2", "PATCH", Web, Patch, """{"spec":{"replicas":null}}""");
         await _sites.UntilAsync("all know the total", () => Names.All(site => TotalAt(site) == 3));
@@ -416,8 +431,10 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
         var seen = (string)(await AskAsync("Site2", "GET", Deployments))["metadata"]!["resourceVersion"]!;
         var watching = _sites["Site2"].AskAsync("kube", "GET", $"{Deployments}?watch=true&resourceVersion={seen}&timeoutSeconds=9", Json);
         MakeReady("Site1", 3);
-        var told = (await _sites.WithTimeAsync(watching)).Content.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonNode.Parse(line)!).ToArray();
-        Assert.All(told, one => Assert.Equal(("MODIFIED", 7, seen), ((string)one["type"]!, Replicas(one["object"]!), (string)one["object"]!["metadata"]!["resourceVersion"]!)));
+        var told = (await _sites.WithTimeAsync(watching)).Content.Split('\n', StringSplitOptions.RemoveEmptyEntries)
+            .Select(line => JsonNode.Parse(line)!).ToArray();
+        Assert.All(told, one => Assert.Equal(("MODIFIED", 7, seen),
+            ((string)one["type"]!, Replicas(one["object"]!), (string)one["object"]!["metadata"]!["resourceVersion"]!)));
         Assert.Equal(7, (int)told[^1]["object"]!["status"]!["readyReplicas"]!);
     }
 
@@ -430,12 +447,15 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
         await AskAsync("Site1", "POST", Deployments, Json + Both, """{"metadata":{"name":"web"},"spec":{"replicas":7}}""");
         await HaveAsync("3 4 -");
         var seen = (string)(await AskAsync(asked, "GET", Deployments, everywhere))["metadata"]!["resourceVersion"]!;
-        var watching = _sites[asked].AskAsync("kube", "GET", $"{Deployments}?watch=true&resourceVersion={seen}&timeoutSeconds=9", everywhere);
+        var watching = _sites[asked].AskAsync(
+            "kube", "GET", $"{Deployments}?watch=true&resourceVersion={seen}&timeoutSeconds=9", everywhere);
         MakeReady("Site1", 3);
         MakeReady("Site2", 4);
-        var told = (await _sites.WithTimeAsync(watching)).Content.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonNode.Parse(line)!["object"]!).ToArray();
+        var told = (await _sites.WithTimeAsync(watching)).Content.Split('\n', StringSplitOptions.RemoveEmptyEntries)
+            .Select(line => JsonNode.Parse(line)!["object"]!).ToArray();
         Assert.InRange(told.Length, 2, 6);
-        Assert.All(told, one => Assert.Equal((7, "Site1,Site2"), (Replicas(one), (string?)one["metadata"]!["annotations"]!["cheops.io/site"])));
+        Assert.All(
+            told, one => Assert.Equal((7, "Site1,Site2"), (Replicas(one), (string?)one["metadata"]!["annotations"]!["cheops.io/site"])));
         Assert.Single(told.Select(one => (string)one["metadata"]!["uid"]!).Distinct());
         Assert.Equal(7, (int)told[^1]["status"]!["readyReplicas"]!);
         Assert.True(string.CompareOrdinal((string)told[^1]["metadata"]!["resourceVersion"]!, seen) > 0);
@@ -444,7 +464,8 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
     [Fact]
     public async Task A_service_that_hangs_at_another_site_holds_lists_and_watches_up_for_seconds()
     {
-        foreach (var name in (string[])["web", "api", "db"]) await AskAsync("Site1", "POST", Deployments, Json + Both, $$$"""{"metadata":{"name":"{{{name}}}"},"spec":{"replicas":7}}""");
+        foreach (var name in (string[])["web", "api", "db"])
+            await AskAsync("Site1", "POST", Deployments, Json + Both, $$$"""{"metadata":{"name":"{{{name}}}"},"spec":{"replicas":7}}""");
         await _sites.UntilAsync("both have all", () => Names[..2].All(site => ReplicasAt(site, "db") is "3" or "4"));
         _clusters["Site1"].Hang(_ => true);
         var begun = _sites.Time.GetUtcNow();
@@ -456,7 +477,8 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
         var seen = (string)JsonNode.Parse(answer.Content)!["metadata"]!["resourceVersion"]!;
         var watching = _sites["Site2"].AskAsync("kube", "GET", $"{Deployments}?watch=true&resourceVersion={seen}&timeoutSeconds=7", Json);
         MakeReady("Site2", 4);
-        var told = (await _sites.WithTimeAsync(watching)).Content.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => JsonNode.Parse(line)!["object"]!).ToArray();
+        var told = (await _sites.WithTimeAsync(watching)).Content.Split('\n', StringSplitOptions.RemoveEmptyEntries)
+            .Select(line => JsonNode.Parse(line)!["object"]!).ToArray();
         Assert.Contains(told, one => Replicas(one) == 7 && (int?)one["status"]?["readyReplicas"] == 4);
     }
 
@@ -464,7 +486,8 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
     public async Task Another_site_is_asked_for_its_shares_of_many_at_once()
     {
         const int count = 8;
-        for (var i = 0; i < count; i++) await AskAsync("Site1", "POST", Deployments, Json + Both, $$$"""{"metadata":{"name":"web{{{i}}}"},"spec":{"replicas":3}}""");
+        for (var i = 0; i < count; i++)
+            await AskAsync("Site1", "POST", Deployments, Json + Both, $$$"""{"metadata":{"name":"web{{{i}}}"},"spec":{"replicas":3}}""");
         await _sites.UntilAsync("both have all", () => Names[..2].All(site => ReplicasAt(site, $"web{count - 1}") is "1" or "2"));
 
         // It answers once it was asked for all of them.
@@ -483,11 +506,13 @@ public sealed partial class DividedRequestsTests : IAsyncLifetime
     public async Task What_is_applied_is_divided_when_it_is_new()
     {
         const string apply = "Content-Type: application/apply-patch+yaml\r\nAccept: application/json\r\n";
-        Assert.Equal(7, Replicas(await AskAsync("Site1", "PATCH", Web + "?fieldManager=me", apply + Both, "metadata: {name: web}\nspec:\n  replicas: 7 # in all\n")));
+        Assert.Equal(7, Replicas(await AskAsync(
+            "Site1", "PATCH", Web + "?fieldManager=me", apply + Both, "metadata: {name: web}\nspec:\n  replicas: 7 # in all\n")));
         await HaveAsync("3 4 -");
         await AskAsync("Site2", "PATCH", Web + "?fieldManager=me", apply, """{"metadata":{"name":"web"},"spec":{"replicas":4}}""");
         await HaveAsync("2 2 -");
-        await AskAsync("Site2", "PATCH", Deployments + "/other?fieldManager=me", apply + Both, """{"metadata":{"name":"other"},"spec":{"image":"a"}}""");
+        await AskAsync("Site2", "PATCH", Deployments + "/other?fieldManager=me", apply + Both,
+            """{"metadata":{"name":"other"},"spec":{"image":"a"}}""");
         Assert.Equal(["-", "1", "-"], Names.Select(name => ReplicasAt(name, "other")));
     }
 

@@ -13,7 +13,8 @@ namespace Cheops.Tests.Unit.Replication;
 public sealed class DivisionTests
 {
     private static readonly Gen<ImmutableArray<Named>> Weights = Gen.Int[0, 100].Array[1, 12]
-        .Where(all => all.Any(weight => weight > 0)).Select(all => all.Select((weight, i) => new Named($"Site{i + 1}", weight)).ToImmutableArray());
+        .Where(all => all.Any(weight => weight > 0))
+        .Select(all => all.Select((weight, i) => new Named($"Site{i + 1}", weight)).ToImmutableArray());
 
     private static long[] SharesOf(ImmutableArray<Named> weights, long total)
     {
@@ -37,7 +38,8 @@ public sealed class DivisionTests
         var shares = SharesOf(weights, total);
         Assert.Equal(total, shares.Sum());
         var all = weights.Sum(one => one.Number);
-        for (var i = 0; i < shares.Length; i++) Assert.InRange(shares[i], (total / all * weights[i].Number) - 0, ((total / all) + 1) * weights[i].Number);
+        for (var i = 0; i < shares.Length; i++)
+            Assert.InRange(shares[i], (total / all * weights[i].Number) - 0, ((total / all) + 1) * weights[i].Number);
         var more = SharesOf(weights, total + 1);
         Assert.All(shares.Zip(more), pair => Assert.True(pair.First <= pair.Second));
     });
@@ -59,7 +61,9 @@ public sealed class DivisionTests
 
     [Fact]
     public void The_whole_is_the_total_from_wherever_it_is_seen() => Gen.Select(
-        Weights, Gen.Long[0, 1000], Gen.Int[0, 2].Select(at => ((string[])["(Site1 & Site2) % Site3", "Site1 & Site2 % Site3", "(Site1 & Site2 % Site5) % (Site3 & Site4)"])[at]), Gen.Int[1, 6]).Sample((weights, total, layout, silent) =>
+        Weights, Gen.Long[0, 1000], Gen.Int[0, 2].Select(at =>
+            ((string[])["(Site1 & Site2) % Site3", "Site1 & Site2 % Site3", "(Site1 & Site2 % Site5) % (Site3 & Site4)"])[at]),
+        Gen.Int[1, 6]).Sample((weights, total, layout, silent) =>
     {
         var division = Division.Parse($"{new Division(weights, [new Named("n", total)])}; ; ; {layout}")!;
         foreach (var site in division.Sites)
@@ -75,7 +79,8 @@ public sealed class DivisionTests
     {
         var division = Division.Parse("Site1=1, Site2=1, Site3=1; spec.completions=2, spec.parallelism=1")!;
         Assert.Equal([1, 1, 0], division.Sites.Select(site => division.ShareOf(site, "spec.parallelism")));
-        Assert.All(division.Sites, site => Assert.Equal(0, division.With([new Named("spec.parallelism", 0)]).ShareOf(site, "spec.parallelism")));
+        Assert.All(
+            division.Sites, site => Assert.Equal(0, division.With([new Named("spec.parallelism", 0)]).ShareOf(site, "spec.parallelism")));
     }
 
     [Fact]
@@ -89,7 +94,8 @@ public sealed class DivisionTests
 
     // ---- who is away, and what sites have given themselves -------------------------------------------------------------------
 
-    private static readonly Gen<Division> Divisions = Gen.Select(Weights, Gen.Long[0, 1000], Gen.Int[0, 4095], Gen.Int[0, 4095], (weights, total, away, own) =>
+    private static readonly Gen<Division> Divisions = Gen.Select(
+        Weights, Gen.Long[0, 1000], Gen.Int[0, 4095], Gen.Int[0, 4095], (weights, total, away, own) =>
         new Division(weights, [new Named("n", total)])
         {
             Away = [.. weights.Skip(1).Where((_, i) => (away >> i & 1) == 1).Select(one => one.Name)],
@@ -103,7 +109,8 @@ public sealed class DivisionTests
         var left = all with { Away = division.Away };
         Assert.Equal(all.TotalOf("n"), left.Sites.Sum(site => left.ShareOf(site, "n")));
         Assert.All(left.Away, site => Assert.Equal(0, left.ShareOf(site, "n")));
-        if (left.Sites.Except(left.Away).Any(site => all.Weights.Any(one => one.Name == site && one.Number > 0))) Assert.All(left.Sites.Except(left.Away), site => Assert.True(left.ShareOf(site, "n") >= all.ShareOf(site, "n")));
+        if (left.Sites.Except(left.Away).Any(site => all.Weights.Any(one => one.Name == site && one.Number > 0)))
+            Assert.All(left.Sites.Except(left.Away), site => Assert.True(left.ShareOf(site, "n") >= all.ShareOf(site, "n")));
 
         // Whoever hears that it is away is back, and never begins with nothing.
         if (left.Away is [var only]) Assert.Equal(all.ShareOf(only, "n"), left.At(only).ShareOf(only, "n"));
@@ -135,20 +142,21 @@ public sealed class DivisionTests
     });
 
     [Fact]
-    public void The_last_changes_may_be_applied_again() => Gen.Select(Divisions, Gen.Select(Divisions, Gen.Int[0, 3]).Array[1, 6], Gen.Int[0, 5]).Sample((begin, changes, from) =>
-    {
-        string[] all = [.. changes.Select(one => Change(one.Item1, one.Item2).ToString())];
-        var end = all.Aggregate($"{begin}", Division.Changed);
-        Assert.Equal(end, all.Skip(from).Aggregate(end, Division.Changed));
-
-        static Division Change(Division of, int kind) => kind switch
+    public void The_last_changes_may_be_applied_again() =>
+        Gen.Select(Divisions, Gen.Select(Divisions, Gen.Int[0, 3]).Array[1, 6], Gen.Int[0, 5]).Sample((begin, changes, from) =>
         {
-            0 => of,
-            1 => of with { Totals = [] },
-            2 => new Division([], []) { Away = of.Away },
-            _ => new Division([], []) { Own = of.Own.IsEmpty ? [new Named("Site1", 7)] : of.Own },
-        };
-    });
+            string[] all = [.. changes.Select(one => Change(one.Item1, one.Item2).ToString())];
+            var end = all.Aggregate($"{begin}", Division.Changed);
+            Assert.Equal(end, all.Skip(from).Aggregate(end, Division.Changed));
+
+            static Division Change(Division of, int kind) => kind switch
+            {
+                0 => of,
+                1 => of with { Totals = [] },
+                2 => new Division([], []) { Away = of.Away },
+                _ => new Division([], []) { Own = of.Own.IsEmpty ? [new Named("Site1", 7)] : of.Own },
+            };
+        });
 
     [Fact]
     public void Weights_that_are_set_while_sites_come_and_go_stay()
@@ -165,14 +173,17 @@ public sealed class DivisionTests
     [InlineData("{'op':'replace','path':'/spec','value':{'replicas':6}}", "{'op':'replace','path':'/spec','value':{'replicas':3}}")]
     [InlineData("{'op':'add','path':'','value':{'spec':{'replicas':6}}}", "{'op':'add','path':'','value':{'spec':{'replicas':3}}}")]
     [InlineData("{'op':'add','path':'/sp','value':{'replicas':6}}", "{'op':'add','path':'/sp','value':{'replicas':6}}")]
-    [InlineData("{'op':'test','path':'/spec/replicas','value':7},{'op':'add','path':'/spec/replicas','value':6}", "{'op':'add','path':'/spec/replicas','value':3}")]
-    [InlineData("{'op':'add','path':'/spec/replicas','value':6},{'op':'test','path':'/spec/replicas','value':6}", "{'op':'add','path':'/spec/replicas','value':3}")]
+    [InlineData("{'op':'test','path':'/spec/replicas','value':7},{'op':'add','path':'/spec/replicas','value':6}",
+        "{'op':'add','path':'/spec/replicas','value':3}")]
+    [InlineData("{'op':'add','path':'/spec/replicas','value':6},{'op':'test','path':'/spec/replicas','value':6}",
+        "{'op':'add','path':'/spec/replicas','value':3}")]
     [InlineData("{'op':'test','path':'/spec/replicas','value':4}", "{'op':'test','path':'/spec/replicas','value':-1}")]
     public void A_JSON_patch_sets_and_tests_the_total_of_seven(string sent, string halved)
     {
         ImmutableArray<FieldPath> fields = [FieldPath.Parse("spec.replicas")!];
         var tested = DividedNumbers.Tested(System.Text.Encoding.UTF8.GetBytes($"[{sent}]".Replace('\'', '"')), fields, static _ => 7);
-        Assert.Equal($"[{halved}]".Replace('\'', '"'), System.Text.Encoding.UTF8.GetString(DividedNumbers.Change(tested, fields, static (_, total) => total / 2).Span));
+        Assert.Equal($"[{halved}]".Replace('\'', '"'),
+            System.Text.Encoding.UTF8.GetString(DividedNumbers.Change(tested, fields, static (_, total) => total / 2).Span));
     }
 
     [Fact]

@@ -175,7 +175,8 @@ public sealed class DriftTests : TwoClusters
     [Fact]
     public async Task Are_noticed_without_a_person_when_an_application_is_put_back_to_a_backup()
     {
-        foreach (var name in (string[])["old", "web", "new"]) await StatusAsync("Site1", "POST", Maps, Both + Json, ConfigMaps.Object(name, "both"));
+        foreach (var name in (string[])["old", "web", "new"])
+            await StatusAsync("Site1", "POST", Maps, Both + Json, ConfigMaps.Object(name, "both"));
         await StatusAsync("Site1", "PATCH", Web, Merge, """{"data":{"of":"later"}}""");
         await QuietAsync();
         Clusters["Site2"].Change("web", "both");

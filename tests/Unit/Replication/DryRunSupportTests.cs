@@ -8,7 +8,8 @@ public sealed class DryRunSupportTests
 {
     private const string Document = """
         {"paths": {
-          "/apis/apps/v1/namespaces/{namespace}/deployments": {"post": {"parameters": [{"name": "dryRun", "in": "query"}]}, "parameters": [{"name": "pretty"}]},
+          "/apis/apps/v1/namespaces/{namespace}/deployments": {"post": {"parameters": [{"name": "dryRun", "in": "query"}]},
+            "parameters": [{"name": "pretty"}]},
           "/api/v1/namespaces/{namespace}/pods": {"post": {}, "parameters": [{"$ref": "#/parameters/dryRun-1"}]},
           "/apis/old.example/v1/things": {"post": {"parameters": [{"name": "pretty"}, {"$ref": "#/parameters/none"}]}},
           "/odd": 7},

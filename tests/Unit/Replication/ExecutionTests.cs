@@ -39,7 +39,9 @@ public sealed class ExecutionTests : IDisposable
             HasBody = true,
             Body = "{}"u8.ToArray(),
         };
-        return _bench.TaskOf(operation, decides, mayBeExecuted) with { View = new OperationView(operation, 1, "Site1", ExecutionBench.Sites) };
+        return _bench.TaskOf(
+            operation, decides, mayBeExecuted) with
+        { View = new OperationView(operation, 1, "Site1", ExecutionBench.Sites) };
     }
 
     [Theory]
@@ -74,7 +76,8 @@ public sealed class ExecutionTests : IDisposable
     {
         var key = new ReplicantKey("shop", "/v1/names", "a");
         var create = Create(decides: false, mayBeExecuted: true);
-        var operation = create.Operation with { Replicant = key, Resource = "names", Target = "/v1/names", RetrySafety = RetrySafety.VerifyByLookup };
+        var operation =
+            create.Operation with { Replicant = key, Resource = "names", Target = "/v1/names", RetrySafety = RetrySafety.VerifyByLookup };
         var record = new ReplicantRecord
         {
             Key = key,
@@ -84,7 +87,8 @@ public sealed class ExecutionTests : IDisposable
             LocalIds = ImmutableSortedDictionary<string, string>.Empty.Add(isHere ? "Site1" : "Site2", "a"),
         };
         _shop.Status = 200;
-        var verdict = await CarryOutAsync(create with { Operation = operation, View = new OperationView(operation, 1, "Site2", ["Site1", "Site2"]), Replicant = record });
+        var verdict = await CarryOutAsync(
+            create with { Operation = operation, View = new OperationView(operation, 1, "Site2", ["Site1", "Site2"]), Replicant = record });
         Assert.Equal((OutcomeKind.Done, isHere ? "POST" : "GET", 1), (verdict.Kind, _shop.Method, _shop.Asked));
     }
 
@@ -99,7 +103,8 @@ public sealed class ExecutionTests : IDisposable
     {
         var create = Create(decides, mayBeExecuted: false, decides ? "" : "1099511627777");
         var fields = $"Content-Type: application/json\r\n{condition}\r\nX-Last: 1\r\n";
-        Assert.Equal(OutcomeKind.Done, (await CarryOutAsync(create with { Operation = create.Operation with { Headers = Encoding.ASCII.GetBytes(fields) } })).Kind);
+        Assert.Equal(OutcomeKind.Done,
+            (await CarryOutAsync(create with { Operation = create.Operation with { Headers = Encoding.ASCII.GetBytes(fields) } })).Kind);
         Assert.Equal(isPut, _shop.Fields.Contains(condition, StringComparison.Ordinal));
         Assert.Contains("X-Last: 1", _shop.Fields, StringComparison.Ordinal);
     }
@@ -131,7 +136,9 @@ public sealed class ExecutionTests : IDisposable
 
     private sealed class Shop : IReplicaService
     {
-        public Task<ServiceReply> ReadAsync(InstanceRequest send, Func<ReadOnlyMemory<byte>, ValueTask> take, CancellationToken cancellation) => throw new NotSupportedException();
+        public Task<ServiceReply> ReadAsync(
+            InstanceRequest send, Func<ReadOnlyMemory<byte>, ValueTask> take, CancellationToken cancellation) =>
+            throw new NotSupportedException();
 
         public int Asked { get; private set; }
 
@@ -147,7 +154,8 @@ public sealed class ExecutionTests : IDisposable
             if (send.Method == "GET" && send.Target.Span.EndsWith("/1003"u8))
                 return Task.FromResult(new ServiceReply(ReplyKind.Responded, new(200, default, """{"id":1003}"""u8.ToArray()), ""));
             (Asked, Method, Fields) = (Asked + 1, send.Method, Encoding.ASCII.GetString(send.Headers.Span));
-            return Task.FromResult(new ServiceReply(ReplyKind.Responded, new BufferedResponse(Status, default, """{"id":1003}"""u8.ToArray()), ""));
+            return Task.FromResult(
+                new ServiceReply(ReplyKind.Responded, new BufferedResponse(Status, default, """{"id":1003}"""u8.ToArray()), ""));
         }
     }
 }

@@ -158,7 +158,9 @@ public sealed class FetchTests : IAsyncLifetime, IDisposable
         {
             var (ours, theirs) = MemoryTransport.Pair();
             var context = new ServerContext(this[site], Deadlines, new InterceptionCounters(), Time, site, [], this);
-            _ = new ServerConnection(theirs, new ExchangeOrigin { Service = opening.Service, Scheme = "http", Link = new InboundStream("Site1", opening, theirs) }, context).RunAsync();
+            _ = new ServerConnection(theirs,
+                new ExchangeOrigin { Service = opening.Service, Scheme = "http", Link = new InboundStream("Site1", opening, theirs) },
+                context).RunAsync();
             return ours;
         }
 

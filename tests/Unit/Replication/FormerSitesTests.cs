@@ -26,7 +26,11 @@ public sealed class FormerSitesTests : IAsyncLifetime
     {
         await _sites.MoveAsync("Site1", "web", "remove", "Site2", replica);
         var own = _sites.PodsAt("Site2");
-        foreach (var answer in new[] { await _sites.PutAsync("Site2", "web", "new", Both), await _sites.CreateAsync("Site2", "web", Both), await _sites.AskAsync("Site2", "DELETE", $"{MovingSites.Pods}/web", Both) })
+        foreach (var answer in new[]
+        {
+            await _sites.PutAsync("Site2", "web", "new", Both), await _sites.CreateAsync("Site2", "web", Both),
+            await _sites.AskAsync("Site2", "DELETE", $"{MovingSites.Pods}/web", Both),
+        })
         {
             Assert.True(MovingSites.Status(answer) == "409", answer.ToString());
             Assert.Matches("moved.* Site1", answer.Body);
@@ -99,7 +103,8 @@ public sealed class FormerSitesTests : IAsyncLifetime
         await _sites.MoveAsync("Site1", "web", "add", "Site3");
         _sites["Site2"].Fault = Fault.OnWrites(503);
         Assert.Equal("200", MovingSites.Status(await _sites.PutAsync("Site1", "web", "late")));
-        var (status, told) = await _sites.TellAsync("Site1", MovingSites.SitesOf("web"), HttpMethod.Post, ("remove", "Site2"), ("replica", "keep"));
+        var (status, told) = await _sites.TellAsync(
+            "Site1", MovingSites.SitesOf("web"), HttpMethod.Post, ("remove", "Site2"), ("replica", "keep"));
         Assert.True(status == 200, told.ToString());
         Assert.Equal("200", MovingSites.Status(await _sites.AskAsync("Site3", "DELETE", $"{MovingSites.Pods}/web")));
         await _sites.Sites.UntilAsync("it is gone at Site1", () => _sites.KnownAt("Site1", "web").Length == 0);
@@ -120,7 +125,8 @@ public sealed class FormerSitesTests : IAsyncLifetime
     {
         _sites.Lose("Site2");
         var late = _sites.PutAsync("Site2", "web", "late");
-        var (status, told) = await _sites.TellAsync("Site1", MovingSites.SitesOf("web"), HttpMethod.Post, ("remove", "Site2"), ("replica", "keep"));
+        var (status, told) = await _sites.TellAsync(
+            "Site1", MovingSites.SitesOf("web"), HttpMethod.Post, ("remove", "Site2"), ("replica", "keep"));
         Assert.True(status == 200, told.ToString());
         Assert.Equal("200", MovingSites.Status(await _sites.AskAsync("Site1", "DELETE", $"{MovingSites.Pods}/web")));
         _sites.Return("Site2");

@@ -36,7 +36,9 @@ public sealed class GroupRunnerTests(ITestOutputHelper output)
         await all.CompleteAsync(all.Sites[0].Runner!.Proposer.SubmitAsync(all.Create(1, "Site1", "a"), CancellationToken.None));
         await all.QuietAsync();
         var metaId = all.Sites[0].Runner!.Read(state => state.RecentlyFinished.Single().Key.MetaId);
-        for (var number = 2; number <= 20; number++) await all.CompleteAsync(all.Sites[0].Runner!.Proposer.SubmitAsync(all.Put(number, "Site1", metaId, "a", $"v{number}"), CancellationToken.None));
+        for (var number = 2; number <= 20; number++)
+            await all.CompleteAsync(
+                all.Sites[0].Runner!.Proposer.SubmitAsync(all.Put(number, "Site1", metaId, "a", $"v{number}"), CancellationToken.None));
         await all.QuietAsync();
         var sent = all.Sites[1].Things.Changes;
         all.Sites[1].Crash();
@@ -56,11 +58,13 @@ public sealed class GroupRunnerTests(ITestOutputHelper output)
         await all.QuietAsync();
         Assert.Equal("Site1", all.Sites[1].Runner!.Group!.Status.Leader);
         var metaId = all.Sites[0].Runner!.Read(state => state.RecentlyFinished.Single().Key.MetaId);
-        for (var passed = TimeSpan.Zero; passed < new GroupOptions().LeadTimeMin; passed += TimeSpan.FromMilliseconds(5)) await all.PassAsync();
+        for (var passed = TimeSpan.Zero; passed < new GroupOptions().LeadTimeMin; passed += TimeSpan.FromMilliseconds(5))
+            await all.PassAsync();
         // Of one operation three sites record what became of it: were that counted, no site would have enough.
         for (var number = 2; number <= 2 * LeadChoice.GroupLeadOperationsMin; number++)
         {
-            await all.CompleteAsync(all.Sites[1].Runner!.Proposer.SubmitAsync(all.Put(number, "Site2", metaId, "a", $"v{number}"), CancellationToken.None));
+            await all.CompleteAsync(
+                all.Sites[1].Runner!.Proposer.SubmitAsync(all.Put(number, "Site2", metaId, "a", $"v{number}"), CancellationToken.None));
             await all.QuietAsync();
         }
 
@@ -99,11 +103,13 @@ public sealed class GroupRunnerTests(ITestOutputHelper output)
         var (operation, _) = await submitted;
         await all.UntilAsync("the others have done it", () => StepAt("Site3") == SiteStep.Applied);
         full.Things.LostPerMille = 0;
-        await all.UntilAsync("all have done it", () => StepAt("Site2") == SiteStep.Applied && all.Sites[0].Runner!.Read(state => state.OpenCount == 0));
+        await all.UntilAsync(
+            "all have done it", () => StepAt("Site2") == SiteStep.Applied && all.Sites[0].Runner!.Read(state => state.OpenCount == 0));
         Assert.True(full.Runner!.ReplayFromNow() <= operation.Index);
         Assert.True(all.Sites[0].Runner!.ReplayFromNow() > operation.Index);
 
-        SiteStep StepAt(string site) => full.Runner!.Read(state => state.TryFind(operation.Id, out var one) ? one.StepAt(site) : SiteStep.Pending);
+        SiteStep StepAt(string site) =>
+            full.Runner!.Read(state => state.TryFind(operation.Id, out var one) ? one.StepAt(site) : SiteStep.Pending);
     }
 
     [Theory]
@@ -127,9 +133,11 @@ public sealed class GroupRunnerTests(ITestOutputHelper output)
         await all.UntilAsync("it is refused", () => second.Runner!.Read(state => state.TryFind(create.Id, out var one) && one.IsRefused));
         Assert.Equal("Site1=pending; Site2=refused; Site3=refused", second.Runner!.Read(state => state.Open.Single().View.Describe()));
         first.Start();
-        await all.UntilAsync("it is told", () => second.Runner.Read(state => !state.TryFind(create.Id, out var one) || one.StepAt("Site1") != SiteStep.Pending));
+        await all.UntilAsync("it is told", () =>
+            second.Runner.Read(state => !state.TryFind(create.Id, out var one) || one.StepAt("Site1") != SiteStep.Pending));
         Assert.Equal(isExecuted ? 1 : 0, second.Runner.Read(state => state.OpenCount));
-        if (isExecuted) await all.CompleteAsync(second.Runner.Proposer.ResolveAsync(new(create.Id, "Site1", Resolve.Skip), CancellationToken.None));
+        if (isExecuted)
+            await all.CompleteAsync(second.Runner.Proposer.ResolveAsync(new(create.Id, "Site1", Resolve.Skip), CancellationToken.None));
         await all.QuietAsync();
         Assert.All(all.Sites, site => Assert.Equal(site == first && isExecuted ? ["made"] : [], site.Things.ThingsOf("a")));
     }
@@ -170,7 +178,8 @@ public sealed class GroupRunnerTests(ITestOutputHelper output)
         for (var number = 1; number <= 60; number++)
         {
             var copies = all.Sites.Select(site => site.Things.ThingsOf($"k{number}").Count).Distinct().ToArray();
-            Assert.True(copies is [0 or 1], $"k{number}: {string.Join(", ", all.Sites.Select(site => site.Things.ThingsOf($"k{number}").Count))}");
+            Assert.True(
+                copies is [0 or 1], $"k{number}: {string.Join(", ", all.Sites.Select(site => site.Things.ThingsOf($"k{number}").Count))}");
         }
     }
 
@@ -207,7 +216,8 @@ public sealed class GroupRunnerTests(ITestOutputHelper output)
         GroupEntry[] log =
         [
             new ProposedEntry(a), Ended(a, Decision.Accepted), new ProposedEntry(b), new ProposedEntry(a),
-            new AppliedEntry(a.Id, "Site2", SiteResult.Applied, new ServiceResult(201, "8", "")), new AppliedEntry(a.Id, "Site3", SiteResult.Applied, new ServiceResult(201, "9", "")),
+            new AppliedEntry(a.Id, "Site2", SiteResult.Applied, new ServiceResult(201, "8", "")),
+            new AppliedEntry(a.Id, "Site3", SiteResult.Applied, new ServiceResult(201, "9", "")),
             new ProposedEntry(c), new ProposedEntry(b), Ended(b, Decision.Refused), Ended(c, Decision.Refused),
         ];
         var (before, _) = all.Sites[1].ByHand();
@@ -218,7 +228,8 @@ public sealed class GroupRunnerTests(ITestOutputHelper output)
         Assert.Empty(after.Read(state => state.Open.ToArray()));
         Assert.Equal(log.Length + 1, after.ReplayFromNow());
 
-        static OutcomeEntry Ended(Operation create, Decision decision) => new(create.Id, "Site1", decision, $"m{create.Id}", new ServiceResult(decision == Decision.Accepted ? 201 : 400, "7", ""));
+        static OutcomeEntry Ended(Operation create, Decision decision) =>
+            new(create.Id, "Site1", decision, $"m{create.Id}", new ServiceResult(decision == Decision.Accepted ? 201 : 400, "7", ""));
     }
 
     [Fact]
@@ -288,7 +299,8 @@ public sealed class GroupRunnerTests(ITestOutputHelper output)
         using var all = new SimulatedReplicas(1);
         var (from, _) = all.Sites[0].ByHand();
         await from.ApplyAsync(1, new ProposedEntry(all.Create(1, "Site1", "a")).Encode(), true);
-        await from.ApplyAsync(2, new OutcomeEntry(new OperationId(1), "Site1", Decision.Accepted, "m", new ServiceResult(201, "17", "")).Encode(), true);
+        await from.ApplyAsync(
+            2, new OutcomeEntry(new OperationId(1), "Site1", Decision.Accepted, "m", new ServiceResult(201, "17", "")).Encode(), true);
         await from.ApplyAsync(3, new ProposedEntry(all.Put(2, "Site1", "m", "a", "later")).Encode(), true);
         var pieces = new List<ReadOnlyMemory<byte>>();
         await foreach (var piece in from.CaptureAsync()) pieces.Add(piece);
@@ -299,16 +311,22 @@ public sealed class GroupRunnerTests(ITestOutputHelper output)
         Assert.Equal(4, to.ReplayFrom);
         var (again, replicants) = all.Sites[1].ByHand();
         Assert.Equal(4, again.ReplayFrom);
-        Assert.Equal(["Site1=applied; Site2=pending; Site3=pending", "Site1=pending; Site2=pending; Site3=pending"], again.Read(state => state.Open.Select(one => one.View.Describe()).ToArray()));
+        Assert.Equal(["Site1=applied; Site2=pending; Site3=pending", "Site1=pending; Site2=pending; Site3=pending"], again.Read(state =>
+            state.Open.Select(one => one.View.Describe()).ToArray()));
         Assert.Equal("17", replicants.Find(again.Founding.Id, new ReplicantKey("numbers", "/v1/things", "m"))?.LocalIds["Site1"]);
         Assert.Equal(new OperationId(2), (await again.Payloads.ReadAsync(again.Read(state => state.Open.Last()))).Id);
 
         // As long as something of it is open it is kept with the table.
-        await again.ApplyAsync(4, new OutcomeEntry(new OperationId(2), "Site1", Decision.Accepted, "", new ServiceResult(200, "", "")).Encode(), true);
-        foreach (var site in new[] { "Site2", "Site3" }) await again.ApplyAsync(site == "Site2" ? 5 : 6, new AppliedEntry(new OperationId(1), site, SiteResult.Applied, new ServiceResult(201, "9", "")).Encode(), true);
+        await again.ApplyAsync(
+            4, new OutcomeEntry(new OperationId(2), "Site1", Decision.Accepted, "", new ServiceResult(200, "", "")).Encode(), true);
+        foreach (var site in new[] { "Site2", "Site3" })
+            await again.ApplyAsync(site == "Site2" ? 5 : 6,
+                new AppliedEntry(new OperationId(1), site, SiteResult.Applied, new ServiceResult(201, "9", "")).Encode(), true);
         await all.Sites[1].CheckpointAsync();
         Assert.Equal((4, 1), (again.ReplayFrom, again.Read(state => state.OpenCount)));
-        foreach (var site in new[] { "Site2", "Site3" }) await again.ApplyAsync(site == "Site2" ? 7 : 8, new AppliedEntry(new OperationId(2), site, SiteResult.Applied, new ServiceResult(200, "", "")).Encode(), true);
+        foreach (var site in new[] { "Site2", "Site3" })
+            await again.ApplyAsync(site == "Site2" ? 7 : 8,
+                new AppliedEntry(new OperationId(2), site, SiteResult.Applied, new ServiceResult(200, "", "")).Encode(), true);
         await all.Sites[1].CheckpointAsync();
         Assert.Equal((9, null), (again.ReplayFrom, all.Sites[1].Notes.RestoredOf(again.Founding.Id)));
         var (last, _) = all.Sites[1].ByHand();
@@ -321,8 +339,10 @@ public sealed class GroupRunnerTests(ITestOutputHelper output)
         using var all = new SimulatedReplicas(1);
         var (runner, _) = all.Sites[2].ByHand();
         var create = all.Create(1, "Site1", "a") with { Replicant = new ReplicantKey("numbers", "/v1/things", "m") };
-        var record = new ReplicantRecord { Key = create.Replicant, Resource = "things", Group = runner.Founding.Id, CreatedBy = new OperationId(7) };
-        await runner.ApplyAsync(1, new OpeningEntry(new OperationId(9), create.Replicant, GroupId.Of(["Site1", "Site2"]), ["Site1", "Site2"], 4, record, "", [create])
+        var record =
+            new ReplicantRecord { Key = create.Replicant, Resource = "things", Group = runner.Founding.Id, CreatedBy = new OperationId(7) };
+        await runner.ApplyAsync(1, new OpeningEntry(
+            new OperationId(9), create.Replicant, GroupId.Of(["Site1", "Site2"]), ["Site1", "Site2"], 4, record, "", [create])
         {
             Former = [new FormerSite("Site3", ["Site3", "Site4"], 5)],
         }.Encode(), true);
@@ -344,7 +364,9 @@ public sealed class GroupRunnerTests(ITestOutputHelper output)
         var key = new ReplicantKey("numbers", "/v1/things", "m");
         var record = new ReplicantRecord { Key = key, Resource = "things", Group = runner.Founding.Id, CreatedBy = new OperationId(7) };
         var move = all.Create(1, "Site1", "a") with { Kind = OperationKind.Move, Replicant = key };
-        await runner.ApplyAsync(1, new OpeningEntry(new OperationId(9), key, GroupId.Of(["Site3", "Site4"]), ["Site3", "Site4"], 4, record, "", []).Encode(), true);
+        await runner.ApplyAsync(
+            1, new OpeningEntry(new OperationId(9), key, GroupId.Of(["Site3", "Site4"]), ["Site3", "Site4"], 4, record, "", []).Encode(),
+            true);
         await runner.ApplyAsync(2, new ClosingEntry(move, ["Site1", "Site2"], DeletesReplica: false).Encode(), true);
         await runner.ApplyAsync(3, new MovedEntry(move.Id, key, 1).Encode(), true);
         Assert.Single(runner.Read(state => state.Held));
@@ -386,7 +408,8 @@ public sealed class GroupRunnerTests(ITestOutputHelper output)
         var (to, replicants) = all.Sites[1].ByHand();
         var key = new ReplicantKey("numbers", "/v1/things", "m");
         await to.ApplyAsync(1, new ProposedEntry(all.Create(1, "Site1", "a")).Encode(), true);
-        await to.ApplyAsync(2, new OutcomeEntry(new OperationId(1), "Site1", Decision.Accepted, "m", new ServiceResult(201, "17", "")).Encode(), true);
+        await to.ApplyAsync(
+            2, new OutcomeEntry(new OperationId(1), "Site1", Decision.Accepted, "m", new ServiceResult(201, "17", "")).Encode(), true);
         Assert.NotNull(replicants.Find(to.Founding.Id, key));
 
         // It was deleted since: a group without replicants has no pieces.
@@ -438,7 +461,8 @@ public sealed class GroupRunnerTests(ITestOutputHelper output)
         await all.UntilAsync("nothing waits for it", () => all.Sites.Take(2).All(site => site.Runner!.Read(state => state.OpenCount == 0)));
         all.Sites[0].Crash();
         all.Sites[0].Start();
-        await all.UntilAsync("it has caught up", () => all.Sites[0].Runner!.AppliedIndex == all.Sites[1].Runner!.AppliedIndex && all.Sites[0].Runner!.Read(state => state.OpenCount == 0));
+        await all.UntilAsync("it has caught up", () => all.Sites[0].Runner!.AppliedIndex == all.Sites[1].Runner!.AppliedIndex
+            && all.Sites[0].Runner!.Read(state => state.OpenCount == 0));
         var submitted = all.Sites[0].Runner!.Proposer.SubmitAsync(all.Create(2, "Site1", "b"), CancellationToken.None);
         await all.CompleteAsync(submitted);
         await all.UntilAsync("it is done", () => all.Sites.Take(2).All(site => site.Runner!.Read(now => now.OpenCount == 0)));

@@ -36,14 +36,16 @@ public sealed class GroupStateInvariantTests
     {
         var state = new GroupState("Site1", Sites);
         state.Apply(5, new ProposedEntry(Made), []);
-        Assert.Contains("given after entry 5", Broken(() => state.Apply(5, new ProposedEntry(Made with { Id = new OperationId(2) }), [])), StringComparison.Ordinal);
+        Assert.Contains("given after entry 5", Broken(() => state.Apply(5, new ProposedEntry(Made with { Id = new OperationId(2) }), [])),
+            StringComparison.Ordinal);
     }
 
     [Fact]
     public void An_operation_that_is_decided_twice()
     {
         var operation = new OperationState(Made, 1, "Site1", Sites) { Decision = Decision.Accepted };
-        Assert.Contains("a second time: Accepted, then Refused", Broken(() => operation.Decision = Decision.Refused), StringComparison.Ordinal);
+        Assert.Contains(
+            "a second time: Accepted, then Refused", Broken(() => operation.Decision = Decision.Refused), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -51,7 +53,8 @@ public sealed class GroupStateInvariantTests
     {
         var operation = new OperationState(Made, 1, "Site1", Sites);
         operation.Set("Site2", SiteStep.Applied, null);
-        Assert.Contains("is applied at Site2, and goes back to pending", Broken(() => operation.Set("Site2", SiteStep.Pending, null)), StringComparison.Ordinal);
+        Assert.Contains("is applied at Site2, and goes back to pending", Broken(() => operation.Set("Site2", SiteStep.Pending, null)),
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -62,6 +65,7 @@ public sealed class GroupStateInvariantTests
         state.Apply(1, new ProposedEntry(Made), []);
         state.Apply(2, new ProposedEntry(later), []);
         var outcome = new OutcomeEntry(later.Id, "Site2", Decision.Accepted, "", new ServiceResult(200, "", ""));
-        Assert.Contains("was carried out at Site2 before 00000000000000000000000000000001", Broken(() => state.Apply(3, outcome, [])), StringComparison.Ordinal);
+        Assert.Contains("was carried out at Site2 before 00000000000000000000000000000001", Broken(() => state.Apply(3, outcome, [])),
+            StringComparison.Ordinal);
     }
 }

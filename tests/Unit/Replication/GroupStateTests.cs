@@ -51,7 +51,8 @@ public sealed class GroupStateTests
         var there = new GroupState("Site2", Sites);
         Apply(there, 1, new ProposedEntry(Make(1, "a")));
         Apply(there, 2, new ProposedEntry(Make(2, "a", OperationKind.Update, "Site2")));
-        var effects = Apply(there, 3, new OutcomeEntry(new OperationId(1), "Site1", Decision.Refused, "", new ServiceResult(409, "", "taken")));
+        var effects = Apply(
+            there, 3, new OutcomeEntry(new OperationId(1), "Site1", Decision.Refused, "", new ServiceResult(409, "", "taken")));
         Assert.Equal(2u, (uint)effects.OfType<Execute>().Single().Operation.Id.Value);
         Assert.Equal(1u, (uint)effects.OfType<Finished>().Single().Operation.Id.Value);
         Assert.Equal("Site1=refused; Site2=refused; Site3=refused", effects.OfType<Finished>().Single().Operation.View.Describe());
@@ -115,7 +116,8 @@ public sealed class GroupStateTests
         var (state, replaced) = (new GroupState("Site3", Sites), new GroupState("Site1", Sites));
         GroupEntry[] entries =
         [
-            new ProposedEntry(Make(1, "a")), new ProposedEntry(Make(2, "a", origin: "Site3")), new DeciderEntry(new OperationId(1), "Site1", "Site2"),
+            new ProposedEntry(Make(1, "a")), new ProposedEntry(Make(2, "a", origin: "Site3")),
+            new DeciderEntry(new OperationId(1), "Site1", "Site2"),
             new DeciderEntry(new OperationId(1), "Site2", "Site3"), new DeciderEntry(new OperationId(1), "Site3", "Site2"),
             new OutcomeEntry(new OperationId(1), "Site2", Decision.Refused, "", new ServiceResult(409, "", "taken"), Claim: 5),
         ];
@@ -160,7 +162,8 @@ public sealed class GroupStateTests
         var state = new GroupState("Site1", Sites);
         Apply(state, 1, new ProposedEntry(Make(1, "a")));
         Apply(state, 2, new ProposedEntry(Make(2, "a", OperationKind.Update)));
-        Assert.DoesNotContain(Apply(state, 3, new AppliedEntry(new OperationId(1), "Site1", SiteResult.InDoubt, Fine)), effect => effect is Execute);
+        Assert.DoesNotContain(
+            Apply(state, 3, new AppliedEntry(new OperationId(1), "Site1", SiteResult.InDoubt, Fine)), effect => effect is Execute);
         var effects = Apply(state, 4, new ResolvedEntry(new OperationId(1), "Site1", Resolve.Skip));
         Assert.Equal(2u, (uint)effects.OfType<Execute>().Single().Operation.Id.Value);
     }
@@ -185,7 +188,8 @@ public sealed class GroupStateTests
         Apply(state, 2, new AppliedEntry(new OperationId(1), "Site1", SiteResult.InDoubt, Fine));
         Assert.Empty(Apply(state, 3, new ResolvedEntry(new OperationId(1), "Site1", Resolve.Done)));
         Assert.Null(state.Open.Single().Decision);
-        var made = Apply(state, 4, new ResolvedEntry(new OperationId(1), "Site1", Resolve.Done, "17", "m")).OfType<ReplicantCreated>().Single();
+        var made =
+            Apply(state, 4, new ResolvedEntry(new OperationId(1), "Site1", Resolve.Done, "17", "m")).OfType<ReplicantCreated>().Single();
         Assert.Equal(("m", "17"), (made.Operation.Key.MetaId, made.LocalId));
     }
 
@@ -209,7 +213,8 @@ public sealed class GroupStateTests
         Apply(behind, 2, new OutcomeEntry(new OperationId(1), "Site1", Decision.Accepted, "", Fine));
         Apply(behind, 3, new ProposedEntry(Make(2, "a")));
         Apply(behind, 4, new OutcomeEntry(new OperationId(2), "Site1", Decision.Accepted, "", Fine));
-        Assert.DoesNotContain(Apply(behind, 5, new AppliedEntry(new OperationId(1), "Site2", SiteResult.Applied, Fine)), effect => effect is ReplicantDeleted);
+        Assert.DoesNotContain(Apply(behind, 5, new AppliedEntry(new OperationId(1), "Site2", SiteResult.Applied, Fine)), effect =>
+            effect is ReplicantDeleted);
     }
 
     [Fact]
@@ -220,7 +225,8 @@ public sealed class GroupStateTests
         Apply(state, 2, new OutcomeEntry(new OperationId(1), "Site1", Decision.Accepted, "", new ServiceResult(201, "77", "")));
         var reader = new EntryReader(state.Open.Single().Export());
         var imported = OperationState.Import(ref reader, Make(1, "a"), Sites);
-        Assert.Equal(("Site1=applied; Site2=pending; Site3=pending", 1L, "77"), (imported?.View.Describe(), imported?.Index, imported?.ResultAt("Site1")?.LocalId));
+        Assert.Equal(("Site1=applied; Site2=pending; Site3=pending", 1L, "77"),
+            (imported?.View.Describe(), imported?.Index, imported?.ResultAt("Site1")?.LocalId));
         var other = new GroupState("Site2", Sites);
         other.Import(imported!);
         Assert.Equal(SiteStep.Pending, other.AllHere().Single().Operation.StepAt("Site2"));
@@ -265,7 +271,8 @@ public sealed class GroupStateTests
                 case 0 when _applied[site] < _log.Count:
                     var effects = Apply(_states[site], _applied[site] + 1, _log[_applied[site]]);
                     _applied[site]++;
-                    foreach (var next in effects.OfType<Execute>().Where(next => _begun[site].Add((next.Operation.Id.Value, next.Decides)))) _todo[site].Enqueue(next);
+                    foreach (var next in effects.OfType<Execute>().Where(next => _begun[site].Add((next.Operation.Id.Value, next.Decides))))
+                        _todo[site].Enqueue(next);
                     break;
                 case 1 when _todo[site].TryDequeue(out var next):
                     CarryOut(site, next);
@@ -300,7 +307,8 @@ public sealed class GroupStateTests
         private void Check(int seed)
         {
             Assert.True(IsQuiet, $"seed {seed}: not everything was carried out");
-            var accepted = _log.OfType<ProposedEntry>().Select(entry => entry.Operation).Where(one => !_refused.Contains(one.Id.Value)).ToArray();
+            var accepted =
+                _log.OfType<ProposedEntry>().Select(entry => entry.Operation).Where(one => !_refused.Contains(one.Id.Value)).ToArray();
             for (var site = 0; site < 3; site++)
             {
                 Assert.Empty(_states[site].Open);
@@ -346,8 +354,11 @@ public sealed class GroupStateTests
         var state = new GroupState("Site1", Sites);
         Apply(state, 1, new ProposedEntry(Make(1, "a")));
         Apply(state, 2, new OutcomeEntry(new OperationId(1), "Site1", Decision.Accepted, "", Fine));
-        Apply(state, 3, new AppliedEntry(new OperationId(1), "Site2", SiteResult.Skipped, new ServiceResult(ServiceResult.NoReplica, "", "a person")));
-        var made = Assert.Single(Apply(state, 4, new AppliedEntry(new OperationId(1), "Site2", SiteResult.Applied, Fine with { Identity = "u1" })).OfType<ReplicaCreated>());
+        Apply(state, 3,
+            new AppliedEntry(new OperationId(1), "Site2", SiteResult.Skipped, new ServiceResult(ServiceResult.NoReplica, "", "a person")));
+        var made = Assert.Single(
+            Apply(state, 4, new AppliedEntry(new OperationId(1), "Site2", SiteResult.Applied, Fine with { Identity = "u1" }))
+                .OfType<ReplicaCreated>());
         Assert.Equal(("Site2", "a", "u1"), (made.Site, made.LocalId, made.Identity));
     }
 }

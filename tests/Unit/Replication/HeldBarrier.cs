@@ -4,7 +4,9 @@ using Cheops.Raft;
 
 namespace Cheops.Tests.Unit.Replication;
 
-/// <summary>A host with one group that is asked for a barrier, which stands until a test lets it through, and for what a test takes.</summary>
+/// <summary>
+/// A host with one group that is asked for a barrier, which stands until a test lets it through, and for what a test takes.
+/// </summary>
 internal sealed class HeldBarrier : IGroupHost, IReplicaGroup
 {
     private readonly TaskCompletionSource _passed = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -40,26 +42,32 @@ internal sealed class HeldBarrier : IGroupHost, IReplicaGroup
 
     public IReplicaGroup? Find(GroupId id) => id == Founding.Id ? this : null;
 
-    public ValueTask<long> ProposeAsync(ReadOnlyMemory<byte> entry, bool drawsLead, CancellationToken cancellation = default) => Proposed(entry);
+    public ValueTask<long> ProposeAsync(ReadOnlyMemory<byte> entry, bool drawsLead, CancellationToken cancellation = default) =>
+        Proposed(entry);
 
-    public ValueTask<ReadOnlyMemory<byte>> ReadAsync(long index, CancellationToken cancellation = default) => throw new NotSupportedException();
+    public ValueTask<ReadOnlyMemory<byte>> ReadAsync(long index, CancellationToken cancellation = default) =>
+        throw new NotSupportedException();
 
     public Task VisitUnappliedAsync(Action<ReadOnlyMemory<byte>> visit, CancellationToken cancellation = default) =>
         throw new NotSupportedException();
 
     public ValueTask LeadAsync(string site, CancellationToken cancellation = default) => throw new NotSupportedException();
 
-    public ValueTask<string?> ChooseWitnessAsync(ImmutableArray<string> sites, ImmutableArray<string> candidates, CancellationToken cancellation = default) =>
+    public ValueTask<string?> ChooseWitnessAsync(
+        ImmutableArray<string> sites, ImmutableArray<string> candidates, CancellationToken cancellation = default) =>
         throw new NotSupportedException();
 
     public ValueTask<string?> AddWitnessAsync(GroupId id, ImmutableArray<string> candidates, CancellationToken cancellation = default) =>
         throw new NotSupportedException();
 
-    public ValueTask<IReplicaGroup> FoundAsync(ImmutableArray<string> sites, string? witness, CancellationToken cancellation = default) => throw new NotSupportedException();
+    public ValueTask<IReplicaGroup> FoundAsync(ImmutableArray<string> sites, string? witness, CancellationToken cancellation = default) =>
+        throw new NotSupportedException();
 
-    public ValueTask<ImmutableArray<SiteRemoval>> RemoveSiteAsync(string site, CancellationToken cancellation = default) => throw new NotSupportedException();
+    public ValueTask<ImmutableArray<SiteRemoval>> RemoveSiteAsync(string site, CancellationToken cancellation = default) =>
+        throw new NotSupportedException();
 
-    public ValueTask<ImmutableArray<SiteRemoval>> RemoveSiteAtAsync(string at, string site, bool evenIfUp, CancellationToken cancellation = default) =>
+    public ValueTask<ImmutableArray<SiteRemoval>> RemoveSiteAtAsync(
+        string at, string site, bool evenIfUp, CancellationToken cancellation = default) =>
         throw new NotSupportedException();
 
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;

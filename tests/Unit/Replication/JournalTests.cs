@@ -25,7 +25,8 @@ public sealed class JournalTests
         var recovery = new Journal.Recovery();
         var after = recovery.Open(_log.Crash(new Random(1), recovery.Visit), new LogRetention());
         Assert.Equal(0, after.Find(new OperationId(1))!.Status);
-        Assert.Equal((201, "17", 2L), (after.Find(new OperationId(2))!.Status, after.Find(new OperationId(2))!.LocalId, after.Find(new OperationId(2))!.Index));
+        Assert.Equal((201, "17", 2L),
+            (after.Find(new OperationId(2))!.Status, after.Find(new OperationId(2))!.LocalId, after.Find(new OperationId(2))!.Index));
         Assert.Null(after.Find(new OperationId(3)));
     }
 
@@ -45,7 +46,8 @@ public sealed class JournalTests
         var recovery = new Journal.Recovery();
         var after = recovery.Open(_log.Crash(new Random(1), recovery.Visit), new LogRetention());
         Assert.Equal((0, 1L), (after.Find(new OperationId(1))!.Status, after.Find(new OperationId(1))!.Index));
-        Assert.Equal((201, "17", 2L), (after.Find(new OperationId(2))!.Status, after.Find(new OperationId(2))!.LocalId, after.Find(new OperationId(2))!.Index));
+        Assert.Equal((201, "17", 2L),
+            (after.Find(new OperationId(2))!.Status, after.Find(new OperationId(2))!.LocalId, after.Find(new OperationId(2))!.Index));
         Assert.Equal(0, after.Find(new OperationId(3))!.Status);
     }
 

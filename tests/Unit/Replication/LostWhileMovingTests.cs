@@ -21,7 +21,8 @@ public sealed class LostWhileMovingTests : IAsyncLifetime
 
     public Task DisposeAsync() => _sites.DisposeAsync().AsTask();
 
-    private async Task RemoveAsync(string at, string lost) => Assert.True((await _sites.ApiAsync(at, $"removed-sites/{lost}")).GetProperty("done").GetBoolean());
+    private async Task RemoveAsync(string at, string lost) =>
+        Assert.True((await _sites.ApiAsync(at, $"removed-sites/{lost}")).GetProperty("done").GetBoolean());
 
     [Fact]
     public async Task A_move_that_the_leaving_site_asked_for_is_over_although_another_site_is_lost()
@@ -30,7 +31,8 @@ public sealed class LostWhileMovingTests : IAsyncLifetime
         foreach (var site in (string[])["Site1", "Site2"]) _sites[site].Fault = Fault.OnWrites(503);
         Assert.Equal("200", MovingSites.Status(await _sites.PutAsync("Site3", "web", "before")));
         var asking = _sites.TellAsync("Site3", MovingSites.SitesOf("web"), HttpMethod.Post, ("remove", "Site3"), ("replica", "keep"));
-        await _sites.Sites.UntilAsync("the move has begun", () => _sites.Sites["Site1"].Replication!.Groups.Any(runner => runner.Read(state => state.Moving.Any())));
+        await _sites.Sites.UntilAsync(
+            "the move has begun", () => _sites.Sites["Site1"].Replication!.Groups.Any(runner => runner.Read(state => state.Moving.Any())));
         _sites.Lose("Site2");
         await _sites.Sites.UntilAsync("Site1 has noted why it waits", () => _sites.Sites["Site1"].Replication!.Groups.Any(
             runner => runner.Read(state => state.Moving.ToArray()).Any(move => _sites.Sites["Site1"].Replication!.Mover.WhyWaiting(
@@ -51,7 +53,8 @@ public sealed class LostWhileMovingTests : IAsyncLifetime
     public async Task What_the_sites_that_stay_cannot_be_founded_for_is_not_begun()
     {
         _sites.Lose("Site2");
-        var (status, told) = await _sites.TellAsync("Site3", MovingSites.SitesOf("web"), HttpMethod.Post, ("remove", "Site3"), ("replica", "keep"));
+        var (status, told) = await _sites.TellAsync(
+            "Site3", MovingSites.SitesOf("web"), HttpMethod.Post, ("remove", "Site3"), ("replica", "keep"));
         Assert.True(status == 503, told.ToString());
         Assert.Contains("Site1 & Site2", told.GetProperty("detail").GetString(), StringComparison.Ordinal);
         var put = await _sites.PutAsync("Site3", "web", "goes on");
@@ -66,10 +69,12 @@ public sealed class LostWhileMovingTests : IAsyncLifetime
     {
         KeepContentsAt("Site1");
         if (!isDecided) _sites["Site1"].Hang(request => !request.IsRead);
-        var large = _sites.AskAsync("Site1", method, $"{MovingSites.Pods}/web", "", $$$"""{"metadata":{"name":"web"},"value":"{{{new string('x', 300_000)}}}"}""");
+        var large = _sites.AskAsync(
+            "Site1", method, $"{MovingSites.Pods}/web", "", $$$"""{"metadata":{"name":"web"},"value":"{{{new string('x', 300_000)}}}"}""");
         if (isDecided) Assert.Equal("200", MovingSites.Status(await large));
         var waits = isDecided ? "accepted, and they try" : "it is proposed";
-        await _sites.Sites.UntilAsync(waits, () => Others.All(site => _sites.Sites[site].Replication!.Groups.Any(runner => runner.Read(state => state.OpenCount == 1) && (!isDecided || runner.Problem.Length > 0))));
+        await _sites.Sites.UntilAsync(waits, () => Others.All(site => _sites.Sites[site].Replication!.Groups.Any(runner =>
+            runner.Read(state => state.OpenCount == 1) && (!isDecided || runner.Problem.Length > 0))));
         _sites.Lose("Site1");
         foreach (var site in Others) _sites.Sites[site].Opening = null;
 
@@ -89,18 +94,21 @@ public sealed class LostWhileMovingTests : IAsyncLifetime
                 Assert.Equal("failed", there.GetProperty("step").GetString());
                 Assert.Contains(
                     "no remaining site", there.GetProperty("answer").GetString(), StringComparison.Ordinal);
-                var (status, told) = await _sites.TellAsync("Site2", $"operations/{operation.GetProperty("id").GetString()}/skip", HttpMethod.Post, ("site", site));
+                var (status, told) = await _sites.TellAsync(
+                    "Site2", $"operations/{operation.GetProperty("id").GetString()}/skip", HttpMethod.Post, ("site", site));
                 Assert.True(status == 200, told.ToString());
             }
         }
 
         await _sites.QuietAsync();
-        var again = await _sites.AskAsync("Site2", "PUT", $"{MovingSites.Pods}/web", "", $$$"""{"metadata":{"name":"web"},"value":"{{{new string('y', 300_000)}}}"}""");
+        var again = await _sites.AskAsync(
+            "Site2", "PUT", $"{MovingSites.Pods}/web", "", $$$"""{"metadata":{"name":"web"},"value":"{{{new string('y', 300_000)}}}"}""");
         Assert.True(MovingSites.Status(again) == "200", again.ToString());
         await _sites.QuietAsync();
         Assert.All(Others, site => Assert.Contains("yyy", _sites.PodsAt(site)["web"], StringComparison.Ordinal));
 
-        IEnumerable<string> Steps() => _sites.Sites["Site2"].Replication!.Groups.SelectMany(runner => runner.Read(state => state.Open.SelectMany(one => one.View.Describe().Split("; ")).Select(one => one.Split('=')[1]).ToArray()));
+        IEnumerable<string> Steps() => _sites.Sites["Site2"].Replication!.Groups.SelectMany(runner =>
+            runner.Read(state => state.Open.SelectMany(one => one.View.Describe().Split("; ")).Select(one => one.Split('=')[1]).ToArray()));
     }
 
     private static readonly string[] Others = ["Site2", "Site3"];
@@ -112,7 +120,8 @@ public sealed class LostWhileMovingTests : IAsyncLifetime
         {
             _sites.Sites[other].Opening = (_, opening) =>
             {
-                if (opening.Service == BlobStore.LinkService) throw new Agent.Mesh.LinkException(site, Agent.Mesh.LinkError.SiteDown, "not now");
+                if (opening.Service == BlobStore.LinkService)
+                    throw new Agent.Mesh.LinkException(site, Agent.Mesh.LinkError.SiteDown, "not now");
             };
         }
     }

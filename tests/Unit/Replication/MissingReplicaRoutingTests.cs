@@ -2,7 +2,9 @@ using Cheops.Tests.Twins.Kubernetes;
 
 namespace Cheops.Tests.Unit.Replication;
 
-/// <summary>Somebody has deleted a replica past the agent: requests that name both sites do what their user means, wherever they come in.</summary>
+/// <summary>
+/// Somebody has deleted a replica past the agent: requests that name both sites do what their user means, wherever they come in.
+/// </summary>
 public sealed class MissingReplicaRoutingTests : TwoClusters
 {
     private const string Apply = "Kubectl-Command: kubectl apply\r\n";
@@ -30,7 +32,8 @@ public sealed class MissingReplicaRoutingTests : TwoClusters
     [InlineData("PATCH", """{"data":{"of":"now"}}""", "200", "now", "now")]
     [InlineData("PUT", """{"metadata":{"name":"web"},"data":{"of":"now"}}""", "200", "now", "now")]
     [InlineData("DELETE", "", "200", null, null)]
-    public async Task Where_the_replica_is_gone_a_site_that_has_one_answers(string method, string body, string status, string? there, string? here)
+    public async Task Where_the_replica_is_gone_a_site_that_has_one_answers(
+        string method, string body, string status, string? there, string? here)
     {
         await IsLostAsync("Site1");
         Assert.Equal(status, await StatusAsync("Site1", method, Web, Both + (method == "PATCH" ? Merge : Json), body));
@@ -58,7 +61,8 @@ public sealed class MissingReplicaRoutingTests : TwoClusters
         await IsLostAsync("Site1");
         var answer = await AskAsync("Site1", "POST", Maps, Both + Json, ConfigMaps.Object("web", says));
         Assert.Equal(status, answer.FirstLine.Split(' ')[1]);
-        if (status == "409") Assert.Contains($"'cheops replicants add-site {Web} Site1' at Site2", answer.Content, StringComparison.Ordinal);
+        if (status == "409")
+            Assert.Contains($"'cheops replicants add-site {Web} Site1' at Site2", answer.Content, StringComparison.Ordinal);
         await QuietAsync();
         Assert.Equal((status == "201" ? "both" : null, "both"), Seen);
         if (status == "409") return;
@@ -148,7 +152,8 @@ public sealed class MissingReplicaRoutingTests : TwoClusters
         Assert.Equal("201", await StatusAsync("Site1", "POST", Maps, Json, ConfigMaps.Object("web", "own")));
         foreach (var (method, path) in new[] { ("PATCH", Web), ("DELETE", Web), ("POST", Maps) })
         {
-            var refused = await AskAsync("Site1", method, path, Both + (method == "PATCH" ? Merge : Json), method == "DELETE" ? "" : ConfigMaps.Object("web", "now"));
+            var refused = await AskAsync("Site1", method, path, Both + (method == "PATCH" ? Merge : Json),
+                method == "DELETE" ? "" : ConfigMaps.Object("web", "now"));
             Assert.Contains(" 409 ", refused.FirstLine, StringComparison.Ordinal);
             Assert.Contains($"'cheops replicants add-site {Web} Site1' at Site2", refused.Content, StringComparison.Ordinal);
         }
@@ -172,9 +177,11 @@ public sealed class MissingReplicaRoutingTests : TwoClusters
     public async Task What_is_being_deleted_for_long_there_gives_way_to_the_replica_in_the_end()
     {
         Clusters["Site2"].Fault = Fault.OnCreates(409, "object is being deleted: configmaps \"web\" already exists");
-        Assert.Equal("201", await StatusAsync("Site1", "POST", Maps, Both + Json + "Authorization: Bearer dev\r\n", ConfigMaps.Object("web", "both")));
+        Assert.Equal("201",
+            await StatusAsync("Site1", "POST", Maps, Both + Json + "Authorization: Bearer dev\r\n", ConfigMaps.Object("web", "both")));
         await Sites.PassAsync(40_000);
-        await Sites.UntilAsync("it is refused", () => Sites["Site1"].Replication!.Groups.Any(runner => runner.Read(state => state.Open.Any(one => one.IsDiverged))));
+        await Sites.UntilAsync("it is refused", () =>
+            Sites["Site1"].Replication!.Groups.Any(runner => runner.Read(state => state.Open.Any(one => one.IsDiverged))));
         Clusters["Site2"].Fault = null;
         await QuietAsync();
         Assert.Equal(("both", "both"), Seen);
@@ -189,7 +196,8 @@ public sealed class MissingReplicaRoutingTests : TwoClusters
     {
         Assert.Equal("201", await StatusAsync("Site1", "POST", Maps, Both + Json, ConfigMaps.Object("web", "both")));
         await QuietAsync();
-        Assert.Equal("200", await StatusAsync("Site1", "DELETE", $"{path}?dryRun=All", scope + Json, """{"propagationPolicy":"Foreground"}"""));
+        Assert.Equal(
+            "200", await StatusAsync("Site1", "DELETE", $"{path}?dryRun=All", scope + Json, """{"propagationPolicy":"Foreground"}"""));
         await QuietAsync();
         Assert.Equal(("both", "both"), Seen);
 

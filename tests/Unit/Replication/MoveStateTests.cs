@@ -26,12 +26,14 @@ public sealed class MoveStateTests
         Target = "/items/a",
     };
 
-    internal static ClosingEntry Closing(UInt128 id, ImmutableArray<string> to, bool deletes = false) => new(Make(id, "Site1", OperationKind.Move), to, deletes);
+    internal static ClosingEntry Closing(UInt128 id, ImmutableArray<string> to, bool deletes = false) =>
+        new(Make(id, "Site1", OperationKind.Move), to, deletes);
 
     internal static OpeningEntry Opening(MoveState move, bool isCalledOff = false)
     {
         var isNew = move.To.Any(site => !move.From.Contains(site));
-        var record = new ReplicantRecord { Key = Key, Resource = "items", Group = GroupId.Of(move.To.AsSpan()), CreatedBy = new OperationId(1) };
+        var record =
+            new ReplicantRecord { Key = Key, Resource = "items", Group = GroupId.Of(move.To.AsSpan()), CreatedBy = new OperationId(1) };
         return new OpeningEntry(
             move.Id, Key, GroupId.Of(move.From.AsSpan()), move.From, move.Index, isCalledOff ? null : record, "",
             isNew && !isCalledOff ? [Make(move.Id.Value + 1, move.Staying[0], OperationKind.Create)] : []);
@@ -151,7 +153,8 @@ public sealed class MoveStateTests
         Apply(state, 1, new ProposedEntry(Make(1, "Site1")));
         Apply(state, 2, new OutcomeEntry(new OperationId(1), "Site1", Decision.Accepted, "", Fine));
         Apply(state, 3, Closing(2, Two, deletes));
-        Assert.DoesNotContain(Apply(state, 4, new MovedEntry(new OperationId(2), Key, 8)), effect => effect is ReplicantLeft or Execute { Operation.Kind: OperationKind.Delete });
+        Assert.DoesNotContain(Apply(state, 4, new MovedEntry(new OperationId(2), Key, 8)), effect =>
+            effect is ReplicantLeft or Execute { Operation.Kind: OperationKind.Delete });
         var effects = Apply(state, 5, new AppliedEntry(new OperationId(1), "Site3", SiteResult.Applied, Fine));
         if (!deletes)
         {
@@ -160,7 +163,8 @@ public sealed class MoveStateTests
         }
 
         Assert.DoesNotContain(effects, effect => effect is ReplicantLeft);
-        Assert.Equal((OperationKind.Delete, 2u), effects.OfType<Execute>().Select(next => (next.Operation.Kind, (uint)next.Operation.Id.Value)).Single());
+        Assert.Equal((OperationKind.Delete, 2u),
+            effects.OfType<Execute>().Select(next => (next.Operation.Kind, (uint)next.Operation.Id.Value)).Single());
         Assert.Single(Apply(state, 6, new AppliedEntry(new OperationId(2), "Site3", SiteResult.Applied, Fine)).OfType<ReplicantDeleted>());
     }
 
@@ -171,7 +175,8 @@ public sealed class MoveStateTests
         var first = new GroupState("Site1", Two);
         GroupEntry[] entries =
         [
-            new ProposedEntry(Make(1, "Site1")), Closing(2, Three), new ProposedEntry(Make(3, "Site2")), new MovedEntry(new OperationId(2), Key, 0),
+            new ProposedEntry(Make(1, "Site1")), Closing(2, Three), new ProposedEntry(Make(3, "Site2")),
+            new MovedEntry(new OperationId(2), Key, 0),
             new ProposedEntry(Make(4, "Site2")), Closing(5, Three), new ProposedEntry(Make(6, "Site1")),
         ];
         for (var i = 0; i < entries.Length; i++)
@@ -183,7 +188,8 @@ public sealed class MoveStateTests
         for (var i = 0; i < entries.Length; i++) Apply(again, i + 1, entries[i]);
         foreach (var id in new UInt128[] { 1, 3, 4, 6 })
         {
-            Assert.True(first.TryFind(new OperationId(id), out var one) && again.TryFind(new OperationId(id), out var other) && one.Decision == other.Decision, $"operation {id}");
+            Assert.True(first.TryFind(new OperationId(id), out var one) && again.TryFind(new OperationId(id), out var other)
+                && one.Decision == other.Decision, $"operation {id}");
         }
 
         Assert.Equal(first.MoveOf(Key)!.Index, again.MoveOf(Key)!.Index);

@@ -18,7 +18,8 @@ internal sealed class MovingMesh
     private readonly Dictionary<string, (string Group, int Moves)> _views = [];
     private readonly Dictionary<string, (string Group, int Moves)> _durableViews = [];
     private readonly Dictionary<UInt128, int> _moves = [];
-    private readonly Dictionary<string, Queue<(Group Group, Execute Next)>> _todo = Three.ToDictionary(site => site, _ => new Queue<(Group, Execute)>());
+    private readonly Dictionary<string, Queue<(Group Group, Execute Next)>> _todo = Three.ToDictionary(
+        site => site, _ => new Queue<(Group, Execute)>());
     private readonly HashSet<(string Site, string, UInt128, bool)> _begun = [];
     private readonly Dictionary<string, List<int>> _done = Three.ToDictionary(site => site, _ => new List<int>());
     private readonly Dictionary<UInt128, List<int>> _copied = [];
@@ -39,12 +40,16 @@ internal sealed class MovingMesh
         $"{Name(group.Sites)} at {site}: {group.Applied[site]} of {group.Log.Count} applied, "
         + $"open {string.Join(", ", state.Open.Select(one => $"{one.Index} {one.Kind} {one.View.Describe()}"))}, "
         + $"moving {string.Join(", ", state.Moving.Select(move => $"{move.Index} to {Name(move.To)}"))}, "
-        + $"held {string.Join(", ", state.Held.Select(one => $"{one.Opened.Index} by {one.Opened.LastAt(site)!.ClosedAt} of {Name(one.Opened.LastAt(site)!.Sites)}"))}, "
-        + $"marks {string.Join(", ", group.Tables[site].Marks?.Marks.Select(mark => $"{mark.Index} {mark.Kind} {Name(mark.OtherSites)}") ?? [])}");
+        + "held "
+        + string.Join(", ", state.Held.Select(one =>
+            $"{one.Opened.Index} by {one.Opened.LastAt(site)!.ClosedAt} of {Name(one.Opened.LastAt(site)!.Sites)}"))
+        + ", marks "
+        + string.Join(", ", group.Tables[site].Marks?.Marks.Select(mark => $"{mark.Index} {mark.Kind} {Name(mark.OtherSites)}") ?? []));
 
     private static string Name(ImmutableArray<string> sites) => string.Join('&', sites);
 
-    private Group GroupOf(ImmutableArray<string> sites) => _groups.TryGetValue(Name(sites), out var group) ? group : _groups[Name(sites)] = new Group(sites);
+    private Group GroupOf(ImmutableArray<string> sites) =>
+        _groups.TryGetValue(Name(sites), out var group) ? group : _groups[Name(sites)] = new Group(sites);
 
     public void Run()
     {
@@ -54,7 +59,8 @@ internal sealed class MovingMesh
     }
 
     private bool IsQuiet => _waiting.Count == 0 && _todo.Values.All(todo => todo.Count == 0)
-        && _groups.Values.All(group => group.Applied.Values.All(applied => applied == group.Log.Count) && group.States.Values.All(state => !state.Moving.Any() && state.Held.IsEmpty));
+        && _groups.Values.All(group => group.Applied.Values.All(applied => applied == group.Log.Count)
+            && group.States.Values.All(state => !state.Moving.Any() && state.Held.IsEmpty));
 
     private void Step(bool mayBegin)
     {
@@ -76,7 +82,8 @@ internal sealed class MovingMesh
                 {
                     var last = opened.LastAt(site)!;
                     var earlier = _groups[Name(last.Sites)];
-                    if (earlier.Applied[site] >= last.ClosedAt && earlier.States[site].IsOver(key, opened) && group.States[site].Release(key, opened) is { } released)
+                    if (earlier.Applied[site] >= last.ClosedAt && earlier.States[site].IsOver(key, opened)
+                        && group.States[site].Release(key, opened) is { } released)
                         Enqueue(site, group, released);
                     var left = new List<Effect>();
                     group.States[site].LeaveIfDone(key, left);
@@ -118,7 +125,8 @@ internal sealed class MovingMesh
         _waiting.RemoveAll(one => one.Site == site);
     }
 
-    private static void Copy(string site, Dictionary<string, (string Group, int Moves)> from, Dictionary<string, (string Group, int Moves)> to)
+    private static void Copy(
+        string site, Dictionary<string, (string Group, int Moves)> from, Dictionary<string, (string Group, int Moves)> to)
     {
         if (from.TryGetValue(site, out var view)) to[site] = view;
         else to.Remove(site);
@@ -138,9 +146,11 @@ internal sealed class MovingMesh
         {
             if (effect is Execute next) Enqueue(site, group, next);
             if (effect is MoveMarksChanged marked) group.Tables[site].Marks = marked.Moves;
-            if (effect is ReplicantOpened opened && !group.States[site].LeavesAfter(Key, index) && !(_views.GetValueOrDefault(site).Moves > opened.Record.Moves))
+            if (effect is ReplicantOpened opened && !group.States[site].LeavesAfter(Key, index)
+                && !(_views.GetValueOrDefault(site).Moves > opened.Record.Moves))
                 _views[site] = (Name(group.Sites), opened.Record.Moves);
-            if (effect is ReplicantLeft or ReplicantDeleted && _views.TryGetValue(site, out var view) && view.Group == Name(group.Sites)) _views.Remove(site);
+            if (effect is ReplicantLeft or ReplicantDeleted && _views.TryGetValue(site, out var view) && view.Group == Name(group.Sites))
+                _views.Remove(site);
         }
     }
 
@@ -188,7 +198,8 @@ internal sealed class MovingMesh
     private void Complete(string site, Group group)
     {
         var state = group.States[site];
-        if (state.Moving.FirstOrDefault() is not { } move || !move.Staying.Contains(site) || !state.IsDrained(Key, move.Index, site)) return;
+        if (state.Moving.FirstOrDefault() is not { } move || !move.Staying.Contains(site) || !state.IsDrained(Key, move.Index, site))
+            return;
         var to = GroupOf(move.To);
         if (to.States[site].SettledOf(Key, move.Id) is { } settled)
         {
@@ -198,7 +209,9 @@ internal sealed class MovingMesh
 
         if (to.Applied[site] < to.Log.Count) return;
         var opening = Opening(move, isCalledOff: _random.Next(10) == 0) with { Former = state.FormerAfter(move) };
-        var before = group.Tables[site].Marks?.Marks.LastOrDefault(mark => mark.Kind == MoveMarkKind.Opened && mark.Index < move.Index)?.Move.Value ?? 0;
+        var before =
+            group.Tables[site].Marks?.Marks.LastOrDefault(mark => mark.Kind == MoveMarkKind.Opened && mark.Index < move.Index)?.Move.Value
+            ?? 0;
         _moves[move.Id.Value] = _moves.GetValueOrDefault(before) + 1;
         if (opening.Record is { } record) opening = opening with { Record = record with { Moves = _moves[move.Id.Value] } };
         to.Log.Add(opening);
@@ -224,16 +237,19 @@ internal sealed class MovingMesh
     private void Check()
     {
         Assert.True(IsQuiet, $"seed {_seed}: not everything is over\n{string.Join('\n', _groups.Values.SelectMany(Standing))}");
-        var last = _groups.Values.Single(group => group.States.Values.First().LastMarkOf(Key) is { Kind: MoveMarkKind.Opened or MoveMarkKind.Returned }
-            || (group.States.Values.First().LastMarkOf(Key) is null && Name(group.Sites) == Name(Two)));
+        var last = _groups.Values.Single(
+            group => group.States.Values.First().LastMarkOf(Key) is { Kind: MoveMarkKind.Opened or MoveMarkKind.Returned }
+                || (group.States.Values.First().LastMarkOf(Key) is null && Name(group.Sites) == Name(Two)));
         foreach (var site in last.Sites)
         {
-            Assert.True(_done[last.Sites[0]].SequenceEqual(_done[site]), $"seed {_seed}: {string.Join(' ', _done[last.Sites[0]])} at {last.Sites[0]}, {string.Join(' ', _done[site])} at {site}");
+            Assert.True(_done[last.Sites[0]].SequenceEqual(_done[site]),
+                $"seed {_seed}: {string.Join(' ', _done[last.Sites[0]])} at {last.Sites[0]}, {string.Join(' ', _done[site])} at {site}");
             Assert.True(_accepted.Order().SequenceEqual(_done[site].Order()), $"seed {_seed}: not what was accepted at {site}");
         }
 
         foreach (var site in Three)
-            Assert.True(_views.GetValueOrDefault(site).Group == (last.Sites.Contains(site) ? Name(last.Sites) : null), $"seed {_seed}: {site} has it in {_views.GetValueOrDefault(site).Group}");
+            Assert.True(_views.GetValueOrDefault(site).Group == (last.Sites.Contains(site) ? Name(last.Sites) : null),
+                $"seed {_seed}: {site} has it in {_views.GetValueOrDefault(site).Group}");
     }
 
     private sealed class Group(ImmutableArray<string> sites)
@@ -254,7 +270,8 @@ internal sealed class MovingMesh
         public void Checkpoint(string site)
         {
             var table = Tables[site];
-            (table.DurableMarks, table.ReplayFrom) = (table.Marks, (int)(States[site].OldestNeeded ?? Math.Max(Applied[site] + 1, table.ReplayFrom)));
+            (table.DurableMarks, table.ReplayFrom) =
+                (table.Marks, (int)(States[site].OldestNeeded ?? Math.Max(Applied[site] + 1, table.ReplayFrom)));
         }
 
         public void Crash(string site)

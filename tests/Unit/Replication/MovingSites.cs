@@ -83,16 +83,19 @@ internal sealed class MovingSites : IAsyncDisposable
 
     public static string Status(Asked answer) => answer.FirstLine.Split(' ')[1];
 
-    public async Task<JsonElement> ApiAsync(string site, string path, HttpMethod method = HttpMethod.Post, params (string Name, string Value)[] query)
+    public async Task<JsonElement> ApiAsync(
+        string site, string path, HttpMethod method = HttpMethod.Post, params (string Name, string Value)[] query)
     {
         var (_, told) = await TellAsync(site, path, method, query);
         return told;
     }
 
-    public async Task<(int Status, JsonElement Told)> TellAsync(string site, string path, HttpMethod method, params (string Name, string Value)[] query)
+    public async Task<(int Status, JsonElement Told)> TellAsync(
+        string site, string path, HttpMethod method, params (string Name, string Value)[] query)
     {
         var api = Sites[site].Replication!.Api;
-        var asked = new ApiRequest(method, $"/_cheops/v1/{path}", query.ToImmutableDictionary(one => one.Name, one => one.Value), MayChange: true);
+        var asked = new ApiRequest(
+            method, $"/_cheops/v1/{path}", query.ToImmutableDictionary(one => one.Name, one => one.Value), MayChange: true);
         var answer = await Sites.WithTimeAsync(api.AnswerAsync(asked).AsTask());
         using var document = JsonDocument.Parse(answer.Body);
         return (answer.Status, document.RootElement.Clone());
@@ -101,7 +104,8 @@ internal sealed class MovingSites : IAsyncDisposable
     /// <summary>Adds a site to a pod's, or removes it, and waits until that is so.</summary>
     public async Task MoveAsync(string at, string name, string how, string site, string replica = "keep")
     {
-        var (status, told) = await TellAsync(at, SitesOf(name), HttpMethod.Post, how == "add" ? [("add", site)] : [("remove", site), ("replica", replica)]);
+        var (status, told) = await TellAsync(
+            at, SitesOf(name), HttpMethod.Post, how == "add" ? [("add", site)] : [("remove", site), ("replica", replica)]);
         Assert.True(status == 200, told.ToString());
         await QuietAsync();
     }
@@ -110,7 +114,8 @@ internal sealed class MovingSites : IAsyncDisposable
 
     /// <summary>Nothing is open, and no move is under way, at the sites that are there.</summary>
     public Task QuietAsync() => Sites.UntilAsync(
-        "nothing is open", () => Here.All(site => Sites[site].Replication!.Groups.All(runner => runner.Read(state => state.OpenCount == 0 && !state.Moving.Any()))));
+        "nothing is open", () => Here.All(site =>
+            Sites[site].Replication!.Groups.All(runner => runner.Read(state => state.OpenCount == 0 && !state.Moving.Any()))));
 
     public IEnumerable<string> Here => _names.Where(name => !_lost.Contains(name));
 

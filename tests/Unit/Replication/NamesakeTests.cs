@@ -15,7 +15,8 @@ public sealed class NamesakeTests : TwoClusters
 
     // Nothing goes on by itself any more; what failed at a site stays for a person.
     private Task SettledAsync() => Sites.UntilAsync(
-        "nothing is pending", () => Clusters.Keys.All(site => Sites[site].Replication!.Groups.All(runner => runner.Read(state => state.Open.All(one => one.IsFinished)))));
+        "nothing is pending", () => Clusters.Keys.All(site =>
+            Sites[site].Replication!.Groups.All(runner => runner.Read(state => state.Open.All(one => one.IsFinished)))));
 
     private int OpenAt(string site) => Sites[site].Replication!.Groups.Sum(runner => runner.Read(state => state.OpenCount));
 
@@ -45,7 +46,8 @@ public sealed class NamesakeTests : TwoClusters
         await SettledAsync();
         Assert.Equal((null, "changed there"), (First.Of("web"), Second.Of("web")));
         await Sites.UntilAsync("nothing is open", () => OpenAt("Site1") + OpenAt("Site2") == 0);
-        Assert.All(Clusters.Keys, site => Assert.Null(Sites[site].Replication!.Index.Find("kube", "/api/v1/namespaces/a/configmaps/web"u8)));
+        Assert.All(
+            Clusters.Keys, site => Assert.Null(Sites[site].Replication!.Index.Find("kube", "/api/v1/namespaces/a/configmaps/web"u8)));
     }
 
     [Theory]
@@ -87,14 +89,16 @@ public sealed class NamesakeTests : TwoClusters
     [Fact]
     public async Task What_is_deleted_and_not_gone_yet_is_still_the_replicant()
     {
-        Assert.Equal("201", await StatusAsync("Site1", "POST", Maps, Both + Json, ConfigMaps.Object("held", "both", ""","finalizers":["shop.example/hold"]""")));
+        Assert.Equal("201", await StatusAsync(
+            "Site1", "POST", Maps, Both + Json, ConfigMaps.Object("held", "both", ""","finalizers":["shop.example/hold"]""")));
         await SettledAsync();
         Assert.Equal("200", await StatusAsync("Site1", "DELETE", $"{Maps}/held"));
         await SettledAsync();
         Assert.Equal(("both", "both"), (First.Of("held"), Second.Of("held")));
         Assert.Equal("200", await StatusAsync("Site1", "PATCH", $"{Maps}/held", Merge, """{"metadata":{"finalizers":null}}"""));
         await Sites.UntilAsync("it is gone at both sites", () => First.Of("held") is null && Second.Of("held") is null);
-        await Sites.UntilAsync("no site knows it", () => Clusters.Keys.All(site => Sites[site].Replication!.Index.Find("kube", "/api/v1/namespaces/a/configmaps/held"u8) is null));
+        await Sites.UntilAsync("no site knows it", () =>
+            Clusters.Keys.All(site => Sites[site].Replication!.Index.Find("kube", "/api/v1/namespaces/a/configmaps/held"u8) is null));
 
         // The name is free: each site's own from now on.
         Assert.Equal("201", await StatusAsync("Site2", "POST", Maps, Json, ConfigMaps.Object("held", "Site2")));
@@ -112,7 +116,8 @@ public sealed class NamesakeTests : TwoClusters
         Assert.Equal("201", await StatusAsync("Site1", "POST", Maps, Both + Json, ConfigMaps.Object("other", "both")));
         await SettledAsync();
         Assert.Equal("200", await StatusAsync("Site1", "DELETE", $"{FakeKubernetes.Definitions}/widgets.shop.example"));
-        await Sites.UntilAsync("no site knows it", () => Clusters.Keys.All(site => Sites[site].Replication!.Index.Find(new("kube", path, "web")) is null));
+        await Sites.UntilAsync(
+            "no site knows it", () => Clusters.Keys.All(site => Sites[site].Replication!.Index.Find(new("kube", path, "web")) is null));
         Assert.All(Clusters.Keys, site => Assert.NotNull(Sites[site].Replication!.Index.Find(new("kube", Maps, "other"))));
     }
 
@@ -124,7 +129,8 @@ public sealed class NamesakeTests : TwoClusters
         var runner = Sites["Site1"].Replication!.Groups.Single();
         var id = runner.Read(state => state.Open.Single().Id);
         var api = Sites["Site1"].Replication!.Api;
-        var answer = await Sites.WithTimeAsync(api.AnswerAsync(new ApiRequest(HttpMethod.Post, $"{ReplicationPaths.Operations}/{id}/skip", ImmutableDictionary<string, string>.Empty.Add("site", "Site2"), MayChange: true)).AsTask());
+        var answer = await Sites.WithTimeAsync(api.AnswerAsync(new ApiRequest(HttpMethod.Post, $"{ReplicationPaths.Operations}/{id}/skip",
+            ImmutableDictionary<string, string>.Empty.Add("site", "Site2"), MayChange: true)).AsTask());
         Assert.Equal(200, answer.Status);
         await Sites.UntilAsync("nothing is open", () => OpenAt("Site1") + OpenAt("Site2") == 0);
         Second.Fault = null;
@@ -136,7 +142,8 @@ public sealed class NamesakeTests : TwoClusters
         Assert.Equal((null, "Site2"), (First.Of("web"), Second.Of("web")));
     }
 
-    // Each object knows whose it is, and each request says at which site it was made: whatever the order, nobody changes what is another site's own.
+    // Each object knows whose it is, and each request says at which site it was made: whatever the order, nobody changes what is another
+    // site's own.
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
@@ -169,10 +176,13 @@ public sealed class NamesakeTests : TwoClusters
                     await StatusAsync(site, "POST", Maps, Json, own);
                     break;
                 case 1 or 2:
-                    await StatusAsync(site, "POST", Maps, Both + Json, ConfigMaps.Object("web", $"{step}", chance.Next(3) == 0 ? ""","finalizers":["shop.example/hold"]""" : ""));
+                    await StatusAsync(site, "POST", Maps, Both + Json,
+                        ConfigMaps.Object("web", $"{step}", chance.Next(3) == 0 ? ""","finalizers":["shop.example/hold"]""" : ""));
                     break;
                 case 3 or 4:
-                    await StatusAsync(site, "PATCH", path, Merge, chance.Next(3) == 0 ? says.Replace("{\"by\"", "{\"metadata\":{\"finalizers\":null},\"by\"", StringComparison.Ordinal) : says);
+                    await StatusAsync(site, "PATCH", path, Merge, chance.Next(3) == 0
+                        ? says.Replace("{\"by\"", "{\"metadata\":{\"finalizers\":null},\"by\"", StringComparison.Ordinal)
+                        : says);
                     break;
                 case 5:
                     await StatusAsync(site, "DELETE", $"{path}?by={site}");

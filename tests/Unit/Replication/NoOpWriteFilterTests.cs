@@ -112,7 +112,10 @@ public sealed class NoOpWriteFilterTests : TwoClusters
     [InlineData("1a 2b 1c 2d", false)]
     public void Two_writers_overwrite_each_other_when_each_has_said_the_same_twice_in_turn(string changes, bool areRivals)
     {
-        RecentChange[] said = [.. changes.Split(' ').Select((one, at) => new RecentChange(new OperationId((UInt128)at + 1), one[1], $"Site{one[0]}", "", at))];
+        RecentChange[] said =
+        [
+            .. changes.Split(' ').Select((one, at) => new RecentChange(new OperationId((UInt128)at + 1), one[1], $"Site{one[0]}", "", at)),
+        ];
         Assert.Equal(areRivals, WriteConflictDetector.FindAlternation(said) is not null);
         Assert.Null(WriteConflictDetector.FindAlternation([.. said.Select(one => one with { AtUnixMs = one.AtUnixMs * 10_000_000 })]));
     }

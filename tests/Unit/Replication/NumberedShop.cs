@@ -12,11 +12,14 @@ internal sealed class NumberedShop(int firstId)
 {
     public const string Profile = """
         { "profile": "shop", "services": {
-            "items": { "correlate": { "match": "x-inner-request" }, "resources": { "items": { "collection": "/v1/items", "naturalKey": ["name"] } } },
+            "items": { "correlate": { "match": "x-inner-request" }, "resources": { "items": { "collection": "/v1/items",
+              "naturalKey": ["name"] } } },
             "shop": { "resources": {
-                "orders": { "collection": "/v1/orders", "naturalKey": ["item", "of"], "siteSpecific": ["madeAt"], "references": { "item": { "resource": "items/items", "dependency": "requirement" } } },
+                "orders": { "collection": "/v1/orders", "naturalKey": ["item", "of"], "siteSpecific": ["madeAt"],
+                  "references": { "item": { "resource": "items/items", "dependency": "requirement" } } },
                 "notes": { "collection": "/v1/notes", "references": {
-                    "item": { "resource": "items/items", "dependency": "reliance" }, "about[].item": { "resource": "items/items", "dependency": "reliance" } } } } } } }
+                    "item": { "resource": "items/items", "dependency": "reliance" }, "about[].item": { "resource": "items/items",
+                      "dependency": "reliance" } } } } } } }
         """;
 
     private readonly Lock _gate = new();
@@ -46,7 +49,8 @@ internal sealed class NumberedShop(int firstId)
         var isJson = asked.Field("Content-Type")?.Contains("json", StringComparison.Ordinal) == true;
         var body = isJson && asked.Content.Length > 0 ? JsonNode.Parse(asked.Content)!.AsObject() : null;
         if (parts.Length == 2) return words[0] == "POST" ? Made(collection, body ?? []) : Listed(collection, query);
-        if (!long.TryParse(parts[2], NumberStyles.None, CultureInfo.InvariantCulture, out var id) || !_all.TryGetValue(id, out var found)) return Answered(404, "{}");
+        if (!long.TryParse(parts[2], NumberStyles.None, CultureInfo.InvariantCulture, out var id) || !_all.TryGetValue(id, out var found))
+            return Answered(404, "{}");
         if (words[0] == "PUT" && Refusal(body!) is { } refusal) return refusal;
         if (words[0] == "PUT") _all[id] = (collection, Numbered(body!, id));
         return Answered(200, (words[0] == "PUT" ? _all[id] : found).Of.ToJsonString());
@@ -70,7 +74,8 @@ internal sealed class NumberedShop(int firstId)
     private string? Refusal(JsonObject body)
     {
         var named = (body["about"]?.AsArray().Select(one => one!["item"]) ?? []).Append(body["item"]).Where(item => item is not null);
-        return named.FirstOrDefault(item => !_all.TryGetValue(item!.GetValue<long>(), out var found) || found.Collection != "items") is { } missing
+        return named.FirstOrDefault(item => !_all.TryGetValue(item!.GetValue<long>(), out var found) || found.Collection != "items")
+            is { } missing
             ? Answered(422, $$"""{"unknown":{{missing}}}""")
             : null;
     }
@@ -82,5 +87,6 @@ internal sealed class NumberedShop(int firstId)
         return Answered(200, $"[{string.Join(',', listed.Select(one => one.Of.ToJsonString()))}]");
     }
 
-    private static string Answered(int status, string body, string fields = "") => SimulatedSites.Answer(status, body, $"Content-Type: application/json\r\n{fields}");
+    private static string Answered(int status, string body, string fields = "") =>
+        SimulatedSites.Answer(status, body, $"Content-Type: application/json\r\n{fields}");
 }

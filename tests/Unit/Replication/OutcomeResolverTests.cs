@@ -138,7 +138,9 @@ public sealed class OutcomeResolverTests : IDisposable
             return Ids.Contains(path["/v1/items/".Length..]) ? Answered(200, Item(path["/v1/items/".Length..])) : Answered(404, "{}");
         }
 
-        public Task<ServiceReply> ReadAsync(InstanceRequest send, Func<ReadOnlyMemory<byte>, ValueTask> take, CancellationToken cancellation) => throw new NotSupportedException();
+        public Task<ServiceReply> ReadAsync(
+            InstanceRequest send, Func<ReadOnlyMemory<byte>, ValueTask> take, CancellationToken cancellation) =>
+            throw new NotSupportedException();
 
         private static string Item(string id) => $$"""{"id":{{id}},"name":"same"}""";
 

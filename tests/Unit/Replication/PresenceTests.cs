@@ -13,7 +13,8 @@ public sealed class PresenceTests : IDisposable
 {
     private const string Profile = """
         { "profile": "p", "services": { "kube": { "resources": {
-            "maps": { "collection": "/maps", "id": "metadata.name", "idChosenBy": "client", "sameness": "metadata.uid", "createdAt": "metadata.creationTimestamp",
+            "maps": { "collection": "/maps", "id": "metadata.name", "idChosenBy": "client", "sameness": "metadata.uid",
+              "createdAt": "metadata.creationTimestamp",
                       "guard": "metadata.uid", "deletionGuard": "preconditions.uid" },
             "keys": { "collection": "/keys", "id": "name", "idChosenBy": "client", "sameness": "print", "createdAt": "made" } } } } }
         """;
@@ -57,8 +58,12 @@ public sealed class PresenceTests : IDisposable
     {
         var operation = Change("maps", method, method == "DELETE" ? "" : """{"data":{}}""");
         var task = TaskOf(operation, decides, "u1");
-        var verdict = await _bench.CarryOutAsync(task with { Replicant = task.Replicant! with { LocalIds = ImmutableSortedDictionary<string, string>.Empty.Add("Site2", "web") } });
-        Assert.Equal((OutcomeKind.Absent, ServiceResult.NoReplica, SiteResult.Skipped, Decision.NotExecuted), (verdict.Kind, verdict.Result.Status, verdict.SiteResult, verdict.Decision));
+        var verdict = await _bench.CarryOutAsync(task with
+        {
+            Replicant = task.Replicant! with { LocalIds = ImmutableSortedDictionary<string, string>.Empty.Add("Site2", "web") },
+        });
+        Assert.Equal((OutcomeKind.Absent, ServiceResult.NoReplica, SiteResult.Skipped, Decision.NotExecuted),
+            (verdict.Kind, verdict.Result.Status, verdict.SiteResult, verdict.Decision));
         Assert.Empty(_thing.Asked);
     }
 
@@ -68,7 +73,8 @@ public sealed class PresenceTests : IDisposable
     [InlineData("DELETE", """{"kind":"DeleteOptions","propagationPolicy":"Orphan"}""", "preconditions", true)]
     [InlineData("PATCH", """{"data":{"a":"b"}}""", "metadata", false)]
     [InlineData("DELETE", "", "preconditions", false)]
-    public async Task A_change_says_of_which_replica_it_is_and_leaves_another_thing_alone(string method, string body, string place, bool isSame)
+    public async Task A_change_says_of_which_replica_it_is_and_leaves_another_thing_alone(
+        string method, string body, string place, bool isSame)
     {
         if (!isSame) _thing.Uid = "another";
         var verdict = await _bench.CarryOutAsync(TaskOf(Change("maps", method, body), decides: false, "u1"));
@@ -117,7 +123,8 @@ public sealed class PresenceTests : IDisposable
         Assert.Equal(kind is OutcomeKind.Done ? "u1" : null, _bench.RememberedIdentity);
 
         // A person says that it is.
-        if (kind is OutcomeKind.InDoubt) Assert.Equal(OutcomeKind.Done, (await _bench.CarryOutAsync(task with { IsConfirmed = true })).Kind);
+        if (kind is OutcomeKind.InDoubt)
+            Assert.Equal(OutcomeKind.Done, (await _bench.CarryOutAsync(task with { IsConfirmed = true })).Kind);
     }
 
     [Theory]
@@ -126,7 +133,8 @@ public sealed class PresenceTests : IDisposable
     public async Task What_is_to_be_made_by_a_PUT_replaces_nothing_that_another_site_has(bool isThere)
     {
         _thing.IsThere = isThere;
-        var verdict = await _bench.CarryOutAsync(_bench.TaskOf(Change("keys", "PUT", """{"name":"web","print":"new"}""", OperationKind.Create), decides: false, mayBeExecuted: false));
+        var verdict = await _bench.CarryOutAsync(_bench.TaskOf(
+            Change("keys", "PUT", """{"name":"web","print":"new"}""", OperationKind.Create), decides: false, mayBeExecuted: false));
         Assert.Equal((isThere ? OutcomeKind.Refused : OutcomeKind.Done, isThere ? 0 : 1), (verdict.Kind, _thing.Changes));
     }
 
@@ -136,7 +144,11 @@ public sealed class PresenceTests : IDisposable
     public async Task A_lost_create_is_not_taken_for_carried_out_where_something_older_has_its_name(string made, bool isIts)
     {
         _thing.Made = made;
-        var create = Change("maps", "POST", """{"metadata":{"name":"web"}}""", OperationKind.Create) with { Target = "/maps", RetrySafety = RetrySafety.VerifyByLookup };
+        var create = Change("maps", "POST", """{"metadata":{"name":"web"}}""", OperationKind.Create) with
+        {
+            Target = "/maps",
+            RetrySafety = RetrySafety.VerifyByLookup,
+        };
         _bench.Time.SetUtcNow(DateTimeOffset.FromUnixTimeMilliseconds(create.AtUnixMs));
         var verdict = await _bench.CarryOutAsync(_bench.TaskOf(create, decides: true, mayBeExecuted: true));
         Assert.Equal(isIts ? OutcomeKind.Done : OutcomeKind.Refused, verdict.Kind);
@@ -168,13 +180,18 @@ public sealed class PresenceTests : IDisposable
             var said = body.Length > 0 ? JsonNode.Parse(body)! : null;
             if (send.Method == "POST") return Answered(409, "{}");
             if (!IsThere && send.Method != "PUT") return Answered(404, "{}");
-            if ((said?["metadata"]?["uid"] ?? said?["preconditions"]?["uid"]) is { } uid && uid.ToString() != Uid) return Answered(422, """{"message":"field is immutable"}""");
+            if ((said?["metadata"]?["uid"] ?? said?["preconditions"]?["uid"]) is { } uid && uid.ToString() != Uid)
+                return Answered(422, """{"message":"field is immutable"}""");
             if (send.Method != "GET") Changes++;
-            return Answered(200, $$$"""{"name":"web","print":"{{{Print}}}","metadata":{"name":"web","uid":"{{{Uid}}}"{{{(Made.Length > 0 ? $",\"creationTimestamp\":\"{Made}\"" : "")}}}}}""");
+            var made = Made.Length > 0 ? $",\"creationTimestamp\":\"{Made}\"" : "";
+            return Answered(200, $$$"""{"name":"web","print":"{{{Print}}}","metadata":{"name":"web","uid":"{{{Uid}}}"{{{made}}}}}""");
         }
 
-        public Task<ServiceReply> ReadAsync(InstanceRequest send, Func<ReadOnlyMemory<byte>, ValueTask> take, CancellationToken cancellation) => throw new NotSupportedException();
+        public Task<ServiceReply> ReadAsync(
+            InstanceRequest send, Func<ReadOnlyMemory<byte>, ValueTask> take, CancellationToken cancellation) =>
+            throw new NotSupportedException();
 
-        private static ServiceReply Answered(int status, string body) => new(ReplyKind.Responded, new BufferedResponse(status, default, Encoding.ASCII.GetBytes(body)), "");
+        private static ServiceReply Answered(int status, string body) =>
+            new(ReplyKind.Responded, new BufferedResponse(status, default, Encoding.ASCII.GetBytes(body)), "");
     }
 }

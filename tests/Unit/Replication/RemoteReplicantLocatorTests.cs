@@ -53,7 +53,8 @@ public sealed class RemoteReplicantLocatorTests : IAsyncLifetime
     private Task<Asked> AskAsync(string site, string service, string method, string target, string fields = "", string body = "") =>
         _sites.WithTimeAsync(_sites[site].AskAsync(service, method, target, fields, body));
 
-    private Task<Asked> MakePodAsync(string site, string scope, string name) => AskAsync(site, "kube", "POST", Pods, scope + Json, $$$"""{"metadata":{"name":"{{{name}}}"}}""");
+    private Task<Asked> MakePodAsync(string site, string scope, string name) =>
+        AskAsync(site, "kube", "POST", Pods, scope + Json, $$$"""{"metadata":{"name":"{{{name}}}"}}""");
 
     private async Task<string> MakeThingAsync(string site, string scope)
     {
@@ -64,7 +65,8 @@ public sealed class RemoteReplicantLocatorTests : IAsyncLifetime
     }
 
     private Task QuietAsync() => _sites.UntilAsync(
-        "no operation is open", () => _names.All(site => _sites[site].Replication!.Groups.All(runner => runner.Read(state => state.OpenCount == 0))));
+        "no operation is open",
+        () => _names.All(site => _sites[site].Replication!.Groups.All(runner => runner.Read(state => state.OpenCount == 0))));
 
     private Task ForgetAsync()
     {
@@ -153,7 +155,8 @@ public sealed class RemoteReplicantLocatorTests : IAsyncLifetime
     {
         await MakePodAsync("Site1", "Scope: Site1 & Site2\r\n", "web");
         await QuietAsync();
-        AssertOwn404(await AskAsync("Site3", "kube", "PATCH", $"{Pods}/web?fieldManager=k", "Content-Type: application/merge-patch+json\r\n", """{"value":"patched"}"""));
+        AssertOwn404(await AskAsync("Site3", "kube", "PATCH", $"{Pods}/web?fieldManager=k",
+            "Content-Type: application/merge-patch+json\r\n", """{"value":"patched"}"""));
         foreach (var method in (string[])["GET", "DELETE"]) AssertOwn404(await AskAsync("Site3", "kube", method, $"{Pods}/web"));
         await MakePodAsync("Site3", "", "web");
         await AskAsync("Site3", "kube", "PUT", $"{Pods}/web", Json, """{"value":"own"}""");
@@ -204,7 +207,8 @@ public sealed class RemoteReplicantLocatorTests : IAsyncLifetime
         var thing = await MakeThingAsync("Site1", "Scope: Site1 & Site2\r\n");
         _sites["Site3"].Opening = (to, opening) =>
         {
-            if (opening.Service == RemoteReplicantLocator.LinkService == whenItIsAsked) throw new LinkException(to, LinkError.SiteDown, "just now");
+            if (opening.Service == RemoteReplicantLocator.LinkService == whenItIsAsked)
+                throw new LinkException(to, LinkError.SiteDown, "just now");
         };
         AssertOwn404(await AskAsync("Site3", "shop", "PUT", thing, Json, """{"value":"put"}"""));
         AssertOwn404(await AskAsync("Site3", "shop", "GET", thing));
@@ -265,7 +269,8 @@ public sealed class RemoteReplicantLocatorTests : IAsyncLifetime
     [InlineData("GET", Pods + "/web", "Scope: Site3\r\n", "")]
     [InlineData("OPTIONS", Pods + "/web", "", "")]
     [InlineData("POST", Pods + "/web/eviction", Json, "{}")]
-    public async Task What_is_about_no_single_resource_or_meant_for_here_stays_here(string method, string target, string fields, string body)
+    public async Task What_is_about_no_single_resource_or_meant_for_here_stays_here(
+        string method, string target, string fields, string body)
     {
         await MakePodAsync("Site1", "Scope: Site1 & Site2\r\n", "web");
         await QuietAsync();
@@ -289,7 +294,8 @@ public sealed class RemoteReplicantLocatorTests : IAsyncLifetime
     public async Task A_body_that_was_read_and_is_too_large_to_keep_goes_nowhere_else(int size, string status)
     {
         var thing = await MakeThingAsync("Site1", "Scope: Site1 & Site2\r\n");
-        var answer = await AskAsync("Site3", "shop", "PUT", thing, "Content-Type: text/plain\r\n", $$"""{"value":"put","pad":"{{new string('x', size)}}"}""");
+        var answer = await AskAsync(
+            "Site3", "shop", "PUT", thing, "Content-Type: text/plain\r\n", $$"""{"value":"put","pad":"{{new string('x', size)}}"}""");
         Assert.Equal(status, Status(answer));
         await QuietAsync();
         Assert.Equal([status == "200" ? "put" : "made"], _stores["Site2"].Values);

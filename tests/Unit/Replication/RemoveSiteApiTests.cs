@@ -53,10 +53,12 @@ public sealed class RemoveSiteApiTests : IAsyncLifetime
 
             """,
             text);
-        foreach (var site in (string[])["Site1", "Site2", "Site4"]) Assert.All(_sites[site].Host!.Groups, group => Assert.Equal("Site3", Assert.Single(group.Status.Removed)));
+        foreach (var site in (string[])["Site1", "Site2", "Site4"])
+            Assert.All(_sites[site].Host!.Groups, group => Assert.Equal("Site3", Assert.Single(group.Status.Removed)));
 
         // Also said in the log, so that nothing waits: by each group's leader.
-        await _sites.UntilAsync("it is recorded", () => _sites["Site2"].Replication!.Groups.All(runner => runner.Read(state => state.Removed.ContainsKey("Site3"))));
+        await _sites.UntilAsync("it is recorded", () =>
+            _sites["Site2"].Replication!.Groups.All(runner => runner.Read(state => state.Removed.ContainsKey("Site3"))));
 
         // Twice does no harm.
         Assert.True((await RemoveAsync("Site3")).GetProperty("done").GetBoolean());
@@ -73,7 +75,8 @@ public sealed class RemoveSiteApiTests : IAsyncLifetime
         Assert.Equal(("Site1 & Site2 & Site3 True ", "Site2 & Site3 True "), (groups[0], groups[2]));
         Assert.StartsWith("Site1 & Site3 & Site4 False ", groups[1], StringComparison.Ordinal);
         Assert.Contains("no quorum", groups[1], StringComparison.Ordinal);
-        Assert.Equal("Site4 Site4 is down", Assert.Single(told.GetProperty("withoutAnswer").EnumerateArray().Select(one => $"{one.GetProperty("site")} {one.GetProperty("reason")}")));
+        Assert.Equal("Site4 Site4 is down", Assert.Single(told.GetProperty("withoutAnswer").EnumerateArray().Select(one =>
+            $"{one.GetProperty("site")} {one.GetProperty("reason")}")));
         var (text, isDone) = RemoveSiteCommand.Tell(new ApiReply(200, told.GetRawText()).Read<SiteRemovalResponse>());
         Assert.False(isDone);
         Assert.Contains("Site1 & Site3 & Site4  refused", text, StringComparison.Ordinal);
@@ -97,7 +100,8 @@ public sealed class RemoveSiteApiTests : IAsyncLifetime
 
         _sites.Down.Remove("Site4");
         _sites.Groups!.CutOff("Site4", false);
-        await _sites.UntilAsync("all groups are without it", () => _sites["Site4"].Host!.Groups.Concat(_sites["Site1"].Host!.Groups).All(group => group.Status.Removed.Contains("Site3")));
+        await _sites.UntilAsync("all groups are without it", () =>
+            _sites["Site4"].Host!.Groups.Concat(_sites["Site1"].Host!.Groups).All(group => group.Status.Removed.Contains("Site3")));
     }
 
     [Fact]
@@ -106,7 +110,8 @@ public sealed class RemoveSiteApiTests : IAsyncLifetime
         Lose("Site4");
         Assert.StartsWith("Site1 & Site3 & Site4: ", await LeaveAsync("Site3"), StringComparison.Ordinal);
         Assert.Equal("", await LeaveAsync("Site2"));
-        Assert.All(_sites["Site1"].Host!.Groups.Where(group => group.Founding.Sites.Contains("Site2")), group => Assert.Contains("Site2", group.Status.Removed));
+        Assert.All(_sites["Site1"].Host!.Groups.Where(group => group.Founding.Sites.Contains("Site2")), group =>
+            Assert.Contains("Site2", group.Status.Removed));
         Assert.Equal("", await LeaveAsync("Site2"));
     }
 
@@ -158,12 +163,14 @@ public sealed class RemoveSiteApiTests : IAsyncLifetime
         _sites["Site1"].RemoveFromMesh = removed;
         var api = _sites["Site1"].Replication!.Api;
         var values = query.ToImmutableDictionary(one => one.Name, one => one.Value);
-        return _sites.WithTimeAsync(api.AnswerAsync(new ApiRequest(HttpMethod.Post, $"{ReplicationPaths.RemovedSites}/{name}", values, MayChange: true)).AsTask());
+        return _sites.WithTimeAsync(
+            api.AnswerAsync(new ApiRequest(HttpMethod.Post, $"{ReplicationPaths.RemovedSites}/{name}", values, MayChange: true)).AsTask());
     }
 
     private static string[] GroupsOf(JsonElement told) =>
     [
         .. told.GetProperty("groups").EnumerateArray().Select(one =>
-            $"{string.Join(" & ", one.GetProperty("sites").EnumerateArray())} {one.GetProperty("removed").GetBoolean()} {(one.TryGetProperty("reason", out var reason) ? reason.GetString() : "")}"),
+            $"{string.Join(" & ", one.GetProperty("sites").EnumerateArray())} {one.GetProperty("removed").GetBoolean()} "
+            + $"{(one.TryGetProperty("reason", out var reason) ? reason.GetString() : "")}"),
     ];
 }

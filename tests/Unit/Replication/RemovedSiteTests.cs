@@ -24,7 +24,8 @@ public sealed class RemovedSiteTests
         Target = $"/items/{name}",
     });
 
-    private static OutcomeEntry Accepted(int number, string site, long claim = 0) => new(new OperationId((UInt128)number), site, Decision.Accepted, "", Fine, claim);
+    private static OutcomeEntry Accepted(int number, string site, long claim = 0) =>
+        new(new OperationId((UInt128)number), site, Decision.Accepted, "", Fine, claim);
 
     private static List<Effect> Apply(GroupState state, long index, GroupEntry entry)
     {
@@ -61,7 +62,8 @@ public sealed class RemovedSiteTests
         Assert.True(state.Open.Single().IsDiverged);
         Apply(state, 5, new RemovedEntry("Site3"));
         Assert.Empty(state.Open);
-        Assert.Equal((SiteStep.Removed, 409), (state.RecentlyFinished.Single().StepAt("Site3"), state.RecentlyFinished.Single().ResultAt("Site3")!.Status));
+        Assert.Equal((SiteStep.Removed, 409),
+            (state.RecentlyFinished.Single().StepAt("Site3"), state.RecentlyFinished.Single().ResultAt("Site3")!.Status));
     }
 
     [Fact]
@@ -116,8 +118,10 @@ public sealed class RemovedSiteTests
 
         // A site carries out a replicant's operations in their order.
         static bool IsNext(GroupState state, OperationId id, string site) =>
-            !state.TryFind(id, out var one) || !state.QueueOf(one.Key).TakeWhile(before => before.Id != id).Any(before => before.IsOpenAt(site));
+            !state.TryFind(id, out var one)
+            || !state.QueueOf(one.Key).TakeWhile(before => before.Id != id).Any(before => before.IsOpenAt(site));
 
-        static string Told(GroupState state) => string.Join('\n', state.Open.Concat(state.RecentlyFinished).Select(one => $"{one.Id} {one.Decider} {one.Claim} {one.Decision} {one.View.Describe()}"));
+        static string Told(GroupState state) => string.Join('\n', state.Open.Concat(state.RecentlyFinished).Select(one =>
+            $"{one.Id} {one.Decider} {one.Claim} {one.Decision} {one.View.Describe()}"));
     }
 }

@@ -39,10 +39,12 @@ public sealed class ReplicaChecksTests : IAsyncLifetime
     {
         foreach (var name in (string[])["same", "changed", "scaled", "gone", "another"])
         {
-            await _sites.WithTimeAsync(_sites["Site1"].AskAsync("kube", "POST", Maps, "Scope: Site1 & Site2\r\n" + Json, $$$"""{"metadata":{"name":"{{{name}}}"},"data":{"a":"1","b":"2"}}"""));
+            await _sites.WithTimeAsync(_sites["Site1"].AskAsync("kube", "POST", Maps, "Scope: Site1 & Site2\r\n" + Json,
+                $$$"""{"metadata":{"name":"{{{name}}}"},"data":{"a":"1","b":"2"}}"""));
         }
 
-        await _sites.UntilAsync("nothing is open", () => _clusters.Keys.All(site => _sites[site].Replication!.Groups.All(runner => runner.Read(state => state.OpenCount == 0))));
+        await _sites.UntilAsync("nothing is open", () =>
+            _clusters.Keys.All(site => _sites[site].Replication!.Groups.All(runner => runner.Read(state => state.OpenCount == 0))));
         var there = _clusters["Site2"];
         there.Patch($"{Maps}/changed", """{"data":{"b":"3"}}""");
         there.Patch($"{Maps}/scaled", """
@@ -53,11 +55,13 @@ public sealed class ReplicaChecksTests : IAsyncLifetime
         there.Create(Maps, """{"metadata":{"name":"another"},"data":{"a":"1","b":"2"}}""");
 
         var api = _sites["Site1"].Replication!.Api;
-        var answer = await _sites.WithTimeAsync(api.AnswerAsync(new ApiRequest(HttpMethod.Post, "/_cheops/v1/replicants/check", ImmutableDictionary<string, string>.Empty, MayChange: true)).AsTask());
+        var answer = await _sites.WithTimeAsync(api.AnswerAsync(new ApiRequest(
+            HttpMethod.Post, "/_cheops/v1/replicants/check", ImmutableDictionary<string, string>.Empty, MayChange: true)).AsTask());
         using var told = JsonDocument.Parse(answer.Body);
         var found = told.RootElement.GetProperty("replicants").EnumerateArray().ToDictionary(
             one => one.GetProperty("path").GetString()![(Maps.Length + 1)..],
-            one => string.Join("; ", one.GetProperty("sites").EnumerateObject().Select(site => string.Join(' ', site.Value.EnumerateObject().Select(member => member.Value.GetString())))));
+            one => string.Join("; ", one.GetProperty("sites").EnumerateObject().Select(site =>
+                string.Join(' ', site.Value.EnumerateObject().Select(member => member.Value.GetString())))));
         Assert.Equal(
             new Dictionary<string, string>
             {

@@ -108,7 +108,8 @@ public sealed class ReplicaCopierTests : IAsyncDisposable
     {
         _shop.Shown[$"/v1/{resource}/5"] = (200, "{}");
         var copy = Assert.Single((await CopyAsync(Record(resource, method))).Copies);
-        Assert.Equal((method, method == "PUT" ? $"/v1/{resource}/m1" : $"/v1/{resource}", repetition), (copy.Method, copy.Target, copy.RetrySafety));
+        Assert.Equal(
+            (method, method == "PUT" ? $"/v1/{resource}/m1" : $"/v1/{resource}", repetition), (copy.Method, copy.Target, copy.RetrySafety));
     }
 
     [Theory]
@@ -146,7 +147,8 @@ public sealed class ReplicaCopierTests : IAsyncDisposable
         var copies = (await CopyAsync(Record("images"))).Copies;
         Assert.Equal(["/v1/images", "/v1/images/m1/file"], copies.Select(copy => copy.Target));
         var (create, data) = (copies[0], copies[1]);
-        Assert.Equal((OperationKind.Create, OperationKind.Update, "PUT", RetrySafety.Idempotent), (create.Kind, data.Kind, data.Method, data.RetrySafety));
+        Assert.Equal((OperationKind.Create, OperationKind.Update, "PUT", RetrySafety.Idempotent),
+            (create.Kind, data.Kind, data.Method, data.RetrySafety));
         Assert.NotEqual(create.Id, data.Id);
         Assert.Contains(
             "Content-Type: application/octet-stream\r\n", Encoding.ASCII.GetString(data.Headers.Span), StringComparison.Ordinal);
@@ -195,7 +197,8 @@ public sealed class ReplicaCopierTests : IAsyncDisposable
                 new ServiceReply(ReplyKind.Responded, new BufferedResponse(status, default, Encoding.UTF8.GetBytes(body)), ""));
         }
 
-        public async Task<ServiceReply> ReadAsync(InstanceRequest send, Func<ReadOnlyMemory<byte>, ValueTask> take, CancellationToken cancellation)
+        public async Task<ServiceReply> ReadAsync(
+            InstanceRequest send, Func<ReadOnlyMemory<byte>, ValueTask> take, CancellationToken cancellation)
         {
             var reply = await SendAsync(send, cancellation);
             if (reply.Response is { Status: 200 } answer) foreach (var one in answer.Body.ToArray()) await take((byte[])[one]);

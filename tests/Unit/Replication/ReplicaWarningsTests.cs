@@ -31,7 +31,8 @@ public sealed class ReplicaWarningsTests
     }
 
     [Theory]
-    [InlineData("""{"kind":"Status","metadata":{},"message":"namespaces \"a\" not found","reason":"NotFound"}""", "namespaces \"a\" not found")]
+    [InlineData(
+        """{"kind":"Status","metadata":{},"message":"namespaces \"a\" not found","reason":"NotFound"}""", "namespaces \"a\" not found")]
     [InlineData("""{"kind":"Status","message":"cut behind it","reas""", "cut behind it")]
     [InlineData("""{"badRequest": {"code": 400, "message": "Invalid imageRef"}}""", "Invalid imageRef")]
     [InlineData("""{"message":{"more":1},"error":"x"}""", """{"message":{"more":1},"error":"x"}""")]

@@ -14,8 +14,10 @@ public sealed class ReplicantSearchTests
 {
     private const string Profile = """
         { "profile": "p", "services": {
-            "shop": { "resources": { "orders": { "collection": "/v1/orders" }, "images": { "collection": "/v2/images", "idChosenBy": "client" } } },
-            "kube": { "resources": { "pods": { "collection": "/api/v1/namespaces/{namespace}/pods", "id": "metadata.name", "idChosenBy": "client" } } } } }
+            "shop": { "resources": { "orders": { "collection": "/v1/orders" }, "images": { "collection": "/v2/images",
+              "idChosenBy": "client" } } },
+            "kube": { "resources": { "pods": { "collection": "/api/v1/namespaces/{namespace}/pods", "id": "metadata.name",
+              "idChosenBy": "client" } } } } }
         """;
 
     private const string Image = "0b9a3f6e-55a1-4a53-9d0f-0f6f3c1b2a77";
@@ -48,7 +50,8 @@ public sealed class ReplicantSearchTests
         Key = new ReplicantKey(service, collection, metaId),
         Resource = resource,
         Group = GroupId.Of(["Site1", "Site2"]),
-        LocalIds = new ReplicantRecord { Key = new ReplicantKey("", "", ""), Resource = "", Group = default }.LocalIds.Add("Site1", localId).Add("Site2", "99"),
+        LocalIds = new ReplicantRecord { Key = new ReplicantKey("", "", ""), Resource = "", Group = default }.LocalIds.Add("Site1", localId)
+            .Add("Site2", "99"),
     });
 
     private string[] Find(string name, string[]? services = null)
@@ -185,7 +188,8 @@ public sealed class ReplicantSearchTests
             _table.Visit(prefix, visitor);
         }
 
-        public ValueTask CheckpointAsync(ReadOnlyMemory<byte> mark, CancellationToken cancellation = default) => _table.CheckpointAsync(mark, cancellation);
+        public ValueTask CheckpointAsync(ReadOnlyMemory<byte> mark, CancellationToken cancellation = default) =>
+            _table.CheckpointAsync(mark, cancellation);
 
         public ValueTask DisposeAsync() => _table.DisposeAsync();
     }

@@ -57,12 +57,17 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
 
     private Task QuietAsync() => _sites.UntilAsync(
         "no operation is open",
-        () => ((string[])["Site1", "Site2"]).All(site => _sites[site].Replication!.Groups.All(runner => runner.Read(state => state.OpenCount == 0))));
+        () => ((string[])["Site1", "Site2"])
+            .All(site => _sites[site].Replication!.Groups.All(runner => runner.Read(state => state.OpenCount == 0))));
 
     // What a site's service was asked to change.
     private Asked[] Changes(string site)
     {
-        lock (_sites[site].Log) return [.. _sites[site].Log.Select(one => one.Asked).Where(asked => !asked.FirstLine.StartsWith("GET ", StringComparison.Ordinal))];
+        lock (_sites[site].Log)
+            return
+            [
+                .. _sites[site].Log.Select(one => one.Asked).Where(asked => !asked.FirstLine.StartsWith("GET ", StringComparison.Ordinal)),
+            ];
     }
 
     private string[] PodsAt(string site) => [.. _clusters[site].NamesIn(Pods).Select(name => $"{Pods}/{name}")];
@@ -103,7 +108,8 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
     [Fact]
     public async Task An_object_in_protobuf_is_known_by_its_name()
     {
-        var answer = await AskAsync("Site1", "POST", Pods, Both + Protobuf, Encoding.Latin1.GetString(KubernetesBodies.Of("Pod", "web-1", "", "a")));
+        var answer = await AskAsync(
+            "Site1", "POST", Pods, Both + Protobuf, Encoding.Latin1.GetString(KubernetesBodies.Of("Pod", "web-1", "", "a")));
         Assert.Equal("201", Status(answer));
         await QuietAsync();
         Assert.All(_clusters.Where(pair => pair.Key != "Site3"), pair => Assert.Equal([$"{Pods}/web-1"], PodsAt(pair.Key)));
@@ -206,7 +212,8 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
     {
         _clusters["Site2"].Fault = WritesOfAllBut("nothing that anybody has");
         foreach (var name in (string[])["one", "two"])
-            Assert.Equal("201", Status(await AskAsync("Site1", "POST", Pods, Both + Json, $$$"""{"kind":"Pod","metadata":{"name":"{{{name}}}"}}""")));
+            Assert.Equal("201",
+                Status(await AskAsync("Site1", "POST", Pods, Both + Json, $$$"""{"kind":"Pod","metadata":{"name":"{{{name}}}"}}""")));
         Assert.Equal((2, false), await ListAsync("operations", 2));
         Assert.Equal((1, true), await ListAsync("operations", 1));
         Assert.Equal((2, false), await ListAsync("replicants", 2));
@@ -268,7 +275,8 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
         _clusters["Site2"].Fault = why == "refuses" ? Fault.OnCreates(409, "pods \"kept\" already exists") : Fault.OnWrites(503);
         if (why == "away") _sites.Down.Add("Site2");
         var answer = await AskAsync("Site1", "POST", Pods, Both + Json, Kept);
-        Assert.Equal(("201", warning, $"Site1=applied; Site2={step}"), (Status(answer), answer.Field("Warning"), answer.Field("Cheops-Replicas")));
+        Assert.Equal(
+            ("201", warning, $"Site1=applied; Site2={step}"), (Status(answer), answer.Field("Warning"), answer.Field("Cheops-Replicas")));
     }
 
     [Theory]
@@ -334,7 +342,9 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
     [InlineData(false)]
     public async Task A_name_that_is_left_to_be_made_is_made_once(bool asProtobuf)
     {
-        var body = asProtobuf ? Encoding.Latin1.GetString(KubernetesBodies.Of("Pod", "", "web-", "a")) : """{"kind":"Pod","metadata":{"generateName":"web-"}}""";
+        var body = asProtobuf
+            ? Encoding.Latin1.GetString(KubernetesBodies.Of("Pod", "", "web-", "a"))
+            : """{"kind":"Pod","metadata":{"generateName":"web-"}}""";
         var answer = await AskAsync("Site1", "POST", Pods, Both + (asProtobuf ? Protobuf : Json), body);
         await QuietAsync();
         var name = Assert.Single(PodsAt("Site1"));
@@ -385,7 +395,8 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
         await AskAsync("Site1", "POST", Pods, Both + Json, """{"metadata":{"name":"kept"}}""");
         await QuietAsync();
         var before = Changes("Site1").Length + Changes("Site2").Length;
-        var answer = await AskAsync("Site1", method, target, target.EndsWith("eviction", StringComparison.Ordinal) ? Json : Both + Json, "{}");
+        var answer = await AskAsync(
+            "Site1", method, target, target.EndsWith("eviction", StringComparison.Ordinal) ? Json : Both + Json, "{}");
         Assert.Equal("422", Status(answer));
         Assert.Contains(why, answer.Body, StringComparison.Ordinal);
         Assert.Equal(before, Changes("Site1").Length + Changes("Site2").Length);
@@ -441,7 +452,8 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
     public async Task The_sites_own_credential_takes_the_users_place_only_when_a_person_says_so()
     {
         _clusters["Site2"].Fault = WritesOfAllBut("Bearer own");
-        var answer = await AskAsync("Site1", "POST", Pods, Both + Json + "Authorization: Basic user\r\n", """{"metadata":{"name":"kept"}}""");
+        var answer = await AskAsync(
+            "Site1", "POST", Pods, Both + Json + "Authorization: Basic user\r\n", """{"metadata":{"name":"kept"}}""");
         Assert.Equal("201", Status(answer));
         await _sites.UntilAsync("it says why it waits", () => _sites["Site2"].Warnings.Any(warning => warning.Contains("responded with "
             + "401; no service credential is set (CHEOPS_SERVICE_CREDENTIAL_KUBE)", StringComparison.Ordinal)));
@@ -449,7 +461,8 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
         var create = open.Read(state => state.Open.Single());
         Assert.Contains("401; no service credential", open.WhyWaiting(create), StringComparison.Ordinal);
         _own.Credential = "Bearer own";
-        await _sites.UntilAsync("it says what to do", () => open.WhyWaiting(create)?.Contains("cheops operations retry", StringComparison.Ordinal) == true);
+        await _sites.UntilAsync(
+            "it says what to do", () => open.WhyWaiting(create)?.Contains("cheops operations retry", StringComparison.Ordinal) == true);
         Assert.Empty(PodsAt("Site2"));
         await ResolveAsync("Site1", create.Id, "retry", "Site2");
         await QuietAsync();
@@ -499,13 +512,15 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
         await AskAsync("Site1", "POST", Pods, Both + Json, """{"metadata":{"name":"webhooked"}}""");
         await ResolveAsync("Site1", _sites["Site1"].Replication!.Groups.Single().Read(state => state.Open.Single().Id), "done", "Site2");
         await QuietAsync();
-        Assert.Equal("webhooked", _sites["Site1"].Replication!.Index.Find("kube", Encoding.ASCII.GetBytes($"{Pods}/webhooked"))!.Record!.LocalIds["Site2"]);
+        Assert.Equal("webhooked",
+            _sites["Site1"].Replication!.Index.Find("kube", Encoding.ASCII.GetBytes($"{Pods}/webhooked"))!.Record!.LocalIds["Site2"]);
     }
 
     private async Task ResolveAsync(string site, OperationId id, string how, string at)
     {
         var api = _sites[site].Replication!.Api;
-        var told = await _sites.WithTimeAsync(api.AnswerAsync(new ApiRequest(HttpMethod.Post, $"/_cheops/v1/operations/{id}/{how}", ImmutableDictionary<string, string>.Empty.Add("site", at), MayChange: true)).AsTask());
+        var told = await _sites.WithTimeAsync(api.AnswerAsync(new ApiRequest(HttpMethod.Post, $"/_cheops/v1/operations/{id}/{how}",
+            ImmutableDictionary<string, string>.Empty.Add("site", at), MayChange: true)).AsTask());
         Assert.Equal(200, told.Status);
     }
 
@@ -519,7 +534,8 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
         await QuietAsync();
         Assert.Equal([$"{Pods}/kept"], PodsAt("Site2"));
         foreach (var site in (string[])["Site1", "Site2"])
-            Assert.Equal(("Basic user", "of-a-service"), (Changes(site)[^1].Field("Authorization"), Changes(site)[^1].Field("X-Service-Token")));
+            Assert.Equal(
+                ("Basic user", "of-a-service"), (Changes(site)[^1].Field("Authorization"), Changes(site)[^1].Field("X-Service-Token")));
         Assert.Empty(_sites["Site1"].Warnings);
     }
 
@@ -528,7 +544,8 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
     {
         _sites.Unheard.Add("Site2");
         foreach (var name in (string[])["a", "b"])
-            await AskAsync("Site1", "POST", Pods, Both + Json + "Authorization: Basic user\r\n", $$$"""{"metadata":{"name":"{{{name}}}"}}""");
+            await AskAsync(
+                "Site1", "POST", Pods, Both + Json + "Authorization: Basic user\r\n", $$$"""{"metadata":{"name":"{{{name}}}"}}""");
         await QuietAsync();
         Assert.Contains($"Site2 {Wording.NoKeyYet}", Assert.Single(_sites["Site1"].Warnings), StringComparison.Ordinal);
     }
@@ -583,7 +600,8 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
         foreach (var site in (string[])["Site1", "Site2"])
         {
             var api = _sites[site].Replication!.Api;
-            var told = await api.AnswerAsync(new ApiRequest(HttpMethod.Get, "/_cheops/v1/operations", ImmutableDictionary<string, string>.Empty, MayChange: true));
+            var told = await api.AnswerAsync(
+                new ApiRequest(HttpMethod.Get, "/_cheops/v1/operations", ImmutableDictionary<string, string>.Empty, MayChange: true));
             Assert.Contains($"{Pods}/kept?", Encoding.UTF8.GetString(told.Body.Span), StringComparison.Ordinal);
             Assert.DoesNotContain("a-marker", Encoding.UTF8.GetString(told.Body.Span), StringComparison.Ordinal);
         }
@@ -591,7 +609,8 @@ public sealed class ReplicatedRequestsTests : IAsyncLifetime
         _clusters["Site2"].Fault = null;
         await QuietAsync();
         Assert.All((string[])["Site1", "Site2"], site => Assert.Equal($"PUT {Pods}/kept?{query} HTTP/1.1", Changes(site)[^1].FirstLine));
-        Assert.DoesNotContain("a-marker", string.Join('\n', _sites["Site1"].Warnings.Concat(_sites["Site2"].Warnings)), StringComparison.Ordinal);
+        Assert.DoesNotContain(
+            "a-marker", string.Join('\n', _sites["Site1"].Warnings.Concat(_sites["Site2"].Warnings)), StringComparison.Ordinal);
     }
 
     // What the log holds of the one operation that is not done everywhere.

@@ -20,7 +20,8 @@ public sealed class ResourceIndexTests
     public void A_put_that_came_in_where_the_replicant_was_not_known_leaves_its_ids()
     {
         var group = GroupId.Of(["Site1", "Site2"]);
-        var replicants = new ResourceIndex("Site1", ProfileLoader.Combine([], out _), new MemoryReplicantTable(), new FixedGroups("Site1", "Site2"));
+        var replicants = new ResourceIndex(
+            "Site1", ProfileLoader.Combine([], out _), new MemoryReplicantTable(), new FixedGroups("Site1", "Site2"));
         var made = StateOf(1, "POST", "/v1/things");
         replicants.Create(group, made, "Site1", "17");
         replicants.AddReplica(group, made, "Site2", "23");
@@ -50,8 +51,10 @@ public sealed class ResourceIndexTests
 
     [Theory]
     [InlineData("kube", "/apis/networking.k8s.io/v1/namespaces/a/ingresses", "/apis/extensions/v1beta1/namespaces/a/ingresses")]
-    [InlineData("kube", "/apis/autoscaling/v2/namespaces/a/horizontalpodautoscalers", "/apis/autoscaling/v1/namespaces/a/horizontalpodautoscalers")]
-    [InlineData("kube", "/k8s/c1/apis/autoscaling/v2/namespaces/a/horizontalpodautoscalers", "/k8s/c1/apis/autoscaling/v1/namespaces/a/horizontalpodautoscalers")]
+    [InlineData(
+        "kube", "/apis/autoscaling/v2/namespaces/a/horizontalpodautoscalers", "/apis/autoscaling/v1/namespaces/a/horizontalpodautoscalers")]
+    [InlineData("kube", "/k8s/c1/apis/autoscaling/v2/namespaces/a/horizontalpodautoscalers",
+        "/k8s/c1/apis/autoscaling/v1/namespaces/a/horizontalpodautoscalers")]
     [InlineData("cinder", "/v3/0a0a/volumes", "/v3/volumes")]
     [InlineData("cinder", "/v3/volumes", "/v3/0a0a/volumes")]
     public void One_thing_is_found_at_each_of_its_paths(string service, string one, string other)
@@ -99,7 +102,8 @@ public sealed class ResourceIndexTests
         var record = replicants.Find(before, made.Key)!;
         replicants.MoveIn(after, record with { Group = after, Moves = 1, LocalIds = record.LocalIds.SetItem("Site2", "23") }, before);
         replicants.AddReplica(before, made, "Site3", "41");
-        replicants.SaveMoves(before, new ReplicantMoves(made.Key, [new MoveMark(9, MoveMarkKind.Closed, new OperationId(8), after, [.. sites], 0)]));
+        replicants.SaveMoves(
+            before, new ReplicantMoves(made.Key, [new MoveMark(9, MoveMarkKind.Closed, new OperationId(8), after, [.. sites], 0)]));
         Assert.Equal(["Site1=17", "Site2=23"], replicants.Find(made.Key)!.LocalIds.Select(one => $"{one.Key}={one.Value}"));
 
         // Nor is it noted again.
@@ -131,7 +135,9 @@ public sealed class ResourceIndexTests
             new MoveMark(3, MoveMarkKind.Closed, new OperationId(8), third, two, 0),
             new MoveMark(5, MoveMarkKind.Opened, new OperationId(9), third, two, 3),
         ]));
-        if (reportedAt > 9) replicants.SaveMoves(first, new ReplicantMoves(made.Key, [new MoveMark(9, MoveMarkKind.Closed, new OperationId(7), second, three, 0)]));
+        if (reportedAt > 9)
+            replicants.SaveMoves(
+                first, new ReplicantMoves(made.Key, [new MoveMark(9, MoveMarkKind.Closed, new OperationId(7), second, three, 0)]));
 
         replicants.AddReplica(first, made, site, "reported", reportedAt: reportedAt);
 
@@ -147,7 +153,15 @@ public sealed class ResourceIndexTests
             new FixedGroups(group => group == first ? ["Site1", "Site2", "Site3"] : ["Site1", "Site2"]));
         var anew = StateOf(2, "POST", "/v1/things");
         replicants.Create(first, anew, "Site1", "18");
-        replicants.MoveIn(second, new ReplicantRecord { Key = anew.Key, Resource = "things", Group = second, CreatedBy = new OperationId(1), CreatedUnixMs = 1, Moves = 1 }, first);
+        replicants.MoveIn(second, new ReplicantRecord
+        {
+            Key = anew.Key,
+            Resource = "things",
+            Group = second,
+            CreatedBy = new OperationId(1),
+            CreatedUnixMs = 1,
+            Moves = 1,
+        }, first);
         replicants.Remove(second, anew.Key);
         Assert.Equal(anew.Id, replicants.Find(anew.Key)?.CreatedBy);
     }
@@ -164,7 +178,13 @@ public sealed class ResourceIndexTests
         replicants.Create(both, made, "Site1", "17", "old");
         replicants.MarkTerminating(both, made.Key, made.Id);
         var record = replicants.Find(both, made.Key)!;
-        replicants.MoveIn(both, record with { Moves = 2, LocalIds = record.LocalIds.Clear().Add("Site2", "23"), Identities = record.Identities.Clear(), IsTerminating = false }, alone);
+        replicants.MoveIn(both, record with
+        {
+            Moves = 2,
+            LocalIds = record.LocalIds.Clear().Add("Site2", "23"),
+            Identities = record.Identities.Clear(),
+            IsTerminating = false,
+        }, alone);
         replicants.RemoveTerminated(both, made.Key, made.Id);
         Assert.Equal("Site2=23", Assert.Single(replicants.Find(both, made.Key)!.LocalIds.Select(static one => $"{one.Key}={one.Value}")));
         replicants.AddReplica(both, made, "Site1", "18", "new");
@@ -180,11 +200,13 @@ public sealed class ResourceIndexTests
         var (before, after) = (GroupId.Of(["Site1", "Site2"]), GroupId.Of(["Site1", "Site2", "Site3"]));
         var made = StateOf(1, "POST", "/v1/things");
         var record = new ReplicantRecord { Key = made.Key, Resource = "things", Group = after, CreatedBy = made.Id, Moves = 1 };
-        var all = Enumerable.Range(0, Rounds).Select(_ => new ResourceIndex("Site1", ProfileLoader.Combine([], out var _), new MemoryReplicantTable(), new FixedGroups("Site1", "Site2", "Site3"))).ToArray();
+        var all = Enumerable.Range(0, Rounds).Select(_ => new ResourceIndex("Site1", ProfileLoader.Combine([], out var _),
+            new MemoryReplicantTable(), new FixedGroups("Site1", "Site2", "Site3"))).ToArray();
         foreach (var one in all) one.Create(before, made, "Site2", "23");
         using var together = new Barrier(2);
         var first = Task.Run(() => Each(one => one.AddReplica(before, made, "Site1", "17")));
-        await Task.WhenAll(first, Task.Run(() => Each(one => one.MoveIn(after, record with { LocalIds = record.LocalIds.SetItem("Site1", "17") }, before))));
+        await Task.WhenAll(first, Task.Run(() =>
+            Each(one => one.MoveIn(after, record with { LocalIds = record.LocalIds.SetItem("Site1", "17") }, before))));
         foreach (var one in all)
         {
             Assert.Equal(after, one.Find("numbers", Encoding.ASCII.GetBytes($"/v1/things/{MetaId}"))?.Record?.Group);
@@ -218,7 +240,8 @@ public sealed class ResourceIndexTests
         Assert.Equal("n", replicants.Find("shop", "/v1/orders/n"u8)?.MetaId);
         Assert.Equal("n", replicants.FindByMetaId("shop", "/v1/orders/n"u8)?.Key.MetaId);
         Assert.Null(replicants.FindByMetaId("shop", "/v1/orders/17"u8));
-        Assert.True(replicants.MayName("shop", "/v1/orders/17"u8) && replicants.MayName("shop", "/v1/orders/n"u8) && replicants.MayName("shop", "/v1/orders/m"u8));
+        Assert.True(replicants.MayName("shop", "/v1/orders/17"u8) && replicants.MayName("shop", "/v1/orders/n"u8)
+            && replicants.MayName("shop", "/v1/orders/m"u8));
         Assert.False(replicants.MayName("shop", "/v1/orders/19"u8));
     }
 
@@ -227,7 +250,8 @@ public sealed class ResourceIndexTests
     [InlineData("shop", "orders", "/v1/orders", "m e/t", "1 7")]
     [InlineData("shop", "volumes", "/v1/acme/volumes", "m", "17")]
     [InlineData("other", ConventionalResource, "/things", "m", "17")]
-    public void Ids_are_found_both_ways_whether_the_resource_tells_its_collection_or_not(string service, string resource, string collection, string metaId, string localId)
+    public void Ids_are_found_both_ways_whether_the_resource_tells_its_collection_or_not(
+        string service, string resource, string collection, string metaId, string localId)
     {
         var (replicants, table) = New();
         var record = Record(service, resource, collection, metaId, localId);
@@ -317,7 +341,17 @@ public sealed class ResourceIndexTests
     };
 
     private static OperationView StateOf(ReplicantKey key, string resource) => new(
-        new Operation { Id = new OperationId(1), Kind = OperationKind.Create, RetrySafety = RetrySafety.VerifyByLookup, Origin = "Site1", Replicant = key, Resource = resource, Method = "POST", Target = key.Collection },
+        new Operation
+        {
+            Id = new OperationId(1),
+            Kind = OperationKind.Create,
+            RetrySafety = RetrySafety.VerifyByLookup,
+            Origin = "Site1",
+            Replicant = key,
+            Resource = resource,
+            Method = "POST",
+            Target = key.Collection,
+        },
         1, "Site1", ["Site1", "Site2"]);
 
     private static OperationView StateOf(int number, string method, string target, string resource = "things")

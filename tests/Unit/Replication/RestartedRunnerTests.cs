@@ -26,7 +26,8 @@ public sealed class RestartedRunnerTests
         var (runner, _) = site.ByHand(group);
         var put = all.Put(2, "Site1", "m", "a", "earlier");
         await runner.ApplyAsync(1, new ProposedEntry(put).Encode(), isReplay: true);
-        await runner.ApplyAsync(2, new OutcomeEntry(put.Id, "Site1", Decision.Accepted, "", new ServiceResult(200, "", "")).Encode(), isReplay: true);
+        await runner.ApplyAsync(
+            2, new OutcomeEntry(put.Id, "Site1", Decision.Accepted, "", new ServiceResult(200, "", "")).Encode(), isReplay: true);
         await runner.ReplayedAsync(2);
         await all.UntilAsync("the group is asked", () => isAsked);
 
@@ -34,9 +35,11 @@ public sealed class RestartedRunnerTests
         for (var passed = 0; passed < 2 * RequestsInFlight.AbandonedTimeMaxMs; passed += 5) await all.PassAsync();
         Assert.Equal(0, sent);
 
-        await runner.ApplyAsync(3, new AppliedEntry(put.Id, "Site2", SiteResult.Applied, new ServiceResult(200, "", "")).Encode(), isReplay: false);
+        await runner.ApplyAsync(
+            3, new AppliedEntry(put.Id, "Site2", SiteResult.Applied, new ServiceResult(200, "", "")).Encode(), isReplay: false);
         group.Pass();
-        await all.UntilAsync("it goes on", () => runner.Read(state => state.TryFind(put.Id, out var now) && now.StepAt("Site2") == SiteStep.Applied));
+        await all.UntilAsync(
+            "it goes on", () => runner.Read(state => state.TryFind(put.Id, out var now) && now.StepAt("Site2") == SiteStep.Applied));
         for (var passed = 0; passed < RequestsInFlight.AbandonedTimeMaxMs; passed += 5) await all.PassAsync();
         Assert.Equal(0, sent);
     }

@@ -13,7 +13,8 @@ namespace Cheops.Tests.Unit.Replication;
 /// </summary>
 public sealed class RetrySafetyTests : IDisposable
 {
-    private const string Profile = """{ "profile": "p", "services": { "shop": { "resources": { "items": { "collection": "/v1/items" } } } } }""";
+    private const string Profile =
+        """{ "profile": "p", "services": { "shop": { "resources": { "items": { "collection": "/v1/items" } } } } }""";
 
     private readonly OnceShop _shop = new();
     private readonly ExecutionBench _bench;
@@ -78,7 +79,8 @@ public sealed class RetrySafetyTests : IDisposable
         Assert.Equal((OutcomeKind.Done, 1), (verdict.Kind, _shop.Executed));
         Assert.InRange(after.TotalMilliseconds, 0, RequestsInFlight.AbandonedTimeMaxMs);
         Assert.Equal(1, _shop.Puts);
-        Assert.DoesNotContain(_bench.Warnings, told => told.Contains("in doubt", StringComparison.Ordinal) || told.Contains("has failed", StringComparison.Ordinal));
+        Assert.DoesNotContain(_bench.Warnings, told =>
+            told.Contains("in doubt", StringComparison.Ordinal) || told.Contains("has failed", StringComparison.Ordinal));
     }
 
     [Theory]
@@ -100,7 +102,8 @@ public sealed class RetrySafetyTests : IDisposable
         Assert.Equal(SiteResult.InDoubt, verdict.SiteResult);
 
         // What was sent first may be under way for a while.
-        Assert.InRange(after, TimeSpan.FromMilliseconds(Bounds.FollowRefusedMs), TimeSpan.FromMilliseconds(Bounds.OperationWaitMaxMs + Bounds.FollowPauseMaxMs));
+        Assert.InRange(after, TimeSpan.FromMilliseconds(Bounds.FollowRefusedMs),
+            TimeSpan.FromMilliseconds(Bounds.OperationWaitMaxMs + Bounds.FollowPauseMaxMs));
         if (!decides) Assert.Contains("is in doubt", _bench.Warnings[^1], StringComparison.Ordinal);
     }
 
@@ -164,7 +167,8 @@ public sealed class RetrySafetyTests : IDisposable
     {
         (_shop.IsBroken, _shop.Shows) = (true, (200, """{"name":"a","size":1}"""));
         var task = TaskOf(Item, decides);
-        Assert.Equal(OutcomeKind.Done, (await FinishAsync(task, new RetryState(_bench.Time.GetTimestamp(), mayBeExecuted: false))).Verdict.Kind);
+        Assert.Equal(
+            OutcomeKind.Done, (await FinishAsync(task, new RetryState(_bench.Time.GetTimestamp(), mayBeExecuted: false))).Verdict.Kind);
     }
 
     private sealed class OnceShop : IReplicaService
@@ -199,7 +203,8 @@ public sealed class RetrySafetyTests : IDisposable
             return Answered(status, body);
         }
 
-        public async Task<ServiceReply> ReadAsync(InstanceRequest send, Func<ReadOnlyMemory<byte>, ValueTask> take, CancellationToken cancellation)
+        public async Task<ServiceReply> ReadAsync(
+            InstanceRequest send, Func<ReadOnlyMemory<byte>, ValueTask> take, CancellationToken cancellation)
         {
             var reply = await SendAsync(send, cancellation);
             if (reply.Response is not { Status: 200 } answer) return reply;
@@ -208,7 +213,9 @@ public sealed class RetrySafetyTests : IDisposable
         }
 
         private ServiceReply Answered(int status, byte[] body) =>
-            LosesAnswers ? new ServiceReply(ReplyKind.Lost, null, "lost") : new ServiceReply(ReplyKind.Responded, new BufferedResponse(status, default, body), "");
+            LosesAnswers
+                ? new ServiceReply(ReplyKind.Lost, null, "lost")
+                : new ServiceReply(ReplyKind.Responded, new BufferedResponse(status, default, body), "");
 
         private int Take(byte[] body)
         {

@@ -4,7 +4,9 @@ using Cheops.Tests.Unit.Collaboration;
 
 namespace Cheops.Tests.Unit.Replication;
 
-/// <summary>A site's OpenStack services in memory: each chooses ids of its own, and refuses a request that names what this site does not have.</summary>
+/// <summary>
+/// A site's OpenStack services in memory: each chooses ids of its own, and refuses a request that names what this site does not have.
+/// </summary>
 /// <param name="digit">What its ids are made of.</param>
 /// <param name="time">The clock.</param>
 internal sealed class SimulatedCloud(char digit, TimeProvider time)
@@ -41,10 +43,12 @@ internal sealed class SimulatedCloud(char digit, TimeProvider time)
     {
         var words = asked.FirstLine.Split(' ');
         var path = words[1].Split('?')[0];
-        var (kind, id, below) = path.Split('/') is [_, _, var first, .. var rest] ? (first, rest.FirstOrDefault(""), rest.Length > 1) : ("", "", false);
+        var (kind, id, below) =
+            path.Split('/') is [_, _, var first, .. var rest] ? (first, rest.FirstOrDefault(""), rest.Length > 1) : ("", "", false);
         var body = asked.Content.Length > 0 ? JsonNode.Parse(asked.Content) : null;
         var name = kind == "images" ? null : kind == "volume-transfers" ? "transfer" : kind.Replace('-', '_')[..^1];
-        if (id.Length == 0 && words[0] == "GET") return Said(200, new JsonObject { [kind.Replace('-', '_')] = new JsonArray([.. Of(kind).Select(one => one.DeepClone())]) });
+        if (id.Length == 0 && words[0] == "GET")
+            return Said(200, new JsonObject { [kind.Replace('-', '_')] = new JsonArray([.. Of(kind).Select(one => one.DeepClone())]) });
         var told = (name is null ? body : body?[name]) as JsonObject;
         var chosen = kind is "images" or "flavors" ? told?["id"]?.ToString() : null;
         if (Strange(body, chosen) is { } strange) return Said(404, new JsonObject { ["unknown"] = strange });
@@ -52,10 +56,12 @@ internal sealed class SimulatedCloud(char digit, TimeProvider time)
         {
             if (chosen is not null && (_all.ContainsKey(chosen) || Spent.Contains(chosen))) return Said(409, []);
             if (kind == "flavors" && Of(kind).Any(one => one["name"]!.ToString() == told!["name"]!.ToString())) return Said(409, []);
-            id = chosen ?? string.Create(CultureInfo.InvariantCulture, $"{new string(digit, 8)}-{new string(digit, 4)}-4000-8000-{++_made:d12}");
+            id = chosen
+                ?? string.Create(CultureInfo.InvariantCulture, $"{new string(digit, 8)}-{new string(digit, 4)}-4000-8000-{++_made:d12}");
             var at = time.GetUtcNow().ToString("O", CultureInfo.InvariantCulture);
             var made = told!.DeepClone().AsObject();
-            (made["id"], made["created_at"], made["created"], made["status"]) = (id, at, at, kind == "servers" ? "ACTIVE" : kind == "volumes" ? "available" : "active");
+            (made["id"], made["created_at"], made["created"], made["status"]) =
+                (id, at, at, kind == "servers" ? "ACTIVE" : kind == "volumes" ? "available" : "active");
             _all[id] = (kind, made);
             return Said(201, Shown(made));
         }
@@ -73,9 +79,11 @@ internal sealed class SimulatedCloud(char digit, TimeProvider time)
     {
         JsonObject one => one.Select(member => Strange(member.Value, chosen)).FirstOrDefault(found => found is not null),
         JsonArray all => all.Select(one => Strange(one, chosen)).FirstOrDefault(found => found is not null),
-        JsonValue value when value.TryGetValue(out string? text) && Guid.TryParse(text, out _) && text != chosen && !_all.ContainsKey(text) => text,
+        JsonValue value when value.TryGetValue(out string? text) && Guid.TryParse(text, out _) && text != chosen
+            && !_all.ContainsKey(text) => text,
         _ => null,
     };
 
-    private static string Said(int status, JsonObject body) => SimulatedSites.Answer(status, body.ToJsonString(), "Content-Type: application/json\r\n");
+    private static string Said(int status, JsonObject body) =>
+        SimulatedSites.Answer(status, body.ToJsonString(), "Content-Type: application/json\r\n");
 }

@@ -55,7 +55,11 @@ internal sealed class SimulatedReplicas : IDisposable
         Assert.True(ProfileLoader.TryRead(Encoding.UTF8.GetBytes(Profile), out var profile, out _));
         _profiles = ProfileLoader.Combine([profile!], out _);
         _seal = CredentialSeal.Open(Path.Combine(_directory.FullName, "key"));
-        Sites = [.. Names.Select((name, at) => new Site(this, name, new SimulatedThings(1000 * (at + 1), new Random(seed + at)), new SimulatedThings(1000 * (at + 1), new Random(seed + at))))];
+        Sites =
+        [
+            .. Names.Select((name, at) => new Site(this, name, new SimulatedThings(1000 * (at + 1), new Random(seed + at)),
+                new SimulatedThings(1000 * (at + 1), new Random(seed + at)))),
+        ];
     }
 
     public static ImmutableArray<string> Names { get; } = ["Site1", "Site2", "Site3"];
@@ -98,7 +102,8 @@ internal sealed class SimulatedReplicas : IDisposable
 
     // What is open at a site, for whoever asks why nothing goes on.
     private static IEnumerable<string> Standing(Site site) => site.Runner is not { } runner ? [] : runner.Read(state => state.Open
-        .Select(one => $"{site.Name}, applied {runner.AppliedIndex}: {one.Id} at {one.Index} {one.Decision?.ToString() ?? "undecided"} by {one.Decider}, claim {one.Claim}: {one.View.Describe()}; waits: {runner.WhyWaiting(one)}").ToArray());
+        .Select(one => $"{site.Name}, applied {runner.AppliedIndex}: {one.Id} at {one.Index} {one.Decision?.ToString() ?? "undecided"} by "
+            + $"{one.Decider}, claim {one.Claim}: {one.View.Describe()}; waits: {runner.WhyWaiting(one)}").ToArray());
 
     /// <summary>Lets time pass until everything is done everywhere.</summary>
     public Task QuietAsync() => UntilAsync(
@@ -199,7 +204,9 @@ internal sealed class SimulatedReplicas : IDisposable
             Recovery.Begin();
         }
 
-        /// <summary>A runner that is given entries by hand, with the replicants that it knows; without a host it carries nothing out.</summary>
+        /// <summary>
+        /// A runner that is given entries by hand, with the replicants that it knows; without a host it carries nothing out.
+        /// </summary>
         public (GroupRunner Runner, ResourceIndex Index) ByHand(IGroupHost? host = null, CancellationToken closing = default)
         {
             _table = _table?.Crash() ?? new MemoryReplicantTable();
@@ -275,7 +282,8 @@ internal sealed class SimulatedReplicas : IDisposable
     {
         public Task<ServiceReply> SendAsync(InstanceRequest send, CancellationToken cancellation) => Of(send).SendAsync(send, cancellation);
 
-        public Task<ServiceReply> ReadAsync(InstanceRequest send, Func<ReadOnlyMemory<byte>, ValueTask> take, CancellationToken cancellation) =>
+        public Task<ServiceReply> ReadAsync(
+            InstanceRequest send, Func<ReadOnlyMemory<byte>, ValueTask> take, CancellationToken cancellation) =>
             Of(send).ReadAsync(send, take, cancellation);
 
         private IReplicaService Of(InstanceRequest send) => services.Single(one => one.Name == send.Service).Service;
@@ -283,7 +291,8 @@ internal sealed class SimulatedReplicas : IDisposable
 
     private sealed class NoLinks(SimulatedReplicas all) : IMesh
     {
-        public ImmutableArray<SiteStatus> Sites => [.. Names.Add("Site4").Where(site => !all.Gone.Contains(site)).Select(site => new SiteStatus { Name = site, State = SiteState.Up })];
+        public ImmutableArray<SiteStatus> Sites => [.. Names.Add("Site4").Where(site => !all.Gone.Contains(site)).Select(site =>
+            new SiteStatus { Name = site, State = SiteState.Up })];
 
         public Func<InboundStream, Task> StreamHandler
         {
@@ -292,6 +301,7 @@ internal sealed class SimulatedReplicas : IDisposable
             }
         }
 
-        public Channel OpenStream(string site, StreamOpening opening) => throw new LinkException(site, LinkError.UnknownSite, "there are no links");
+        public Channel OpenStream(string site, StreamOpening opening) =>
+            throw new LinkException(site, LinkError.UnknownSite, "there are no links");
     }
 }

@@ -101,7 +101,8 @@ internal sealed class SimulatedThings(int firstId, Random chance)
             var last = path[(path.LastIndexOf('/') + 1)..];
             if (method == "POST" && Refuses) return (409, "{}");
             if (last == "things") return method == "POST" ? Made(body) : (200, $"[{string.Join(',', _things.Keys.Select(Shown))}]");
-            if (!int.TryParse(last, NumberStyles.None, CultureInfo.InvariantCulture, out var id) || !_things.ContainsKey(id)) return (404, "{}");
+            if (!int.TryParse(last, NumberStyles.None, CultureInfo.InvariantCulture, out var id) || !_things.ContainsKey(id))
+                return (404, "{}");
             if (method == "PUT") Give(id, body);
             return (200, Shown(id));
         }
@@ -134,7 +135,8 @@ internal sealed class SimulatedThings(int firstId, Random chance)
 
     private sealed class Reached(SimulatedThings things, CancellationToken crashed) : IReplicaService
     {
-        public async Task<ServiceReply> ReadAsync(InstanceRequest send, Func<ReadOnlyMemory<byte>, ValueTask> take, CancellationToken cancellation)
+        public async Task<ServiceReply> ReadAsync(
+            InstanceRequest send, Func<ReadOnlyMemory<byte>, ValueTask> take, CancellationToken cancellation)
         {
             var reply = await SendAsync(send, cancellation);
             if (reply.Response is { Status: 200 } answer) await take(answer.Body);
@@ -152,7 +154,8 @@ internal sealed class SimulatedThings(int firstId, Random chance)
             }
 
             if (things.IsLost()) return new ServiceReply(ReplyKind.Lost, null, "lost on the way");
-            if (things.Instead?.Invoke(send.Method, body) is { } instead) return new ServiceReply(ReplyKind.Responded, new BufferedResponse(instead, default, default), "");
+            if (things.Instead?.Invoke(send.Method, body) is { } instead)
+                return new ServiceReply(ReplyKind.Responded, new BufferedResponse(instead, default, default), "");
             if (things.IsLate(send.Method, Encoding.ASCII.GetString(send.Target.Span), body)) await Task.Delay(Timeout.Infinite, crashed);
             var (status, answer) = things.Execute(send.Method, Encoding.ASCII.GetString(send.Target.Span), body, crashed);
             if (send.Method != "GET") things.Executed?.Invoke();

@@ -120,7 +120,8 @@ public sealed class TableRecoveryTests : IDisposable
     private async Task SeeCreateAsync(GroupRunner runner)
     {
         await runner.SeenAsync(new ProposedEntry(_all.Create(1, "Site1", "a")).Encode());
-        await runner.SeenAsync(new OutcomeEntry(new OperationId(1), "Site1", Decision.Accepted, "m", new ServiceResult(201, "17", "")).Encode());
+        await runner.SeenAsync(
+            new OutcomeEntry(new OperationId(1), "Site1", Decision.Accepted, "m", new ServiceResult(201, "17", "")).Encode());
         await runner.ReplayedAsync(2);
     }
 

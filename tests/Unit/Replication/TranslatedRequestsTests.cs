@@ -62,15 +62,20 @@ public sealed class TranslatedRequestsTests : IAsyncLifetime
         _directory.Delete(recursive: true);
     }
 
-    private Task<Asked> AskAsync(string site, string service, string method, string target, string fields = "", string body = "", bool chunked = false) =>
-        _sites.WithTimeAsync(_sites[site].AskAsync(service, method, target, chunked ? fields + Chunked : fields, chunked ? InChunks(body) : body));
+    private Task<Asked> AskAsync(
+        string site, string service, string method, string target, string fields = "", string body = "", bool chunked = false) =>
+        _sites.WithTimeAsync(
+            _sites[site].AskAsync(service, method, target, chunked ? fields + Chunked : fields, chunked ? InChunks(body) : body));
 
     private static string InChunks(string body) =>
-        string.Concat(body.Chunk(7_000).Select(piece => string.Create(CultureInfo.InvariantCulture, $"{piece.Length:x}\r\n{new string(piece)}\r\n"))) + "0\r\n\r\n";
+        string.Concat(
+            body.Chunk(7_000).Select(piece => string.Create(CultureInfo.InvariantCulture, $"{piece.Length:x}\r\n{new string(piece)}\r\n")))
+        + "0\r\n\r\n";
 
     private Task QuietAsync() => _sites.UntilAsync(
         "no operation is open",
-        () => ((string[])["Site1", "Site2"]).All(site => _sites[site].Replication!.Groups.All(runner => runner.Read(state => state.OpenCount == 0))));
+        () => ((string[])["Site1", "Site2"])
+            .All(site => _sites[site].Replication!.Groups.All(runner => runner.Read(state => state.OpenCount == 0))));
 
     private Asked LastAsked(string site, bool withBody = false)
     {
@@ -88,7 +93,8 @@ public sealed class TranslatedRequestsTests : IAsyncLifetime
 
     // Ids in the first piece and in the last, and what looks like one and is none.
     private static string Note(object first, object second, int size) =>
-        $$"""{ "item":{{first}},"n": [1e2, 7 ],"text":"{{new string('t', size)}}\u00e9 {{first}}","about":[{"item":{{second}}}, {"item":{{first}}, "x":{{second}}}] }""".Replace($"\"x\":{second}", "\"x\":7", StringComparison.Ordinal);
+        ($$"""{ "item":{{first}},"n": [1e2, 7 ],"text":"{{new string('t', size)}}\u00e9 {{first}}","about":[{"item":{{second}}},"""
+            + $$""" {"item":{{first}}, "x":{{second}}}] }""").Replace($"\"x\":{second}", "\"x\":7", StringComparison.Ordinal);
 
     private static string Shown(Asked answer) => $"{answer.FirstLine}\n{answer.Content[..Math.Min(200, answer.Content.Length)]}";
 
@@ -97,11 +103,13 @@ public sealed class TranslatedRequestsTests : IAsyncLifetime
     public async Task A_service_is_answered_in_the_ids_by_which_it_asks()
     {
         var item = await ItemAsync("one");
-        Assert.Equal(item.Second.ToString(CultureInfo.InvariantCulture), await IdAsync(item.Second.ToString(CultureInfo.InvariantCulture), "X-Inner-Request: 7\r\n"));
+        Assert.Equal(item.Second.ToString(CultureInfo.InvariantCulture),
+            await IdAsync(item.Second.ToString(CultureInfo.InvariantCulture), "X-Inner-Request: 7\r\n"));
         Assert.Equal(item.MetaId, await IdAsync(item.Second.ToString(CultureInfo.InvariantCulture), ""));
         Assert.Equal(item.MetaId, await IdAsync(item.MetaId, "X-Inner-Request: 7\r\n"));
 
-        async Task<string> IdAsync(string asked, string fields) => JsonNode.Parse((await AskAsync("Site2", "items", "GET", $"/v1/items/{asked}", fields)).Content)!["id"]!.ToString();
+        async Task<string> IdAsync(string asked, string fields) =>
+            JsonNode.Parse((await AskAsync("Site2", "items", "GET", $"/v1/items/{asked}", fields)).Content)!["id"]!.ToString();
     }
 
     [Theory]
@@ -109,14 +117,17 @@ public sealed class TranslatedRequestsTests : IAsyncLifetime
     public async Task A_request_gets_the_ids_that_its_site_knows_and_its_answer_meta_ids(int size, bool chunked)
     {
         var (one, two) = (await ItemAsync("one"), await ItemAsync("two"));
-        foreach (var (site, oneHere, twoHere) in ((string, long, long)[])[("Site1", one.First, two.First), ("Site2", one.Second, two.Second)])
+        foreach (var (site, oneHere, twoHere) in ((string, long, long)[])[
+            ("Site1", one.First, two.First), ("Site2", one.Second, two.Second),
+        ])
         {
             var made = await AskAsync(site, "shop", "POST", "/v1/notes", Json, Note(one.MetaId, two.MetaId, size), chunked);
             Assert.True(made.FirstLine.Contains(" 201 ", StringComparison.Ordinal), Shown(made));
             var asked = LastAsked(site);
 
             // What is no reference stays as it is, the text that has the same digits among it.
-            Assert.Equal(Note(oneHere, twoHere, size).Replace($" {oneHere}\"", $" {one.MetaId}\"", StringComparison.Ordinal), asked.Content);
+            Assert.Equal(
+                Note(oneHere, twoHere, size).Replace($" {oneHere}\"", $" {one.MetaId}\"", StringComparison.Ordinal), asked.Content);
 
             // Only what is small and has a length is read before it is sent.
             var hasLength = size <= Bounds.BodyMemorySizeMax && !chunked;
@@ -164,7 +175,9 @@ public sealed class TranslatedRequestsTests : IAsyncLifetime
         var (one, two) = (await ItemAsync("one"), await ItemAsync("two"));
 
         // By an id of the site where it comes in, as by the meta-id.
-        foreach (var (site, first, second) in ((string, object, object)[])[("Site1", one.MetaId, two.MetaId), ("Site2", one.Second, two.Second)])
+        foreach (var (site, first, second) in ((string, object, object)[])[
+            ("Site1", one.MetaId, two.MetaId), ("Site2", one.Second, two.Second),
+        ])
         {
             var made = await AskAsync(site, "shop", "POST", "/v1/notes", Both + Json, Note(first, second, size), chunked);
             Assert.True(made.FirstLine.Contains(" 201 ", StringComparison.Ordinal), Shown(made));
@@ -181,9 +194,12 @@ public sealed class TranslatedRequestsTests : IAsyncLifetime
     }
 
     // What the last change came to at both sites.
-    private void AssertNoted(object inText, int size, (string MetaId, long First, long Second) first, (string MetaId, long First, long Second) second)
+    private void AssertNoted(
+        object inText, int size, (string MetaId, long First, long Second) first, (string MetaId, long First, long Second) second)
     {
-        foreach (var (site, here, other) in ((string, long, long)[])[("Site1", first.First, second.First), ("Site2", first.Second, second.Second)])
+        foreach (var (site, here, other) in ((string, long, long)[])[
+            ("Site1", first.First, second.First), ("Site2", first.Second, second.Second),
+        ])
         {
             var expected = Note(here, other, size).Replace($" {here}\"", $" {inText}\"", StringComparison.Ordinal);
             Assert.Equal(expected, LastAsked(site, withBody: true).Content);
@@ -195,7 +211,8 @@ public sealed class TranslatedRequestsTests : IAsyncLifetime
     {
         var one = await ItemAsync("one");
         var text = new string('t', Bounds.BodyMemorySizeMax);
-        await AskAsync("Site1", "shop", "POST", "/v1/orders", Both + Json, $$"""{"item":{{one.MetaId}},"madeAt":"Site1","text":"{{text}}"}""");
+        await AskAsync(
+            "Site1", "shop", "POST", "/v1/orders", Both + Json, $$"""{"item":{{one.MetaId}},"madeAt":"Site1","text":"{{text}}"}""");
         await QuietAsync();
         Assert.Equal($$"""{"item":{{one.First}},"madeAt":"Site1","text":"{{text}}"}""", LastAsked("Site1", withBody: true).Content);
         Assert.Equal($$"""{"item":{{one.Second}},"text":"{{text}}"}""", LastAsked("Site2", withBody: true).Content);
@@ -218,7 +235,8 @@ public sealed class TranslatedRequestsTests : IAsyncLifetime
         var one = await ItemAsync("one");
         _sites.Down.Add("Site3");
         foreach (var (site, scope, at, here) in ((string, string, string, long)[])
-            [("Site1", "Site3; Site1", "Site1", one.First), ("Site1", "Site3; Site2", "Site2", one.Second), ("Site2", "Site2; Site1", "Site2", one.Second)])
+            [("Site1", "Site3; Site1", "Site1", one.First), ("Site1", "Site3; Site2", "Site2", one.Second),
+                ("Site2", "Site2; Site1", "Site2", one.Second)])
         {
             var made = await AskAsync(site, "shop", "POST", "/v1/notes", $"Scope: {scope}\r\n{Json}", Note(one.MetaId, one.MetaId, 10));
             Assert.True(made.FirstLine.Contains(" 201 ", StringComparison.Ordinal), Shown(made));

@@ -45,17 +45,21 @@ public abstract class TwoClusters : IAsyncLifetime
     private protected async Task<Asked> AskAsync(string site, string method, string path, string fields = "", string body = "") =>
         await Sites.WithTimeAsync(Sites[site].AskAsync("kube", method, path, fields, body));
 
-    protected async Task<string> StatusAsync(string site, string method, string path, string fields = "", string body = "") => (await AskAsync(site, method, path, fields, body)).FirstLine.Split(' ')[1];
+    protected async Task<string> StatusAsync(string site, string method, string path, string fields = "", string body = "") =>
+        (await AskAsync(site, method, path, fields, body)).FirstLine.Split(' ')[1];
 
-    protected Task<(int Status, string Told)> TellAsync(string what, params (string Name, string Value)[] query) => TellOfAsync(Web, what, query);
+    protected Task<(int Status, string Told)> TellAsync(string what, params (string Name, string Value)[] query) =>
+        TellOfAsync(Web, what, query);
 
     protected async Task<(int Status, string Told)> TellOfAsync(string path, string what, params (string Name, string Value)[] query)
     {
         var api = Sites["Site1"].Replication!.Api;
-        var asked = new ApiRequest(HttpMethod.Post, $"{ReplicationPaths.Replicants}/{Uri.EscapeDataString(path)}/{what}", query.ToImmutableDictionary(one => one.Name, one => one.Value), MayChange: true);
+        var asked = new ApiRequest(HttpMethod.Post, $"{ReplicationPaths.Replicants}/{Uri.EscapeDataString(path)}/{what}",
+            query.ToImmutableDictionary(one => one.Name, one => one.Value), MayChange: true);
         var answer = await Sites.WithTimeAsync(api.AnswerAsync(asked).AsTask());
         return (answer.Status, JsonNode.Parse(answer.Body.Span)!.ToJsonString());
     }
 
-    protected Task QuietAsync() => Sites.UntilAsync("nothing is open", () => Clusters.Keys.All(site => Sites[site].Replication!.Groups.All(runner => runner.Read(state => state.OpenCount == 0))));
+    protected Task QuietAsync() => Sites.UntilAsync("nothing is open", () =>
+        Clusters.Keys.All(site => Sites[site].Replication!.Groups.All(runner => runner.Read(state => state.OpenCount == 0))));
 }

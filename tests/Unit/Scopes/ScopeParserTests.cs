@@ -199,7 +199,8 @@ public class ScopeParserTests
     [Fact]
     public void Caret_of_a_long_text_stays_on_the_screen() => Gen.Int[0, 4000].Sample(length =>
     {
-        var text = new string('a', 10) + string.Concat(Enumerable.Repeat("; b", length / 3)) + " !" + string.Concat(Enumerable.Repeat("; c", 30));
+        var text = new string('a', 10) + string.Concat(Enumerable.Repeat("; b", length / 3)) + " !"
+            + string.Concat(Enumerable.Repeat("; c", 30));
         if (ScopeParser.TryParse(text, out _, out var error))
             return false;
         var lines = error.Caret(text).Split('\n');

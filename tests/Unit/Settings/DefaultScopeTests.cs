@@ -17,7 +17,8 @@ public class DefaultScopeTests
     [InlineData("*=here & Site2", "bank", "here & Site2")]
     [InlineData("*=here & Site2", "", null)] // what is in no namespace
     public void The_most_specific_one_holds(string text, string place, string? expected) =>
-        Assert.Equal(expected, DefaultScope.For(DefaultScope.Read(text, "Site1", Assert.Fail), place.Length == 0 ? [] : [place])?.Scope.ToString());
+        Assert.Equal(
+            expected, DefaultScope.For(DefaultScope.Read(text, "Site1", Assert.Fail), place.Length == 0 ? [] : [place])?.Scope.ToString());
 
     [Theory]
     [InlineData("Site2", "'Site2' cannot be a default")]

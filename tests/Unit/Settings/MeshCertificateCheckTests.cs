@@ -11,12 +11,14 @@ public sealed class MeshCertificateCheckTests
 
     private static readonly DateTimeOffset Now = new(2026, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
-    private static X509Certificate2 Issue(string name, X509Certificate2? issuer, bool isAuthority = false, int from = -5, int until = 5, params string[] purposes)
+    private static X509Certificate2 Issue(
+        string name, X509Certificate2? issuer, bool isAuthority = false, int from = -5, int until = 5, params string[] purposes)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest($"CN={name}", key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(isAuthority, false, 0, true));
-        if (purposes.Length > 0) request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension([.. purposes.Select(purpose => new Oid(purpose))], false));
+        if (purposes.Length > 0)
+            request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension([.. purposes.Select(purpose => new Oid(purpose))], false));
         if (issuer is null) return request.CreateSelfSigned(Now.AddDays(from), Now.AddDays(until));
         using var signed = request.Create(issuer, Now.AddDays(from), Now.AddDays(until), [1, 2, 3, 4]);
         return signed.CopyWithPrivateKey(key);
@@ -31,7 +33,8 @@ public sealed class MeshCertificateCheckTests
     }
 
     private static string Check(string pem, X509Certificate2 authority, bool isDialed = true, bool dials = true) =>
-        string.Join('\n', MeshCertificateCheck.MistakesOf("own.crt", pem, "ca.crt", authority.ExportCertificatePem(), isDialed, dials, Now));
+        string.Join(
+            '\n', MeshCertificateCheck.MistakesOf("own.crt", pem, "ca.crt", authority.ExportCertificatePem(), isDialed, dials, Now));
 
     [Fact]
     public void A_chain_is_right_when_it_leads_to_what_others_trust()

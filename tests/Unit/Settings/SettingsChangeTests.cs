@@ -20,7 +20,8 @@ public sealed class SettingsChangeTests
 
     [Fact]
     public void Peers_certificates_and_the_level_of_the_log_change_without_a_restart() => Assert.Empty(SettingsChange.NeedingRestart(
-        Read(), Read(("CHEOPS_LOG", "debug"), ("CHEOPS_PEERS", "Site2@127.0.0.2:7422"), ("CHEOPS_TLS_CERT", "/b.crt"), ("CHEOPS_TLS_KEY", "/b.key"), ("CHEOPS_UPSTREAM_CA", "/c.crt"))));
+        Read(), Read(("CHEOPS_LOG", "debug"), ("CHEOPS_PEERS", "Site2@127.0.0.2:7422"), ("CHEOPS_TLS_CERT", "/b.crt"),
+            ("CHEOPS_TLS_KEY", "/b.key"), ("CHEOPS_UPSTREAM_CA", "/c.crt"))));
 
     [Theory]
     [InlineData("CHEOPS_SITE", "Site9")]

@@ -54,7 +54,8 @@ public sealed class SettingsFilesTests : IDisposable
         ],
     };
 
-    private string Check(AgentSettings settings, string path = "/usr/bin:/bin") => string.Join('\n', SettingsFiles.Check(settings, [], _time, path));
+    private string Check(AgentSettings settings, string path = "/usr/bin:/bin") =>
+        string.Join('\n', SettingsFiles.Check(settings, [], _time, path));
 
     [Fact]
     public void A_name_that_cannot_link_is_left_only_to_a_site_that_has_run_under_it_and_is_alone()
@@ -96,7 +97,8 @@ public sealed class SettingsFilesTests : IDisposable
         var (_, otherKey) = MakePair("b", Now.AddDays(1));
         var (expired, expiredKey) = MakePair("c", Now.AddDays(-1));
         var nonsense = Write("nonsense", "nothing\n");
-        Assert.Contains("CHEOPS_TLS_CERT: /none/x.crt does not exist (of shop)", Check(With("/none/x.crt", key, null)), StringComparison.Ordinal);
+        Assert.Contains(
+            "CHEOPS_TLS_CERT: /none/x.crt does not exist (of shop)", Check(With("/none/x.crt", key, null)), StringComparison.Ordinal);
         Assert.Contains("does not match the certificate", Check(With(cert, otherKey, null)), StringComparison.Ordinal);
         Assert.Contains("expired at 2025-12-31", Check(With(expired, expiredKey, null)), StringComparison.Ordinal);
         Assert.Contains("holds no certificate", Check(With(nonsense, key, null)), StringComparison.Ordinal);
@@ -151,7 +153,8 @@ public sealed class SettingsFilesTests : IDisposable
     {
         var (cert, _) = MakePair("a", Now.AddDays(1));
         using var key = ECDsa.Create();
-        var encrypted = Write("e.key", key.ExportEncryptedPkcs8PrivateKeyPem("x", new PbeParameters(PbeEncryptionAlgorithm.Aes256Cbc, HashAlgorithmName.SHA256, 1000)));
+        var encrypted = Write("e.key", key.ExportEncryptedPkcs8PrivateKeyPem(
+            "x", new PbeParameters(PbeEncryptionAlgorithm.Aes256Cbc, HashAlgorithmName.SHA256, 1000)));
         Assert.Contains("without a passphrase", Check(With(cert, encrypted, null)), StringComparison.Ordinal);
     }
 
@@ -164,7 +167,8 @@ public sealed class SettingsFilesTests : IDisposable
         var linked = alone with { Mesh = alone.Mesh with { Peers = [new PeerSettings("Site2", null)] } };
         Assert.Contains("CHEOPS_NATS_SERVER: 'no-such-nats'", Check(linked), StringComparison.Ordinal);
         Assert.Equal("", Check(linked with { Mesh = linked.Mesh with { NatsServer = "sh" } }));
-        Assert.Contains("CHEOPS_NATS_SERVER", Check(linked with { Mesh = linked.Mesh with { NatsServer = cert } }), StringComparison.Ordinal);
+        Assert.Contains(
+            "CHEOPS_NATS_SERVER", Check(linked with { Mesh = linked.Mesh with { NatsServer = cert } }), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -173,7 +177,8 @@ public sealed class SettingsFilesTests : IDisposable
         var (cert, key) = MakePair("mesh", Now.AddDays(1), "site1.cheops.internal");
         var alone = With(cert, key, null) with { Mesh = new MeshSettings { Tls = new MeshTlsSettings(cert, key, cert) } };
         Assert.Equal("", Check(alone));
-        Assert.Contains($"CHEOPS_MESH_CERT: the certificate in {cert} is not for site2.cheops.internal", Check(alone with { Site = "Site2" }), StringComparison.Ordinal);
+        Assert.Contains($"CHEOPS_MESH_CERT: the certificate in {cert} is not for site2.cheops.internal",
+            Check(alone with { Site = "Site2" }), StringComparison.Ordinal);
 
         // Nothing is said of names that follow from another mistake.
         Assert.Empty(SettingsFiles.Check(alone with { Site = "" }, [new SettingMistake("CHEOPS_SITE", "required")], _time, ""));

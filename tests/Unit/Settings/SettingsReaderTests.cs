@@ -59,7 +59,8 @@ public sealed class SettingsReaderTests
     [InlineData("INFO", LogLevel.Information)]
     [InlineData("Warning", LogLevel.Warning)]
     [InlineData("\"debug\"", LogLevel.Debug)] // as docker run --env-file hands it on
-    public void Words_are_read_in_any_case_and_without_their_quotes(string log, LogLevel level) => Assert.Equal(level, Read(("CHEOPS_LOG", log)).LogLevel);
+    public void Words_are_read_in_any_case_and_without_their_quotes(string log, LogLevel level) =>
+        Assert.Equal(level, Read(("CHEOPS_LOG", log)).LogLevel);
 
     [Theory]
     [InlineData("/srv/$SITE/data")]
@@ -78,15 +79,18 @@ public sealed class SettingsReaderTests
             ("CHEOPS_DATA", "/var/lib/cheops"),
             ("CHEOPS_PROFILES", "openstack,/etc/cheops/shop.json"),
             ("CHEOPS_LOG", "debug"));
-        Assert.Equal([new PeerSettings("Site2", new HostPort("127.0.2.1", 7422)), new PeerSettings("Site3", null)], settings.Mesh.Peers.AsEnumerable());
-        Assert.Equal([new ProfileReference("openstack", false), new ProfileReference("/etc/cheops/shop.json", true)], settings.Profiles.AsEnumerable());
+        Assert.Equal([new PeerSettings("Site2", new HostPort("127.0.2.1", 7422)), new PeerSettings("Site3", null)],
+            settings.Mesh.Peers.AsEnumerable());
+        Assert.Equal([new ProfileReference("openstack", false), new ProfileReference("/etc/cheops/shop.json", true)],
+            settings.Profiles.AsEnumerable());
         Assert.Equal(LogLevel.Debug, settings.LogLevel);
     }
 
     [Fact]
     public void A_service_may_have_several_listeners_and_ipv6_addresses()
     {
-        var settings = Read(("CHEOPS_SERVICES", " kube@[::1]:6443=https://kube.internal , kube@127.0.0.1:6443=https://kube.internal:443/ , x@0.0.0.0:80=http://[fd00::1] "));
+        var settings = Read(("CHEOPS_SERVICES",
+            " kube@[::1]:6443=https://kube.internal , kube@127.0.0.1:6443=https://kube.internal:443/ , x@0.0.0.0:80=http://[fd00::1] "));
         var kube = settings.Services[0];
         Assert.Equal([IPEndPoint.Parse("[::1]:6443"), IPEndPoint.Parse("127.0.0.1:6443")], kube.Listen.AsEnumerable());
         Assert.Equal(new UpstreamAddress(true, "kube.internal", 443), kube.Upstream);
@@ -97,13 +101,16 @@ public sealed class SettingsReaderTests
     public void A_variable_of_one_service_comes_before_that_of_all_also_when_it_is_empty()
     {
         var settings = Read(
-            ("CHEOPS_SERVICES", "kube-api@127.0.0.1:6443=https://127.0.0.2:6443,shop@127.0.0.1:80=http://127.0.0.2:80,web@127.0.0.1:81=https://127.0.0.2:81"),
+            ("CHEOPS_SERVICES", "kube-api@127.0.0.1:6443=https://127.0.0.2:6443,shop@127.0.0.1:80=http://127.0.0.2:80,"
+                + "web@127.0.0.1:81=https://127.0.0.2:81"),
             ("CHEOPS_TLS_CERT", "/all.crt"), ("CHEOPS_TLS_KEY", "/all.key"), ("CHEOPS_TLS_CLIENT_CA", "/all.ca"),
             ("CHEOPS_TLS_CERT_SHOP", ""), ("CHEOPS_TLS_KEY_SHOP", ""), ("CHEOPS_TLS_CLIENT_CA_SHOP", ""),
             ("CHEOPS_UPSTREAM_CA", "/up.ca"), ("CHEOPS_UPSTREAM_CA_KUBE_API", "/kube.ca"),
-            ("CHEOPS_UPSTREAM_CERT_KUBE_API", "/proxy.crt"), ("CHEOPS_UPSTREAM_KEY_KUBE_API", "/proxy.key"), ("CHEOPS_SERVICE_CREDENTIAL_SHOP", "/shop.rc"));
+            ("CHEOPS_UPSTREAM_CERT_KUBE_API", "/proxy.crt"), ("CHEOPS_UPSTREAM_KEY_KUBE_API", "/proxy.key"),
+            ("CHEOPS_SERVICE_CREDENTIAL_SHOP", "/shop.rc"));
         Assert.Equal(new ListenerTlsSettings("/all.crt", "/all.key", "/all.ca"), settings.Services[0].Tls);
-        Assert.Equal(new UpstreamTlsSettings { CaFile = "/kube.ca", CertificateFile = "/proxy.crt", KeyFile = "/proxy.key" }, settings.Services[0].UpstreamTls);
+        Assert.Equal(new UpstreamTlsSettings { CaFile = "/kube.ca", CertificateFile = "/proxy.crt", KeyFile = "/proxy.key" },
+            settings.Services[0].UpstreamTls);
         Assert.Null(settings.Services[1].Tls);
         Assert.Equal([null, "/shop.rc", null], settings.Services.Select(service => service.CredentialFile));
         Assert.Equal("/up.ca", settings.Services[2].UpstreamTls.CaFile);
@@ -192,7 +199,9 @@ public sealed class SettingsReaderTests
     [Fact]
     public void Two_sites_that_are_not_reached_name_each_other_where_a_third_is_dialed()
     {
-        (string, string)[] settings = [("CHEOPS_PEERS", "Site2,Site3@10.0.0.3:7422"), ("CHEOPS_MESH_CERT", "/a.crt"), ("CHEOPS_MESH_KEY", "/a.key"), ("CHEOPS_MESH_CA", "/ca.crt")];
+        (string, string)[] settings =
+            [("CHEOPS_PEERS", "Site2,Site3@10.0.0.3:7422"), ("CHEOPS_MESH_CERT", "/a.crt"), ("CHEOPS_MESH_KEY", "/a.key"),
+                ("CHEOPS_MESH_CA", "/ca.crt")];
         Assert.Equal(["Site2", "Site3"], Read(settings).Mesh.Peers.Select(peer => peer.Site));
         Assert.Equal("25MB/s,64", Read(settings).Mesh.Relay!.ToString());
         Assert.Null(Read([.. settings, ("CHEOPS_RELAY", "off")]).Mesh.Relay);
@@ -220,9 +229,12 @@ public sealed class SettingsReaderTests
     public void Every_mistake_is_told_at_once()
     {
         var mistakes = Mistakes(
-            ("CHEOPS_SITE", "?"), ("CHEOPS_SERVICES", "a@x=http://127.0.0.1:1,b"), ("CHEOPS_API_LISTEN", "nowhere"), ("CHEOPS_PEERS", "?@?"),
+            ("CHEOPS_SITE", "?"), ("CHEOPS_SERVICES", "a@x=http://127.0.0.1:1,b"), ("CHEOPS_API_LISTEN", "nowhere"),
+            ("CHEOPS_PEERS", "?@?"),
             ("CHEOPS_LOG", "loud"), ("CHEOPS_DATA", "here"), ("CHEOPS_TLS_CERT", "/x"), ("CHEOPS_NATS_URL", "?"), ("CHEOPS_OTHER", "1"));
-        string[] expected = ["CHEOPS_SITE", "CHEOPS_SERVICES", "CHEOPS_API_LISTEN", "CHEOPS_PEERS", "CHEOPS_LOG", "CHEOPS_DATA", "CHEOPS_NATS_URL", "CHEOPS_OTHER"];
+        string[] expected =
+            ["CHEOPS_SITE", "CHEOPS_SERVICES", "CHEOPS_API_LISTEN", "CHEOPS_PEERS", "CHEOPS_LOG", "CHEOPS_DATA", "CHEOPS_NATS_URL",
+                "CHEOPS_OTHER"];
         Assert.Empty(expected.Except(mistakes.Select(mistake => mistake.Variable)));
         Assert.Equal(2, mistakes.Count(mistake => mistake.Variable == "CHEOPS_SERVICES"));
     }
@@ -260,11 +272,13 @@ public sealed class SettingsReaderTests
             var isRead = SettingsReader.TryRead(variables, out var settings, out var mistakes);
             Assert.Equal(isRead, settings is not null);
             Assert.Equal(isRead, mistakes.IsEmpty);
-            Assert.All(mistakes, mistake => Assert.True(mistake.ToString().Length < 1000 && !mistake.ToString().Any(char.IsControl), mistake.ToString()));
+            Assert.All(mistakes, mistake =>
+                Assert.True(mistake.ToString().Length < 1000 && !mistake.ToString().Any(char.IsControl), mistake.ToString()));
         }, iter: 3000);
     }
 
     [Fact]
     public void Too_long_a_value_is_refused() =>
-        Assert.Contains(Mistakes(("CHEOPS_PROFILES", new string('x', Bounds.SettingLengthMax + 1))), mistake => mistake.Message.Contains("longer than", StringComparison.Ordinal));
+        Assert.Contains(Mistakes(("CHEOPS_PROFILES", new string('x', Bounds.SettingLengthMax + 1))), mistake =>
+            mistake.Message.Contains("longer than", StringComparison.Ordinal));
 }

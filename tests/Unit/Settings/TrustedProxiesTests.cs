@@ -7,7 +7,11 @@ public sealed class TrustedProxiesTests
 {
     private static (AgentSettings? Settings, string Mistakes) Read(string? proxies, string? scopes = null, string scopesOf = "")
     {
-        var variables = new Dictionary<string, string> { ["CHEOPS_SITE"] = "Site1", ["CHEOPS_SERVICES"] = "my-shop@127.0.1.1:18000=http://127.0.1.1:8000,crm@127.0.1.1:18001=http://127.0.1.1:8001" };
+        var variables = new Dictionary<string, string>
+        {
+            ["CHEOPS_SITE"] = "Site1",
+            ["CHEOPS_SERVICES"] = "my-shop@127.0.1.1:18000=http://127.0.1.1:8000,crm@127.0.1.1:18001=http://127.0.1.1:8001",
+        };
         if (proxies is not null) variables["CHEOPS_TRUSTED_PROXIES"] = proxies;
         if (scopes is not null) variables["CHEOPS_PATH_SCOPES" + scopesOf] = scopes;
         SettingsReader.TryRead(variables, out var settings, out var mistakes);
@@ -24,8 +28,10 @@ public sealed class TrustedProxiesTests
     public void Addresses_and_networks_are_trusted(string? setting, string trusted, string others)
     {
         var proxies = Read(setting).Settings!.TrustedProxies;
-        foreach (var address in trusted.Split(' ', StringSplitOptions.RemoveEmptyEntries)) Assert.True(proxies.Contains(IPAddress.Parse(address)), address);
-        foreach (var address in others.Split(' ', StringSplitOptions.RemoveEmptyEntries)) Assert.False(proxies.Contains(IPAddress.Parse(address)), address);
+        foreach (var address in trusted.Split(' ', StringSplitOptions.RemoveEmptyEntries))
+            Assert.True(proxies.Contains(IPAddress.Parse(address)), address);
+        foreach (var address in others.Split(' ', StringSplitOptions.RemoveEmptyEntries))
+            Assert.False(proxies.Contains(IPAddress.Parse(address)), address);
     }
 
     [Theory]
@@ -36,7 +42,9 @@ public sealed class TrustedProxiesTests
     [InlineData("10.0.0.1:80")]
     [InlineData("fe80::1%1")]
     public void What_is_none_is_named(string setting) =>
-        Assert.Equal($"CHEOPS_TRUSTED_PROXIES: '{setting}' is neither an address nor a network, such as 192.0.2.7, 10.0.0.0/8 or 2001:db8::/32", Read(setting).Mistakes);
+        Assert.Equal(
+            $"CHEOPS_TRUSTED_PROXIES: '{setting}' is neither an address nor a network, such as 192.0.2.7, 10.0.0.0/8 or 2001:db8::/32",
+            Read(setting).Mistakes);
 
     [Theory]
     [InlineData(null, "", true, true)]
@@ -48,5 +56,6 @@ public sealed class TrustedProxiesTests
 
     [Fact]
     public void What_is_neither_on_nor_off_is_named_once() =>
-        Assert.StartsWith("CHEOPS_PATH_SCOPES: 'no' is neither on nor off;", Assert.Single(Read(null, "no").Mistakes.Split('\n')), StringComparison.Ordinal);
+        Assert.StartsWith("CHEOPS_PATH_SCOPES: 'no' is neither on nor off;", Assert.Single(Read(null, "no").Mistakes.Split('\n')),
+            StringComparison.Ordinal);
 }

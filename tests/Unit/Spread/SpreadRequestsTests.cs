@@ -60,7 +60,8 @@ public sealed class SpreadRequestsTests : IAsyncLifetime
     private void Says(string site, string service, int status, string body = "{}", string fields = "Content-Type: application/json\r\n") =>
         _sites[site].Services[service] = _ => Task.FromResult<string?>(Answer(status, body, fields));
 
-    private Task<Asked> AskAsync(string scope, string target, string fields = "", string method = "GET", string service = "kube", string body = "") =>
+    private Task<Asked> AskAsync(
+        string scope, string target, string fields = "", string method = "GET", string service = "kube", string body = "") =>
         _sites.WithTimeAsync(_sites["Site1"].AskAsync(service, method, target, $"Scope: {scope}\r\n{fields}", body));
 
     [Theory]
@@ -70,9 +71,12 @@ public sealed class SpreadRequestsTests : IAsyncLifetime
     [InlineData("(Site1 & Site3) % Site1")]
     public async Task A_list_of_several_sites_is_all_of_theirs(string scope)
     {
-        var answer = await AskAsync(scope, Pods, "Accept: application/vnd.kubernetes.protobuf,application/json;as=Table\r\nAccept-Encoding: gzip\r\n");
-        Assert.Equal("site1-0@Site1 site1-1@Site1 site1-2@Site1 site1-3@Site1 site3-0@Site3 site3-1@Site3 site3-2@Site3 site3-3@Site3", NamesIn(answer));
-        Assert.Equal((200, "application/json", null, null), (Status(answer), answer.Field("Content-Type"), answer.Field("ETag"), answer.Field("Warning")));
+        var answer = await AskAsync(
+            scope, Pods, "Accept: application/vnd.kubernetes.protobuf,application/json;as=Table\r\nAccept-Encoding: gzip\r\n");
+        Assert.Equal("site1-0@Site1 site1-1@Site1 site1-2@Site1 site1-3@Site1 site3-0@Site3 site3-1@Site3 site3-2@Site3 site3-3@Site3",
+            NamesIn(answer));
+        Assert.Equal((200, "application/json", null, null),
+            (Status(answer), answer.Field("Content-Type"), answer.Field("ETag"), answer.Field("Warning")));
         Assert.Empty(_sites["Site2"].Log);
         foreach (var name in (string[])["Site1", "Site3"])
         {
@@ -94,7 +98,9 @@ public sealed class SpreadRequestsTests : IAsyncLifetime
         }
 
         Assert.All(seen, page => Assert.InRange(page.Split(' ').Length, 1, 3));
-        Assert.Equal(string.Join(' ', Names.SelectMany(name => Enumerable.Range(0, 4).Select(i => $"{name.ToLowerInvariant()}-{i}@{name}"))), string.Join(' ', seen));
+        Assert.Equal(
+            string.Join(' ', Names.SelectMany(name => Enumerable.Range(0, 4).Select(i => $"{name.ToLowerInvariant()}-{i}@{name}"))),
+            string.Join(' ', seen));
     }
 
     [Fact]
@@ -107,7 +113,8 @@ public sealed class SpreadRequestsTests : IAsyncLifetime
         Assert.Contains("Warning: 299 Site1 \"this list omits Site2, which is down\"", answer.Head, StringComparison.Ordinal);
         Assert.Contains(
             "Warning: 299 Site1 \"this list omits Site3, whose service responded with 403\"", answer.Head, StringComparison.Ordinal);
-        Assert.Equal("Site1;outcome=answered;status=200, Site2;outcome=unreached, Site3;outcome=refused;status=403", answer.Field("Cheops-Plan"));
+        Assert.Equal(
+            "Site1;outcome=answered;status=200, Site2;outcome=unreached, Site3;outcome=refused;status=403", answer.Field("Cheops-Plan"));
 
         var refused = await AskAsync("everywhere", Pods, "Cheops-Partial: refuse\r\n");
         Assert.Equal(503, Status(refused));
@@ -141,7 +148,8 @@ public sealed class SpreadRequestsTests : IAsyncLifetime
     public async Task A_site_that_breaks_off_makes_the_list_an_error()
     {
         // It promises more than it sends.
-        _sites["Site2"].Services["kube"] = _ => Task.FromResult<string?>("HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nTransfer-Encoding: chunked\r\n\r\n12\r\n{\"items\":[{\"a\":1},\r\n0\r\n\r\n");
+        _sites["Site2"].Services["kube"] = _ => Task.FromResult<string?>("HTTP/1.1 200 OK\r\nContent-Type: application/json\r\n"
+            + "Transfer-Encoding: chunked\r\n\r\n12\r\n{\"items\":[{\"a\":1},\r\n0\r\n\r\n");
         var answer = await AskAsync("Site1 % Site2", Pods);
         Assert.Equal(502, Status(answer));
         Assert.Contains("the response from Site2 ends too early", answer.Body, StringComparison.Ordinal);
@@ -177,20 +185,23 @@ public sealed class SpreadRequestsTests : IAsyncLifetime
         _sites.Down.Add("Site3");
         Assert.Equal(503, Status(await AskAsync("Site2 % Site3", $"{Pods}/web", method: "DELETE")));
         Assert.Equal(1, Names.Sum(name => _sites[name].Log.Count(one => one.Asked.FirstLine.StartsWith("PUT", StringComparison.Ordinal))));
-        Assert.Equal(1, Names.Sum(name => _sites[name].Log.Count(one => one.Asked.FirstLine.StartsWith("DELETE", StringComparison.Ordinal))));
+        Assert.Equal(
+            1, Names.Sum(name => _sites[name].Log.Count(one => one.Asked.FirstLine.StartsWith("DELETE", StringComparison.Ordinal))));
     }
 
     [Fact]
     public async Task A_collection_is_deleted_at_all_sites_or_at_none()
     {
-        string Deleted() => string.Join(' ', Names.SelectMany(name => _sites[name].Log.Where(one => one.Asked.FirstLine.StartsWith("DELETE", StringComparison.Ordinal)).Select(one => name + one.Asked.Body)));
+        string Deleted() => string.Join(' ', Names.SelectMany(name => _sites[name].Log.Where(one =>
+            one.Asked.FirstLine.StartsWith("DELETE", StringComparison.Ordinal)).Select(one => name + one.Asked.Body)));
 
         _sites.Down.Add("Site2");
         Assert.Equal((503, ""), (Status(await AskAsync("everywhere", $"{Pods}?labelSelector=a", method: "DELETE", body: "{}")), Deleted()));
         _sites.Down.Clear();
         var answer = await AskAsync("everywhere", $"{Pods}?labelSelector=a", method: "DELETE", body: "{}");
         Assert.Equal((200, "Site1{} Site2{} Site3{}"), (Status(answer), Deleted()));
-        _sites["Site2"].Services["kube"] = asked => Task.FromResult<string?>(Answer(asked.FirstLine.StartsWith("GET", StringComparison.Ordinal) ? 200 : 403, "{}"));
+        _sites["Site2"].Services["kube"] = asked =>
+            Task.FromResult<string?>(Answer(asked.FirstLine.StartsWith("GET", StringComparison.Ordinal) ? 200 : 403, "{}"));
         answer = await AskAsync("everywhere", Pods, method: "DELETE");
         Assert.Equal(502, Status(answer));
         answer.AssertProblem("partly-deleted", "executed at Site1", "not at Site2", "403");
@@ -211,7 +222,8 @@ public sealed class SpreadRequestsTests : IAsyncLifetime
     public async Task What_every_site_has_by_nature_is_the_own_ones()
     {
         foreach (var name in Names) Says(name, "kube", 200, $"\"{name}\"");
-        foreach (var target in (string[])["/", "/version", "/apis", "/apis/apps/v1", "/openapi/v3/apis/apps/v1", "/healthz"]) Assert.Equal("\"Site1\"", (await AskAsync("everywhere", target)).Body);
+        foreach (var target in (string[])["/", "/version", "/apis", "/apis/apps/v1", "/openapi/v3/apis/apps/v1", "/healthz"])
+            Assert.Equal("\"Site1\"", (await AskAsync("everywhere", target)).Body);
         Assert.Empty(_sites["Site2"].Log);
     }
 
@@ -235,7 +247,8 @@ public sealed class SpreadRequestsTests : IAsyncLifetime
         {
             _sites[name].Services["items"] = asked =>
             {
-                var query = TargetOf(asked).Split('?')[1].Split('&').Select(pair => pair.Split('=')).ToDictionary(pair => pair[0], pair => int.Parse(pair[1], System.Globalization.CultureInfo.InvariantCulture));
+                var query = TargetOf(asked).Split('?')[1].Split('&').Select(pair => pair.Split('='))
+                    .ToDictionary(pair => pair[0], pair => int.Parse(pair[1], System.Globalization.CultureInfo.InvariantCulture));
                 var (page, size) = (query.GetValueOrDefault("page", 1), query["per_page"]);
                 var things = Enumerable.Range(0, 5).Skip((page - 1) * size).Take(size).Select(i => $"\"{name}-{i}\"");
                 var link = page * size < 5 ? $"Link: <http://{name}/v1/items?page={page + 1}&per_page={size}>; rel=\"next\"\r\n" : "";
@@ -253,7 +266,8 @@ public sealed class SpreadRequestsTests : IAsyncLifetime
             target = answer.Field("Link") is { } link ? link[1..link.IndexOf('>', StringComparison.Ordinal)] : "";
         }
 
-        Assert.Equal(Enumerable.Range(0, 5).SelectMany(i => (string[])[$"Site1-{i}", $"Site2-{i}"]).Order(StringComparer.Ordinal), seen.Order(StringComparer.Ordinal));
+        Assert.Equal(Enumerable.Range(0, 5).SelectMany(i => (string[])[$"Site1-{i}", $"Site2-{i}"]).Order(StringComparer.Ordinal),
+            seen.Order(StringComparer.Ordinal));
     }
 
     [Theory]
@@ -269,13 +283,16 @@ public sealed class SpreadRequestsTests : IAsyncLifetime
             var count = 2 + (3 * index);
             _sites[name].Services["items"] = asked =>
             {
-                var query = TargetOf(asked).Split('?')[1].Split('&').Select(pair => pair.Split('=')).ToDictionary(pair => pair[0], pair => int.Parse(pair[1], System.Globalization.CultureInfo.InvariantCulture));
+                var query = TargetOf(asked).Split('?')[1].Split('&').Select(pair => pair.Split('='))
+                    .ToDictionary(pair => pair[0], pair => int.Parse(pair[1], System.Globalization.CultureInfo.InvariantCulture));
                 var (page, most) = (query.GetValueOrDefault("page", 1), query["page_size"]);
                 var things = Enumerable.Range(0, count).Skip((page - 1) * most).Take(most).Select(i => $"\"{name}-{i}\"");
                 var next = page * most < count ? $"\"http://{name}/v1/items?page={page + 1}&page_size={most}\"" : "null";
                 if (path.Length == 3) next = next == "null" ? "null" : $$"""{"href":{{next}}}""";
                 if (path.Length > 1) next = $$"""{"self":"x","next":{{next}}}""";
-                return Task.FromResult<string?>(Answer(200, $$"""{"count":{{count}},"{{path[0]}}":{{next}},"previous":"http://{{name}}/v1/items","results":[{{string.Join(',', things)}}]}""", "Content-Type: application/json\r\n"));
+                return Task.FromResult<string?>(Answer(200, $$"""{"count":{{count}},"{{path[0]}}":{{next}}"""
+                    + $$""","previous":"http://{{name}}/v1/items","results":[{{string.Join(',', things)}}]}""",
+                    "Content-Type: application/json\r\n"));
             };
         }
 
@@ -291,13 +308,16 @@ public sealed class SpreadRequestsTests : IAsyncLifetime
             target = next is null ? "" : new Uri((string)next!).PathAndQuery;
         }
 
-        Assert.Equal(Names.Where(name => scope == "everywhere" || scope.Contains(name, StringComparison.Ordinal)).SelectMany(name => Enumerable.Range(0, 2 + (3 * Array.IndexOf(Names, name))).Select(i => $"{name}-{i}")), seen.Order(StringComparer.Ordinal));
+        Assert.Equal(Names.Where(name => scope == "everywhere" || scope.Contains(name, StringComparison.Ordinal))
+            .SelectMany(name => Enumerable.Range(0, 2 + (3 * Array.IndexOf(Names, name))).Select(i => $"{name}-{i}")),
+            seen.Order(StringComparer.Ordinal));
     }
 
     [Fact]
     public async Task A_list_that_goes_on_in_a_way_that_nobody_knows_never_looks_whole()
     {
-        foreach (var name in Names) Says(name, "items", 200, $$"""{"items":["{{name}}"],"nextPageToken":"{{(name == "Site2" ? "x" : "")}}"}""");
+        foreach (var name in Names)
+            Says(name, "items", 200, $$"""{"items":["{{name}}"],"nextPageToken":"{{(name == "Site2" ? "x" : "")}}"}""");
         Assert.Equal("""{"items":["Site1","Site3"],"nextPageToken":""}""",
             (await AskAsync("Site1 % Site3", "/v1/items", service: "items")).Content);
         var refused = await AskAsync("Site1 % Site2", "/v1/items", service: "items");
@@ -333,7 +353,8 @@ public sealed class SpreadRequestsTests : IAsyncLifetime
     {
         Says("Site1", "shop", 200, """{"orders":[{"id":"1"},{"id":"2"}]}""");
         Says("Site2", "shop", 200, """{"orders":[{"id":"3"},{"id":"4"}]}""");
-        Assert.Equal("""{"orders":[{"site":"Site1","id":"2"},{"site":"Site2","id":"3"},{"site":"Site2","id":"4"}]}""", (await AskAsync("Site1 % Site2", "/v1/orders?marker=1", service: "shop")).Content);
+        Assert.Equal("""{"orders":[{"site":"Site1","id":"2"},{"site":"Site2","id":"3"},{"site":"Site2","id":"4"}]}""",
+            (await AskAsync("Site1 % Site2", "/v1/orders?marker=1", service: "shop")).Content);
 
         // A marker that nobody has is for a site to judge.
         await AskAsync("Site1 % Site2", "/v1/orders?marker=9", service: "shop");

@@ -101,14 +101,15 @@ public sealed class AnswerIdTests
     }
 
     [Fact]
-    public void Any_bytes_are_survived() => Gen.Select(Gen.Byte.Array[0, 40], Gen.Int[0, 100], Gen.Int[0, 10]).Sample((noise, at, removed) =>
-    {
-        var body = KubernetesBodies.Of("Pod", "web-1", "web-", "default").ToList();
-        at = Math.Min(at, body.Count);
-        body.RemoveRange(at, Math.Min(removed, body.Count - at));
-        body.InsertRange(at, noise);
-        Assert.True(KubernetesObject.Read([.. body]) is null or { Name.Length: <= Bounds.LocalIdSizeMax });
-    }, iter: 5_000);
+    public void Any_bytes_are_survived() =>
+        Gen.Select(Gen.Byte.Array[0, 40], Gen.Int[0, 100], Gen.Int[0, 10]).Sample((noise, at, removed) =>
+        {
+            var body = KubernetesBodies.Of("Pod", "web-1", "web-", "default").ToList();
+            at = Math.Min(at, body.Count);
+            body.RemoveRange(at, Math.Min(removed, body.Count - at));
+            body.InsertRange(at, noise);
+            Assert.True(KubernetesObject.Read([.. body]) is null or { Name.Length: <= Bounds.LocalIdSizeMax });
+        }, iter: 5_000);
 
     private static BodyIdReader Read(ResourceProfile resource, byte[] body, int size = 1000)
     {

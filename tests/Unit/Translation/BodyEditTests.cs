@@ -72,7 +72,8 @@ public sealed class BodyEditTests
     public void Long_values_are_not_the_one_that_stays()
     {
         var big = new string('v', 2 * Bounds.JsonTokenSizeMax);
-        foreach (var size in (int[])[1, 1000, 1 << 20]) Assert.Equal("""{"b":2}""", Edit($$"""{"a":"{{big}}","b":2}""", "a", size: size, keep: "a=keep"));
+        foreach (var size in (int[])[1, 1000, 1 << 20])
+            Assert.Equal("""{"b":2}""", Edit($$"""{"a":"{{big}}","b":2}""", "a", size: size, keep: "a=keep"));
     }
 
     [Fact]
@@ -82,8 +83,10 @@ public sealed class BodyEditTests
         var big = new string('v', 2 * Bounds.JsonTokenSizeMax);
         foreach (var size in (int[])[1, 1000, 1 << 20])
         {
-            Assert.Equal($"{{\"b\":1,{space[..(BodyEdit.JsonSpaceKeptMax - 1)]}\"c\":2}}", Edit($"{{\"b\":1,{space}\"c\":2}}", "a", size: size));
-            Assert.Equal($"{{\"b\":\"{big}\",\"{big}\":[\"{big}\"]}}", Edit($"{{\"b\":\"{big}\",\"a\":\"{big}\",\"{big}\":[\"{big}\"]}}", "a", size: size));
+            Assert.Equal(
+                $"{{\"b\":1,{space[..(BodyEdit.JsonSpaceKeptMax - 1)]}\"c\":2}}", Edit($"{{\"b\":1,{space}\"c\":2}}", "a", size: size));
+            Assert.Equal($"{{\"b\":\"{big}\",\"{big}\":[\"{big}\"]}}",
+                Edit($"{{\"b\":\"{big}\",\"a\":\"{big}\",\"{big}\":[\"{big}\"]}}", "a", size: size));
         }
     }
 

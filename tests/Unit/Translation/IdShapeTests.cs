@@ -30,7 +30,8 @@ public sealed class IdShapeTests
             var id = IdShape.Make(kind, one);
             Assert.Equal(kind, IdShape.Of(id));
             Assert.Equal(id, IdShape.Make(kind, one));
-            Assert.True(kind is IdKind.Number or IdKind.Uuid or IdKind.CompactUuid || one.SequenceEqual(other) == (id == IdShape.Make(kind, other)));
+            Assert.True(kind is IdKind.Number or IdKind.Uuid or IdKind.CompactUuid
+                || one.SequenceEqual(other) == (id == IdShape.Make(kind, other)));
             if (kind == IdKind.Name) Assert.Matches(new Regex("^[a-h][a-z0-9]{25}$"), id);
             if (kind == IdKind.Number) Assert.InRange(long.Parse(id, null), 1L << 40, (1L << 53) - 1);
             if (kind == IdKind.Uuid) Assert.Matches(new Regex("^.{14}4.{4}[89ab]"), id);

@@ -16,16 +16,25 @@ public sealed class JsonTranslatorTests
     [Theory]
     [InlineData("orders", """{"order": {"id": 7, "key": "7"}}""", """{"order": {"id": 1099511627777, "key": "7"}}""")]
     [InlineData("orders", """{"order":{"id":"7"}}""", """{"order":{"id":"1099511627777"}}""")]
-    [InlineData("orders", """{"orders":[{"id":7},{"id":9},{"id":8}]}""", """{"orders":[{"id":1099511627777},{"id":9},{"id":1099511627778}]}""")]
+    [InlineData(
+        "orders", """{"orders":[{"id":7},{"id":9},{"id":8}]}""", """{"orders":[{"id":1099511627777},{"id":9},{"id":1099511627778}]}""")]
     [InlineData("orders", """[{"id":7},{"order":{"id":8}}]""", """[{"id":1099511627777},{"order":{"id":1099511627778}}]""")]
     [InlineData("orders", """{"items":[{"id":7}]}""", """{"items":[{"id":1099511627777}]}""")]
-    [InlineData("orders", """{"type":"ADDED","object":{"order":{"id":7}}} {"order":{"id":8}}""", """{"type":"ADDED","object":{"order":{"id":1099511627777}}} {"order":{"id":1099511627778}}""")]
-    [InlineData("orders", """{"order":{"id":7,"item":"aaaaaaaa-aaaa-4aaa-8aaa-aaaaaaaaaaaa","parts":[{"item_id":"aaaaaaaa-aaaa-4aaa-8aaa-aaaaaaaaaaaa"}]}}""", """{"order":{"id":1099511627777,"item":"11111111-1111-4111-8111-111111111111","parts":[{"item_id":"11111111-1111-4111-8111-111111111111"}]}}""")]
-    [InlineData("orders", """{"orders":[{"image":"bbbbbbbb-bbbb-4bbb-8bbb-bbbbbbbbbbbb"}]}""", """{"orders":[{"image":"22222222-2222-4222-8222-222222222222"}]}""")]
+    [InlineData("orders", """{"type":"ADDED","object":{"order":{"id":7}}} {"order":{"id":8}}""",
+        """{"type":"ADDED","object":{"order":{"id":1099511627777}}} {"order":{"id":1099511627778}}""")]
+    [InlineData("orders",
+        """{"order":{"id":7,"item":"aaaaaaaa-aaaa-4aaa-8aaa-aaaaaaaaaaaa","parts":[{"item_id":"aaaaaaaa-aaaa-4aaa-8aaa-aaaaaaaaaaaa"}]}}""",
+        """{"order":{"id":1099511627777,"item":"11111111-1111-4111-8111-111111111111","parts":"""
+            + """[{"item_id":"11111111-1111-4111-8111-111111111111"}]}}""")]
+    [InlineData("orders", """{"orders":[{"image":"bbbbbbbb-bbbb-4bbb-8bbb-bbbbbbbbbbbb"}]}""",
+        """{"orders":[{"image":"22222222-2222-4222-8222-222222222222"}]}""")]
     [InlineData("items", """{"id":"\u0061aaaaaaa-aaaa-4aaa-8aaa-aaaaaaaaaaaa"}""", """{"id":"11111111-1111-4111-8111-111111111111"}""")]
-    [InlineData("items", """{"\u0069d":"aaaaaaaa-aaaa-4aaa-8aaa-aaaaaaaaaaaa","tags":["a \"b\"","c"]}""", """{"\u0069d":"11111111-1111-4111-8111-111111111111","tags":["red/blue","c"]}""")]
-    [InlineData("pods", """{"kind":"PodList","metadata":{"resourceVersion":"3"},"items":[{"metadata":{"name":"web-site1"}}]}""", """{"kind":"PodList","metadata":{"resourceVersion":"3"},"items":[{"metadata":{"name":"web"}}]}""")]
-    [InlineData("pods", """{"kind":"Table","rows":[{"cells":["web-site1"],"object":{"metadata":{"name":"web-site1"}}}]}""", """{"kind":"Table","rows":[{"cells":["web-site1"],"object":{"metadata":{"name":"web"}}}]}""")]
+    [InlineData("items", """{"\u0069d":"aaaaaaaa-aaaa-4aaa-8aaa-aaaaaaaaaaaa","tags":["a \"b\"","c"]}""",
+        """{"\u0069d":"11111111-1111-4111-8111-111111111111","tags":["red/blue","c"]}""")]
+    [InlineData("pods", """{"kind":"PodList","metadata":{"resourceVersion":"3"},"items":[{"metadata":{"name":"web-site1"}}]}""",
+        """{"kind":"PodList","metadata":{"resourceVersion":"3"},"items":[{"metadata":{"name":"web"}}]}""")]
+    [InlineData("pods", """{"kind":"Table","rows":[{"cells":["web-site1"],"object":{"metadata":{"name":"web-site1"}}}]}""",
+        """{"kind":"Table","rows":[{"cells":["web-site1"],"object":{"metadata":{"name":"web"}}}]}""")]
     [InlineData("tags", """{"id":"a \"b\"","uuid":"a \"b\""}""", """{"id":"red/blue","uuid":"red/blue"}""")]
     public void Translates_ids_of_resources_lists_and_references(string resource, string local, string meta)
     {
@@ -35,11 +44,15 @@ public sealed class JsonTranslatorTests
 
     [Theory]
     [InlineData("""{"self":"/v1/orders/7"}""", """{"self":"/v1/orders/1099511627777"}""")]
-    [InlineData("""{"links":[{"href":"http://h:80/v1/orders/8/lines/3?x=1#f"}]}""", """{"links":[{"href":"http://h:80/v1/orders/1099511627778/lines/1099511627779?x=1#f"}]}""")]
-    [InlineData("""{"next":"/v1/items?marker=aaaaaaaa-aaaa-4aaa-8aaa-aaaaaaaaaaaa&limit=2"}""", """{"next":"/v1/items?marker=11111111-1111-4111-8111-111111111111&limit=2"}""")]
+    [InlineData("""{"links":[{"href":"http://h:80/v1/orders/8/lines/3?x=1#f"}]}""",
+        """{"links":[{"href":"http://h:80/v1/orders/1099511627778/lines/1099511627779?x=1#f"}]}""")]
+    [InlineData("""{"next":"/v1/items?marker=aaaaaaaa-aaaa-4aaa-8aaa-aaaaaaaaaaaa&limit=2"}""",
+        """{"next":"/v1/items?marker=11111111-1111-4111-8111-111111111111&limit=2"}""")]
     [InlineData("""{"self":"\/v1\/orders\/7"}""", """{"self":"/v1/orders/1099511627777"}""")]
-    [InlineData("""{"deep":[[[{"a":["https://h/@Site1&Site2/v1/orders/7"]}]]]}""", """{"deep":[[[{"a":["https://h/@Site1&Site2/v1/orders/1099511627777"]}]]]}""")]
-    [InlineData("""["/shop/v1/orders/7", "/v1/orders/7/", "//h/v1/orders/7"]""", """["/shop/v1/orders/1099511627777", "/v1/orders/1099511627777/", "//h/v1/orders/1099511627777"]""")]
+    [InlineData("""{"deep":[[[{"a":["https://h/@Site1&Site2/v1/orders/7"]}]]]}""",
+        """{"deep":[[[{"a":["https://h/@Site1&Site2/v1/orders/1099511627777"]}]]]}""")]
+    [InlineData("""["/shop/v1/orders/7", "/v1/orders/7/", "//h/v1/orders/7"]""",
+        """["/shop/v1/orders/1099511627777", "/v1/orders/1099511627777/", "//h/v1/orders/1099511627777"]""")]
     [InlineData("""{"t":"/v1/tags/a%20%22b%22"}""", """{"t":"/v1/tags/red%2Fblue"}""")]
     public void Translates_links_wherever_they_are(string local, string meta)
     {
@@ -55,7 +68,8 @@ public sealed class JsonTranslatorTests
     [InlineData("orders", """{"order":{"id":7.0}}""")]
     [InlineData("orders", """{"order":{"id":-7}}""")]
     [InlineData("orders", """{"order":{"id":"\ud800"}}""")]
-    [InlineData("orders", """{"a":"orders/7","b":"x/v1/orders/7","c":"/v1/orders","d":"/v2/orders/7","e":"http://v1/orders/7","f":"/v1/orders/7x"}""")]
+    [InlineData("orders",
+        """{"a":"orders/7","b":"x/v1/orders/7","c":"/v1/orders","d":"/v2/orders/7","e":"http://v1/orders/7","f":"/v1/orders/7x"}""")]
     [InlineData("items", """{"id":"bbbbbbbb-bbbb-4bbb-8bbb-bbbbbbbbbbbb","name":"aaaaaaaa-aaaa-4aaa-8aaa-aaaaaaaaaaaa"}""")]
     [InlineData("orders", """7""")]
     [InlineData("orders", """ """)]
@@ -81,11 +95,13 @@ public sealed class JsonTranslatorTests
         var longOne = "/v1/orders/7?" + new string('x', Bounds.JsonTokenSizeMax);
         var json = $$"""{"{{longOne}}":"{{longOne}}","n":{{new string('1', Bounds.JsonTokenSizeMax + 1)}},"self":"/v1/orders/7"}""";
         var expected = json.Replace("\"/v1/orders/7\"", "\"/v1/orders/1099511627777\"", StringComparison.Ordinal);
-        foreach (var size in (int[])[1, 7, 1000, Bounds.JsonTokenSizeMax, json.Length]) Assert.Equal(expected, Translate("orders", Direction.ToMeta, json, size));
+        foreach (var size in (int[])[1, 7, 1000, Bounds.JsonTokenSizeMax, json.Length])
+            Assert.Equal(expected, Translate("orders", Direction.ToMeta, json, size));
 
         var justFits = $"\"/v1/orders/7?{new string('x', Bounds.JsonTokenSizeMax - 15)}\"";
         Assert.Equal(Bounds.JsonTokenSizeMax, justFits.Length);
-        foreach (var size in (int[])[1, 1000, justFits.Length]) Assert.Contains("1099511627777", Translate("orders", Direction.ToMeta, justFits, size), StringComparison.Ordinal);
+        foreach (var size in (int[])[1, 1000, justFits.Length])
+            Assert.Contains("1099511627777", Translate("orders", Direction.ToMeta, justFits, size), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -118,7 +134,8 @@ public sealed class JsonTranslatorTests
     {
         Assert.Equal("""{"order":{"id":7}}""", Translate("orders", Direction.ToMeta, """{"order":{"id":7}}""", ids: new IdPairs()));
         var other = new IdPairs(("pictures", "images", Image, LocalImage));
-        Assert.Equal($$$"""{"order":{"image":"{{{Image}}}"}}""", Translate("orders", Direction.ToMeta, $$$"""{"order":{"image":"{{{LocalImage}}}"}}""", ids: other));
+        Assert.Equal($$$"""{"order":{"image":"{{{Image}}}"}}""",
+            Translate("orders", Direction.ToMeta, $$$"""{"order":{"image":"{{{LocalImage}}}"}}""", ids: other));
         Assert.Equal(Item.Length, LocalItem.Length);
     }
 

@@ -17,11 +17,15 @@ public sealed class NaturalKeyTests
         """).Services["s"];
 
     [Theory]
-    [InlineData("images", """{"image":{"name":"a","owner":"o"}}""", """{"images":[{"id":"1","name":"a","owner":"p"},{"id":"2","name":"a","owner":"o"}]}""", "2")]
-    [InlineData("images", """{"image":{"name":"a"}}""", """{"images":[{"image":{"id":"1","name":"a","owner":"p"}},{"id":"2","name":"b"}]}""", "1")]
-    [InlineData("images", """{"image":{"name":"a","owner":null}}""", """{"items":[{"id":"1","name":"a"},{"id":"2","name":"a"},{"id":"3","name":"a"}]}""", "1 2 3")]
+    [InlineData("images", """{"image":{"name":"a","owner":"o"}}""",
+        """{"images":[{"id":"1","name":"a","owner":"p"},{"id":"2","name":"a","owner":"o"}]}""", "2")]
+    [InlineData(
+        "images", """{"image":{"name":"a"}}""", """{"images":[{"image":{"id":"1","name":"a","owner":"p"}},{"id":"2","name":"b"}]}""", "1")]
+    [InlineData("images", """{"image":{"name":"a","owner":null}}""",
+        """{"items":[{"id":"1","name":"a"},{"id":"2","name":"a"},{"id":"3","name":"a"}]}""", "1 2 3")]
     [InlineData("images", """{"image":{"name":"a\u00fc"}}""", """[{"id":"1","name":"aü"}]""", "1")]
-    [InlineData("orders", """{"key":7,"customer":{"number":"9"}}""", """[{"id":1,"key":7,"customer":{"number":"8"}},{"id":2,"key":7,"customer":{"number":"9"},"lines":[{"id":5,"key":1}]}]""", "2")]
+    [InlineData("orders", """{"key":7,"customer":{"number":"9"}}""",
+        """[{"id":1,"key":7,"customer":{"number":"8"}},{"id":2,"key":7,"customer":{"number":"9"},"lines":[{"id":5,"key":1}]}]""", "2")]
     [InlineData("orders", """{"key":7}""", """{"orders":[{"uuid":"u","key":8,"x":{"key":7}},{"key":7}]}""", "")]
     [InlineData("orders", """{"key":7}""", """{"orders":[]}""", "")]
     public void Finds_what_has_the_key(string resource, string request, string list, string ids)

@@ -17,7 +17,8 @@ public sealed class ReadinessTests
     [InlineData(
         """{"server": {"status": "ACTIVE", "OS-EXT-STS:task_state": "powering-off"}}""", ReadinessKind.Busy, "ACTIVE (powering-off)")]
     [InlineData("""{"server": {"status": "RESIZE"}}""", ReadinessKind.Busy, "RESIZE")]
-    [InlineData("""{"server": {"status": "ERROR", "fault": {"code": 500, "message": "No valid host was found."}}}""", ReadinessKind.Failed, "ERROR: No valid host was found.")]
+    [InlineData("""{"server": {"status": "ERROR", "fault": {"code": 500, "message": "No valid host was found."}}}""", ReadinessKind.Failed,
+        "ERROR: No valid host was found.")]
     [InlineData("""{"server": {"status": "ERROR"}}""", ReadinessKind.Failed, "ERROR")]
     [InlineData("""{"server": {"id": "1"}}""", ReadinessKind.Ready, "")]
     [InlineData("""{"server": 1}""", ReadinessKind.Ready, "")]
@@ -47,7 +48,8 @@ public sealed class ReadinessTests
     [InlineData("snapshots", """{"snapshot": {"status": "creating"}}""", ReadinessKind.Busy)]
     [InlineData("backups", """{"backup": {"status": "error", "fail_reason": "no space"}}""", ReadinessKind.Failed)]
     public void Volumes_and_their_copies_say_it_too(string kind, string body, ReadinessKind expected) =>
-        Assert.Equal(expected, ResourceReadiness.Of(BuiltInProfiles.Find("openstack")!.Services["cinder"].Resources[kind].Rest!, Encoding.UTF8.GetBytes(body)).Kind);
+        Assert.Equal(expected, ResourceReadiness.Of(
+            BuiltInProfiles.Find("openstack")!.Services["cinder"].Resources[kind].Rest!, Encoding.UTF8.GetBytes(body)).Kind);
 
     // An import that has failed leaves the image as it was before.
     [Theory]
@@ -57,5 +59,6 @@ public sealed class ReadinessTests
     [InlineData("""{"status": "importing"}""", true, ReadinessKind.Busy)]
     [InlineData("""{"status": "active"}""", true, ReadinessKind.Ready)]
     public void An_image_is_at_rest_without_data_until_it_was_to_get_some(string body, bool isAccepted, ReadinessKind expected) =>
-        Assert.Equal(expected, ResourceReadiness.Of(BuiltInProfiles.Find("openstack")!.Services["glance"].Resources["images"].Rest!, Encoding.UTF8.GetBytes(body), isAccepted).Kind);
+        Assert.Equal(expected, ResourceReadiness.Of(BuiltInProfiles.Find("openstack")!.Services["glance"].Resources["images"].Rest!,
+            Encoding.UTF8.GetBytes(body), isAccepted).Kind);
 }

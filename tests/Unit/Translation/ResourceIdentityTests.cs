@@ -10,14 +10,16 @@ namespace Cheops.Tests.Unit.Translation;
 /// <summary>What tells a resource from another one of its name, and how a change says of which it is.</summary>
 public sealed class ResourceIdentityTests
 {
-    private static ResourceProfile Resource(string profile, string service, string name) => BuiltInProfiles.Find(profile)!.Services[service].Resources[name];
+    private static ResourceProfile Resource(string profile, string service, string name) =>
+        BuiltInProfiles.Find(profile)!.Services[service].Resources[name];
 
     private static ResourceProfile Maps => Resource("kubernetes", "kube", "configmaps");
 
     [Theory]
     [InlineData("kubernetes", "kube", "configmaps", """{"metadata":{"uid":"u1","name":"a"}}""", "u1")]
     [InlineData("kubernetes", "kube", "configmaps", """{"metadata":{"name":"a"}}""", "")]
-    [InlineData("openstack", "neutron", "networks", """{"network":{"id":"1","created_at":"2024-05-01T08:00:00Z"}}""", "2024-05-01T08:00:00Z")]
+    [InlineData(
+        "openstack", "neutron", "networks", """{"network":{"id":"1","created_at":"2024-05-01T08:00:00Z"}}""", "2024-05-01T08:00:00Z")]
     [InlineData("openstack", "nova", "keypairs", """{"keypair":{"name":"a","fingerprint":"aa:bb"}}""", "\naa:bb\n")]
     [InlineData("rest", "*", "resources", """{"id":1,"createdAt":"2024-05-01"}""", "2024-05-01")]
     [InlineData("rest", "*", "resources", """{"id":1,"updated_at":"2024-05-01"}""", ResourceIdentity.ByName)]
@@ -27,7 +29,8 @@ public sealed class ResourceIdentityTests
         Assert.Equal(sameness, ResourceIdentity.Of(Resource(profile, service, resource), Encoding.UTF8.GetBytes(body)));
 
     [Fact]
-    public void Is_read_from_protobuf() => Assert.Equal("b3c7", ResourceIdentity.Of(Maps, KubernetesBodies.Of("ConfigMap", "a", "", "default")));
+    public void Is_read_from_protobuf() =>
+        Assert.Equal("b3c7", ResourceIdentity.Of(Maps, KubernetesBodies.Of("ConfigMap", "a", "", "default")));
 
     [Theory]
     [InlineData("u1", "u1", true)]
@@ -53,13 +56,17 @@ public sealed class ResourceIdentityTests
     [InlineData("PATCH", "application/strategic-merge-patch+json", "", """{"spec":{}}""", """{"spec":{},"metadata":{"uid":"u1"}}""")]
     [InlineData("PATCH", "application/apply-patch+yaml", "", """ {"data":{}}""", """ {"data":{},"metadata":{"uid":"u1"}}""")]
     [InlineData("PATCH", "application/apply-patch+yaml", "", "data: {}", null)]
-    [InlineData("PATCH", "application/json-patch+json", "", """[{"op":"remove","path":"/data"}]""", """[{"op":"test","path":"/metadata/uid","value":"u1"},{"op":"remove","path":"/data"}]""")]
+    [InlineData("PATCH", "application/json-patch+json", "", """[{"op":"remove","path":"/data"}]""",
+        """[{"op":"test","path":"/metadata/uid","value":"u1"},{"op":"remove","path":"/data"}]""")]
     [InlineData("PATCH", "application/json-patch+json", "", "[]", """[{"op":"test","path":"/metadata/uid","value":"u1"}]""")]
     [InlineData("PATCH", "application/json-patch+json", "", "{}", null)]
     [InlineData("POST", "application/json", "", "{}", null)]
     [InlineData("DELETE", "", "", "", """{"kind":"DeleteOptions","apiVersion":"v1","preconditions":{"uid":"u1"}}""")]
-    [InlineData("DELETE", "", "?gracePeriodSeconds=0&propagationPolicy=Foreground&dryRun=", "", """{"kind":"DeleteOptions","apiVersion":"v1","gracePeriodSeconds":0,"propagationPolicy":"Foreground","preconditions":{"uid":"u1"}}""")]
-    [InlineData("DELETE", "application/json", "", """{"propagationPolicy":"Orphan"}""", """{"propagationPolicy":"Orphan","preconditions":{"uid":"u1"}}""")]
+    [InlineData("DELETE", "", "?gracePeriodSeconds=0&propagationPolicy=Foreground&dryRun=", "",
+        """{"kind":"DeleteOptions","apiVersion":"v1","gracePeriodSeconds":0,"propagationPolicy":"Foreground","preconditions":"""
+            + """{"uid":"u1"}}""")]
+    [InlineData("DELETE", "application/json", "", """{"propagationPolicy":"Orphan"}""",
+        """{"propagationPolicy":"Orphan","preconditions":{"uid":"u1"}}""")]
     public void A_change_says_of_which_object_it_is(string method, string mediaType, string query, string body, string? guarded)
     {
         var put = Preconditions.Put(
@@ -100,10 +107,13 @@ public sealed class ResourceIdentityTests
 
     [Theory]
     [InlineData("/v1/orders", "", """{"next":"http://shop.example/api/v1/orders?page=2","results":[]}""", "/v1/orders?page=2")]
-    [InlineData("/v2.0/networks?name=a", "", """{"networks":[],"networks_links":[{"rel":"previous","href":"/x?a=b"},{"rel":"next","href":"http://n/v2.0/networks?name=a&marker=7"}]}""", "/v2.0/networks?name=a&marker=7")]
+    [InlineData("/v2.0/networks?name=a", "", """{"networks":[],"networks_links":[{"rel":"previous","href":"/x?a=b"}"""
+        + """,{"rel":"next","href":"http://n/v2.0/networks?name=a&marker=7"}]}""",
+        "/v2.0/networks?name=a&marker=7")]
     [InlineData("/v1/a", "", """{"_links":{"next":{"href":"?page=2"}}}""", "/v1/a?page=2")]
     [InlineData("/v1/a", "</v1/a?after=x>; rel=\"next\", </v1/a>; rel=\"first\"", "[]", "/v1/a?after=x")]
-    [InlineData("/api/v1/a?limit=2&continue=old", "", """{"metadata":{"continue":"a+b="},"items":[]}""", "/api/v1/a?limit=2&continue=a%2Bb%3D")]
+    [InlineData(
+        "/api/v1/a?limit=2&continue=old", "", """{"metadata":{"continue":"a+b="},"items":[]}""", "/api/v1/a?limit=2&continue=a%2Bb%3D")]
     [InlineData("/api/v1/a", "", """{"metadata":{"continue":""},"items":[]}""", null)]
     [InlineData("/v1/a", "", """{"next":null,"results":[]}""", null)]
     [InlineData("/v1/a", "", "none", null)]

@@ -30,7 +30,8 @@ public class SiteMarksTests
 
         marks.Complete(output);
         Assert.Equal(bytes.Length, output.WrittenCount);
-        Assert.True(JsonNode.DeepEquals(JsonNode.Parse(expected), JsonNode.Parse(output.WrittenSpan)), Encoding.UTF8.GetString(output.WrittenSpan));
+        Assert.True(
+            JsonNode.DeepEquals(JsonNode.Parse(expected), JsonNode.Parse(output.WrittenSpan)), Encoding.UTF8.GetString(output.WrittenSpan));
     });
 
     [Theory]

@@ -61,7 +61,8 @@ public sealed class TargetTranslatorTests
     public void By_convention_the_collection_tells_whose_id_it_is()
     {
         var store = ProfileLoader.Combine([], out _).For("store").Named("store");
-        var ids = new IdPairs(("store", "/orders", "100", "7"), ("store", "/items", "200", "7"), ("store", "/orders/100/lines", "300", "1"));
+        var ids = new IdPairs(
+            ("store", "/orders", "100", "7"), ("store", "/items", "200", "7"), ("store", "/orders/100/lines", "300", "1"));
         Assert.Equal("/orders/100", Translate("/orders/7", Direction.ToMeta, store, ids));
         Assert.Equal("/items/200?order_id=100", Translate("/items/7?order_id=7", Direction.ToMeta, store, ids));
         Assert.Equal("/orders/100/lines/300", Translate("/orders/7/lines/1", Direction.ToMeta, store, ids));
@@ -72,8 +73,10 @@ public sealed class TargetTranslatorTests
 
     [Fact]
     public void Any_bytes_are_translated_there_and_back() => Gen.OneOf(
-        "/v1/orders", "/7", "/8", "/9", "/lines", "/3", "/v1/tags", "/ns", "/x", "/pods", "/web-site1", "?", "&", "id=7", "marker=8", "order_id=7", "=", "#", "%", "%zz", "é", "/", "//", "http://h")
-        .Array[0, 8].Select(string.Concat).Sample(target => Assert.Equal(target, Translate(Translate(target, Direction.ToMeta), Direction.ToLocal)), iter: 20_000);
+        "/v1/orders", "/7", "/8", "/9", "/lines", "/3", "/v1/tags", "/ns", "/x", "/pods", "/web-site1", "?", "&", "id=7", "marker=8",
+        "order_id=7", "=", "#", "%", "%zz", "é", "/", "//", "http://h")
+        .Array[0, 8].Select(string.Concat)
+        .Sample(target => Assert.Equal(target, Translate(Translate(target, Direction.ToMeta), Direction.ToLocal)), iter: 20_000);
 
     private static string Translate(string target, Direction direction, ServiceProfile? service = null, IIdMap? ids = null)
     {

@@ -18,7 +18,8 @@ public sealed class BufferPoolTests
         var buffer = BufferPool.RentTight(size);
         Assert.Equal(length, buffer.Length);
         BufferPool.Return(buffer);
-        Assert.Equal((Bounds.SmallBufferSize, Bounds.LargeBufferSize), (BufferPool.Rent(1).Length, BufferPool.Rent(Bounds.SmallBufferSize + 1).Length));
+        Assert.Equal((Bounds.SmallBufferSize, Bounds.LargeBufferSize),
+            (BufferPool.Rent(1).Length, BufferPool.Rent(Bounds.SmallBufferSize + 1).Length));
         Assert.Equal(length, BufferPool.RentTight(size).Length);
     }
 }

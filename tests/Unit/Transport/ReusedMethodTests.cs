@@ -30,7 +30,8 @@ public sealed class ReusedMethodTests
         Assert.False(sum.IsCompleted);
         late.SetResult(5);
         Assert.Equal(12, await sum);
-        Assert.Equal("as told", (await Assert.ThrowsAsync<InvalidOperationException>(async () => await FailAsync(Task.CompletedTask))).Message);
+        Assert.Equal(
+            "as told", (await Assert.ThrowsAsync<InvalidOperationException>(async () => await FailAsync(Task.CompletedTask))).Message);
         var failing = FailAsync(Task.Delay(1));
         Assert.Equal("as told", (await Assert.ThrowsAsync<InvalidOperationException>(async () => await failing)).Message);
     }
@@ -40,7 +41,8 @@ public sealed class ReusedMethodTests
     {
         for (var round = 0; round < 20; round++)
         {
-            var parts = Enumerable.Range(0, 300).Select(_ => new TaskCompletionSource<int>(round % 2 == 0 ? TaskCreationOptions.RunContinuationsAsynchronously : TaskCreationOptions.None)).ToArray();
+            var parts = Enumerable.Range(0, 300).Select(_ => new TaskCompletionSource<int>(
+                round % 2 == 0 ? TaskCreationOptions.RunContinuationsAsynchronously : TaskCreationOptions.None)).ToArray();
             var sums = parts.Select((part, i) => SumAsync(part.Task, Task.FromResult(1000 * i)).AsTask()).ToArray();
             for (var i = parts.Length - 1; i >= 0; i--) parts[i].SetResult(i);
             Assert.Equal(parts.Select((_, i) => 1001 * i), await Task.WhenAll(sums));

@@ -51,7 +51,8 @@ internal static class TestProfiles
 
     private static ProfileSet Combine()
     {
-        var shop = ProfileReaderTests.Read("""{"profile": "shop", "services": {"shop": {"propagate": "x-shop-trace", "correlate": {"keep": "10s"}}}}""");
+        var shop = ProfileReaderTests.Read(
+            """{"profile": "shop", "services": {"shop": {"propagate": "x-shop-trace", "correlate": {"keep": "10s"}}}}""");
         var set = ProfileLoader.Combine([BuiltInProfiles.Find("openstack")!, shop], out var mistakes);
         Assert.Empty(mistakes);
         return set;

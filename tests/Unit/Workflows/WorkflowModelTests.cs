@@ -15,7 +15,8 @@ public class WorkflowModelTests
     private static readonly Scope[] Scopes = [.. Enumerable.Range(0, 3).Select(i => ScopeParserTests.Parse($"glance: Site{i}"))];
 
     // One operation: what to do, and numbers to draw from for whatever it needs.
-    private static readonly Gen<(int Kind, int A, int B, int C)> Operations = Gen.Select(Gen.Int[0, 9], Gen.Int[0, 1000], Gen.Int[0, 1000], Gen.Int[0, 1000]);
+    private static readonly Gen<(int Kind, int A, int B, int C)> Operations = Gen.Select(
+        Gen.Int[0, 9], Gen.Int[0, 1000], Gen.Int[0, 1000], Gen.Int[0, 1000]);
 
     [Fact]
     public void The_table_does_what_the_model_does() => Operations.Array[0, 60].Sample(operations =>
@@ -143,9 +144,22 @@ public class WorkflowModelTests
             var own = _all.Count == 0 || a % 3 == 0 ? null : _all[a % _all.Count];
             var other = _all.Count == 0 || b % 3 == 0 ? null : _all[b % _all.Count];
             var requestId = (c % 5) switch { 0 => "r1", 1 => "r2", 2 => other?.Uuid ?? "", _ => "" };
-            var carried = (c % 7) switch { 0 => "learnt-1", 1 => "learnt-2", 2 => own is null ? "" : $"req-{own.Uuid}", 3 => $"req-{Guid.Empty}", _ => "" };
+            var carried = (c % 7) switch
+            {
+                0 => "learnt-1",
+                1 => "learnt-2",
+                2 => own is null ? "" : $"req-{own.Uuid}",
+                3 => $"req-{Guid.Empty}",
+                _ => "",
+            };
             var baggage = c % 3 == 0 && own is not null ? own.Hex : "";
-            var trace = (b % 4) switch { 0 => ClientTraces[1], 1 => own?.Hex ?? "", 2 => other is null ? "" : other.Trace == "" ? other.Hex : other.Trace, _ => "" };
+            var trace = (b % 4) switch
+            {
+                0 => ClientTraces[1],
+                1 => own?.Hex ?? "",
+                2 => other is null ? "" : other.Trace == "" ? other.Hex : other.Trace,
+                _ => "",
+            };
             var span = b % 4 == 2 && other is not null && a % 2 == 0 ? other.Workflow.Id.SpanId : 99;
             var fields = new Fields(Given(
                 ("baggage", baggage == "" ? "" : $"a=b,cheops-workflow={baggage}"), ("x-openstack-request-id", carried),
@@ -177,7 +191,8 @@ public class WorkflowModelTests
             if (_known.Count + _gone.Count == 0)
                 return (MatchKind.None, []);
             if (sets.Count == 0)
-                return (IsGone(baggage, carried, requestId, trace) ? MatchKind.Gone : carried != "" ? MatchKind.Foreign : MatchKind.None, []);
+                return (
+                    IsGone(baggage, carried, requestId, trace) ? MatchKind.Gone : carried != "" ? MatchKind.Foreign : MatchKind.None, []);
 
             var left = sets[0];
             foreach (var set in sets.Skip(1))
@@ -188,11 +203,13 @@ public class WorkflowModelTests
         private bool IsGone(string baggage, string carried, string requestId, string trace)
         {
             var traceIsKnown = _known.Exists(one => one.Trace == trace);
-            return _gone.Exists(one => one.Hex == baggage || $"req-{one.Uuid}" == carried || one.Uuid == requestId || (one.Hex == trace && !traceIsKnown)
+            return _gone.Exists(one => one.Hex == baggage || $"req-{one.Uuid}" == carried || one.Uuid == requestId
+                || (one.Hex == trace && !traceIsKnown)
                 || one.Aliases.Contains(carried) || one.Aliases.Contains(requestId));
         }
 
-        private static IEnumerable<(string, string)> Given(params (string Name, string Value)[] fields) => fields.Where(field => field.Value != "");
+        private static IEnumerable<(string, string)> Given(params (string Name, string Value)[] fields) =>
+            fields.Where(field => field.Value != "");
 
         private static void Check(bool holds, string otherwise)
         {

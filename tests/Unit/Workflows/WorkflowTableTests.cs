@@ -274,7 +274,8 @@ public class WorkflowTableTests
                 start.SignalAndWait();
                 for (var round = 0; round < 20; round++)
                 {
-                    var begun = Enumerable.Range(0, 25).Select(i => _table.Begin(Scope($"glance: Site{worker}-{i}-{round}"), TestProfiles.Nova, Fields.None)).ToArray();
+                    var begun = Enumerable.Range(0, 25)
+                        .Select(i => _table.Begin(Scope($"glance: Site{worker}-{i}-{round}"), TestProfiles.Nova, Fields.None)).ToArray();
                     foreach (var (workflow, set) in begun)
                     {
                         foreach (var name in carried)
@@ -295,7 +296,8 @@ public class WorkflowTableTests
     }
 
     private WorkflowTable Table(int capacity = WorkflowTable.WorkflowCountMax) =>
-        new(_time, () => WorkflowId.FromBytes(Encoding.ASCII.GetBytes($"id-{Interlocked.Increment(ref _lastId):d13}")), TestProfiles.Set, capacity);
+        new(_time, () => WorkflowId.FromBytes(Encoding.ASCII.GetBytes($"id-{Interlocked.Increment(ref _lastId):d13}")),
+            TestProfiles.Set, capacity);
 
     private void AssertMatched(Workflow workflow, Fields fields)
     {

@@ -47,7 +47,8 @@ public sealed class FileContentStoreTests : ContentStoreContract, IDisposable
         Assert.Equal(["notes.txt", ContentHash.Of(Body(200)) + ".part"], Names());
     }
 
-    private IOrderedEnumerable<string> Names() => Directory.GetFiles(_directory).Select(f => Path.GetFileName(f)!).OrderByDescending(n => n == "notes.txt");
+    private IOrderedEnumerable<string> Names() =>
+        Directory.GetFiles(_directory).Select(f => Path.GetFileName(f)!).OrderByDescending(n => n == "notes.txt");
 
     [Fact]
     public async Task A_partial_body_that_was_changed_or_is_too_long_is_begun_anew()
@@ -113,6 +114,7 @@ public sealed class ContentHashTests
         hash.Write(bytes);
         Assert.Equal(Convert.FromHexString(Text), bytes);
         Assert.Equal(hash, ContentHash.Read(bytes));
-        foreach (var wrong in new[] { "", Text[1..], Text + "0", Text.ToUpperInvariant(), "x" + Text[1..] }) Assert.False(ContentHash.TryParse(wrong, out _));
+        foreach (var wrong in new[] { "", Text[1..], Text + "0", Text.ToUpperInvariant(), "x" + Text[1..] })
+            Assert.False(ContentHash.TryParse(wrong, out _));
     }
 }

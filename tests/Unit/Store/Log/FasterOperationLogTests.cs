@@ -28,7 +28,8 @@ public sealed class FasterOperationLogTests : OperationLogContract, IDisposable
 
     protected override IOperationLog Make() => Open(null);
 
-    private FasterOperationLog Open(LogRecordVisitor? visit, Action<LogDamage?>? beforeRepair = null) => FasterOperationLog.Open(_disk, visit, Small, beforeRepair, _time);
+    private FasterOperationLog Open(LogRecordVisitor? visit, Action<LogDamage?>? beforeRepair = null) =>
+        FasterOperationLog.Open(_disk, visit, Small, beforeRepair, _time);
 
     protected override async Task<IOperationLog> CrashAsync(IOperationLog log, Random chance, LogRecordVisitor visit)
     {
@@ -74,7 +75,8 @@ public sealed class FasterOperationLogTests : OperationLogContract, IDisposable
     {
         await FillAsync(1);
         var before = _disk.Syncs;
-        await Task.WhenAll(Enumerable.Range(0, 64).Select(async i => await Log.WaitDurableAsync(await Log.AppendAsync(Record((ulong)i, 10)))));
+        await Task.WhenAll(
+            Enumerable.Range(0, 64).Select(async i => await Log.WaitDurableAsync(await Log.AppendAsync(Record((ulong)i, 10)))));
         Assert.InRange(_disk.Syncs - before, 1, 64);
         var many = _disk.Syncs;
         var positions = await Task.WhenAll(Enumerable.Range(0, 200).Select(i => Log.AppendAsync(Record((ulong)i, 10)).AsTask()));
@@ -177,7 +179,8 @@ public sealed class FasterOperationLogTests : OperationLogContract, IDisposable
     [Fact]
     public async Task What_an_earlier_life_left_behind_the_end_is_never_taken_for_a_record()
     {
-        // Records that fill a page each, without a slot that tells of them; the first is damaged, and the ones behind it stand whole on the disk.
+        // Records that fill a page each, without a slot that tells of them; the first is damaged, and the ones behind it stand whole on the
+        // disk.
         var size = Small.PayloadSizeMax - 64;
         var positions = await FillAsync(6, size);
         _disk = _disk.Crash(new Random(1));
@@ -271,7 +274,8 @@ public sealed class FasterOperationLogTests : OperationLogContract, IDisposable
     [Fact]
     public async Task What_is_lost_is_told_before_the_log_looks_whole_again()
     {
-        Assert.Throws<InvalidOperationException>(() => FasterOperationLog.Open(new MemorySegmentFiles(1 << 16), null, Small, _ => throw new InvalidOperationException()));
+        Assert.Throws<InvalidOperationException>(
+            () => FasterOperationLog.Open(new MemorySegmentFiles(1 << 16), null, Small, _ => throw new InvalidOperationException()));
         var positions = await FillAsync(150);
         LetSlotsTell();
         _disk = _disk.Crash(new Random(1));
@@ -405,7 +409,8 @@ public sealed class FasterOperationLogTests : OperationLogContract, IDisposable
         var e = await Assert.ThrowsAsync<OperationLogException>(async () => await Log.WaitDurableAsync(lost));
         Assert.Equal(OperationLogError.Failed, e.Error);
         _disk.FailWrites = _disk.FailSyncs = false;
-        Assert.Equal(OperationLogError.Failed, (await Assert.ThrowsAsync<OperationLogException>(async () => await Log.AppendAsync(Record(22)))).Error);
+        Assert.Equal(OperationLogError.Failed, (await Assert.ThrowsAsync<OperationLogException>(async () =>
+            await Log.AppendAsync(Record(22)))).Error);
         Assert.Equal(20UL, (await Log.ReadAsync(positions[^1])).Index);
 
         var found = new List<(long Position, ulong Index)>();
@@ -433,7 +438,8 @@ public sealed class FasterOperationLogTests : OperationLogContract, IDisposable
     {
         using var stop = new CancellationTokenSource();
         var appended = new List<ulong>();
-        var appends = Enumerable.Range(1, 400).Select(i => (Index: (ulong)i, Task: Log.AppendAsync(Record((ulong)i, 5000), i % 2 == 0 ? stop.Token : default).AsTask())).ToArray();
+        var appends = Enumerable.Range(1, 400).Select(
+            i => (Index: (ulong)i, Task: Log.AppendAsync(Record((ulong)i, 5000), i % 2 == 0 ? stop.Token : default).AsTask())).ToArray();
         await stop.CancelAsync();
         var positions = new Dictionary<ulong, long>();
         foreach (var (index, task) in appends)

@@ -41,7 +41,8 @@ public sealed class LogRetentionTests
         retention.Keep(a, log.Tail);
         retention.Keep(b, log.Tail);
         var positions = new List<long>();
-        for (var i = 0UL; i < 10; i++) positions.Add(await log.AppendAsync(new LogRecord { Group = i % 2 == 0 ? a : b, Kind = 1, Index = i }));
+        for (var i = 0UL; i < 10; i++)
+            positions.Add(await log.AppendAsync(new LogRecord { Group = i % 2 == 0 ? a : b, Kind = 1, Index = i }));
         retention.Keep(a, positions[4]);
         retention.Keep(b, positions[7]);
         await retention.ReclaimAsync(log);

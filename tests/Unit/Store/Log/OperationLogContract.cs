@@ -61,17 +61,18 @@ public abstract class OperationLogContract : IAsyncLifetime
     }
 
     /// <summary>Collects what an opening finds, checking that nothing is missing between the first and the last.</summary>
-    protected static LogRecordVisitor Collect(List<(long Position, ulong Index)> found) => (long position, in LogRecord record, ReadOnlySpan<byte> payload) =>
-    {
-        AssertIs(record.Index, record, payload);
-        if (found.Count > 0)
+    protected static LogRecordVisitor Collect(List<(long Position, ulong Index)> found) =>
+        (long position, in LogRecord record, ReadOnlySpan<byte> payload) =>
         {
-            Assert.Equal(found[^1].Index + 1, record.Index);
-            Assert.True(found[^1].Position < position);
-        }
+            AssertIs(record.Index, record, payload);
+            if (found.Count > 0)
+            {
+                Assert.Equal(found[^1].Index + 1, record.Index);
+                Assert.True(found[^1].Position < position);
+            }
 
-        found.Add((position, record.Index));
-    };
+            found.Add((position, record.Index));
+        };
 
     [Fact]
     public async Task What_is_appended_is_read_at_its_position()
@@ -199,7 +200,8 @@ public abstract class OperationLogContract : IAsyncLifetime
         var before = Log.DiskBytes;
         await Log.TruncateAsync(positions[900]);
         Assert.Equal(positions[900], Log.Begin);
-        Assert.Equal(OperationLogError.NoRecord, (await Assert.ThrowsAsync<OperationLogException>(async () => await Log.ReadAsync(positions[899]))).Error);
+        Assert.Equal(OperationLogError.NoRecord, (await Assert.ThrowsAsync<OperationLogException>(async () =>
+            await Log.ReadAsync(positions[899]))).Error);
         Assert.Equal(901UL, (await Log.ReadAsync(positions[900])).Index);
         await Log.TruncateAsync(positions[10]);
         Assert.Equal(positions[900], Log.Begin);

@@ -88,7 +88,8 @@ public abstract class SegmentFilesContract
         var read = Enumerable.Repeat((byte)9, ISegmentFiles.SlotSize).ToArray();
         files.ReadSlot(1, read);
         Assert.Equal(new byte[ISegmentFiles.SlotSize], read);
-        byte[] first = [.. Enumerable.Repeat((byte)1, ISegmentFiles.SlotSize)], second = [.. Enumerable.Repeat((byte)2, ISegmentFiles.SlotSize)];
+        byte[] first = [.. Enumerable.Repeat((byte)1, ISegmentFiles.SlotSize)], second =
+            [.. Enumerable.Repeat((byte)2, ISegmentFiles.SlotSize)];
         files.WriteSlot(0, first);
         files.WriteSlot(1, second);
         using var next = Reopen(files);

@@ -17,7 +17,8 @@ public sealed class DiskReplicantTableTests : ReplicantTableContract
     {
         var options = new ReplicantTableOptions();
         _files = new LimitedFiles(new DiskSegmentFiles(_directory, (int)options.SegmentSize, "table"));
-        return FasterReplicantTable.Open(_files, new DiskSegmentFiles(_directory, FasterReplicantTable.CheckpointSegmentSize, "checkpoint"), options);
+        return FasterReplicantTable.Open(
+            _files, new DiskSegmentFiles(_directory, FasterReplicantTable.CheckpointSegmentSize, "checkpoint"), options);
     }
 
     protected override async Task<IReplicantTable> CrashAsync(IReplicantTable table, Random chance)

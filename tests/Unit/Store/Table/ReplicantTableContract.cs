@@ -175,7 +175,8 @@ public abstract class ReplicantTableContract : IAsyncLifetime
         }
 
         Assert.Equal(300, All(Table, "other-").Count);
-        Assert.Equal(Enumerable.Range(0, 300).Where(i => $"{i}".StartsWith('2')).Select(i => $"key-{i}").Order(), All(Table, "key-2").Keys.Order());
+        Assert.Equal(
+            Enumerable.Range(0, 300).Where(i => $"{i}".StartsWith('2')).Select(i => $"key-{i}").Order(), All(Table, "key-2").Keys.Order());
         Assert.Empty(All(Table, "key-3000000"));
         var seen = 0;
         Table.Visit([], (_, _) => ++seen < 7);

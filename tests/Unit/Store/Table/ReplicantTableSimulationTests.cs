@@ -247,7 +247,9 @@ public sealed class ReplicantTableSimulationTests
             Disk.Log.SegmentsMax = int.MaxValue;
             _table = null;
             Assert.Null(Table.Damage);
-            var mark = Table.Mark.IsEmpty ? 0 : int.Parse(System.Text.Encoding.ASCII.GetString(Table.Mark.Span), System.Globalization.CultureInfo.InvariantCulture);
+            var mark = Table.Mark.IsEmpty
+                ? 0
+                : int.Parse(System.Text.Encoding.ASCII.GetString(Table.Mark.Span), System.Globalization.CultureInfo.InvariantCulture);
             if (mark != _lastMark)
             {
                 Assert.Equal(_maybe?.Mark, mark);

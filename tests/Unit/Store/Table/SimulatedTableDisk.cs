@@ -24,7 +24,9 @@ internal sealed class SimulatedTableDisk(ReplicantTableOptions options)
     public FasterReplicantTable Open(ulong secret = 7) =>
         FasterReplicantTable.Open(new PoweredFiles(Log, Step), new PoweredFiles(Checkpoints, Step), options, secret);
 
-    /// <summary>Cuts the power before the step after so many; what chance leaves of that moment is there after <see cref="Crash"/>.</summary>
+    /// <summary>
+    /// Cuts the power before the step after so many; what chance leaves of that moment is there after <see cref="Crash"/>.
+    /// </summary>
     public void CutAfter(int steps, Random chance) => (_stepsLeft, _chance) = (steps, chance);
 
     /// <summary>The power goes, if it has not gone before: from here on there is what the next start finds.</summary>
