@@ -30,6 +30,7 @@ part kubernetes full "Kubernetes, Helm and OpenTofu; in the long tier also the o
 part package full "the Debian package; in the long tier also the image"
 part systemd long "a box under a real systemd: the installer, boots, upgrades from each release, backup and restore"
 part endurance long "the soak, histories between far sites, random kills, and what waits out long bounds"
+part memory long "the bounds of scripts/bench on memory"
 part arm64 long "the executable for arm64, under qemu"
 part format long "dotnet format, whose rules of style the build and the checks also apply"
 part seeds long "unit and integration tests with a fresh seed"

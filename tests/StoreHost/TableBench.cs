@@ -23,14 +23,14 @@ internal static class TableBench
         {
             for (var i = 0; i < keys; i++) table.Put(Key(i), HostTable.Value(i, ValueSize));
             await table.CheckpointAsync(HostTable.Mark(1));
-            await TellAsync($"{keys} keys written in {watch.Elapsed.TotalSeconds:F1} s; RSS {Megabytes(Environment.WorkingSet)} MiB; "
-                + $"disk {Megabytes(table.DiskBytes)} MiB");
+            await TellAsync($"{keys} keys written in {watch.Elapsed.TotalSeconds:F1} s; RSS {Megabytes(Environment.WorkingSet)} MiB; ",
+                $"disk {Megabytes(table.DiskBytes)} MiB");
             return table.Damage is null ? 0 : 1;
         }
 
         await TellAsync(
-            $"{table.Count} keys opened in {opened.TotalMilliseconds:F0} ms {table.Damage}; RSS {Megabytes(Environment.WorkingSet)} MiB "
-            + $"({Megabytes(before)} before); disk {Megabytes(table.DiskBytes)} MiB");
+            $"{table.Count} keys opened in {opened.TotalMilliseconds:F0} ms {table.Damage}; RSS {Megabytes(Environment.WorkingSet)} MiB ",
+            $"({Megabytes(before)} before); disk {Megabytes(table.DiskBytes)} MiB");
         LookUp(table, (int)table.Count);
         return 0;
     }
@@ -75,8 +75,8 @@ internal static class TableBench
         }
 
         await TellAsync(
-            $"{updates} updates of {keys} keys in {watch.Elapsed.TotalSeconds:F1} s; disk {Megabytes(table.DiskBytes)} MiB, "
-            + $"at most {Megabytes(most)} MiB; RSS {Megabytes(Environment.WorkingSet)} MiB");
+            $"{updates} updates of {keys} keys in {watch.Elapsed.TotalSeconds:F1} s; disk {Megabytes(table.DiskBytes)} MiB, ",
+            $"at most {Megabytes(most)} MiB; RSS {Megabytes(Environment.WorkingSet)} MiB");
         return 0;
     }
 
@@ -85,7 +85,8 @@ internal static class TableBench
 
     private static string Megabytes(long bytes) => (bytes / 1048576.0).ToString("F1", CultureInfo.InvariantCulture);
 
-    private static Task TellAsync(FormattableString text) => Console.Out.WriteLineAsync(text.ToString(CultureInfo.InvariantCulture));
+    private static Task TellAsync(params FormattableString[] parts) =>
+        Console.Out.WriteLineAsync(string.Concat(parts.Select(FormattableString.Invariant)));
 
     private static void Tell(string text) => Console.Out.WriteLine(text);
 }
