@@ -158,7 +158,9 @@ internal sealed class SiteReplication : IAsyncDisposable
         var divider = new ShareDivider(context, groups, instance.Operations);
         var reporter = new LocalShareReporter(context, groups, Index, instance, divider);
         _current = new CurrentReplicas(context, Protocol, Index, Ids);
-        Fleets = new SiteFleets(shared, parts, new(context, instance, requests, variants), sender, viewer, BroadWrites);
+        Fleets = new SiteFleets(
+            shared, parts.Fleets, new(context, instance, requests, variants), sender, viewer, BroadWrites, parts.DriftOf,
+            line => parts.Warn("Fleet", line), hasBegunEmpty: parts.NoteReported is not null, isCopy: parts.MergeStorage.IsCopy);
         Checking.Sweep.LookedAtFleet = Fleets.Notice;
         var policies = new OperatorPolicies(
             new OperatorPolicy(ReplicationOperator.Eventual, Protocol),

@@ -7,6 +7,7 @@ using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Watching;
 using Cheops.Agent.Replication.Writes.Context;
+using Cheops.Agent.Settings;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Fleets;
@@ -19,10 +20,10 @@ internal sealed class SiteFleets
     private readonly AuthorWrites _writes;
 
     public SiteFleets(
-        ProtocolParts shared, SiteReplicationParts parts, ReplicaRepairer repairer, DirectSender sender, ReplicaViewer viewer,
-        BroadWrites broad)
+        ProtocolParts shared, FleetSurroundings around, ReplicaRepairer repairer, DirectSender sender, ReplicaViewer viewer,
+        BroadWrites broad, Func<string, DriftMode> driftOf, Action<string> warn, bool hasBegunEmpty, bool isCopy)
     {
-        var (context, instance, around) = (shared.Context, shared.Instance, parts.Fleets);
+        var (context, instance) = (shared.Context, shared.Instance);
         (_shared, _records) = (shared, new(context, shared.Index, shared.Journal));
         var capture = new ContentCapture(context, shared.Index, instance, shared.Blobs, _records, viewer);
         _writes = new(context, instance, shared.Executor, sender, _records, capture);
@@ -37,11 +38,11 @@ internal sealed class SiteFleets
             Files = around.Files,
             Time = context.Time,
             Random = () => BinaryPrimitives.ReadInt64LittleEndian(instance.Operations.Random()),
-            DriftOf = parts.DriftOf,
-            HasBegunEmpty = parts.NoteReported is not null,
-            IsCopy = parts.MergeStorage.IsCopy,
+            DriftOf = driftOf,
+            HasBegunEmpty = hasBegunEmpty,
+            IsCopy = isCopy,
             Tell = around.Tell,
-            Warn = line => parts.Warn("Fleet", line),
+            Warn = warn,
             RaiseIncident = summary => context.Events.Publish(new DataDamaged(summary)),
             Closing = context.Closing,
         });
