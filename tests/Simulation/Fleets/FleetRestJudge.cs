@@ -145,7 +145,15 @@ internal sealed class FleetRestJudge(FleetHistory history, IReadOnlyList<AuthorA
 
     private bool IsKept(Written write) => Newest.Shows(write.Item, write.After)
         || sites.Any(site => site.Conflicts.Contains((write.Item, write.After)))
-        || SuccessorsOf(write).Any(IsKept);
+        || IsDeletionOfUnsharedResource(write) || SuccessorsOf(write).Any(IsKept);
+
+    // Two founders may each create a resource of one name. Deleting one that no other site has had does not concern the other.
+    private bool IsDeletionOfUnsharedResource(Written write) => write.After is null
+        && history.All<Written>(write.At).Where(one => one.Site == write.Site && one.Item == write.Item && one.After is not null)
+            .ToList() is [{ Before: null }, ..] earlier
+        && earlier.TrueForAll(one => one.Request.Length > 0 && !Newest.Shows(one.Item, one.After)
+            && !history.All<Stored>().Any(stored => stored.Value == one.After && stored.Site != write.Site)
+            && !history.All<Written>().Any(other => other.After == one.After && other.Site != write.Site));
 
     // The later writes of an author that has had this one. A deletion counts also where that author's service lacks the resource.
     private IEnumerable<Written> SuccessorsOf(Written write)

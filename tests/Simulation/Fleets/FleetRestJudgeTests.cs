@@ -120,6 +120,15 @@ public sealed class FleetRestJudgeTests
     }
 
     [Fact]
+    public void A_deletion_spares_a_namesake_only_if_its_own_resource_has_never_left_its_site()
+    {
+        FleetFact[] own = [.. Write("w3", null, "ann", "spare"), .. Write(null, "w3", "ann", "spare")];
+        Assert.Empty(Lost("office", own));
+        Assert.Equal(["w3", "deletion"], Lost("office", [new Stored("shop", "w3"), .. own]));
+        Assert.Equal(["deletion"], Lost("office", Write(null, "w2", "ann", "spare")));
+    }
+
+    [Fact]
     public void A_write_goes_with_its_disk_only_if_no_other_admin_site_has_had_it()
     {
         Assert.Empty(Lost("spare", [new Stored("shop", "w2"), new DiskLost("office"), TakenAtFirst]));

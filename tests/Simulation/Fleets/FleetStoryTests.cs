@@ -77,6 +77,12 @@ public sealed class FleetStoryTests
         new LabelSite(0, Office, Spare, FleetScenario.LastWave), Create(3_060, 1, "item1") with { IsBad = true },
         Create(3_370, 2, "item2") with { Site = Spare });
 
+    // Seed 1040 at 521ef33a.
+    [Fact]
+    public void The_later_of_two_founders_deletes_only_its_own_resource_of_a_name() => Tells(
+        Office, "has taken over", choosesIds: true,
+        Create(8_079, 1, "item1") with { Site = Spare }, Create(8_505, 2, "item1"), Delete(8_998, 3, "item1"));
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
