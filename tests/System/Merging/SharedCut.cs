@@ -80,14 +80,14 @@ internal sealed class SharedCut(Mesh mesh, Task cut, Task linked)
         [.. (await Client.GetAsync(new Uri(site.ApiUrl), $"/_cheops/v1/{name}")).Json.GetProperty(name).EnumerateArray()];
 
     /// <summary>Waits until Site1 and Site2 show the same, and all of it matches a pattern.</summary>
-    public static Task BothShowAsync(string pattern, Func<int, Task<string>> read)
+    public static Task BothShowAsync(string pattern, Func<int, Task<string>> read, Func<string>? logs = null)
     {
         string[] seen = [];
         return Poll.UntilAsync(
             $"both sites show '{pattern}'",
             async () => (seen = await Task.WhenAll(read(1), read(2)))[0] == seen[1] && Regex.IsMatch(seen[0], $"^({pattern})$"),
             TimeSpan.FromSeconds(30),
-            () => string.Join('\n', seen.Select((text, at) => $"Site{at + 1}: {text}")));
+            () => string.Join('\n', seen.Select((text, at) => $"Site{at + 1}: {text}").Append(logs?.Invoke())));
     }
 
     /// <summary>Returns when all stories are this far, and the sites are cut apart.</summary>

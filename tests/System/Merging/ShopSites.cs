@@ -62,5 +62,5 @@ public abstract class ShopSites : IAsyncLifetime
 
     /// <summary>Waits for an item's fields in the services of Site1 and Site2.</summary>
     private protected Task BothHaveAsync(string item, string pattern) =>
-        SharedCut.BothShowAsync(pattern, site => Task.FromResult(ShopOf(site)[$"/v1/items/{item}"]));
+        SharedCut.BothShowAsync(pattern, site => Task.FromResult(ShopOf(site)[$"/v1/items/{item}"]), Mesh.Logs);
 }
