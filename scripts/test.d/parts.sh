@@ -20,7 +20,7 @@ worlds() {
 }
 
 part checks first "style, linters, links of the manual"
-part unit first "unit tests, and the simulation's kept and fixed seeds"
+part unit first "unit tests, and the simulation's stories and fixed worlds"
 part integration first "sockets, TLS, nats-server and files"
 part system first "agents as processes"
 part links full "the tests of links on other versions of nats-server"
