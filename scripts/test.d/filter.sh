@@ -1,5 +1,5 @@
 # scripts/test --filter NAME: builds only the projects that have such tests, without analyzers, and runs those tests.
-# shellcheck shell=bash disable=SC2154 # named and only_plan are scripts/test's, tests_run and failed report.sh's
+# shellcheck shell=bash disable=SC2154 # named and only_plan are scripts/test's, job_log jobs.sh's, tests_run and failed report.sh's
 
 declare -A part_with=([Unit]=unit [Simulation]=unit [Integration]=integration [System]=system)
 
@@ -63,6 +63,6 @@ run_filtered() {
     suite "$project"
     await_jobs
   done
-  [ $((tests_run + failed)) != 0 ] || fail_job "no test has '$named' in its name" /dev/null
+  [ $((tests_run + failed)) != 0 ] || fail_job "no test with '$named' in its name has run" "${job_log[$!]}"
   end_run
 }
