@@ -94,7 +94,7 @@ internal sealed class SiteGroups(GroupSite site, Func<GroupFounding, IGroupMachi
 
         var machine = _machines(record.Founding);
         if (recovered.Restoring is { } restoring && machine.ReplayFrom == restoring.Index + 1)
-            GroupLogRecovery.TakeSnapshot(recovered, restoring.Index, restoring.Term);
+            recovered.TakeSnapshot(restoring.Index, restoring.Term);
         recovered.Complete();
         // Where the record was made by an entry that is there, that entry was applied.
         recovered.CommitIndex = Math.Max(recovered.CommitIndex, Math.Min(record.Since == 0 ? record.Index : 0, recovered.Entries.Last));

@@ -55,8 +55,7 @@ public sealed class GroupLogRecovery
     /// <summary>Whether the log lacks entries that machines need: a machine was lost, and what it stood for is let go of.</summary>
     /// <param name="neededFrom">Index from which on a group's machine needs its entries.</param>
     public bool Lacks(Func<GroupId, long> neededFrom) =>
-        Groups.Where(static one => one.Value.Problem is null)
-            .Any(one => neededFrom(one.Key) < Math.Max(one.Value.Entries.First, (one.Value.Begin?.Index ?? 0) + 1));
+        Groups.Any(one => one.Value.Problem is null && neededFrom(one.Key) < one.Value.HeldFrom);
 
     private static bool Take(RecoveredGroup group, long position, in LogRecord record, ReadOnlySpan<byte> payload)
     {
@@ -82,10 +81,10 @@ public sealed class GroupLogRecovery
                 group.Restoring = (index, term);
                 return true;
             case GroupRecordKind.Snapshot:
-                TakeSnapshot(group, index, term);
+                group.TakeSnapshot(index, term);
                 return true;
             case GroupRecordKind.Begin:
-                group.Begin = (index, term);
+                group.TakeBegin(index, term);
                 return true;
             default:
                 // A newer Cheops wrote it beside the ones that are known.
@@ -95,12 +94,7 @@ public sealed class GroupLogRecovery
 
     private static bool TakeEntry(RecoveredGroup group, long position, long index, long term, ReadOnlySpan<byte> payload)
     {
-        if (index < group.Entries.First || payload.Length < LoggedEntry.HeaderSize) return false;
-        group.Entries.DropFrom(index);
-        group.Again.DropFrom(index);
-        // The entries before it were let go of with the oldest part of the log.
-        if (index > group.Entries.Last + 1) group.Entries.Reset(index - 1, 0);
-        group.Entries.Add(term, position);
+        if (payload.Length < LoggedEntry.HeaderSize || !group.TakeEntry(index, term, position)) return false;
         NoteCommit(group, payload);
         return NoteRoster(group, index, payload);
     }
@@ -113,14 +107,6 @@ public sealed class GroupLogRecovery
         else group.Again.Add(term, position);
         NoteCommit(group, payload);
         return true;
-    }
-
-    internal static void TakeSnapshot(RecoveredGroup group, long index, long term)
-    {
-        if (group.Entries.TermOf(index) == term && index >= group.Entries.First) group.Entries.DropUntil(index);
-        else if (index >= group.Entries.First) group.Entries.Reset(index, term);
-        group.CommitIndex = Math.Max(group.CommitIndex, index);
-        (group.Restoring, group.Begin) = (null, null);
     }
 
     private static bool NoteRoster(RecoveredGroup group, long index, ReadOnlySpan<byte> payload)

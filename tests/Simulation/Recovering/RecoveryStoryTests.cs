@@ -48,16 +48,29 @@ public sealed class RecoveryStoryTests
         Assert.DoesNotContain("replicants/mend", story, StringComparison.Ordinal);
     }
 
+    // The other group fills the log, so the change that waits for Site3 is written forward. The group's next entry lies behind it.
+    [Fact]
+    public void A_change_that_waits_while_the_log_is_reclaimed_outlives_a_restart_of_the_other_sites()
+    {
+        var filling = Enumerable.Range(0, 80).Select(index => new Post(8_000 + (200 * index), 0, Second, "Site1", Booking.Set, "a"));
+        Step[] away = [new Cut(2_000, "Site3", "Site1", BothWays: true, 999_000, 0), new Cut(2_000, "Site3", "Site2", true, 999_000, 0)];
+        Step[] restarts = [new Crash(34_000, "Site1", 0, 1_000), new Crash(34_000, "Site2", 0, 1_000)];
+        var add = new Post(7_000, 0, First, "Site1", Booking.Add);
+        Step[] steps = [Open(First), Open(Second), .. away, add, .. filling, add with { AtMs = 30_000 }, .. restarts];
+        Passes("&", [.. steps, add with { AtMs = 45_000 }], reclaimsLogs: true, sitesOfSecond: ["Site1", "Site2"]);
+    }
+
     private static Post Open(string account) => new(0, 0, account, "Site1", Booking.Open);
 
-    private static string Passes(string symbol, Step[] steps, bool countsIds = false, bool reclaimsLogs = false)
+    private static string Passes(
+        string symbol, Step[] steps, bool countsIds = false, bool reclaimsLogs = false, ImmutableArray<string>? sitesOfSecond = null)
     {
         var scenario = new Scenario
         {
             Seed = 2,
             Sites = Sites,
             Things = ImmutableSortedDictionary<string, ImmutableArray<string>>.Empty,
-            Ledgers = new([new(First, symbol, Sites), new(Second, symbol, Sites)], "Site3", countsIds),
+            Ledgers = new([new(First, symbol, Sites), new(Second, symbol, sitesOfSecond ?? Sites)], "Site3", countsIds),
             Steps = [.. steps.Select((step, index) => step is Post post ? post with { Number = 1_001 + index } : step)],
             ReclaimsLogs = reclaimsLogs,
         };

@@ -2,6 +2,7 @@ using Cheops.Agent.Identity;
 using Cheops.Agent.Replication.Consensus.Groups;
 using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Merging.Storage;
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Raft;
 using Cheops.Store.Log;
@@ -27,6 +28,7 @@ internal sealed class SiteDisk(World world, Random chance)
     private byte[]? _keyring;
     private int _starts;
     private bool _isFull;
+    private bool _isDamaged;
 
     /// <summary>How often the data have lost what others were told of. They have another incarnation each time.</summary>
     public int Renewals { get; private set; }
@@ -64,6 +66,7 @@ internal sealed class SiteDisk(World world, Random chance)
         var marks = CheckpointMark.Read(Table.Mark);
         if (groups.Lacks(group => marks.GetValueOrDefault(group, 1)))
         {
+            if (!_isDamaged) throw new InvariantException("a start resets the log of a disk that has lost nothing");
             (_log, Renewals, IsUnreported) = (null, Renewals + 1, true);
             return Open();
         }
@@ -120,6 +123,7 @@ internal sealed class SiteDisk(World world, Random chance)
         _log?.Fail();
         _merges?.Fail();
         _starts++;
+        _isDamaged |= loss is DataLoss.Table or DataLoss.EndOfLog;
         Fleets.Mend();
         if (loss == DataLoss.Everything) Fleets = new();
         if (loss == DataLoss.Everything) (_merges, _keyring) = (null, null);

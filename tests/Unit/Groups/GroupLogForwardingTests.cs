@@ -1,3 +1,4 @@
+using Cheops.Proto.Operations;
 using Cheops.Raft;
 using Cheops.Raft.Founding;
 using Cheops.Raft.Log;
@@ -49,6 +50,64 @@ public sealed class GroupLogForwardingTests
         log.Crash(new Random(2), recovery.Visit);
         recovery.Groups[id].Complete();
         Assert.Equal((10L, 3L), recovery.Groups[id].Restoring);
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    [InlineData(6)]
+    public async Task Entries_that_were_written_forward_are_not_lacking(long neededFrom)
+    {
+        await ForwardFiveOfEightAsync(neededFrom);
+        var recovery = new GroupLogRecovery();
+        _log.Crash(new Random(1), recovery.Visit);
+
+        Assert.False(recovery.Lacks(_ => neededFrom));
+        Assert.True(recovery.Lacks(_ => neededFrom - 1));
+        Assert.Equal((neededFrom, 8L), CompleteEntriesOf(recovery));
+    }
+
+    // From --recovery 1: 112 at 167b6770. Only the entries that were not written forward are left, and the first gives its term.
+    [Theory]
+    [InlineData(3)]
+    [InlineData(5)]
+    public async Task A_group_begins_after_entries_that_a_damaged_log_has_lost(ulong firstLost)
+    {
+        await ForwardFiveOfEightAsync(neededFrom: 3);
+        var recovery = new GroupLogRecovery();
+        _log.Crash(new Random(1), (long position, in LogRecord record, ReadOnlySpan<byte> payload) =>
+        {
+            if (record.Kind != (byte)GroupRecordKind.EntryAgain || record.Index < firstLost) recovery.Visit(position, record, payload);
+        });
+
+        Assert.True(recovery.Lacks(static _ => 6));
+        Assert.False(recovery.Lacks(static _ => 7));
+        Assert.Equal((7L, 8L), CompleteEntriesOf(recovery));
+        Assert.Equal(6, recovery.Groups.Values.Single().Entries.SnapshotTerm);
+    }
+
+    private static (long First, long Last) CompleteEntriesOf(GroupLogRecovery recovery)
+    {
+        var group = recovery.Groups.Values.Single();
+        group.Complete();
+        return (group.Entries.First, group.Entries.Last);
+    }
+
+    // Each entry has its index as its term.
+    private async Task ForwardFiveOfEightAsync(long neededFrom)
+    {
+        var group = new GroupLog(Founding(1).Founding.Id, _log, new RecoveredGroup(), new RecentBudget(), 0);
+        await group.RecordFoundingAsync(Founding(1));
+        var before = 0L;
+        for (var index = 1; index <= 8; index++)
+        {
+            await group.TakeAsync(index, [LoggedEntry.Make(index, EntryKind.Proposed, 0, "entry"u8)]);
+            await group.WaitEntryDurableAsync(index);
+            if (index == 5) before = _log.DurableUntil;
+        }
+
+        await group.CommitAsync(8);
+        await _log.TruncateAsync(await group.ForwardAsync(before, neededFrom, Founding(1)));
     }
 
     [Fact]
