@@ -51,7 +51,7 @@ judge_suite_job() {
 
 # The runner writes a test's time as [< 1 ms], [12 ms], [3 s], [1 m 5 s] or [1 h 2 m].
 slowest_tests() {
-  cat "$logs"/*.log | awk '
+  find "$logs" -maxdepth 1 -name '*.log' -exec cat {} + | awk '
     /^  (Passed|Failed) .* \[[0-9][0-9 hms]*\]$/ {
       at = match($0, / \[[0-9][0-9 hms]*\]$/)
       words = split(substr($0, at + 2, RLENGTH - 3), time, " ")

@@ -80,7 +80,7 @@ internal static class MutationCommand
         var left = chosen.Where(one => options.IsAgain || table?.Of(one.Name) is not { IsFound: true }).ToList();
         using var workshop = new Workshop(source, left);
         foreach (var project in left.SelectMany(options.LayersOf).Select(layer => layer.Project).Distinct()) workshop.Prepare(project);
-        var search = new Search(workshop, FoundTable.Open(Path.Combine(source, "tests", "Mutation", "FOUND.md"), all));
+        var search = new Search(workshop, FoundTable.Open(Path.Combine(source, "tests", "Mutation", "FOUND.md"), all), left);
         var results = new List<Found>();
         foreach (var (index, mutation) in left.Index())
         {

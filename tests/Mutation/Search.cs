@@ -3,7 +3,8 @@ namespace Cheops.Tests.Mutation;
 /// <summary>Looks for a test that fails with a mutation and passes without it, among the cheapest first.</summary>
 /// <param name="workshop">Has the projects of the tests prepared.</param>
 /// <param name="earlier">What found each mutation before. That one test is tried ahead of the layers.</param>
-internal sealed class Search(Workshop workshop, FoundTable earlier)
+/// <param name="mutations">All that are to be tried.</param>
+internal sealed class Search(Workshop workshop, FoundTable earlier, IReadOnlyList<Mutation> mutations)
 {
     private readonly Dictionary<(string Project, string Filter), bool> _passesUnmutated = [];
 
@@ -14,12 +15,19 @@ internal sealed class Search(Workshop workshop, FoundTable earlier)
         var finder = run.Failed + run.Ended;
         if (finder.Length == 0) return new Found(mutation.Name, mutation.File, "", run.Unusable);
 
-        // A test that fails anyhow would seem to find everything. The one that found this fault before has passed that check.
-        var isKnown = run.Failed.Length > 0 && run.Failed == earlier.Of(mutation.Name)?.Test;
+        // A test that fails anyhow would seem to find everything. One run checks all that have found these faults before.
+        var isKnown = EarlierFindersIn(project) is var known && known.Contains(run.Failed)
+            && PassesUnmutated(project, string.Join('|', known.Select(FilterOf)));
         return isKnown || PassesUnmutated(project, run.Failed.Length > 0 ? FilterOf(run.Failed) : filter)
             ? new Found(mutation.Name, mutation.File, project, finder)
             : new Found(mutation.Name, mutation.File, "", $"also without the fault: {finder}");
     }
+
+    private List<string> EarlierFindersIn(string project) =>
+    [
+        .. mutations.Select(one => earlier.Of(one.Name)).OfType<Found>()
+            .Where(found => found.Layer == project && found.Test is [not '(', ..]).Select(static found => found.Test).Distinct(),
+    ];
 
     private static string FilterOf(string test) => $"FullyQualifiedName={test}";
 

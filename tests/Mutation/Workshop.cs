@@ -16,11 +16,11 @@ internal sealed partial class Workshop : IDisposable
 
     private static readonly string[] NotCopied = [".git", ".work", "bin", "obj", "out", "TestResults"];
 
-    // Analyzers, documentation and symbols cost time here, and have nothing to say about a mutation.
+    // Analyzers and symbols cost time here. The documentation stays, since tests of the API read their schemas from it.
     private static readonly string[] Cheap =
     [
         "-nodeReuse:false", "-p:RunAnalyzers=false", "-p:EnforceCodeStyleInBuild=false", "-p:TreatWarningsAsErrors=false",
-        "-p:MSBuildTreatWarningsAsErrors=false", "-p:GenerateDocumentationFile=false", "-p:DebugType=none",
+        "-p:MSBuildTreatWarningsAsErrors=false", "-p:DebugType=none",
     ];
 
     private readonly string _root = Directory.CreateTempSubdirectory("cheops-mutate-").FullName;
@@ -108,7 +108,9 @@ internal sealed partial class Workshop : IDisposable
 
     // A run in which no test ends for so long hangs. One test of the simulation may run hundreds of worlds.
     private static string TestTimeMaxIn(string project, string filter) =>
-        project != "Unit" ? "5m" : filter.StartsWith("FullyQualifiedName=", StringComparison.Ordinal) ? "40s" : "90s";
+        project != "Unit" ? "5m" : filter.StartsWith("FullyQualifiedName=", StringComparison.Ordinal) && !filter.Contains('|')
+            ? "40s"
+            : "90s";
 
     private string OutputOf(string project, bool isPrepared) =>
         Path.Combine(_root, "tests", project, "bin", "Release", isPrepared ? "prepared" : "net10.0");
