@@ -158,6 +158,7 @@ internal sealed class MergeRecord(ReplicantKey key)
                 if (!known.Dot.IsBefore(fact.Dot)) return;
 
                 Remove(known.Dot);
+                if (fact is SiteProgress progress) fact = KeepingPassed(progress, (SiteProgress)known);
             }
 
             _ofSites.Add(fact);
@@ -206,6 +207,22 @@ internal sealed class MergeRecord(ReplicantKey key)
         }
 
         return low;
+    }
+
+    // A site that has dropped a finished record reports from nothing again. One that has lost data may still hold that record's changes.
+    private SiteProgress KeepingPassed(SiteProgress progress, SiteProgress former)
+    {
+        foreach (var chain in _chains)
+        {
+            var writer = chain[0].Dot.Writer;
+            if (progress.Passed[writer] < former.Passed[writer] && HasFinished(former, chain))
+                progress = progress with { Passed = progress.Passed.With(new Dot(writer, former.Passed[writer])) };
+        }
+
+        return progress;
+
+        static bool HasFinished(SiteProgress site, List<Change> chain) =>
+            chain.TrueForAll(change => !site.Passed.Covers(change.Dot) || site.IsPast(change));
     }
 
     private void RemoveAll(ImmutableArray<Removal> removals)
