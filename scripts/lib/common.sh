@@ -12,6 +12,20 @@ die() {
   exit 1
 }
 
+started_at() { sed 's/.*) //' "/proc/$1/stat" 2>/dev/null | cut -d' ' -f20; }
+
+# claim FOLDER: ends the script if another one still uses the folder. A held lock would pass to the compiler's server, which stays.
+claim() (
+  local pid at
+  mkdir -p "$(dirname "$1")"
+  exec {turn}>>"$1.owner"
+  flock "$turn"
+  if read -r pid at <"$1.owner" && [ "$(started_at "$pid")" = "$at" ]; then
+    die "another run (process $pid) uses ${1#"$PWD/"}. Wait until it has ended"
+  fi
+  echo "$$ $(started_at $$)" >"$1.owner"
+)
+
 dotnet_root() { dirname "$(realpath "$(command -v dotnet)")"; }
 
 # built PROJECT: where the build has left the agent, or a project of tests/.

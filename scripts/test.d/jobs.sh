@@ -9,6 +9,7 @@ declare -A job_name=() job_log=() job_began=() job_is_suite=() job_is_aside=()
 declare -A job_status=()
 
 begin_run() {
+  claim "$logs"
   rm -rf "$logs"
   mkdir -p "$logs"
   trap end_jobs EXIT

@@ -104,7 +104,7 @@ public sealed class ArchitectureTests
         from type in Types
         from named in type.Types
         where IsIn(named, Root, '.') && Array.IndexOf(Order, FolderOf(named[..named.LastIndexOf('.')])) > Array.IndexOf(Order, Folder(type))
-        select $"{PathOf(type)} names {named}");
+        select $"{PathOf(type)} names {named}, whose folder comes later in ArchitectureTests.Order (see ARCHITECTURE.md)");
 
     [Theory]
     [InlineData("Cheops.Agent.Replication", "Replication Hosting")]
