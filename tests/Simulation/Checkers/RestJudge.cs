@@ -24,8 +24,9 @@ public static class RestJudge
     private const int SkipsMax = 6;
 
     /// <summary>How much longer a world may take to come to rest. A replicant's operations fail one after the other.</summary>
-    /// <param name="skipped">The operations that a person has skipped so far.</param>
-    public static int GraceMs(IEnumerable<string> skipped) => Math.Min(skipped.Distinct().Count(), SkipsMax) * SkipMs;
+    /// <param name="skipped">The operations that a person has skipped so far. Those of different replicants fail side by side.</param>
+    public static int GraceMs(IEnumerable<(string Replicant, string Operation)> skipped) => SkipMs
+        * Math.Min(skipped.Distinct().CountBy(one => one.Replicant).Select(one => one.Value).DefaultIfEmpty().Max(), SkipsMax);
 
     /// <summary>Whether all sites of a group have applied all that any of them has, and have nothing left to do.</summary>
     public static bool IsAtRest(IReadOnlyCollection<GroupProgress> group) =>

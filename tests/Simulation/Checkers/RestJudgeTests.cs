@@ -9,9 +9,10 @@ public sealed class RestJudgeTests
     public void Only_a_few_operations_that_a_person_has_skipped_give_a_world_more_time()
     {
         Assert.Equal(0, RestJudge.GraceMs([]));
-        Assert.Equal(2 * RestJudge.GraceMs(["a"]), RestJudge.GraceMs(["a", "b"]));
-        Assert.Equal(90_000, RestJudge.GraceMs(["a", "a"]));
-        Assert.Equal(540_000, RestJudge.GraceMs(Enumerable.Range(0, 100).Select(number => $"{number}")));
+        Assert.Equal(180_000, RestJudge.GraceMs([("safe1", "a"), ("safe1", "b")]));
+        Assert.Equal(90_000, RestJudge.GraceMs([("safe1", "a"), ("safe1", "a")]));
+        Assert.Equal(90_000, RestJudge.GraceMs([("safe1", "a"), ("safe2", "b")]));
+        Assert.Equal(540_000, RestJudge.GraceMs(Enumerable.Range(0, 100).Select(number => ("safe1", $"{number}"))));
     }
 
     [Fact]

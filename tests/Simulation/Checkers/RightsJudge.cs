@@ -184,8 +184,12 @@ public sealed class RightsJudge(SiteRights rights)
 
     // A site that retries for another, or passes a read on, cannot prove where the user has entered. Its own name then comes first.
     private bool IsSentAs(SafeDeed deed, SafeRequest got) => got.Sender == SenderAt(deed, got.Site)
-        || ((got.Deed.Length == 0 || deed is { Act: SafeAct.Read, IsStrong: true }) && rights.Prefixing.Contains(got.Site)
-            && deed.Sites.Any(other => got.Sender == Prefixed(Prefixed(deed.User, deed.Entry), other)));
+        || (rights.Prefixing.Contains(got.Site) && deed.Sites.Any(other =>
+            (got.Deed.Length == 0 || MayPassOn(deed, other, got.Site)) && got.Sender == Prefixed(Prefixed(deed.User, deed.Entry), other)));
+
+    // The site of entry proves its own users, and no site passes a read on to itself.
+    private static bool MayPassOn(SafeDeed deed, string from, string to) =>
+        deed is { Act: SafeAct.Read, IsStrong: true } && from != deed.Entry && from != to;
 
     private bool MayTie(SafeDeed deed, string site) =>
         deed is { NamesSites: true, Act: SafeAct.Make or SafeAct.Change } && MayWriteAt(deed, site) && SenderAt(deed, site) is var sender

@@ -61,12 +61,14 @@ public sealed class RightsJudgeTests
     [InlineData(SafeAct.Read, true, "cheops:A:cheops:C:", false)]
     [InlineData(SafeAct.Read, true, "cheops:A:", true)]
     [InlineData(SafeAct.Read, true, "cheops:D:cheops:C:", true)]
+    [InlineData(SafeAct.Read, true, "cheops:B:cheops:C:", true)]
+    [InlineData(SafeAct.Read, true, "cheops:C:cheops:C:", true)]
     [InlineData(SafeAct.Read, false, "cheops:A:cheops:C:", true)]
     [InlineData(SafeAct.Change, true, "cheops:A:cheops:C:", true)]
     public void Only_a_strong_read_names_the_site_that_has_passed_it_on(SafeAct act, bool isStrong, string prefix, bool isBroken)
     {
         _judge = JudgeOf(prefixing: "B");
-        _judge.OnAsked(new SafeDeed("s1", "safe1", act, Root, "C", ["A", "B"], NamesSites: true) { IsStrong = isStrong });
+        _judge.OnAsked(new SafeDeed("s1", "safe1", act, Root, "C", ["A", "B", "C"], NamesSites: true) { IsStrong = isStrong });
         Got("B", new Sender($"{prefix}root", $"{prefix}staff"), "s1", changes: act != SafeAct.Read);
         AssertBroken(isBroken ? "as exactly that user" : "");
     }

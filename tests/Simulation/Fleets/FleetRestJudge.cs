@@ -148,7 +148,10 @@ internal sealed class FleetRestJudge(FleetHistory history, IReadOnlyList<AuthorA
         || IsDeletionOfUnsharedResource(write) || SuccessorsOf(write).Any(IsKept);
 
     // Two founders may each create a resource of one name. Deleting one that no other site has had does not concern the other.
+    // A site that has signed the other, as after a take, knows only one resource of that name.
     private bool IsDeletionOfUnsharedResource(Written write) => write.After is null
+        && !history.All<Signed>(write.At).Any(head => head.Author == write.Site
+            && head.Newest.Values.TryGetValue(write.Item, out var value) && history.ExecutionOf(value)?.Site != write.Site)
         && history.All<Written>(write.At).Where(one => one.Site == write.Site && one.Item == write.Item && one.After is not null)
             .ToList() is [{ Before: null }, ..] earlier
         && earlier.TrueForAll(one => one.Request.Length > 0 && !Newest.Shows(one.Item, one.After)

@@ -126,6 +126,7 @@ public sealed class FleetRestJudgeTests
         Assert.Empty(Lost("office", own));
         Assert.Equal(["w3", "deletion"], Lost("office", [new Stored("shop", "w3"), .. own]));
         Assert.Equal(["deletion"], Lost("office", Write(null, "w2", "ann", "spare")));
+        Assert.Equal(["w3", "deletion"], Lost("spare", [Head("w2", "w2", 0) with { Author = "spare", Epoch = (2, 0) }, .. own]));
     }
 
     [Fact]

@@ -97,7 +97,7 @@ internal sealed class MergeJudge
             yield return string.Join("; ", replicas.Select(site => $"{site.Site} has {Show(site.Replica)}"));
         foreach (var site in replicas.Where(site => site.IsListed != site.Replica.Count > 0))
             yield return $"{site.Site} has {Show(site.Replica)}, and lists {(site.IsListed ? "a" : "no")} replicant";
-        foreach (var site in _sites.Where(site => site.IsToldApart && !MayStayApart(site.Site)))
+        foreach (var site in _sites.Where(site => site.IsToldApart && !MayStayApart(site)))
             yield return $"{site.Site} stays apart with {Show(site.Replica)}, though its service would take the merge";
     }
 
@@ -171,15 +171,20 @@ internal sealed class MergeJudge
         || Excuse(Allowance.ConflictAfterLoss, last.Request, HasForgotten && Conflicts.Count > 0)
         || Excuse(Allowance.LostWithDisk, last.Request, _originals.Exists(one => one.Changed.Any(name => WasOnLostDiskOnly(one, name))));
 
-    private bool MayStayApart(string site)
+    private bool MayStayApart(ItemAtRest apart)
     {
+        var site = apart.Site;
         var refuses = _item.Usage == Usage.Taken || _originals.Exists(write => write.After.ContainsKey(Stores.Unwanted));
-        var hasForgotten = CreatesBeforeLoss(site).Any() || (_item.Usage == Usage.Limits && HasForgotten) || HasForgottenContainer(site);
+        var hasForgotten = CreatesBeforeLoss(site).Any() || (_item.Usage == Usage.Limits && HasForgotten)
+            || (apart.Replica.Count == 0 && HasForgottenContainer(site));
         return Excuse(Allowance.ToldApart, $"{_item.Name} {site}", hasForgotten || (refuses && site == _item.Sites[^1]));
     }
 
-    private bool HasForgottenContainer(string site) => _history.Writes.Exists(write => write.Site == site && write.Effect == Effect.Delete
-        && write.Item == _item.Container && write.AtMs <= _history.LostAtMs.GetValueOrDefault(site, -1));
+    // The site still lacks the container, and no other site has carried out the deletion.
+    private bool HasForgottenContainer(string site) =>
+        _history.Writes.FindLast(write => write.Site == site && write.Item == _item.Container) is { Effect: Effect.Delete } deletion
+        && deletion.AtMs <= _history.LostAtMs.GetValueOrDefault(site, -1)
+        && !_history.Writes.Exists(copy => copy.Site != site && copy.Item == deletion.Item && copy.Request == deletion.Request);
 
     private IEnumerable<string> Losses() =>
         from write in Acknowledged

@@ -26,17 +26,27 @@ public sealed class MergeJudgeTests
         AssertExcused(Allowance.ToldApart, b => b with { IsToldApart = true });
     }
 
-    [Theory]
-    [InlineData("B", -5, true)]
-    [InlineData("B", -1, false)]
-    [InlineData("A", -5, false)]
-    public void A_replica_is_missing_only_where_the_deletion_of_its_container_was_lost(string deletedAt, int atMs, bool isExcused)
+    [Fact]
+    public void A_replica_is_missing_only_where_the_deletion_of_its_container_was_lost()
     {
         _item = _item with { Container = "room" };
-        _history.Writes.Insert(0, _history.Writes[0] with { Site = deletedAt, Item = "room", Request = "m0", Effect = Effect.Delete });
-        _history.Writes[0] = _history.Writes[0] with { AtMs = atMs };
         _history.LostAtMs["B"] = -2;
-        Assert.Equal(isExcused, !Broken(b => b with { IsToldApart = true }).Contains(MergeJudge.Equal));
+        var others = _history.Writes.ToList();
+        var deletion = others[0] with { Site = "B", Item = "room", Request = "m0", Effect = Effect.Delete, AtMs = -5 };
+        var missing = new Dictionary<string, string>();
+        Assert.True(IsExcused(missing, deletion));
+        Assert.False(IsExcused(_replicas["B"], deletion));
+        Assert.False(IsExcused(missing, deletion with { AtMs = -1 }));
+        Assert.False(IsExcused(missing, deletion with { Site = "A" }));
+        Assert.False(IsExcused(missing, deletion, deletion with { Site = "A" }));
+        Assert.False(IsExcused(missing, deletion, deletion with { Request = "m9", Effect = Effect.Create, AtMs = -1 }));
+
+        bool IsExcused(IReadOnlyDictionary<string, string> replica, params ItemWrite[] ofContainer)
+        {
+            _history.Writes.Clear();
+            _history.Writes.AddRange([.. ofContainer, .. others]);
+            return !Broken(b => b with { IsToldApart = true, Replica = replica }).Contains(MergeJudge.Equal);
+        }
     }
 
     [Fact]

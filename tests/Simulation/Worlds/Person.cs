@@ -100,6 +100,7 @@ internal static class Person
         var step = state.StepAt(site.Name);
         if (step is not (SiteStep.Failed or SiteStep.InDoubt)) return;
         var how = step == SiteStep.InDoubt && !state.IsRefused && retried.Add((site.Name, state.Id)) ? "retry" : "skip";
+        if (how == "skip") world.Skipped.Add((state.Key.MetaId, $"{state.Id}"));
         await ResolveAsync(world, site, state.Id, how, $"{state.Method} on {state.Key.MetaId} {OperationView.NameOf(step)}");
     }
 
@@ -149,7 +150,6 @@ internal static class Person
     {
         var answer = await site.AskApiAsync(new ApiRequest(
             HttpMethod.Post, $"/_cheops/v1/operations/{id}/{how}", ImmutableDictionary<string, string>.Empty, MayChange: true));
-        if (how == "skip") world.Skipped.Add($"{id} at {site.Name}");
         world.Tell(site.Name, null, $"a person finds {what} and says {how}: {answer?.Status}");
     }
 

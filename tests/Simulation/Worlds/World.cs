@@ -171,8 +171,8 @@ internal sealed partial class World
 
     public Story Story { get; } = new();
 
-    /// <summary>The operations that a person has skipped, each with its site.</summary>
-    public List<string> Skipped { get; } = [];
+    /// <summary>The operations on safes that a person has skipped. Only those are retried first, and are refused twice.</summary>
+    public List<(string Replicant, string Operation)> Skipped { get; } = [];
 
     public Places Places { get; }
 
