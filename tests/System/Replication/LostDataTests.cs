@@ -1,3 +1,4 @@
+using System.Globalization;
 using Cheops.Tests.System.Harness;
 
 namespace Cheops.Tests.System.Replication;
@@ -12,6 +13,7 @@ public sealed class LostDataTests
     [Theory]
     [InlineData("bit")]
     [InlineData("log")]
+    [InlineData("disk")]
     public async Task ASiteThatLostItsDataIsLetInAgainAndDoesNothingTwice(string lost)
     {
         await using var sites = await NumbersSites.StartAsync(3, 3);
@@ -32,7 +34,7 @@ public sealed class LostDataTests
         await sites.Mesh.LinkedAsync();
         await sites.QuietAsync();
         Assert.NotEqual(incarnation, IncarnationOf(sites.Mesh[3]));
-        Assert.Contains("event=DataDamaged", sites.Mesh[3].Log, StringComparison.Ordinal);
+        if (lost != "disk") Assert.Contains("event=DataDamaged", sites.Mesh[3].Log, StringComparison.Ordinal);
         await LetInAsync(sites);
         foreach (var (key, id) in ids) await sites.AssertReplicatedAsync(key, id, 1, 2, 3);
         Assert.Equal(made + Meanwhile, sites.Of(3).Made);
@@ -46,6 +48,77 @@ public sealed class LostDataTests
         await sites.Mesh.LinkedAsync();
         await sites.QuietAsync();
         await sites.AssertReplicatedAsync("after", added, 1, 2, 3);
+    }
+
+    // What only it and one more had acknowledged is not outvoted by the one that had not, when its disk is gone.
+    [Fact]
+    public async Task ASiteWhoseDiskWasWipedDoesNotVoteAwayWhatItHadAcknowledged()
+    {
+        await using var sites = await NumbersSites.StartAsync(3, 3);
+        var metaId = await sites.CreatedAsync(1, "kept");
+        await sites.QuietAsync();
+        await sites.Mesh[2].KillAsync();
+        await Task.WhenAll(sites.Mesh[1].SeesAsync("Site2", "down"), sites.Mesh[3].SeesAsync("Site2", "down"));
+        for (var number = 1; number <= 5; number++)
+            Assert.Equal(200, (await sites.PutAsync(1, metaId, "kept", number.ToString(CultureInfo.InvariantCulture))).Status);
+        await sites.Mesh[1].KillAsync();
+        await sites.Mesh[3].KillAsync();
+        Lose(DataOf(sites.Mesh[3]), "disk");
+        await Task.WhenAll(sites.Mesh[2].StartAsync(), sites.Mesh[3].StartAsync());
+        await Task.WhenAll(sites.Mesh[2].SeesAsync("Site3", "up"), sites.Mesh[3].SeesAsync("Site2", "up"));
+
+        // The two are a majority by number, and must not be one.
+        var refused = await sites.PutAsync(2, metaId, "kept", "too early");
+        Assert.True(refused.Status is 503 or 504, $"{refused.Status}: {refused.Body}\n{sites.Mesh.Logs()}");
+        await sites.Mesh[1].StartAsync();
+        await sites.Mesh.LinkedAsync();
+        await LetInAsync(sites);
+        await sites.QuietAsync();
+        Assert.Equal(200, (await sites.PutAsync(2, metaId, "kept", "last")).Status);
+        await sites.QuietAsync();
+        await sites.AssertReplicatedAsync("kept", metaId, 1, 2);
+        Assert.Equal("last", sites.ThingAt(3, "kept").Value);
+        Assert.Subset(new HashSet<string>(sites.Of(2).ValuesOf("kept")), new HashSet<string>(["1", "2", "3", "4", "5", "last"]));
+    }
+
+    // What one site has committed with the witness is not gone with its disk: the witness has it, and gives it to the other.
+    [Fact]
+    public async Task WhatOneOfTwoSitesHadAcknowledgedIsAtTheOtherWhenItsDiskIsGone()
+    {
+        await using var sites = await NumbersSites.StartAsync(3, 2);
+        var metaId = await sites.CreatedAsync(1, "kept");
+        await sites.QuietAsync();
+        await sites.Mesh[2].KillAsync();
+        await sites.Mesh[1].SeesAsync("Site2", "down");
+        var ids = new Dictionary<string, string> { ["kept"] = metaId };
+        for (var number = 1; number <= 5; number++)
+            Assert.Equal(200, (await sites.PutAsync(1, metaId, "kept", number.ToString(CultureInfo.InvariantCulture))).Status);
+        for (var number = 0; number < Meanwhile; number++)
+            ids[$"meanwhile-{number}"] = await sites.CreatedAsync(1, $"meanwhile-{number}");
+        await sites.Mesh[1].KillAsync();
+        Lose(DataOf(sites.Mesh[1]), "disk");
+        await sites.Mesh[2].StartAsync();
+        await Task.WhenAll(sites.Mesh[2].SeesAsync("Site3", "up"), sites.Mesh[3].SeesAsync("Site2", "up"));
+        await Wait.UntilAsync(
+            "changes are taken without Site1",
+            async () => (await sites.PutAsync(2, metaId, "kept", "last")).Status == 200,
+            more: sites.Mesh.Logs);
+        await Wait.UntilAsync(
+            "Site2 has carried out all of it",
+            async () => (await sites.OperationsAsync(2))
+                .All(one => one.GetProperty("sites").GetProperty("Site2").GetProperty("step").GetString() != "pending"),
+            more: sites.Mesh.Logs);
+        foreach (var (key, id) in ids) await sites.AssertReplicatedAsync(key, id, 2);
+        Assert.Equal(["0", "1", "2", "3", "4", "5", "last"], sites.Of(2).ValuesOf("kept"));
+
+        // Site1 is let in again, and does again nothing that its service has.
+        var made = sites.Of(1).Made;
+        await sites.Mesh[1].StartAsync();
+        await sites.Mesh.LinkedAsync();
+        await LetInAsync(sites);
+        await sites.QuietAsync();
+        foreach (var (key, id) in ids) await sites.AssertReplicatedAsync(key, id, 1, 2);
+        Assert.Equal(made, sites.Of(1).Made);
     }
 
     // So much has come in before that the logs no longer hold what the site has lost: it is given a snapshot.

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Globalization;
 using Cheops.Tests.System.Harness;
 
 namespace Cheops.Tests.System.Replication;
@@ -35,6 +36,27 @@ public sealed class MovingTests
         foreach (var value in written.Append("from Site3")) Assert.Contains(value, sites.Of(1).ValuesOf("moved"));
         var last = sites.Of(3).ValuesOf("moved");
         Assert.Equal(last, sites.Of(1).ValuesOf("moved").SkipWhile(value => value != last[0]).Take(last.Count));
+    }
+
+    [Fact]
+    public async Task ASiteThatIsRemovedKeepsItsReplicaAsItsOwn()
+    {
+        await using var sites = await NumbersSites.StartAsync(3, 3);
+        var metaId = await sites.CreatedAsync(1, "kept");
+        await sites.QuietAsync();
+        (await sites.Mesh[3].CheopsAsync("replicants", "remove-site", $"/v1/things/{metaId}", "Site3")).Succeeded();
+        await sites.QuietAsync();
+        var own = sites.ThingAt(3, "kept");
+        Assert.Equal(200, (await sites.PutAsync(1, metaId, "kept", "shared")).Status);
+        var changed = await sites.PutAsync(3, own.Id.ToString(CultureInfo.InvariantCulture), "kept", "own");
+        Assert.True(changed.Status == 200, $"{changed.Status}: {changed.Body}\n{sites.Mesh.Logs()}");
+        await sites.QuietAsync();
+        Assert.Equal(
+            ("shared", "shared", "own"), (sites.ThingAt(1, "kept").Value, sites.ThingAt(2, "kept").Value, sites.ThingAt(3, "kept").Value));
+
+        var other = await sites.PutAsync(1, metaId, "kept", "other", "Site1 & Site2 & Site3");
+        Assert.Equal(409, other.Status);
+        Assert.Contains("cheops replicants add-site", other.Body, StringComparison.Ordinal);
     }
 
     [Theory]

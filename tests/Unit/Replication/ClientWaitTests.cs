@@ -68,6 +68,45 @@ public sealed class ClientWaitTests : IAsyncLifetime
         Assert.Equal(["POST pods/first", "POST pods/late", "POST pods/passes"], _clusters["Site1"].TakeWrites());
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_create_whose_connection_breaks_after_the_bound_counts_only_if_it_was_executed(bool isExecuted)
+    {
+        var broken = new TaskCompletionSource();
+        _sites["Site1"].Services["kube"] = async asked =>
+        {
+            if (!asked.Content.Contains("\"lost\"", StringComparison.Ordinal) || broken.Task.IsCompleted)
+                return await _clusters["Site1"].AnswerAsync(asked);
+            if (isExecuted) await _clusters["Site1"].AnswerAsync(asked);
+            await broken.Task;
+            return null;
+        };
+        (await CreateAsync("lost")).Answer.AssertProblem("operation-undecided");
+        await _sites.PassAsync(30_000);
+        Assert.Equal(["POST pods/first"], _clusters["Site2"].TakeWrites());
+
+        broken.SetResult();
+        await _sites.UntilAsync(
+            "it is finished", () => _sites["Site1"].Replication!.Groups.All(group => group.Read(state => state.OpenCount == 0)));
+        Assert.Equal(isExecuted ? ["POST pods/lost"] : [], _clusters["Site2"].TakeWrites());
+        Assert.Equal(isExecuted ? ["POST pods/first", "POST pods/lost"] : ["POST pods/first"], _clusters["Site1"].TakeWrites());
+    }
+
+    [Fact]
+    public async Task A_read_tells_how_many_changes_a_hanging_site_lacks()
+    {
+        const string First = "/api/v1/namespaces/a/pods/first", Merge = "Content-Type: application/merge-patch+json\r\n";
+        HangAt("Site2");
+        for (var count = 1; count <= 2; count++)
+        {
+            var labels = $$$$"""{"metadata":{"labels":{"count":"{{{{count}}}}"}}}""";
+            await _sites.WithTimeAsync(_sites["Site1"].AskAsync("kube", "PATCH", First, Merge, labels));
+            var read = await _sites.WithTimeAsync(_sites["Site1"].AskAsync("kube", "GET", First));
+            Assert.Equal($"Site1=applied; Site2=pending({count})", read.Field("Cheops-Replicas"));
+        }
+    }
+
     [Fact]
     public async Task At_another_site_it_is_answered_after_the_short_wait_for_others()
     {
