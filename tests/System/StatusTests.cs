@@ -18,7 +18,7 @@ public sealed class StatusTests
         await using var sites = await NumbersSites.StartAsync(3, 3);
         var (site, metaId) = (sites.Mesh[1], await sites.CreatedAsync(1, "thing"));
         await sites.QuietAsync();
-        Assert.Contains("3 of 3", await HoldAsync(site), StringComparison.Ordinal);
+        Assert.Matches("3 of 3 .*nothing waits", await HoldAsync(site));
 
         // A replica that lacked the change would raise a second alert whenever the sweep came to it.
         sites.Of(2).Behaviour = (call, execute) =>

@@ -35,6 +35,7 @@ public sealed class ExhaustionTests
         await client.SendAsync("0\r\n\r\n");
         var answer = await client.AnswerAsync();
         Assert.Equal((200, "Site2"), (answer.Status, await client.BodyAsync(answer)));
+        Assert.Equal(bytes, Interlocked.Read(ref received));
     }
 
     [Fact]

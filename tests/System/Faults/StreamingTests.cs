@@ -149,7 +149,9 @@ public sealed class StreamingTests
     [Fact]
     public async Task ASlowReaderHoldsBackItsServiceAndNobodyElse()
     {
-        var written = new TaskCompletionSource();
+        // The buffers of the sockets and the window of the link, with much to spare.
+        const long HeldSizeMax = 128 * 1024 * 1024;
+        long written = 0;
         await using var sites = await ApiSites.StartAsync(2, async (site, call) =>
         {
             if (call.Target != "/large")
@@ -159,14 +161,27 @@ public sealed class StreamingTests
             }
 
             await call.WriteAsync($"HTTP/1.1 200 OK\r\nContent-Length: {Gigabyte}\r\n\r\n");
-            var part = new byte[64 * 1024];
-            for (long sent = 0; sent < Gigabyte; sent += part.Length) await call.Stream.WriteAsync(part);
-            written.SetResult();
+
+            // Links compress, and a gigabyte of zeros would fit into the window.
+            var (part, chance) = (new byte[64 * 1024], new Random(1));
+            while (Interlocked.Add(ref written, part.Length) <= Gigabyte)
+            {
+                chance.NextBytes(part);
+                await call.Stream.WriteAsync(part);
+            }
         });
         await using var slow = await RawClient.ConnectAsync(sites.At1);
         await slow.SendAsync("GET /large HTTP/1.1\r\nHost: a\r\nScope: Site2\r\n\r\n");
         Assert.Equal(200, (await slow.AnswerAsync()).Status);
-        for (var i = 0; i < 200; i++) Assert.Equal("Site2", (await Client.GetAsync(sites.At1, "/", "Site2")).Body);
-        Assert.False(written.Task.IsCompleted);
+
+        // An agent that takes all of the body needs time for it, so only a service that stands still shows a bound.
+        long before;
+        do
+        {
+            before = Interlocked.Read(ref written);
+            for (var i = 0; i < 200; i++) Assert.Equal("Site2", (await Client.GetAsync(sites.At1, "/", "Site2")).Body);
+            Assert.InRange(Interlocked.Read(ref written), 1, HeldSizeMax);
+        }
+        while (Interlocked.Read(ref written) != before);
     }
 }

@@ -103,7 +103,7 @@ public sealed class FleetTests : Chain
         Assert.True(halted.ExitCode == 1 && halted.Output.Contains("of that name, which differs in price", StringComparison.Ordinal),
             halted.All);
         Assert.Contains("CheopsFleetStopped", await Office.AlertsAsync());
-        Assert.Contains("till", await RunAsync(Office, "replicants", "repair", "--site", "shop-1"), StringComparison.Ordinal);
+        Assert.Matches("till: in sync", await RunAsync(Office, "replicants", "repair", "--site", "shop-1"));
         await UntilFleetAsync(Office, "the roll-out goes on", fleet => (string?)fleet["state"] == "stable");
         Assert.Equal("1", At(canary)[Tea, "price"]);
         Assert.Single(At(shop).Writes);

@@ -87,7 +87,7 @@ public sealed class ReplicationStoresTests : IDisposable
         var after = await OpenedAsync();
         Assert.NotEqual(before, after);
         Assert.Contains(_warnings, warning => warning.Contains("is too short", StringComparison.Ordinal));
-        Assert.Contains(_warnings, warning => warning.Contains("votes", StringComparison.Ordinal));
+        Assert.Contains(_warnings, warning => warning.Contains("votes in no group", StringComparison.Ordinal));
 
         // Once: the next start finds data that fit together.
         _warnings.Clear();

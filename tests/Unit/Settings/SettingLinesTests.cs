@@ -45,7 +45,7 @@ public sealed class SettingLinesTests
     [Theory]
     [InlineData("CHEOPS_ALLOW=*=none", "CHEOPS_ALLOW=*=write", $"f:3: CHEOPS_ALLOW: {Overridden} the environment")]
     [InlineData("", "cheops_allow=*=none", "cheops_allow: nothing reads this variable of the environment; did you mean 'CHEOPS_ALLOW'?")]
-    [InlineData("CHEOPS_DRIFT_SHOP=off", "CHEOPS_DRIFT=repair", "CHEOPS_DRIFT: it")]
+    [InlineData("CHEOPS_DRIFT_SHOP=off", "CHEOPS_DRIFT=repair", "CHEOPS_DRIFT: it has no effect")]
     public void The_environment_is_held_against_the_file(string lines, string environment, string begins) =>
         Assert.StartsWith(begins, Assert.Single(Examine(lines, environment)).ToString(), StringComparison.Ordinal);
 

@@ -42,7 +42,7 @@ public sealed class TrackerCommandTests : CommandedSites
         await AskAsync("POST", "/repos", Both, "{'title':'tea'}");
         _refusal = static _ => 400;
         for (var times = 0; times < 2; times++)
-            await FailsAsync(RemoveAsync(Repo, "delete"), "400: not so");
+            await FailsAsync(RemoveAsync(Repo, "delete"), "not deleted its replica: the service responded with 400: not so");
     }
 
     [Fact]
@@ -50,7 +50,7 @@ public sealed class TrackerCommandTests : CommandedSites
     {
         await AskAsync("POST", "/repos", Both, "{'title':'tea'}");
         _refusal = static _ => 429;
-        await FailsAsync(RemoveAsync(Repo, "delete"), "replica yet", 200);
+        await FailsAsync(RemoveAsync(Repo, "delete"), "Site2 has not deleted its replica yet", 200);
     }
 
     [Fact]
@@ -63,7 +63,7 @@ public sealed class TrackerCommandTests : CommandedSites
         await FailsAsync(CommandAsync($"{Uri.EscapeDataString(Repo)}/mode", "operator=%26~"), "\"parts\":2", 200);
         var records = Sites["Site2"].Replication!.Status.Records("", 100).Items;
         Assert.Equal([0, 0, 2, 2, 2], records.Select(record => (int)record.Operator).Order());
-        await FailsAsync(RemoveAsync(Repo, "keep"), "2 parts", 200);
+        await FailsAsync(RemoveAsync(Repo, "keep"), "Site2 was also removed from 2 parts", 200);
         Assert.Equal(2, await ReplicantsAtAsync("Site2"));
     }
 

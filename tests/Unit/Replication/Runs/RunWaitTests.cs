@@ -247,7 +247,7 @@ public sealed class RunWaitTests : JobSites
         CutSecond(false);
         await SettleAsync();
         Assert.Equal("", await ChangesAsync());
-        Assert.Contains("not reached", (await WaitingAsync()).ToJsonString(), StringComparison.Ordinal);
+        Wording.AssertNames((await WaitingAsync()).ToJsonString(), "not reached", "deleted", "run it here");
     }
 
     [Fact]
