@@ -1,10 +1,12 @@
 #!/usr/bin/python3
 """A service for memory.py. It discards each body, and responds to /bytes/N with that many bytes, to all else with none."""
 import contextlib
+import random
 import socketserver
 import sys
 
-PIECE = bytes(1 << 16)
+# A link would compress zeros, and then need no back-pressure.
+PIECE = random.randbytes(1 << 16)
 
 
 class Sink(socketserver.StreamRequestHandler):

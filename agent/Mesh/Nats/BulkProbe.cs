@@ -1,3 +1,4 @@
+using Cheops.Agent.Support;
 using Cheops.Proto;
 using NATS.Client.Core;
 
@@ -7,17 +8,25 @@ namespace Cheops.Agent.Mesh.Nats;
 /// Waits for a link's bulk lane. Heartbeats tell of the control lane alone, and nats-server dials each lane by itself: the bulk lane may
 /// come a moment after its site is up, and a frame sent before that would end all streams of the link.
 /// </summary>
+/// <remarks>
+/// A nats-server before 2.9.22 can miss a subscription that is made while it connects the lane. It passes on the next one, so a site whose
+/// lane stays away is asked to subscribe again.
+/// </remarks>
 /// <param name="inbox">Where the other site takes bulk.</param>
 /// <param name="replyTo">Where the local server tells that nobody has got a probe.</param>
+/// <param name="sendControl">Sends a message on the control lane.</param>
 /// <param name="time">The clock.</param>
-internal sealed class BulkProbe(string inbox, string replyTo, TimeProvider time)
+internal sealed class BulkProbe(
+    string inbox, string replyTo, Func<ReadOnlyMemory<byte>, CancellationToken, ValueTask> sendControl, TimeProvider time)
 {
     /// <summary>How long a body waits for the bulk lane of a site that is up: nats-server dials again after a second or two.</summary>
     private const int BulkLaneWaitMaxMs = 3_000;
 
-    // No frame: every version passes it over.
+    // No frames: a version that does not know them passes them over.
     private static readonly byte[] Probe = [0];
-    private static readonly TimeSpan WaitMax = TimeSpan.FromMilliseconds(BulkLaneWaitMaxMs);
+    private static readonly byte[] SubscribeAgain = [0, 1];
+    private static readonly TimeSpan AskAfter = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan WaitMax = TimeSpan.FromMilliseconds(BulkLaneWaitMaxMs + Timeouts.LinkSlackMs);
     private static readonly TimeSpan Trusted = TimeSpan.FromMilliseconds(Bounds.HeartbeatMs);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(50);
 
@@ -26,6 +35,9 @@ internal sealed class BulkProbe(string inbox, string replyTo, TimeProvider time)
 
     /// <summary>How much longer than on a fast line it may take to connect a lane.</summary>
     public TimeSpan SetupTime { get; set; }
+
+    /// <summary>Whether a message of the control lane asks this site to subscribe to the bulk lane again.</summary>
+    public static bool AsksToSubscribe(ReadOnlySpan<byte> message) => message.SequenceEqual(SubscribeAgain);
 
     /// <summary>Nobody has got something that was sent over the link.</summary>
     public void Missed() => _isMissed = true;
@@ -62,11 +74,20 @@ internal sealed class BulkProbe(string inbox, string replyTo, TimeProvider time)
 
     private async Task ProbeAsync(NatsConnection connection, CancellationToken cancellation)
     {
+        var (begun, hasAsked) = (time.GetTimestamp(), false);
         while (true)
         {
             _isMissed = false;
             await SendAsync(connection, inbox, replyTo, cancellation);
             if (!_isMissed) return;
+            if (!hasAsked && time.GetElapsedTime(begun) > AskAfter + SetupTime)
+            {
+                // If the lane comes by itself meanwhile, no body must meet the moment between the two subscriptions.
+                hasAsked = true;
+                await sendControl(SubscribeAgain, cancellation);
+                await Task.Delay(SetupTime * 2 / Bounds.LinkSetupRoundTrips, time, cancellation);
+            }
+
             await Task.Delay(Pause, time, cancellation);
         }
     }

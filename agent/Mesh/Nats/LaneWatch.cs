@@ -2,9 +2,9 @@ namespace Cheops.Agent.Mesh.Nats;
 
 /// <summary>
 /// Finds a link whose connections are open but do not deliver. A nats-server before 2.9.22 may never tell a leaf connection of a
-/// subscription if the subscription or a reload comes just as that connection is made. Only a new connection mends that. So after a message
-/// has reached nobody, the lanes are probed when the other site is next heard on this link. A link that keeps delivering costs no further
-/// probes.
+/// subscription if the subscription or a reload comes just as that connection is made. A new connection mends that for both lanes and all
+/// releases of the agent. So after a message has reached nobody, the lanes are probed when the other site is next heard on this link. A
+/// link that keeps delivering costs no further probes.
 /// </summary>
 /// <param name="probe">Whether the other site subscribes to all lanes; null when that cannot be told now.</param>
 /// <param name="dead">Called when the link has to be made anew.</param>

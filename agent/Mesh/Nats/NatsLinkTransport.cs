@@ -46,11 +46,13 @@ internal sealed class NatsLinkTransport : ILinkTransport, IAsyncDisposable
     private readonly BulkProbe _probe;
 
     // The connection holds its subscriptions weakly: without this they would fall silent at the next collection.
-    private readonly List<NatsSubscription>[] _subscriptions = [[], []];
+    // The first of a lane takes its frames.
+    private readonly NatsSubscription[][] _subscriptions = [[], []];
     private volatile bool _peerSharesBulk;
     private volatile bool _isCheckMissed;
     private LaneWatch? _watch;
     private Task _subscribing = Task.CompletedTask;
+    private Task _renewing = Task.CompletedTask;
 
     /// <summary>Prepares the link.</summary>
     /// <param name="self">This site.</param>
@@ -68,7 +70,7 @@ internal sealed class NatsLinkTransport : ILinkTransport, IAsyncDisposable
         // Each message carries this subject, so it only tells the two ends apart.
         _nobody = string.CompareOrdinal(self, peer) < 0 ? "a" : "b";
         _checkReply = _nobody + ".check";
-        _probe = new BulkProbe(NatsNames.Inbox(peer, bulk: true), _nobody + ".probe", time);
+        _probe = new BulkProbe(NatsNames.Inbox(peer, bulk: true), _nobody + ".probe", SendControlAsync, time);
         SharesBulk = sharesBulk;
     }
 
@@ -123,9 +125,30 @@ internal sealed class NatsLinkTransport : ILinkTransport, IAsyncDisposable
         {
             // An empty message is this site's own (SubscriptionCheck).
             if (payload.IsEmpty) return;
-            receive(lane, payload);
+            if (lane != LinkLane.Control || !BulkProbe.AsksToSubscribe(payload.Span)) receive(lane, payload);
+            else if (_renewing.IsCompleted) _renewing = Task.Run(() => SubscribeToBulkAgainAsync(receive));
             if (lane == LinkLane.Control) _watch?.Heard();
         });
+
+    // The old subscription ends first, or the server would take the new one's place at the other site away with it.
+    private async Task SubscribeToBulkAgainAsync(Action<LinkLane, ReadOnlyMemory<byte>> receive)
+    {
+        if (Volatile.Read(ref _connections[(int)LinkLane.Bulk]) is not { ConnectionState: NatsConnectionState.Open } connection) return;
+        var subscriptions = _subscriptions[(int)LinkLane.Bulk];
+        await subscriptions[0].UnsubscribeAsync().AsTask().IgnoringErrors();
+        while (!_stopping.IsCancellationRequested)
+        {
+            try
+            {
+                await connection.AddSubAsync(subscriptions[0] = Received(connection, LinkLane.Bulk, receive), _stopping.Token);
+                return;
+            }
+            catch (Exception e) when (e is NatsException or OperationCanceledException or ObjectDisposedException or IOException)
+            {
+                await Task.Delay(TimeSpan.FromMilliseconds(Bounds.NatsRestartPauseMinMs), _time);
+            }
+        }
+    }
 
     // The server answers "no responders" to the reply subject of a message that nobody is there to receive.
     private NatsSubscription Nobody(NatsConnection connection, Action<ulong> undeliverable) =>
@@ -162,12 +185,12 @@ internal sealed class NatsLinkTransport : ILinkTransport, IAsyncDisposable
                 {
                     if (subscriptions[made](connection) is not { } subscription) continue;
                     await connection.AddSubAsync(subscription, _stopping.Token);
-                    _subscriptions[(int)lane].Add(subscription);
+                    _subscriptions[(int)lane] = [.. _subscriptions[(int)lane], subscription];
                 }
 
                 Volatile.Write(ref _connections[(int)lane], connection);
                 if (_stopping.IsCancellationRequested) break;
-                new SubscriptionCheck(connection, [.. _subscriptions[(int)lane]], _time, _stopping.Token).Start();
+                new SubscriptionCheck(connection, _subscriptions[(int)lane], _time, _stopping.Token).Start();
                 return;
             }
             catch (Exception e) when (e is NatsException or OperationCanceledException or ObjectDisposedException or IOException)
@@ -226,6 +249,9 @@ internal sealed class NatsLinkTransport : ILinkTransport, IAsyncDisposable
         }
     }
 
+    private ValueTask SendControlAsync(ReadOnlyMemory<byte> message, CancellationToken cancellation) =>
+        SendAsync(LinkLane.Control, message, token: 0, cancellation);
+
     private async Task<bool?> DeliversAsync()
     {
         var control = await DeliversAsync(LinkLane.Control);
@@ -256,6 +282,7 @@ internal sealed class NatsLinkTransport : ILinkTransport, IAsyncDisposable
     {
         await _stopping.CancelAsync();
         await _subscribing;
+        await _renewing;
         foreach (var connection in _connections)
         {
             if (connection is not null) await connection.DisposeAsync();

@@ -8,7 +8,7 @@ namespace Cheops.Agent.Mesh.Nats;
 /// connection sends an empty message to each of its own subscriptions. If one does not arrive, it reconnects, which makes them all again.
 /// </summary>
 /// <param name="connection">The connection.</param>
-/// <param name="subscriptions">All that it has.</param>
+/// <param name="subscriptions">All that it has. One may be replaced in this array.</param>
 /// <param name="time">The clock.</param>
 /// <param name="stopping">Ends the checks.</param>
 internal sealed class SubscriptionCheck(

@@ -22,6 +22,35 @@ public sealed class DeadLaneTests : IDisposable
         Task.WhenAll(MendsAsync("link_", ofDialer: false), MendsAsync("link_", ofDialer: true), MendsAsync("bulk_", ofDialer: false),
             MendsAsync("bulk_", ofDialer: true));
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_large_body_makes_a_site_repeat_a_subscription_that_was_lost_once(bool ofDialer)
+    {
+        var (port, warnings, isLosing) = (NatsMeshTests.FreePort(), new ConcurrentQueue<string>(), true);
+        using var between = new TcpListener(IPAddress.Loopback, 0);
+        between.Start();
+        await using var one = Make("", "Site1", new MeshPeer("Site2", null, 0), new IPEndPoint(IPAddress.Loopback, port), warnings);
+        await using var two = Make(
+            "", "Site2", new MeshPeer("Site1", "127.0.0.1", ((IPEndPoint)between.LocalEndpoint).Port), null, warnings);
+        var lost = new ConcurrentQueue<string>();
+        _ = AcceptAsync(between, port, ofDialer, user => user.Contains("bulk_", StringComparison.Ordinal), text =>
+        {
+            if (isLosing) lost.Enqueue(text);
+            return isLosing;
+        });
+        await one.StartAsync();
+        await two.StartAsync();
+        var inbox = $"LS+ {NatsNames.Inbox(ofDialer ? "Site2" : "Site1", bulk: true)}";
+        await Until(() => lost.Any(text => text.Contains(inbox, StringComparison.Ordinal)), "the subscription is lost");
+        isLosing = false;
+        await LinkPairs.UpAsync(one.Node);
+        await LinkPairs.UpAsync(two.Node);
+
+        Assert.True(await MeshContract.RoundTripAsync(two.Node, "Site1", 300_000));
+        Assert.Equal((1, 1), (one.ServerStarts, two.ServerStarts));
+    }
+
     // The site whose messages reach nobody restarts its server.
     private async Task MendsAsync(string lane, bool ofDialer)
     {
@@ -32,7 +61,8 @@ public sealed class DeadLaneTests : IDisposable
         await using var two = Make(
             name, "Site2", new MeshPeer("Site1", "127.0.0.1", ((IPEndPoint)between.LocalEndpoint).Port), null, warnings);
         var (sender, receiver, receiverName) = ofDialer ? (one, two, "Site2") : (two, one, "Site1");
-        _ = AcceptAsync(between, port, ofDialer, user => user.Contains(lane, StringComparison.Ordinal) && sender.ServerStarts < 2);
+        _ = AcceptAsync(
+            between, port, ofDialer, user => user.Contains(lane, StringComparison.Ordinal) && sender.ServerStarts < 2, static _ => true);
         await one.StartAsync();
         await two.StartAsync();
         await UntilAsync(() => sender.ServerStarts > 1, "the server is restarted");
@@ -63,21 +93,21 @@ public sealed class DeadLaneTests : IDisposable
     }
 
     // Until the listener is disposed of.
-    private static async Task AcceptAsync(TcpListener between, int port, bool ofDialer, Func<string, bool> loses)
+    private static async Task AcceptAsync(TcpListener between, int port, bool ofDialer, Func<string, bool> loses, Func<string, bool> spoils)
     {
-        while (true) _ = PassAsync(await between.AcceptTcpClientAsync(), port, ofDialer, loses);
+        while (true) _ = PassAsync(await between.AcceptTcpClientAsync(), port, ofDialer, loses, spoils);
     }
 
     // The server that dials names its lane in its first message.
-    private static async Task PassAsync(TcpClient dialing, int port, bool ofDialer, Func<string, bool> loses)
+    private static async Task PassAsync(TcpClient dialing, int port, bool ofDialer, Func<string, bool> loses, Func<string, bool> spoils)
     {
         using var from = dialing;
         using var to = new TcpClient();
         await to.ConnectAsync(IPAddress.Loopback, port);
         bool? isLosing = null;
         await Task.WhenAny(
-            CopyAsync(from, to, text => (isLosing ??= loses(text)) && ofDialer),
-            CopyAsync(to, from, _ => isLosing is true && !ofDialer));
+            CopyAsync(from, to, text => (isLosing ??= loses(text)) && ofDialer && spoils(text)),
+            CopyAsync(to, from, text => isLosing is true && !ofDialer && spoils(text)));
     }
 
     // Latin-1 keeps every byte as it is.

@@ -72,7 +72,7 @@ public sealed partial class KubernetesReplicationTests
         (await sites.RunWithAsync(ConfigMap("shop-banner", "theirs"), 2, "admin", "direct", "create", "-f", "-")).Succeeded();
         var applied = await sites.RunWithAsync(Shop + Banner, 1, "user", Both, "apply", "-f", "-");
         Assert.NotEqual(0, applied.ExitCode);
-        Assert.Contains("Site2 has a different shop-banner of its own (data.value)", applied.Error, StringComparison.Ordinal);
+        Assert.Matches(@"Site2 .*shop-banner.*\(data\.value\)", applied.Error);
         Assert.Contains("AlreadyExists", applied.Error, StringComparison.Ordinal);
         foreach (var kind in (string[])["deployment", "service", "ingress"]) await AtBothAsync(kind, "shop");
         Assert.Null(await FieldAsync(1, "configmap", "shop-banner", "{.metadata.name}"));

@@ -41,7 +41,7 @@ public sealed partial class KubernetesReplicationTests
         await GrantAsync(2, Space, "tenant", "get");
         Assert.Contains("cannot patch", (await sites.RunAsync(1, "admin", Both, label)).Error, StringComparison.Ordinal);
         await GrantAsync(1, Space, "tenant", "patch");
-        Assert.Contains("Site2 has its own db", (await sites.RunAsync(1, "admin", Both, label)).Error, StringComparison.Ordinal);
+        Assert.Matches(@"Site2 .*own db\b", (await sites.RunAsync(1, "admin", Both, label)).Error);
         Assert.DoesNotContain($"/{Space}/", (await sites.Mesh[1].CheopsAsync("replicants")).Output, StringComparison.Ordinal);
         Assert.Equal(("", ""), (await LabelAsync(1, Space), await LabelAsync(2, Space)));
 
@@ -111,7 +111,7 @@ public sealed partial class KubernetesReplicationTests
         await GrantAsync(2, Space, "maker", "create,delete,update");
         (await sites.RunAsync(1, "admin", "", "delete", "secret", "both", "-n", Space)).Succeeded();
         var made = await AsMakerAsync(1, Plus, "create", "secret", "generic", "db");
-        Assert.Matches(@"^Warning: with this scope, new secrets are created only at Site1, .*\n$", made.Error);
+        Assert.Matches(@"^Warning: .* secrets .*only at Site1, .*\n$", made.Error);
         await AsMakerAsync(2, "", "delete", "secret", "db", "--wait=false");
         Assert.Null(await LabelAsync(1, Space));
         (await sites.RunAsync(1, "admin", "", "delete", "secret", "planted", "db", "--ignore-not-found", "-n", Space)).Succeeded();

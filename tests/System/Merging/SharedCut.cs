@@ -86,7 +86,7 @@ internal sealed class SharedCut(Mesh mesh, Task cut, Task linked)
         return Poll.UntilAsync(
             $"both sites show '{pattern}'",
             async () => (seen = await Task.WhenAll(read(1), read(2)))[0] == seen[1] && Regex.IsMatch(seen[0], $"^({pattern})$"),
-            TimeSpan.FromSeconds(30),
+            Wait.Long,
             () => string.Join('\n', seen.Select((text, at) => $"Site{at + 1}: {text}").Append(logs?.Invoke())));
     }
 

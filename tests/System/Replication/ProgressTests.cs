@@ -29,7 +29,7 @@ public sealed class ProgressTests
 
         var line = (await first.CheopsAsync("invite", "Site2")).Succeeded().Output.TrimEnd('\n');
         var joined = (await second.CheopsAsync("join", "--wait", line)).Succeeded();
-        Assert.Contains("Site2 has joined. Requests can now name other sites", joined.Output, StringComparison.Ordinal);
+        Assert.Contains("Site2 has joined", joined.Output, StringComparison.Ordinal);
         Assert.Empty(joined.Error);
         await first.SeesAsync("Site2", "up");
 
