@@ -114,10 +114,9 @@ internal sealed class AuthorWrites(
             ? live
             : new(stored, null);
         if (ReferenceEquals(write, stored)) await instance.Client.InFlight.EarlierRunOverAsync();
-        var lacksCredential = ReferenceEquals(write, stored) && IsNamed(actor) && !HasSiteCredential(stored)
-            && instance.StandIns.For(stored) is not { Withheld: null };
-        var result = lacksCredential
-            ? new(StepState.Failed, $"the agent stopped during the write, and has no credential of {actor.Name} to look for its result")
+        var user = actor.Name.Length > 0 ? actor.Name : "its user";
+        var result = ReferenceEquals(write, stored) && await LacksCredentialAsync(stored, actor)
+            ? new(StepState.Failed, $"the agent stopped during the write, and has no credential of {user} to look for its result")
             : await SettleAsync(author, write, actor, outcome);
         if (result.State != StepState.Waiting) End(author, write);
         return result.State == StepState.Failed ? result with { Detail = $"{result.Detail}. {AdviceOn(write)}" } : result;
@@ -366,6 +365,12 @@ internal sealed class AuthorWrites(
 
     private static bool IsNamed(Actor actor) => actor is { User: "", Name: not "" };
 
+    // A user without a name may have had a token, or needed none. Only the service tells which.
+    private async Task<bool> LacksCredentialAsync(DecodedOperation stored, Actor actor) => IsNamed(actor)
+        ? !HasSiteCredential(stored) && instance.StandIns.For(stored) is not { Withheld: null }
+        : actor.User.Length == 0 && await instance.Reader.GetAsync(stored, stored.Path, default, context.Closing, static _ => default)
+            is { Response.Status: 401 };
+
     private bool HasSiteCredential(Operation request) => instance.Client.HasSiteCredential(request.Replicant.Service);
 
     private static ReadOnlyMemory<byte> IntentOf(DecodedOperation write, ImmutableArray<long> hidden)
@@ -381,8 +386,15 @@ internal sealed class AuthorWrites(
         var (id, at, actor, request) = (reader.Id(), reader.Number(), Actor.Read(ref reader), FleetContent.Read(ref reader));
         var hidden = reader.IsWhole ? [] : Numbers.Read(ref reader, Edition.EntriesMax);
         if (!reader.IsWhole) return null;
-        var site = Principal.Operator(request.Replicant.Service, context.ProfileOf(request.Replicant));
-        var reading = IsNamed(actor) && HasSiteCredential(request) ? new Actor(context.Site, site.User, site.Groups, site.Headers) : actor;
+        var reading = actor;
+        if (IsNamed(actor) && HasSiteCredential(request))
+        {
+            // A request with any header of a client gets no credential of the site.
+            var site = Principal.Operator(request.Replicant.Service, context.ProfileOf(request.Replicant));
+            reading = new(context.Site, site.User, site.Groups, site.Headers);
+            request = request with { Headers = HeaderLines.Where(request.Headers.Span, DecodedHeaders.FitsSiteOperation) };
+        }
+
         return (context.Decode(reading.Make(request, id) with { AtUnixMs = at }), actor, hidden);
     }
 }

@@ -24,9 +24,12 @@ internal sealed class DecodedHeaders(ReadOnlyMemory<byte> lines, ServiceProfile 
     public byte[] Tenant => field ??= ActingHeaders.TenantIn(Acting);
 
     /// <summary>Whether any header is a client's. A client's request has at least the client's address.</summary>
-    public bool AreOfClient => _areOfClient ??= Names.Any(static name =>
-        !OperationHeaders.IsForAgents(name) && !OfSiteOperations.Contains(name, StringComparer.OrdinalIgnoreCase)
-        && !ActingHeaders.SaysTenant(name));
+    public bool AreOfClient => _areOfClient ??= !Names.All(FitsSiteOperation);
+
+    /// <summary>Whether an operation of the site itself may have a header.</summary>
+    public static bool FitsSiteOperation(string name) =>
+        OperationHeaders.IsForAgents(name) || OfSiteOperations.Contains(name, StringComparer.OrdinalIgnoreCase)
+        || ActingHeaders.SaysTenant(name);
 
     /// <summary>The names of all headers, in their order.</summary>
     public IReadOnlyList<string> Names => field ??= HeaderLines.Names(lines.Span);

@@ -190,7 +190,8 @@ internal sealed class ReplicaVerifier
 
         // A replica that lacks an operation is no measure: a repair from it would undo an acknowledged change.
         var backlog = group.BacklogOf(key);
-        if (!isAhead) return JudgeComparison(replica, record, own, others.RemoveAll(other => backlog.HasFailedAt(other.Site)));
+        if (!isAhead)
+            return await JudgeComparisonAsync(replica, record, own, reader, others.RemoveAll(other => backlog.HasFailedAt(other.Site)));
         await ReportOthersBehindAsync(group, replica, record, others);
         return null;
     }
@@ -218,8 +219,12 @@ internal sealed class ReplicaVerifier
         }
     }
 
-    private ServiceResult? JudgeComparison(
-        UnverifiedReplica replica, ReplicantRecord record, ContentRead? own, ImmutableArray<ReplicaObservation> others)
+    private async Task<ServiceResult?> JudgeComparisonAsync(
+        UnverifiedReplica replica,
+        ReplicantRecord record,
+        ContentRead? own,
+        DecodedOperation reader,
+        ImmutableArray<ReplicaObservation> others)
     {
         var (resource, key, localId) = (_context.ResourceOf(record), record.Key, record.LocalIds[Site]);
         var differing = others.FirstOrDefault(static other => other is { Condition: ReplicaCondition.Differs, IsReplica: true });
@@ -230,13 +235,24 @@ internal sealed class ReplicaVerifier
         // A service that is put back to a backup counts its ids up again from there.
         var isIdentified = AdoptedRecord.IsNamedByClients(resource, key.MetaId) || ReplicaIds.IsUnique(resource, localId)
             || (own is { Identity: not ("" or ResourceIdentity.ByName) } && own.Identity == record.Identities.GetValueOrDefault(Site));
-        if (replica.Suspicion.HasFlag(Suspicion.Created) && !isIdentified && !isEqual)
-            return NoReplica("the resource with the replica's id may be a different resource");
+        var isUncertain = replica.Suspicion.HasFlag(Suspicion.Created) && !isIdentified && !isEqual;
+        if (isUncertain && !await HasNaturalKeyOfAsync(differing, own, reader))
+            return NoReplica($"the resource with the replica's id, {localId}, may be a different resource. It stays this site's own");
 
         var evidence = differing is null
             ? "the replica may lack changes"
             : $"the replica differs from the one at {differing.Site} ({differing.Detail})";
         return Behind($"{evidence}. Run {key.Advice("repair")} at another site");
+    }
+
+    // A list of differences names only the first few, so the other site compares the key alone.
+    private async Task<bool> HasNaturalKeyOfAsync(ReplicaObservation? other, ContentRead? own, DecodedOperation reader)
+    {
+        if (other is null || own?.Content is not { } content || reader.ResourceProfile is not { } resource) return false;
+        var key = JsonTree.Only(content.Item, resource.NaturalKey);
+        var described = (reader with { Replicant = own.Key }).WithBody(JsonTree.BytesOf(key));
+        return key.Count > 0 && await _probe.ObserveAsync(described, Comparison.GivenFields, [other.Site], isPatient: true)
+            is [{ Condition: ReplicaCondition.Same, IsReplica: true }];
     }
 
     private async Task<ServiceResult?> FindDeletedAsync(UnverifiedReplica replica)

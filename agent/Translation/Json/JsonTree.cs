@@ -63,6 +63,20 @@ internal static class JsonTree
     public static JsonNode? At(JsonNode? node, IEnumerable<string> names) =>
         names.Aggregate(node, static (holder, name) => (holder as JsonObject)?[name]);
 
+    /// <summary>A copy of a document with only the values at some paths of member names.</summary>
+    public static JsonObject Only(JsonNode? node, IEnumerable<FieldPath> fields)
+    {
+        var copy = new JsonObject();
+        foreach (var path in fields.Select(static field => field.Segments))
+        {
+            if (At(node, path) is not { } value) continue;
+            var parent = path[..^1].Aggregate(copy, static (holder, name) => (holder[name] ??= new JsonObject()).AsObject());
+            parent[path[^1]] = value.DeepClone();
+        }
+
+        return copy;
+    }
+
     /// <summary>The values at a path that may have <see cref="FieldPath.Each"/>. A null is none.</summary>
     public static IEnumerable<JsonNode> AllAt(JsonNode? node, ImmutableArray<string> path) => path switch
     {

@@ -18,6 +18,10 @@ public enum Allowance
     /// <remarks>Nobody may be told. A limit.</remarks>
     LostWithDisk,
 
+    /// <summary>A read of <c>&amp;&amp;</c> finds nothing at a site where somebody has deleted the replica past the agent.</summary>
+    /// <remarks>An alert follows. A limit.</remarks>
+    ReadAfterBypass,
+
     /// <summary>Changes in turn have met, since a site of the resource has forgotten which of them it had.</summary>
     /// <remarks>Conflicts tell what was not kept.</remarks>
     ConflictAfterLoss,

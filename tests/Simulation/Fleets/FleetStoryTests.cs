@@ -95,6 +95,17 @@ public sealed class FleetStoryTests
         Assert.Contains(story, line => line.Contains("its till answers 504 to bob", StringComparison.Ordinal));
     }
 
+    // From --fleets 1: 710073 and 710119 at 571aecb1. The token of the write is not stored, and the service wants one for each read.
+    [Fact]
+    public void A_create_that_a_crash_interrupts_after_its_execution_is_found_with_the_sites_credential()
+    {
+        var outcome = Passes(
+            choosesIds: true, Create(0, 1, "item1"), new CrashAtFile(14_000, Office, AfterWrites: 1, 3_000), Create(14_100, 2, "item2"));
+        Assert.Contains(
+            outcome.Story.About(ImmutableHashSet<string>.Empty),
+            line => line.Contains("edition 2 has item1=write1 item2=write2", StringComparison.Ordinal));
+    }
+
     [Fact]
     public void Nobody_is_told_of_a_create_that_an_unnoticed_image_of_the_agent_alone_takes_before_its_edition()
     {

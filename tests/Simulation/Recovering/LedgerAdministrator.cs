@@ -29,6 +29,7 @@ internal sealed class LedgerAdministrator(World world, Ledgers ledgers, AccountM
             new AccountAtRest(mover.SurelyAt(account.Name), ledgers.CopiesOf(account.Name))
             {
                 Alarms = [.. alarms[account.Name]],
+                BypassedAtMs = ledgers.BypassingDeletionsOf(account.Name),
                 InConflicts = inConflicts,
                 OnlyOnLostMachine = ledgers.Postings.Where(IsOnlyOnLostMachine).Select(posting => posting.Number).ToHashSet(),
             });

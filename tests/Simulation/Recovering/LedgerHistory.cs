@@ -70,6 +70,9 @@ internal sealed record AccountAtRest(IReadOnlyCollection<string> Sites, IReadOnl
     /// <summary>The requests whose values a conflict keeps.</summary>
     public IReadOnlySet<int> InConflicts { get; init; } = ImmutableHashSet<int>.Empty;
 
+    /// <summary>When somebody has deleted it past the agent, by the site.</summary>
+    public IReadOnlyDictionary<string, double> BypassedAtMs { get; init; } = ImmutableDictionary<string, double>.Empty;
+
     /// <summary>The requests that only a machine had which has lost them, with its service's data.</summary>
     public IReadOnlySet<int> OnlyOnLostMachine { get; init; } = ImmutableHashSet<int>.Empty;
 }

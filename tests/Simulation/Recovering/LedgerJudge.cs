@@ -128,6 +128,9 @@ internal sealed class LedgerJudge(Account account, IEnumerable<Posting> all, Acc
         let before = WritesOf(read.Field).Where(write => write.Told == Told.Accepted && write.AnsweredAtMs < read.AtMs).ToList()
         where read.Seen is { } seen
             ? before.SkipLast(1).Any(write => write.Number == seen)
-            : before.Count > 0 && !Closings.Any(closing => closing.AtMs <= read.AnsweredAtMs)
+            : before.Count > 0 && !Closings.Any(closing => closing.AtMs <= read.AnsweredAtMs) && !FollowsBypass(read)
         select $"{read.Number} has read {(object?)read.Seen ?? "nothing"} in {read.Field} at {read.Site}, after {before[^1].Number}";
+
+    private bool FollowsBypass(Posting read) => allowances.Excuse(
+        Allowance.ReadAfterBypass, $"{read.Number}", found.BypassedAtMs.TryGetValue(read.Site, out var atMs) && atMs <= read.AnsweredAtMs);
 }

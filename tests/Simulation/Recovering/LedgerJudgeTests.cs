@@ -116,6 +116,20 @@ public sealed class LedgerJudgeTests
         Assert.Equal(broken, FirstOf(JudgeOf(symbol, Found(Right, Right)).JudgeUnrepaired()));
     }
 
+    // From --recovery 1: 700048 at 571aecb1.
+    [Theory]
+    [InlineData(null, true, -1, "")]
+    [InlineData(null, true, 1, LedgerJudge.OneCopy)]
+    [InlineData(null, false, -1, LedgerJudge.OneCopy)]
+    [InlineData(1L, true, -1, LedgerJudge.OneCopy)]
+    public void A_read_may_find_nothing_after_a_deletion_past_its_sites_agent(long? seen, bool isSameSite, int laterMs, string broken)
+    {
+        var read = Post(Booking.Read, "a");
+        read.Seen = seen;
+        var bypassed = new Dictionary<string, double> { [isSameSite ? read.Site : "another"] = read.AnsweredAtMs + laterMs };
+        Assert.Equal(broken, FirstOf(JudgeOf("&&", Found(Right, Right) with { BypassedAtMs = bypassed }).JudgeUnrepaired()));
+    }
+
     [Theory]
     [InlineData("a=1", false, LedgerJudge.RightOrTold)]
     [InlineData("a=1", true, "")]

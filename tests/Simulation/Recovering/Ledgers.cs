@@ -16,6 +16,7 @@ internal sealed class Ledgers
     private readonly World _world;
     private readonly Dictionary<string, Book> _books;
     private readonly HashSet<(string Site, string Account)> _drifted = [];
+    private readonly Dictionary<(string Site, string Account), double> _deletedAtMs = [];
     private readonly HashSet<(string Site, int Request)> _everHeld = [];
 
     public Ledgers(World world, LedgerScenario plan)
@@ -64,7 +65,12 @@ internal sealed class Ledgers
         _world.Tell(drift.Site, row.Name, $"somebody {(drift.Deletes ? "deletes" : "changes")} {row.Name} past the agent");
         Replace(drift.Site, row, drift.Deletes ? null : row with { Fields = row.Fields.SetItem(Account.Fixed, Drifted) });
         _drifted.Add((drift.Site, row.Name));
+        if (drift.Deletes) _deletedAtMs.TryAdd((drift.Site, row.Name), _world.NowMs);
     }
+
+    /// <summary>When an account was deleted past the agent, by the site.</summary>
+    public Dictionary<string, double> BypassingDeletionsOf(string account) =>
+        _deletedAtMs.Where(one => one.Key.Account == account).ToDictionary(one => one.Key.Site, one => one.Value);
 
     /// <summary>A person deletes an account at a site's service.</summary>
     public void Delete(string site, string account) =>

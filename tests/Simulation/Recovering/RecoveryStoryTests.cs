@@ -48,6 +48,19 @@ public sealed class RecoveryStoryTests
         Assert.DoesNotContain("replicants/mend", story, StringComparison.Ordinal);
     }
 
+    // From --recovery 1: 700015, 700071 and 700120 at 571aecb1. The agent's image is older than the create, and its service is not.
+    [Theory]
+    [InlineData("&", true)]
+    [InlineData("&", false)]
+    [InlineData("%", true)]
+    public void A_replica_that_an_image_does_not_know_and_that_lacks_a_change_gets_no_duplicate(string symbol, bool isNoticed)
+    {
+        var putBack = new PutBack(7_000, "Site3", WithService: false, isNoticed, 4_000);
+        Step[] unknown = [Open(Second), new TakeImage(3_000, "Site3"), Open(First) with { AtMs = 5_000 }, putBack];
+        var change = new Post(7_500, 0, First, "Site1", Booking.Add);
+        Passes(symbol, [.. unknown, change, new Post(30_000, 0, First, "Site2", Booking.Set, "a") { NamesSites = true }], countsIds: true);
+    }
+
     // The other group fills the log, so the change that waits for Site3 is written forward. The group's next entry lies behind it.
     [Fact]
     public void A_change_that_waits_while_the_log_is_reclaimed_outlives_a_restart_of_the_other_sites()
