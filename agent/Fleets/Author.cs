@@ -74,6 +74,10 @@ internal sealed class Author
     /// <summary>Whether writes wait for an edition.</summary>
     public bool HasUnsigned => _log.Count > 0 || IsUnsettled;
 
+    /// <summary>The address of a new resource that the draft has got just before a crash, which has lost its holding; else null.</summary>
+    public string? HalfRecorded =>
+        _log.Count > 0 && Draft.JustCreated is { } entry && _fleet.Holdings.Find(entry.Id) is null ? entry.Address : null;
+
     /// <summary>Why no edition is signed until a person acts; null when none is held back, or not for long.</summary>
     public string? WhyHeld => _hold switch
     {

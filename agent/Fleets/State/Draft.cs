@@ -34,6 +34,9 @@ internal sealed class Draft
 
     public IReadOnlyList<ReleaseHold> Holds => _holds;
 
+    /// <summary>The entry that the last change has created; null if that change has created none.</summary>
+    public Entry? JustCreated => _entries.Values.FirstOrDefault(one => one.Created == Place && !one.Is(EntryMarks.Brought));
+
     /// <summary>The runs that have not been seen finished.</summary>
     public IEnumerable<Entry> Running => _entries.Values.Where(static one => one is { Ended: 0, Removed: 0 } && one.Is(EntryMarks.Run));
 

@@ -180,11 +180,20 @@ internal sealed class AuthorWrites(
                 FleetExecution.Deciding(context.Site, HeldReplica.GroupOf(fleet), write, null, mayBeExecuted: true));
             if (outcome is { Kind: OutcomeKind.InDoubt }) return new(StepState.Failed, outcome.Result.Excerpt);
             if (outcome is null && write.Method == "POST") return StepResult.Done;
+
+            // Each look draws another meta-id for a number, and the draft would have the resource under both.
+            if (outcome is not null && HalfRecordedIdOf(author, write) is { } id) outcome = outcome with { MetaId = id };
         }
 
         var result = await CaptureAsync(author, write, actor, outcome, own);
         return result.State != StepState.Missing ? result : isKnown ? result with { State = StepState.Failed } : StepResult.Done;
     }
+
+    private string? HalfRecordedIdOf(Author author, DecodedOperation create) =>
+        create.Replicant.MetaId.Length == 0 && author.HalfRecorded is { } address && address[(address.LastIndexOf('/') + 1)..] is var id
+        && records.AddressOf(create.Replicant with { MetaId = id }) == address
+            ? id
+            : null;
 
     // Claims the path of the resource that a write has left, and brings that resource into the draft.
     private async Task<StepResult> CaptureAsync(

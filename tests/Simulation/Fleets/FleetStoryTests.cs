@@ -95,15 +95,17 @@ public sealed class FleetStoryTests
         Assert.Contains(story, line => line.Contains("its till answers 504 to bob", StringComparison.Ordinal));
     }
 
-    // From --fleets 1: 710073 and 710119 at 571aecb1. The token of the write is not stored, and the service wants one for each read.
+    // From --fleets 1: 710073 and 710119 at 571aecb1. The write's token is not stored. The crash meets each of its files in turn.
     [Fact]
-    public void A_create_that_a_crash_interrupts_after_its_execution_is_found_with_the_sites_credential()
+    public void A_create_that_a_crash_interrupts_after_its_execution_enters_the_next_edition_once()
     {
-        var outcome = Passes(
-            choosesIds: true, Create(0, 1, "item1"), new CrashAtFile(14_000, Office, AfterWrites: 1, 3_000), Create(14_100, 2, "item2"));
-        Assert.Contains(
-            outcome.Story.About(ImmutableHashSet<string>.Empty),
-            line => line.Contains("edition 2 has item1=write1 item2=write2", StringComparison.Ordinal));
+        for (var written = 1; written <= 5; written++)
+        {
+            var crash = new CrashAtFile(14_000, Office, written, 3_000);
+            Assert.Contains(
+                Passes(choosesIds: true, Create(0, 1, "item1"), crash, Create(14_100, 2, "item2")).Story.About(new HashSet<string>()),
+                line => line.Contains("edition 2 has item1=write1 item2=write2", StringComparison.Ordinal));
+        }
     }
 
     [Fact]

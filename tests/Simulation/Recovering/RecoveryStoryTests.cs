@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using Cheops.Tests.Simulation.Stories;
 using Cheops.Tests.Simulation.Worlds;
 
 namespace Cheops.Tests.Simulation.Recovering;
@@ -73,22 +74,51 @@ public sealed class RecoveryStoryTests
         Passes("&", [.. steps, add with { AtMs = 45_000 }], reclaimsLogs: true, sitesOfSecond: ["Site1", "Site2"]);
     }
 
+    // From --recovery 1: 700003 at 571aecb1. The emptied service gives the second account the id that the first one had there.
+    [Fact]
+    public void A_change_that_reaches_another_resource_under_a_reused_id_is_told()
+    {
+        var loss = new LoseDisk(4_000, "Site3", DataLoss.Everything, WithService: true, 3_000);
+        var change = new Post(5_000, 0, First, "Site1", Booking.Set, "a");
+        var outcomes = Enumerable.Range(0, 4).Select(step => World.Run(
+            ScenarioOf([Open(First), loss, change, Open(Second) with { AtMs = 7_000 + (200 * step) }], "&", "&~", countsIds: true)));
+        AssertWrongAndTold(outcomes, "is wrong at Site3");
+    }
+
+    // From --recovery 1: 700048 at 571aecb1. The times vary where the change meets the copy.
+    [Fact]
+    [Trait("Tier", "full")]
+    public void A_replica_that_misses_a_change_beside_its_automatic_copy_is_told()
+    {
+        var change = new Post(41_000, 0, First, "Site1", Booking.Set, "a");
+        var read = new Post(4_000, 0, First, "Site3", Booking.Read, "a");
+        Step[] missing = [Open(First), new Drift(3_000, First, "Site3", Deletes: true), read];
+        var outcomes = Enumerable.Range(0, 16).Select(step => change with { AtMs = change.AtMs + (20 * step) })
+            .Select(late => World.Run(ScenarioOf([.. missing, late], "&&", "&&") with { RepairsDrift = true }));
+        AssertWrongAndTold(outcomes, "cannot repair");
+    }
+
+    private static void AssertWrongAndTold(IEnumerable<Outcome> outcomes, string warning)
+    {
+        var all = outcomes.ToList();
+        var wrong = all.Where(outcome => !outcome.Violations.IsEmpty).ToList();
+        Assert.True(wrong.Count > 0, Telling.StoryOf(all[^1]));
+        Assert.All(wrong, outcome => Assert.Matches($"warns: .*{warning}", Telling.StoryOf(outcome)));
+    }
+
     private static Post Open(string account) => new(0, 0, account, "Site1", Booking.Open);
 
     private static string Passes(
-        string symbol, Step[] steps, bool countsIds = false, bool reclaimsLogs = false, ImmutableArray<string>? sitesOfSecond = null)
-    {
-        var scenario = new Scenario
+        string symbol, Step[] steps, bool countsIds = false, bool reclaimsLogs = false, ImmutableArray<string>? sitesOfSecond = null) =>
+        Telling.Passes(ScenarioOf(steps, symbol, symbol, countsIds, sitesOfSecond) with { ReclaimsLogs = reclaimsLogs });
+
+    private static Scenario ScenarioOf(
+        Step[] steps, string ofFirst, string ofSecond, bool countsIds = false, ImmutableArray<string>? sitesOfSecond = null) => new()
         {
             Seed = 2,
             Sites = Sites,
             Things = ImmutableSortedDictionary<string, ImmutableArray<string>>.Empty,
-            Ledgers = new([new(First, symbol, Sites), new(Second, symbol, sitesOfSecond ?? Sites)], "Site3", countsIds),
+            Ledgers = new([new(First, ofFirst, Sites), new(Second, ofSecond, sitesOfSecond ?? Sites)], "Site3", countsIds),
             Steps = [.. steps.Select((step, index) => step is Post post ? post with { Number = 1_001 + index } : step)],
-            ReclaimsLogs = reclaimsLogs,
         };
-        var outcome = World.Run(scenario);
-        if (!outcome.Violations.IsEmpty) Assert.Fail(Report.Whole(scenario, outcome));
-        return string.Join('\n', outcome.Story.About(ImmutableHashSet<string>.Empty));
-    }
 }
