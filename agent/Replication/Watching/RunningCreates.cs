@@ -226,7 +226,7 @@ internal sealed class RunningCreates(ReplicationContext context, ResourceIndex i
 
         if (waitMs <= 0) return awaited;
         using var deadline = context.DeadlineIn((int)Math.Ceiling(waitMs), context.Closing);
-        await Task.WhenAll(awaited.ConvertAll(static one => one.Over)).OrCancelled(deadline.Token).IgnoringErrors();
+        await Task.WhenAll(awaited.ConvertAll(static one => one.Over.Seen())).OrCancelled(deadline.Token).IgnoringErrors();
         return awaited;
     }
 

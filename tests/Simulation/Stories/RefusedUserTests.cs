@@ -36,6 +36,21 @@ public sealed class RefusedUserTests
         Assert.Equal(3, story.Split("a person finds PATCH on safe1 failed and says skip: 200").Length - 1);
     }
 
+    // From 760024 at 571aecb1, in which Site2 gives the user no role. The agents retry the first change while the second is refused.
+    [Fact]
+    public void A_refused_change_does_not_wait_for_an_earlier_one_that_is_retried_behind_it()
+    {
+        var create = new AskOfSafe(0, 1, "safe1", "Site4", Vaults.Root, "POST", NamesSites: true);
+        var patch = create with { AtMs = 5_000, Number = 2, User = "ann", Method = "PATCH" };
+        var scenario = Scenario.Of(760024, Telling.Calm with { Rights = true, Sites = 4 }) with
+        {
+            Guards = GuardsOf(["Site2", "Site3", "Site4"], "%") with { IsAsserted = true },
+        };
+        var end = create with { AtMs = 70_000, Number = 4, Method = "GET" };
+        var story = Telling.Passes(scenario, [create, patch, patch with { AtMs = 7_000, Number = 3, Method = "PUT" }, end]);
+        Assert.Contains("a person finds PUT on safe1 failed", story, StringComparison.Ordinal);
+    }
+
     private static Guards GuardsOf(ImmutableArray<string> sites, string symbol) =>
         new(ImmutableSortedDictionary<string, ImmutableArray<string>>.Empty.Add("safe1", sites), false, false, [], "", [])
         {

@@ -63,7 +63,8 @@ internal static class Rest
             state.Moving.Select(move => $"{site.Name} (applied {runner.AppliedIndex}): {move.Key} moves from "
                 + $"{string.Join(" & ", move.From)} to {string.Join(" & ", move.To)}: {replicator.Mover.WhyWaiting(runner, move)}")
                 .Concat(state.Open.Select(one => $"{site.Name} (applied {runner.AppliedIndex}): {one.Id} {one.View.Method} "
-                    + $"{one.View.Target}, decision {one.Decision?.ToString() ?? "none"} by {one.Decider}, {one.View.Describe()}"))
+                    + $"{one.View.Target}, decision {one.Decision?.ToString() ?? "none"} by {one.Decider}, {one.View.Describe()}"
+                    + (runner.WhyWaiting(one) is { } why ? $", waits: {why}" : "")))
                 .ToArray()));
     }
 

@@ -41,7 +41,8 @@ internal sealed class Scheduler(Random chance, bool isInstant = false)
         if (life.IsOver) return;
         if (Environment.CurrentManagedThreadId != _thread)
         {
-            Escape ??= $"a continuation of {life.Name} came from another thread\n{Environment.StackTrace}";
+            var awaiting = (state as Delegate)?.Target ?? state;
+            Escape ??= $"a continuation of {life.Name} came from another thread: {awaiting?.GetType()}\n{Environment.StackTrace}";
             return;
         }
 

@@ -15,7 +15,8 @@ namespace Cheops.Agent.Replication.Consensus.Groups;
 /// waits for long holds up no refusal that has nothing to do with it. A deciding site ignores the operations of unreachable services: its
 /// client waits, and nobody knows when such a service is back. The group's lock guards this class too.
 /// </remarks>
-internal sealed class EarlierOperations(GroupRunnerParts parts, GuardedState group, OperationPayloadCache payloads)
+internal sealed class EarlierOperations(
+    GroupRunnerParts parts, GuardedState group, OperationPayloadCache payloads, Predicate<OperationId> isRetried)
 {
     private readonly Dictionary<Wait, List<TaskCompletionSource>> _waiters = [];
 
@@ -38,7 +39,7 @@ internal sealed class EarlierOperations(GroupRunnerParts parts, GuardedState gro
     public async Task<OperationId?> FindCauseAsync(
         DecodedOperation operation, OperationState state, BufferedResponse refusal, bool decides, long doneBefore)
     {
-        var candidates = group.Read(now => now.PendingBefore(state.Index, ServiceFilter(decides))
+        var candidates = group.Read(now => now.PendingBefore(state.Index, ServiceFilter(decides)).Where(IsInOrder)
             .Concat(now.DoneSince(doneBefore).Where(done => done.Index < state.Index))
             .Select(earlier => new Predecessor(earlier.View, () => payloads.ReadAsync(earlier)))
             .ToList());
@@ -56,7 +57,7 @@ internal sealed class EarlierOperations(GroupRunnerParts parts, GuardedState gro
 
         var above = operation.Method == "POST" ? parts.Index.FindAbove(key.Service, Encoding.UTF8.GetBytes(key.Collection)) : null;
         var earlier = group.Read(now =>
-            OpenBefore(now).FirstOrDefault(open => NestedPaths.MayOverlap(operation, open.View, above?.Record?.Key)));
+            OpenBefore(now).FirstOrDefault(open => NestedPaths.MayOverlap(operation, open.View, above?.Record?.Key) && IsInOrder(open)));
         return earlier is null ? null : new(earlier.Id, decides, IsForOrder: true);
 
         // One that is undecided or in doubt counts, since the other sites execute it first if it is accepted.
@@ -97,10 +98,16 @@ internal sealed class EarlierOperations(GroupRunnerParts parts, GuardedState gro
         var (profile, container) = (context.ProfileOf(create.Key), runs.ContainerOf(create.Key, create.Resource));
         return group.Read(now => now.PendingBefore(create.Position, other => other == service)
             .TakeLast(Bounds.NestedEarlierMax)
+            .Where(IsInOrder)
             .LastOrDefault(earlier => runs.ContainerOf(earlier.Key, earlier.View.Resource) is { Length: > 0 } other
                 ? other == container
                 : profile.IsGoverning(earlier.Key) || context.ResourceOf(earlier.Key, earlier.View.Resource).IsContainer())?.Id);
     }
+
+    // A retry puts an operation behind the later ones of its replicant. Whoever waited for it there might wait for itself.
+    private bool IsInOrder(OperationState earlier) => !isRetried(earlier.Id) || !group.Now.QueueOf(earlier.Key)
+        .TakeWhile(ahead => ahead != earlier)
+        .Any(ahead => ahead.Index > earlier.Index && ahead.IsOpenAt(parts.Site));
 
     private bool IsOver(Wait wait) => !group.Now.TryFind(wait.Id, out var state) || !ServiceFilter(wait.Decides)(state.Key.Service)
         || (wait.IsForOrder ? !state.IsOpenAt(parts.Site) : state.StepAt(parts.Site) != SiteStep.Pending);

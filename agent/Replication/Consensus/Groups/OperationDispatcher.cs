@@ -55,7 +55,7 @@ internal sealed class OperationDispatcher
     {
         (_groupId, _parts, _group, _member, _payloads, _replicas) = (founding.Id, parts, group, member, payloads, replicas);
         Reads = new ReadHolds(founding.Id, parts, group, replicas, WhyWaiting);
-        _earlier = new EarlierOperations(parts, group, payloads);
+        _earlier = new EarlierOperations(parts, group, payloads, IsRetried);
         _deletions = new DeletionWaits(parts, group, payloads);
         Objections = new Objections(parts);
         Reporter = new OutcomeReporter(founding, parts, group, member);
