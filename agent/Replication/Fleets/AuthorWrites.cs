@@ -114,9 +114,10 @@ internal sealed class AuthorWrites(
             ? live
             : new(stored, null);
         if (ReferenceEquals(write, stored)) await instance.Client.InFlight.EarlierRunOverAsync();
-        var user = actor.Name.Length > 0 ? actor.Name : "its user";
-        var result = ReferenceEquals(write, stored) && await LacksCredentialAsync(stored, actor)
-            ? new(StepState.Failed, $"the agent stopped during the write, and has no credential of {user} to look for its result")
+        var lacksCredential = ReferenceEquals(write, stored) && IsNamed(actor) && !HasSiteCredential(stored)
+            && instance.StandIns.For(stored) is not { Withheld: null };
+        var result = lacksCredential
+            ? new(StepState.Failed, $"the agent stopped during the write, and has no credential of {actor.Name} to look for its result")
             : await SettleAsync(author, write, actor, outcome);
         if (result.State != StepState.Waiting) End(author, write);
         return result.State == StepState.Failed ? result with { Detail = $"{result.Detail}. {AdviceOn(write)}" } : result;
@@ -373,12 +374,6 @@ internal sealed class AuthorWrites(
     }
 
     private static bool IsNamed(Actor actor) => actor is { User: "", Name: not "" };
-
-    // A user without a name may have had a token, or needed none. Only the service tells which.
-    private async Task<bool> LacksCredentialAsync(DecodedOperation stored, Actor actor) => IsNamed(actor)
-        ? !HasSiteCredential(stored) && instance.StandIns.For(stored) is not { Withheld: null }
-        : actor.User.Length == 0 && await instance.Reader.GetAsync(stored, stored.Path, default, context.Closing, static _ => default)
-            is { Response.Status: 401 };
 
     private bool HasSiteCredential(Operation request) => instance.Client.HasSiteCredential(request.Replicant.Service);
 
