@@ -17,6 +17,19 @@ public sealed class FleetStoryTests
         new TakeBackup(0, Shop), Create(0, 1, "item1"), new LoseDisk(8_000, Shop, DataLoss.Everything, WithService: false, 8_000),
         Delete(9_000, 2, "item1"));
 
+    // No receipt of the author shows that the shop has reported before.
+    [Fact]
+    public void A_restored_shop_says_so_while_the_author_is_cut_off()
+    {
+        var cuts = new[] { Spare, Shop, "Site4" }.Select(other => new Cut(15_000, Office, other, BothWays: true, 99_000, 0));
+        var loss = new LoseDisk(8_000, Shop, DataLoss.Everything, WithService: false, 8_000);
+        Step[] steps = [new TakeBackup(0, Shop), Create(0, 1, "item1"), loss, .. cuts, new CheckShop(50_000, Shop)];
+        var story = Passes(choosesIds: false, steps).Story.About(ImmutableHashSet<string>.Empty);
+        Assert.Contains(
+            story.TakeWhile(line => !line.Contains("everything is healed", StringComparison.Ordinal)),
+            line => line.Contains($" {Shop}    warns: ", StringComparison.Ordinal) && line.Contains(Forgotten, StringComparison.Ordinal));
+    }
+
     [Fact]
     public void A_restored_author_says_that_it_may_keep_what_it_has_never_published() => Tells(
         Office, Forgotten, choosesIds: false,
