@@ -62,9 +62,19 @@ suite() {
 }
 
 # suite_aside PROJECT: tests that only compute. They take the processor time that later phases leave while they wait.
+# Only root can raise their priority again, so others keep enough of it to get on beside another program.
 suite_aside() {
-  TESTS_NICENESS=19 suite "$1"
+  TESTS_NICENESS=$(($(id -u) == 0 ? 19 : 10)) suite "$1"
   job_is_aside[$!]=1
+}
+
+# Gives what ran aside this script's priority, once it is all that is left. Each thread has its own.
+hasten_aside() {
+  local pid
+  # shellcheck disable=SC2013 # process ids
+  for pid in $(grep -lzxF "TEST_RUN=$logs:$$" /proc/[0-9]*/environ 2>/dev/null | cut -d/ -f3); do
+    find "/proc/$pid/task" -mindepth 1 -maxdepth 1 -printf '%f\n' 2>/dev/null | xargs -r renice --priority "$(nice)" -p &>/dev/null || true
+  done
 }
 
 run_suite() {

@@ -73,7 +73,10 @@ keep_phases() {
 end_run() {
   local one slowest
   await_jobs
-  [ ${#job_is_aside[@]} = 0 ] || phase "the rest of what ran aside"
+  if [ ${#job_is_aside[@]} != 0 ]; then
+    phase "the rest of what ran aside"
+    hasten_aside
+  fi
   job_is_aside=()
   phase
   keep_phases
