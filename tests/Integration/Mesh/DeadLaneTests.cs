@@ -48,7 +48,7 @@ public sealed class DeadLaneTests : IDisposable
         await LinkPairs.UpAsync(two.Node);
 
         Assert.True(await MeshContract.RoundTripAsync(two.Node, "Site1", 300_000));
-        Assert.Equal((1, 1), (one.ServerStarts, two.ServerStarts));
+        Assert.DoesNotContain(warnings, IsOfDeadLane);
     }
 
     // The site whose messages reach nobody restarts its server.
@@ -60,23 +60,27 @@ public sealed class DeadLaneTests : IDisposable
         await using var one = Make(name, "Site1", new MeshPeer("Site2", null, 0), new IPEndPoint(IPAddress.Loopback, port), warnings);
         await using var two = Make(
             name, "Site2", new MeshPeer("Site1", "127.0.0.1", ((IPEndPoint)between.LocalEndpoint).Port), null, warnings);
-        var (sender, receiver, receiverName) = ofDialer ? (one, two, "Site2") : (two, one, "Site1");
+        var (sender, receiverName) = ofDialer ? (one, "Site2") : (two, "Site1");
         _ = AcceptAsync(
-            between, port, ofDialer, user => user.Contains(lane, StringComparison.Ordinal) && sender.ServerStarts < 2, static _ => true);
+            between, port, ofDialer, user => user.Contains(lane, StringComparison.Ordinal) && !warnings.Any(IsOfDeadLane), _ => true);
         await one.StartAsync();
         await two.StartAsync();
-        await UntilAsync(() => sender.ServerStarts > 1, "the server is restarted");
+        await UntilAsync(() => sender.Node.SitesNow.Any(site => !site.IsSelf && site.HeardAt is not null), "the other site is heard");
+        var starts = sender.ServerStarts;
+        await UntilAsync(() => sender.ServerStarts > starts, "the server is restarted");
 
         // Up may be what was seen before the restart.
         var restarted = DateTimeOffset.UtcNow;
         await UntilAsync(() => IsUpSince(one, restarted) && IsUpSince(two, restarted), "the link comes back");
         Assert.True(await MeshContract.RoundTripAsync(two.Node, "Site1", 300_000));
-        Assert.Contains(warnings,
-            line => line.StartsWith($"messages from {receiverName} arrive, but messages to it are lost", StringComparison.Ordinal));
-        Assert.Equal((2, 1), (sender.ServerStarts, receiver.ServerStarts));
+        Assert.StartsWith($"messages from {receiverName} arrive", Assert.Single(warnings, IsOfDeadLane), StringComparison.Ordinal);
+        Assert.Equal(starts + 1, sender.ServerStarts);
 
         Task UntilAsync(Func<bool> holds, string what) => Until(holds, $"{name}: {what}", () => string.Join('\n', warnings));
     }
+
+    // A count of starts would not do: a server also starts twice if another test takes its port first.
+    private static bool IsOfDeadLane(string warning) => warning.Contains("messages to it are lost", StringComparison.Ordinal);
 
     private static bool IsUpSince(NatsMesh mesh, DateTimeOffset since) =>
         mesh.Node.SitesNow.Any(site => site is { IsSelf: false, State: SiteState.Up } && site.HeardAt > since);
