@@ -121,6 +121,19 @@ public sealed class FleetStoryTests
         }
     }
 
+    // From --fleets 1: 780260 at 2ab4e82a. The author takes the write before it hears of the edition that its image lacks.
+    [Fact]
+    public void An_author_that_is_put_back_and_loses_a_write_of_its_first_second_says_that_it_has_forgotten()
+    {
+        var change = Create(23_750, 3, "item2") with { Verb = FleetVerb.Change };
+        var outcome = World.Run(ScenarioOf(
+            choosesIds: false, Create(0, 1, "item1"), new TakeImage(9_000, Office), Create(12_000, 2, "item2"),
+            new PutBack(20_000, Office, WithService: false, IsNoticed: true, 3_700), change,
+            change with { AtMs = 23_850, Number = 4, Verb = FleetVerb.Delete }));
+        Assert.NotEmpty(outcome.Violations);
+        Assert.Matches($"{Office} +warns: .*{Forgotten}", string.Join('\n', outcome.Story.About(ImmutableHashSet<string>.Empty)));
+    }
+
     [Fact]
     public void Nobody_is_told_of_a_create_that_an_unnoticed_image_of_the_agent_alone_takes_before_its_edition()
     {

@@ -98,6 +98,19 @@ public sealed class RecoveryStoryTests
         AssertWrongAndTold(outcomes, "cannot repair");
     }
 
+    // From --recovery 1: 790119 at 2ab4e82a. The service drops only some connections, so the seeds vary.
+    [Fact]
+    public void A_create_that_only_an_images_lost_part_knew_stays_at_its_site_and_is_not_acknowledged()
+    {
+        var putBack = new PutBack(6_500, "Site3", WithService: false, IsNoticed: true, 3_000);
+        var open = Open(First) with { AtMs = 5_000, Site = "Site3" };
+        Step[] steps = [new TakeImage(2_000, "Site3"), new Trouble(4_000, "Site3", Mishap.DropsAfterwards, 3_000), open, putBack];
+        var wrong = Enumerable.Range(0, 8).Select(seed => World.Run(ScenarioOf(steps, "&~", "&~", countsIds: true) with { Seed = seed }))
+            .Where(outcome => !outcome.Violations.IsEmpty).ToList();
+        Assert.NotEmpty(wrong);
+        Assert.All(wrong, outcome => Assert.DoesNotContain("gets 201", Telling.StoryOf(outcome), StringComparison.Ordinal));
+    }
+
     private static void AssertWrongAndTold(IEnumerable<Outcome> outcomes, string warning)
     {
         var all = outcomes.ToList();
