@@ -250,9 +250,13 @@ internal sealed class ReplicaVerifier
     {
         if (other is null || own?.Content is not { } content || reader.ResourceProfile is not { } resource) return false;
         var key = JsonTree.Only(content.Item, resource.NaturalKey);
+        if (key.Count == 0) return false;
         var described = (reader with { Replicant = own.Key }).WithBody(JsonTree.BytesOf(key));
-        return key.Count > 0 && await _probe.ObserveAsync(described, Comparison.GivenFields, [other.Site], isPatient: true)
-            is [{ Condition: ReplicaCondition.Same, IsReplica: true }];
+        var seen = (await _probe.ObserveAsync(described, Comparison.GivenFields, [other.Site], isPatient: true))[0];
+
+        // A site that does not respond is no evidence of another resource, beside which a copy would be made.
+        if (seen.Condition == ReplicaCondition.Unknown) throw new IOException($"{other.Site} has not compared the key: {seen.Detail}");
+        return seen is { Condition: ReplicaCondition.Same, IsReplica: true };
     }
 
     private async Task<ServiceResult?> FindDeletedAsync(UnverifiedReplica replica)
