@@ -64,6 +64,7 @@ wants() {
 # Runs each part by itself, with logs of its own, and goes on after one that has failed. Ends the script.
 run_each_part() {
   local one began status last verdict results=()
+  claim "$logs"
   rm -rf "$logs"
   mkdir -p "$logs"
   trap 'exit 130' INT TERM

@@ -15,15 +15,18 @@ internal static class Program
         if (args is ["--costs"]) return Counting.Costs.Judge(Console.Out, Counting.Costs.Rows) ? 0 : 1;
         if (args is ["--coverage"]) return PrintCoverage();
         if (args is ["--round-trips"]) return new Counting.RoundTrips(Console.Out).Judge() ? 0 : 1;
+        Arguments arguments;
         try
         {
-            return RunWorlds(Arguments.Read(args, Random.Shared.Next()));
+            arguments = Arguments.Read(args, Random.Shared.Next());
         }
         catch (FormatException e)
         {
             Console.Error.WriteLine($"simulate: {e.Message}. scripts/simulate --help lists the options");
             return 2;
         }
+
+        return RunWorlds(arguments);
     }
 
     private static int RunWorlds(Arguments arguments)
