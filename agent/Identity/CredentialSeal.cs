@@ -35,22 +35,15 @@ public sealed class CredentialSeal : IDisposable
     /// <exception cref="IOException">The file cannot be read or written, or holds no key.</exception>
     public static CredentialSeal Open(string path)
     {
-        var key = ECDiffieHellman.Create(ECCurve.NamedCurves.nistP256);
+        using var key = ECDiffieHellman.Create(ECCurve.NamedCurves.nistP256);
         try
         {
-            if (File.Exists(path))
-            {
-                key.ImportPkcs8PrivateKey(File.ReadAllBytes(path), out _);
-                return new CredentialSeal(key);
-            }
-
             // A key that is lost costs the credentials of the operations under way, which are then asked for anew.
-            LinuxFile.Replace(path, key.ExportPkcs8PrivateKey());
-            return new CredentialSeal(key);
+            if (!File.Exists(path)) LinuxFile.Replace(path, key.ExportPkcs8PrivateKey());
+            return Read(File.ReadAllBytes(path));
         }
         catch (Exception e) when (e is CryptographicException or UnauthorizedAccessException)
         {
-            key.Dispose();
             throw new IOException($"{path} holds no usable key ({e.Message}). Remove the file, and the agent creates a new key", e);
         }
     }

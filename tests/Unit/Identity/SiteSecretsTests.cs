@@ -50,6 +50,22 @@ public sealed class SiteSecretsTests : IDisposable
     }
 
     [Fact]
+    public void The_key_returns_from_its_credential_to_the_file()
+    {
+        WriteOtherKey(ECCurve.NamedCurves.nistP256);
+        byte[] locked;
+        using (var outside = new SiteSecrets(_data, _credentials))
+        {
+            outside.Keyring.RequireStored();
+            locked = outside.Keyring.Lock(5, [7]);
+        }
+
+        File.WriteAllBytes(_data.PathOf("sealing.key"), File.ReadAllBytes(Credential));
+        using var inside = new SiteSecrets(_data, null);
+        Assert.Equal([7], inside.Keyring.Unlock(5, locked));
+    }
+
+    [Fact]
     public void No_new_key_is_made_for_records_that_need_the_lost_one()
     {
         Directory.CreateDirectory(_data.PathOf("merge"));
