@@ -80,6 +80,9 @@ internal sealed class MendCalls(ReplicationContext context, GroupRegistry groups
         var body = request.Body.GetValueOrDefault();
         if (request.Target == ListPath) return List(request.Site, body) is { IsEmpty: false } page ? AgentResponse.Binary(page) : new(400);
         if (Parse(request.Target, body) is not var (key, site, flag)) return new(400);
+
+        // The caller is judged first, or the status would tell any site which replicants exist.
+        if (context.Mesh.WhyNotWriter(key.Service, request.Site, [context.Site]) is { } barred) return AgentResponse.Text(403, barred);
         if (index.Find(key) is not { } record) return AgentResponse.Text(404, $"{context.Site} knows no replicant {key}");
         if (WhyNotAllowed(request.Site, record) is { } reason) return AgentResponse.Text(403, reason);
         if (request.Target == FromPath)
