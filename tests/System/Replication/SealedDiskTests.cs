@@ -54,6 +54,7 @@ public sealed class SealedDiskTests : ShopSites
         await Mesh[2].EndAsync();
         var large = new string('x', 400_000);
         foreach (var number in (int[])[0, 2]) await PlantAsync(200, "PATCH", $"/v1/items/item{number}", Body(large));
+        Assert.DoesNotContain(Secret, await Mesh[1].Api.GetStringAsync($"{Mesh[1].ApiUrl}/metrics"), StringComparison.Ordinal);
         var first = await AssertNothingInClearAsync();
         Assert.NotEmpty(Directory.GetFiles(Path.Combine(Mesh[1].Directory, "data", "contents")));
         Assert.Contains($"{Secret}-whole", first.OpenKnown(), StringComparison.Ordinal);
@@ -122,6 +123,7 @@ public sealed class SealedDiskTests : ShopSites
     public async Task TheKeyCanBeASystemdCredential()
     {
         await StartShopsAsync();
+        Assert.True(File.Exists(Path.Combine(Mesh[1].Directory, "data", "sealing.key")), "a linked site has its key before any request");
         await PlantAsync(201, "PUT", "/v1/items/tea", Body("created"), "Site1 &~ Site2");
         await Mesh[2].EndAsync();
         await PlantAsync(200, "PATCH", "/v1/items/tea", Body("waiting"));

@@ -151,6 +151,19 @@ public sealed class BackupFileTests : IDisposable
     }
 
     [Fact]
+    public async Task A_site_whose_key_was_a_credential_gets_a_new_one()
+    {
+        Put("data/sealing.key", "outside KEY\n");
+        await BackUpAndLoseAllAsync();
+        await ExpectAsync(0, "restored the backup of", "restore");
+
+        using var data = DataDirectory.Open(At("data"));
+        using var secrets = new SiteSecrets(data, null);
+        Assert.NotEmpty(secrets.Seal.PublicKey);
+        Assert.True(SiteSecrets.HasKey(File.ReadAllBytes(At("data/sealing.key"))));
+    }
+
+    [Fact]
     public async Task A_backup_lacks_nothing_in_silence_and_spoils_no_other_file()
     {
         Put("backup", "precious");

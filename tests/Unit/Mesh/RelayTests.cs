@@ -1,6 +1,9 @@
 using System.Collections.Immutable;
+using System.Text;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Mesh.Protocol;
 using Cheops.Agent.Mesh.Relaying;
+using Cheops.Agent.Transport;
 using Cheops.Tests.Unit.Planning;
 
 namespace Cheops.Tests.Unit.Mesh;
@@ -46,6 +49,33 @@ public sealed class RelayTests
             Assert.True(mesh.Simulator.Now - lostAt < TimeSpan.FromSeconds(5));
             Assert.Equal(sent, await mesh.RoundTripAsync(sent, 100_000));
         });
+    }
+
+    [Fact]
+    public void The_site_between_passes_only_what_the_two_ends_have_secured()
+    {
+        var (seen, proven) = (new StringBuilder(), new SortedSet<string>(StringComparer.Ordinal));
+        var mesh = new SimulatedMesh(7, "Site1", "Site2", "Site3")
+        {
+            Relays = true,
+            Carry = (site, link) => site == "Site3" ? new Overheard(link, seen) : link,
+            Security = (bytes, site, _, _) =>
+            {
+                proven.Add(site);
+                return new(new Inverted(bytes));
+            },
+        };
+        mesh.CutBoth();
+        foreach (var site in (string[])["Site1", "Site2", "Site3"]) mesh.Start(site);
+        mesh.Simulator.Run(async () =>
+        {
+            await UntilThrough(mesh, "Site3");
+            Assert.Equal("sesame"u8.ToArray(), await mesh.RoundTripAsync("sesame"u8.ToArray(), 100));
+        });
+
+        Assert.Equal(["Site1", "Site2"], proven);
+        Assert.Contains(string.Concat("sesame".Select(letter => (char)(byte)~letter)), seen.ToString(), StringComparison.Ordinal);
+        Assert.DoesNotContain("sesame", seen.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -166,5 +196,38 @@ public sealed class RelayTests
         Assert.Equal(Relay.RelayPieceSize / 2, pace.Take(Relay.RelayPieceSize, 1000));
         Assert.Equal(Relay.RelayPieceSize - 500, pace.Take(10, 1500));
         Assert.Equal(0, pace.Take(10, 1_000_000));
+    }
+
+    private sealed class Overheard(ILinkTransport link, StringBuilder seen) : ILinkTransport
+    {
+        public void Start(Action<LinkLane, ReadOnlyMemory<byte>> receive, Action<ulong> undeliverable) =>
+            link.Start(receive, undeliverable);
+
+        public ValueTask SendAsync(LinkLane lane, ReadOnlyMemory<byte> message, ulong token, CancellationToken cancellation)
+        {
+            seen.Append(Encoding.Latin1.GetString(message.Span));
+            return link.SendAsync(lane, message, token, cancellation);
+        }
+    }
+
+    // Stands for TLS.
+    private sealed class Inverted(ByteTransport bytes) : ByteTransport
+    {
+        public override async ValueTask<int> ReceiveAsync(Memory<byte> buffer)
+        {
+            var count = await bytes.ReceiveAsync(buffer);
+            Invert(buffer[..count]).CopyTo(buffer);
+            return count;
+        }
+
+        public override ValueTask SendAsync(ReadOnlyMemory<byte> data) => bytes.SendAsync(Invert(data));
+
+        public override ValueTask EndSendAsync() => bytes.EndSendAsync();
+
+        public override void Abort() => bytes.Abort();
+
+        protected override void Dispose(bool disposing) => bytes.Dispose();
+
+        private static byte[] Invert(ReadOnlyMemory<byte> data) => Array.ConvertAll(data.ToArray(), static one => (byte)~one);
     }
 }

@@ -30,6 +30,9 @@ internal sealed class SimulatedMesh
     /// <summary>Whether sites pass each other's links.</summary>
     public bool Relays { get; init; }
 
+    /// <summary>What the two ends of a relayed link put around its bytes.</summary>
+    public LinkSecurity Security { get; init; } = static (bytes, _, _, _) => ValueTask.FromResult(bytes);
+
     /// <summary>Which sites have lasting links; the others have one while they need it.</summary>
     public Func<string, string, bool> AreLinked { get; init; } = static (_, _) => true;
 
@@ -63,7 +66,7 @@ internal sealed class SimulatedMesh
             Warnings.Add)
         {
             StreamHandler = handler ?? EchoAsync,
-            Security = Relays ? (bytes, _, _, _) => ValueTask.FromResult(bytes) : null,
+            Security = Relays ? Security : null,
         };
         _nodes[site] = node;
         node.SetOccasional(_sites.Where(other => other != site && !AreLinked(site, other))

@@ -54,6 +54,16 @@ public sealed class RefusedUserTests : RecordedSites
     }
 
     [Fact]
+    public async Task A_refusal_of_a_replicants_change_still_names_its_operation()
+    {
+        await CreateAsync(Maps, Map("web"));
+        await CreateAsync(Maps, Map("own"), "");
+        RefuseStranger(403, "");
+        Assert.NotNull((await SendAsync("Site1", $"PATCH {Web}", Change, "", Stranger)).Field("Cheops-Operation"));
+        Assert.Null((await SendAsync("Site1", $"PATCH {Maps}/own", Change, "", Stranger)).Field("Cheops-Operation"));
+    }
+
+    [Fact]
     public async Task A_404_that_the_sites_credential_confirms_shows_a_loss()
     {
         _own.Credential = "Bearer site";

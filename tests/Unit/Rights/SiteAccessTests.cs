@@ -12,6 +12,8 @@ public sealed class SiteAccessTests : GuardedSites
     [InlineData("GET", Web, "", 200)]
     [InlineData("GET", "/api/v1/namespaces/a/configmaps/proxy", "", 404)]
     [InlineData("PATCH", Web, Merge, 403)]
+    [InlineData("POST", "/tea.git/git-upload-pack", "", 403)]
+    [InlineData("GET", "/api/v1/namespaces/a/pods/p/log", "", 404)]
     [InlineData("GET", "/api/v1/namespaces/a/secrets/db", "", 403)]
     [InlineData("GET", "/api/v1/namespaces/a/pods/p/exec?command=sh", "Connection: Upgrade\r\nUpgrade: websocket\r\n", 403)]
     [InlineData("GET", "/api/v1/nodes/n/proxy/pods", "", 403)]

@@ -25,7 +25,7 @@ public abstract class TokenSites : IAsyncLifetime
           "credentials": ["/v1/tokens/*", "/v1/secrets/*"],
           "confidential": ["/v1/notes/*"],
           "resources": {
-            "things": { "collection": "/v1/things", "id": "name", "idChosenBy": "client" },
+            "things": { "collection": "/v1/things", "id": "name", "idChosenBy": "client", "actions": { "/export": "never" } },
             "secrets": { "collection": "/v1/secrets", "id": "name", "idChosenBy": "client" },
             "boxes": { "collection": "/v1/boxes", "id": "name", "idChosenBy": "client", "contains": "box" },
             "slips": { "collection": "/v1/boxes/{box}/slips", "id": "name", "idChosenBy": "client" },

@@ -104,6 +104,13 @@ public sealed class CompressionTests
     public async Task A_small_body_stays_plain() =>
         Assert.EndsWith(List[..500], await WireOfAsync(Head(500) + List[..500]), StringComparison.Ordinal);
 
+    [Fact]
+    public async Task A_password_in_a_pods_environment_is_not_recognized()
+    {
+        var pod = $$"""{{List[..1000]}}"env":[{"name":"PASSWORD","value":"hunter2"}]{{List}}""";
+        Assert.InRange((await WireOfAsync(Head(pod.Length), pod)).Length, 0, pod.Length / 5);
+    }
+
     [Theory]
     [InlineData("\"password\":\"")]
     [InlineData("\"adminPass\" : \"")]

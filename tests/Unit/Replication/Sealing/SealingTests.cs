@@ -68,6 +68,46 @@ public sealed class SealingTests : IAsyncLifetime
         Assert.Contains("body-first", Thief.Read(_shops, "Site3", "Site2"), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task Methods_paths_and_user_names_need_no_key()
+    {
+        await StartAsync();
+        _shops.Sites.StartKubernetes("Site1", "a");
+        _shops.Sites.StartKubernetes("Site2", "a");
+        var origin = new Agent.Interception.ExchangeOrigin { Service = "kube", Scheme = "https", CertificateUser = new("annabel", []) };
+        await _shops.Sites.WithTimeAsync(_shops.Sites["Site1"].AskAtAsync(
+            origin, "POST", ConfigMaps.Path, $"Scope: {Pair}\r\n{PairOfSites.Json}", ConfigMaps.Object("web", "body-first")));
+        await _shops.Sites.PassAsync(100);
+
+        var read = Thief.Read(_shops, "Site3");
+        Wording.AssertNames(read, "POST", ConfigMaps.Path, "annabel");
+        Assert.DoesNotContain("body-first", read, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_current_values_of_a_merged_replicant_stay_readable_with_the_sites_key()
+    {
+        await StartAsync();
+        await SendAsync("POST", "/v1/names", "first", "Site1 &~ Site2");
+        await SweepsAsync();
+        Assert.Contains("body-first", Thief.Read(_shops, "Site2", "Site2"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_site_that_is_cut_off_keeps_an_unfinished_request_readable()
+    {
+        await StartAsync();
+        _shops["Site2"].BusyFor = "POST";
+        await SendAsync("POST", "/v1/names", "first", Pair);
+        _shops.Sites.Groups!.CutOff("Site1", true);
+        _shops["Site2"].BusyFor = "";
+        await _shops.Sites.UntilAsync("the others have finished", () => OpenAt("Site2") is []);
+        await SweepsAsync();
+
+        Assert.Contains("token-first", Thief.Read(_shops, "Site1", "Site1"), StringComparison.Ordinal);
+        Assert.DoesNotContain("-first", Thief.Read(_shops, "Site2", All), StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("&")]
     [InlineData("&~")]
