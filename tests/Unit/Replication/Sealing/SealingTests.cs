@@ -46,7 +46,9 @@ public sealed class SealingTests : IAsyncLifetime
     public async Task That_takes_less_than_an_hour()
     {
         await StartAsync(KeySweep.Period);
-        await SimulatedTime.PassAsync(_shops.Sites.Time, 120_000, 1_000);
+
+        // The first sweep comes early, and the request follows it.
+        await SimulatedTime.PassAsync(_shops.Sites.Time, (int)KeySweep.Period.TotalMilliseconds / 7, 1_000);
         await SendAsync("POST", "/v1/names", "first", Pair);
         Assert.Contains("token-first", Thief.Read(_shops, "Site3", All), StringComparison.Ordinal);
 
