@@ -163,7 +163,7 @@ internal sealed class Applier
             catch (Exception e)
 #pragma warning restore CA1031
             {
-                Problem = $"the log record after {Index} cannot be applied: {e.Message}";
+                Problem = $"the log record after {Index} cannot be applied: {Quotes.MessageOf(e)}";
                 await Task.Delay(pause, _time, _closing).Ended();
                 pause = pause < TimeSpan.FromSeconds(1) ? pause * 2 : pause;
                 if (_closing.IsCancellationRequested) return;

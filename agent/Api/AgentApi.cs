@@ -54,7 +54,10 @@ public sealed class AgentApi(IAgentStatus status, TimeProvider time, TimeSpan si
             one => one.Paths.Any(own => path == own || path.StartsWith(own + "/", StringComparison.Ordinal)));
         return section is null || OwnPaths.Contains(path)
             ? new(Answer(method, target))
-            : section.AnswerAsync(new ApiRequest(method, path, QueryOf(mark < 0 ? "" : text[(mark + 1)..]), mayChange) { Body = body });
+            : AskAsync(section, new ApiRequest(method, path, QueryOf(mark < 0 ? "" : text[(mark + 1)..]), mayChange) { Body = body });
+
+        static async ValueTask<ApiAnswer> AskAsync(IApiSection section, ApiRequest request) =>
+            request.MayChange ? await section.AnswerAsync(request) : (await section.AnswerAsync(request)).ForAnyReader();
     }
 
     /// <summary>Answers one request. A HEAD is answered as a GET; whoever sends leaves the body out.</summary>

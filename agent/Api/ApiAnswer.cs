@@ -1,5 +1,6 @@
 using System.Text;
 using Cheops.Agent.Api.Contracts;
+using Cheops.Proto;
 using Cheops.Proto.Http;
 using Cheops.Proto.Problems;
 
@@ -21,15 +22,25 @@ public sealed record ApiAnswer(int Status, string MediaType, ReadOnlyMemory<byte
     /// <summary>A record as JSON. What is <see cref="Confidential"/> stays in it only for a reader who may change something.</summary>
     internal static ApiAnswer Json(int status, ApiBody body, ApiRequest? reader = null)
     {
-        if (reader is not { MayChange: true }) Confidential.Redact(body);
-        return new ApiAnswer(status, "application/json", ApiJson.Write(body));
+        if (reader is { MayChange: true }) return OfCommand(status, body);
+        Confidential.Redact(body);
+        return new(status, "application/json", QuotesInJson.Rewrite(ApiJson.Write(body), Quotes.Withheld));
     }
+
+    /// <summary>The result of a command as JSON. Whoever may give a command may see all of it.</summary>
+    internal static ApiAnswer OfCommand(int status, ApiBody body) =>
+        new(status, "application/json", QuotesInJson.Rewrite(ApiJson.Write(body), Quotes.Shown));
 
     /// <summary>What stands for the API where a service is named.</summary>
     public const string Service = "api";
 
-    /// <summary>This failure, marked as one whose detail may have a service's text.</summary>
-    public ApiAnswer QuotingService() => this with { Problem = Problem! with { QuotesService = true } };
+    /// <summary>This response for a reader who may change nothing: a failure loses its <see cref="Quotes"/>.</summary>
+    public ApiAnswer ForAnyReader()
+    {
+        if (Problem is null) return this;
+        var own = Problem with { Detail = Quotes.Withheld(Problem.Detail) };
+        return this with { Problem = own, Body = own.ToJson() };
+    }
 
     /// <summary>A failure.</summary>
     public static ApiAnswer Failure(string site, int status, string kind, string title, string detail, FieldLines? fields = null)

@@ -6,7 +6,7 @@ namespace Cheops.Agent.Api;
 /// What the API tells only to those who may change something: values of resources and requests, and any text that may quote a
 /// service. The API itself is open to every local user, and to a web page that has its own name resolve to this machine.
 /// </summary>
-/// <remarks>States, statuses, ids, names and the agent's own words need none of this.</remarks>
+/// <remarks>States, statuses, ids, names and the agent's own words need none of this. All other texts lose their quotes.</remarks>
 internal static class Confidential
 {
     /// <summary>What all others get in the place of such a text.</summary>

@@ -107,7 +107,8 @@ internal sealed class LongCommands(string site, TimeProvider time) : IApiSection
         run.Response = working.IsCompletedSuccessfully
             ? await working
             : ApiAnswer.Failure(
-                site, 500, "not-done", "The command has failed", working.Exception?.InnerException?.Message ?? "the command was cancelled");
+                site, 500, "not-done", "The command has failed",
+                working.Exception?.InnerException is { } error ? Quotes.MessageOf(error) : "the command was cancelled");
         run.Ended.SetResult();
         await Task.Delay(TimeSpan.FromMilliseconds(keepMs), time);
         lock (_gate) _runs.Remove(run);

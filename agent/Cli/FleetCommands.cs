@@ -22,6 +22,8 @@ internal static class FleetCommands
 
     private static readonly Option Timeout = new("--timeout", "TIME", "with --wait: give up after this time, such as 30m");
 
+    private static readonly Option Site = new("--site", "SITE", "show that site's state, with its service's text");
+
     public static readonly Command List = new()
     {
         Name = "fleets",
@@ -44,7 +46,7 @@ internal static class FleetCommands
             still or the time is up.
             """,
         Positionals = [Name with { IsOptional = true }],
-        Options = [Wait, Timeout, CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
+        Options = [Wait, Timeout, Site, CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
         Examples = ["cheops fleets", "cheops fleets till --wait"],
         Run = ShowAsync,
     };
@@ -111,11 +113,14 @@ internal static class FleetCommands
         var seconds = invocation.Value(Timeout) is { } time ? MembershipCommands.SecondsOf(time) : int.MaxValue;
         if (seconds is null) return invocation.Fail(ExitCode.Mistake, "--timeout: expected a number and s, m, h or d, such as 30m");
         if (waits && !isNamed) return invocation.Fail(ExitCode.Mistake, "--wait needs the name of a fleet");
+        var query = invocation.Value(Site) is { } site ? $"?site={Uri.EscapeDataString(site)}" : "";
+        if (query.Length > 0 && (waits || !isNamed))
+            return invocation.Fail(ExitCode.Mistake, "--site needs the name of a fleet, and excludes --wait");
         if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
 
         var reply = waits
             ? await AwaitAsync(invocation, client, seconds.Value)
-            : await client.GetAsync(isNamed ? PathOf(invocation) : FleetsApi.FleetsPath);
+            : await client.GetAsync(isNamed ? PathOf(invocation) + query : FleetsApi.FleetsPath);
         if (reply.Status != 200) return invocation.Fail(ExitCode.Failed, reply.Reason());
         await invocation.Out.WriteAsync(
             invocation.WantsJson ? reply.Body : isNamed ? FleetScreen.Of(reply.Read<FleetInfo>())

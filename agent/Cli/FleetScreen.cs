@@ -1,6 +1,7 @@
 using System.Text;
 using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Cli.Core;
+using Cheops.Proto;
 using static Cheops.Agent.Cli.Core.ApiText;
 
 namespace Cheops.Agent.Cli;
@@ -30,7 +31,11 @@ internal static class FleetScreen
         if (fleet.Conflicts > 0) text.Append("writes of a former author are missing: see 'cheops conflicts'\n");
         if (fleet.Here is { } here && (fleet.Waves is null || here.Detail.Length > 0))
             text.Append(Text($"{here.Site} has edition {here.Edition}: {here.State}: {here.Detail}".TrimEnd(' ', ':'))).Append('\n');
-        return text.Append(WavesOf(fleet)).ToString();
+        text.Append(WavesOf(fleet));
+        var sites = (fleet.Sites ?? []).Append(fleet.Here);
+        if (sites.FirstOrDefault(static one => one?.Detail.Contains(Quotes.Placeholder, StringComparison.Ordinal) == true) is { } site)
+            text.Append(Text($"To see a service's text, run 'cheops fleets {fleet.Name} --site {site.Site}'")).Append('\n');
+        return text.ToString();
     }
 
     public static string Of(FleetTakenResponse taken)

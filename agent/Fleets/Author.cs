@@ -201,7 +201,7 @@ internal sealed class Author
         {
             if (result.State == StepState.Failed)
                 _parts.RaiseIncident($"{_parts.Site} may have executed a write that the fleet {_fleet.Name} lacks: {result.Detail}");
-            if (result.State == StepState.Waiting) _whyUnsettled = result.Detail;
+            if (result.State == StepState.Waiting) _whyUnsettled = Quotes.Withheld(result.Detail);
             else NoteSettled();
         }
 

@@ -1,4 +1,5 @@
 using Cheops.Agent.Support;
+using Cheops.Proto;
 
 namespace Cheops.Agent.Fleets;
 
@@ -17,7 +18,7 @@ internal sealed class Chore
         _queue = new(_ => Begin(), Pauses, parts.Time)
         {
             OnError = (_, error) => Warn(error.Message),
-            OnBug = bug => Warn(bug.ToString()),
+            OnBug = bug => Warn(Quotes.TraceOf(bug)),
         };
 
         Task<WorkResult> Begin()

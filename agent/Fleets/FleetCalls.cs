@@ -40,6 +40,7 @@ internal sealed class FleetCalls(FleetSite site, FleetCommands commands)
             FleetCall.Reports => new(fleet.Reporter.ServeAsync(caller, Statement.ReadAll(ref request, StatementKind.Report))),
             FleetCall.Awake when Parts.Trust.IsAdmin(caller) => new(WaveKeeper.ServeAwake(Parts, fleet, request.Byte())),
             FleetCall.Status when fleet.Head.Author == Parts.Site => DescribeAsync(caller, fleet, proceeds: request.Byte() != 0),
+            FleetCall.Here when MayChange(caller, fleet) => new(ApiJson.Write(FleetInfos.Here(Parts, fleet, withQuotes: true))),
             FleetCall.Restore when MayChange(caller, fleet) =>
                 RestoreAsync(fleet, LostWrite.Read(ref request), request.Bytes(Edition.ContentSizeMax), request.IsWhole),
             _ => default,

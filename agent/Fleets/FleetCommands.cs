@@ -52,6 +52,22 @@ internal sealed class FleetCommands(FleetSite site)
         return own;
     }
 
+    /// <summary>A fleet as one site knows it. Unlike that site's report, it has the text of the site's service.</summary>
+    /// <exception cref="FleetException">The site does not tell.</exception>
+    public async Task<FleetInfo> DescribeAtAsync(Fleet fleet, string at)
+    {
+        if (at == Parts.Site) return FleetInfos.Here(Parts, fleet, withQuotes: true);
+        RequireAdmin(fleet);
+        if (!Parts.Trust.Members.Contains(at))
+            throw new FleetException(
+                404, $"no invited site is called '{Printable.Line(at)}'{NearestName.Hint(at, [.. Parts.Trust.Members])}");
+        return Read<FleetInfo>(await Parts.Links.CallAsync(at, FleetCall.Here, new EntryWriter().Text(fleet.Name).Written))
+            ?? throw new FleetException(
+                503,
+                $"{at} is down, lacks the fleet, needs an upgrade, or does not let {Parts.Site} change it. "
+                + $"Run 'cheops fleets {fleet.Name}' there");
+    }
+
     /// <summary>Passes the open wave whatever its reports say, and ends any halt.</summary>
     /// <exception cref="FleetException">This site is no admin, or the author does not respond.</exception>
     public async Task<FleetInfo> ProceedAsync(Fleet fleet)
@@ -164,6 +180,7 @@ internal sealed class FleetCommands(FleetSite site)
     {
         var request = new EntryWriter().Text(fleet.Name).Byte(proceeds ? (byte)1 : (byte)0).Written;
         var told = Read<FleetInfo>(await Parts.Links.CallAsync(fleet.Head.Author, FleetCall.Status, request));
+        foreach (var one in told?.Sites ?? []) one.Detail = Quotes.Withheld(Report.Marked(one.Detail));
         told?.Here = FleetInfos.Here(Parts, fleet).Here;
         return told;
     }

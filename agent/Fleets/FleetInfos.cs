@@ -1,5 +1,6 @@
 using Cheops.Agent.Api.Contracts;
 using Cheops.Agent.Fleets.State;
+using Cheops.Proto;
 
 namespace Cheops.Agent.Fleets;
 
@@ -36,7 +37,8 @@ internal static class FleetInfos
     }
 
     /// <summary>What the head says, and how far this site is.</summary>
-    public static FleetInfo Here(FleetParts parts, Fleet fleet)
+    /// <remarks>Scripts run these commands and keep their output, so a service's text comes only to one who asks for it.</remarks>
+    public static FleetInfo Here(FleetParts parts, Fleet fleet, bool withQuotes = false)
     {
         var (head, progress) = (fleet.Head, fleet.Follower.Progress);
         var isStopped = head.Author == parts.Site && fleet.Author is null;
@@ -59,7 +61,7 @@ internal static class FleetInfos
                 Site = parts.Site,
                 State = progress.State == FollowState.NotHeard ? "waiting" : WordFor(progress.State),
                 Edition = progress.Edition.Number,
-                Detail = progress.Detail,
+                Detail = withQuotes ? progress.Detail : Quotes.Withheld(progress.Detail),
             },
         };
     }

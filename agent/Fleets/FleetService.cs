@@ -10,7 +10,8 @@ internal sealed class FleetService(FleetParts parts, FleetCalls calls)
 {
     public const string ServiceName = "cheops.fleets";
 
-    private static readonly string[] Paths = ["/news", "/labels", "/objects", "/reports", "/awake", "/status", "/restore", "/repair"];
+    private static readonly string[] Paths =
+        ["/news", "/labels", "/objects", "/reports", "/awake", "/status", "/restore", "/repair", "/here"];
 
     public static string PathOf(FleetCall call) => Paths[(int)call];
 

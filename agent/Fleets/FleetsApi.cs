@@ -12,7 +12,9 @@ namespace Cheops.Agent.Fleets;
 /// <summary>Labels and fleets in the agent's API. <paramref name="open"/> gives null while the agent has no other site.</summary>
 internal sealed class FleetsApi(IFleetTrust trust, LabelBook labels, Func<FleetCommands?> open) : IApiSection
 {
-    /// <summary>GET lists the fleets. Below a name, GET asks the author, and <c>/proceed</c> and <c>/take</c> take POST.</summary>
+    /// <summary>
+    /// GET lists the fleets. Below a name, GET asks the author, or the site of <c>?site=</c>. <c>/proceed</c> and <c>/take</c> take POST.
+    /// </summary>
     public const string FleetsPath = "/_cheops/v1/fleets";
 
     /// <summary>POST with <c>?labels=KEY=VALUE,…</c> labels the sites of the body, which has white space between them.</summary>
@@ -33,14 +35,15 @@ internal sealed class FleetsApi(IFleetTrust trust, LabelBook labels, Func<FleetC
         if (isRead ? request.Method is not (HttpMethod.Get or HttpMethod.Head) : request.Method != HttpMethod.Post)
             return ApiAnswer.Failure(
                 trust.Site, 405, "method-not-allowed", "The method is not allowed", $"{request.Path} takes {(isRead ? "GET" : "POST")}");
-        if (!isRead && !request.MayChange)
+        var at = request.Query.GetValueOrDefault("site", "");
+        if ((!isRead || at.Length > 0) && !request.MayChange)
             return ApiAnswer.Failure(
-                trust.Site, 403, "not-local", "Only from this machine", "change labels and fleets on the agent's own machine");
+                trust.Site, 403, "not-local", "Only from this machine", "run the command on the agent's own machine");
 
         try
         {
             await Scheduling.Yield();
-            return ApiAnswer.Json(200, below is null ? Label(request) : await RunAsync(below), request);
+            return ApiAnswer.Json(200, below is null ? Label(request) : await RunAsync(below, at), request);
         }
         catch (IOException e)
         {
@@ -48,7 +51,7 @@ internal sealed class FleetsApi(IFleetTrust trust, LabelBook labels, Func<FleetC
         }
     }
 
-    private async Task<ApiBody> RunAsync(string[] below)
+    private async Task<ApiBody> RunAsync(string[] below, string at)
     {
         var commands = open();
         if (below is [])
@@ -65,6 +68,7 @@ internal sealed class FleetsApi(IFleetTrust trust, LabelBook labels, Func<FleetC
         {
             [_, "take"] => await commands.TakeAsync(name),
             [_, _] => await commands.ProceedAsync(await commands.RequireAsync(name)),
+            _ when at.Length > 0 => await commands.DescribeAtAsync(await commands.RequireAsync(name), at),
             _ => await commands.DescribeAsync(await commands.RequireAsync(name)),
         };
     }

@@ -1,4 +1,5 @@
 using Cheops.Agent.Fleets.State;
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Fleets;
@@ -11,13 +12,13 @@ internal sealed record FollowProgress(EditionName Edition, FollowState State, st
 {
     public static FollowProgress None { get; } = new(default, FollowState.NotHeard, "");
 
-    public ReadOnlyMemory<byte> Write() => Edition.Write(new EntryWriter()).Byte((byte)State).Text(Detail).Written;
+    public ReadOnlyMemory<byte> Write() => Edition.Write(new EntryWriter()).Byte((byte)State).Text(Quotes.Vouched(Detail)).Written;
 
     public static FollowProgress Read(ReadOnlyMemory<byte> written)
     {
         var reader = new EntryReader(written);
         var progress =
             new FollowProgress(EditionName.Read(ref reader), (FollowState)reader.Byte(), reader.Text(4 * Report.DetailLengthMax));
-        return reader.Failed ? None : progress;
+        return reader.Failed ? None : progress with { Detail = Report.Marked(progress.Detail) };
     }
 }

@@ -276,7 +276,8 @@ internal sealed class Follower
 
         var edition = $"edition {progress.Edition.Number} of the fleet {_fleet.Name}";
         var verb = progress.State == FollowState.Failed ? "has failed to apply" : "differs from";
-        if (progress.State != FollowState.Ready) _parts.Warn($"this site {verb} {edition}: {progress.Detail}");
+        var advice = Quotes.AreIn(progress.Detail) ? $". 'cheops fleets {_fleet.Name} --site {_parts.Site}' shows the text" : "";
+        if (progress.State != FollowState.Ready) _parts.Warn($"this site {verb} {edition}: {progress.Detail}{advice}");
         else if (!progress.Edition.IsNone) _parts.Tell($"this site has {edition}");
     }
 }

@@ -26,6 +26,9 @@ internal enum FleetCall
 
     /// <summary>A person's repair of the called site.</summary>
     Repair,
+
+    /// <summary>How far the called site is, with its service's text.</summary>
+    Here,
 }
 
 /// <summary>A site with a standing link that is up.</summary>

@@ -93,9 +93,10 @@ internal sealed class Reporter
     private Signed? Current()
     {
         var (head, progress) = (_fleet.Head, _fleet.Follower.Progress);
+        var detail = Quotes.Vouched(Quotes.Withheld(progress.Detail));
         return head.Author == _parts.Site || progress.State == FollowState.NotHeard
             ? null
-            : new(_parts.Trust.Key, new(head.Name, head.Epoch, head.Round, progress.Edition, progress.State, progress.Detail));
+            : new(_parts.Trust.Key, new(head.Name, head.Epoch, head.Round, progress.Edition, progress.State, detail));
     }
 
     private async Task<WorkResult> SendAsync()

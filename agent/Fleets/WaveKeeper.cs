@@ -34,6 +34,7 @@ internal sealed class WaveKeeper
         {
             var (site, received) =
                 (reader.Text(Bounds.SiteNameLengthMax), new Received(reader.Text(64), Report.Read(ref reader), reader.Number()));
+            received = received with { Report = received.Report.WithoutQuotes() };
             if (!reader.Failed) _reports = _reports.SetItem(site, received);
         }
     }
@@ -58,7 +59,7 @@ internal sealed class WaveKeeper
             foreach (var (statement, site) in statements.Zip(signed))
             {
                 var reader = statement.Open();
-                var report = Report.Read(ref reader);
+                var report = Report.Read(ref reader).WithoutQuotes();
                 if (site is null || reader.Failed || report.Fleet != _fleet.Name || report.Epoch != _fleet.Head.Epoch) continue;
                 var known = reports.GetValueOrDefault(site) is { } before && before.Key == statement.Signer ? before : null;
                 taken.Add(new(statement.Digest, known?.Report.Number ?? 0));

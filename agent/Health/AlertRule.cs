@@ -1,4 +1,5 @@
 using System.Globalization;
+using Cheops.Proto;
 
 namespace Cheops.Agent.Health;
 
@@ -22,12 +23,14 @@ internal sealed record AlertText(string Summary, string Advice, params string[] 
 /// <summary>A sample for which a rule holds.</summary>
 internal sealed record Alert(AlertRule Rule, Reading Reading)
 {
-    public AlertText Text => field ??= Rule.Describe(Reading);
+    public AlertText Text => field ??= Withheld(Rule.Describe(Reading));
 
     public bool IsWorseThan(Alert other) => Rule.IsCritical && !other.Rule.IsCritical;
 
     /// <summary>The same for all alerts about one series of one gauge.</summary>
     public string Series => $"{Rule.Gauge.Name} {string.Join(' ', Array.ConvertAll(Reading.Labels, static label => label.Value))}";
+
+    private static AlertText Withheld(AlertText text) => text with { Summary = Quotes.Withheld(text.Summary) };
 }
 
 /// <summary>A threshold on one gauge. It is so simple that the agent and Prometheus cannot come to different results.</summary>

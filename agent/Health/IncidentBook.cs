@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Cheops.Proto;
 
 namespace Cheops.Agent.Health;
 
@@ -50,7 +51,7 @@ internal sealed class IncidentBook
                 (subject, summary) = ("more", $"there are more than {IncidentsMax} incidents: the agent's log has the others");
             if (Has(subject)) return;
 
-            (All, _isUnkept) = (All.Add(new(IdOf(subject), _time.GetUtcNow(), summary)), true);
+            (All, _isUnkept) = (All.Add(new(IdOf(subject), _time.GetUtcNow(), Quotes.Withheld(summary))), true);
             KeepUnkept();
         }
     }

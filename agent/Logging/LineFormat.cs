@@ -9,7 +9,7 @@ namespace Cheops.Agent.Logging;
 /// One event as one line of <c>name=value</c> pairs (logfmt): <c>time</c>, <c>level</c>, <c>part</c>, <c>event</c>,
 /// <c>msg</c>, then the event's own values, then <c>error</c>. Under systemd a priority such as <c>&lt;4&gt;</c> comes
 /// first and the time is left to the journal. Control characters are escaped, so that nothing from outside can begin a
-/// line; values whose name tells that they are secret are not written.
+/// line; <see cref="Quotes"/>, and values whose name tells that they are secret, are not written.
 /// </summary>
 /// <param name="forJournal">Whether the journal reads the lines.</param>
 public sealed class LineFormat(bool forJournal)
@@ -50,7 +50,7 @@ public sealed class LineFormat(bool forJournal)
                 Append(line, KeyOf(key), IsSecret(key) ? "[not logged]" : Print(value));
         }
 
-        if (error is not null) Append(line, "error", level >= LogLevel.Error ? error.ToString() : error.Message);
+        if (error is not null) Append(line, "error", level >= LogLevel.Error ? Quotes.TraceOf(error) : Quotes.MessageOf(error));
         if (line.Length > LogLineLengthMax) line.Length = LogLineLengthMax;
         return line.Append('\n').ToString();
     }
@@ -89,6 +89,7 @@ public sealed class LineFormat(bool forJournal)
 
     private static void Append(StringBuilder line, string key, string value)
     {
+        value = Quotes.Withheld(value);
         line.Append(' ').Append(key).Append('=');
         if (value.Length > 0 && value.All(IsBare))
         {

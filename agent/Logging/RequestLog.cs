@@ -26,7 +26,7 @@ public static partial class RequestLog
         var reason = problem.Kind;
         Write(
             log, level, reason, problem.Status, problem.Service, Encoding.ASCII.GetString(method), PathOf(target), client,
-            Problem.NameOf(problem.Stage), problem.RetrySafe, problem.QuotesService ? problem.Title : problem.Detail);
+            Problem.NameOf(problem.Stage), problem.RetrySafe, problem.Detail);
     }
 
     /// <summary>The path of a target, without its query, cut where it is long.</summary>

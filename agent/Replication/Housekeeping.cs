@@ -27,7 +27,7 @@ internal sealed class Housekeeping(ReplicationContext context, IReplicationProto
 #pragma warning restore CA1031
             {
                 var isForeseen = e is IOException or TimeoutException or OperationCanceledException;
-                context.Events.Publish(new HousekeepingFailed(isForeseen ? e.Message : e.ToString()));
+                context.Events.Publish(new HousekeepingFailed(isForeseen ? e.Message : Quotes.TraceOf(e)));
             }
         }
     }

@@ -70,7 +70,7 @@ internal sealed class KeySweep(
         catch (Exception e)
 #pragma warning restore CA1031
         {
-            (_hasSucceeded, obstacle) = (false, e is IOException ? e.Message : e.ToString());
+            (_hasSucceeded, obstacle) = (false, e is IOException ? e.Message : Quotes.TraceOf(e));
         }
 
         (_endedAt, _failures) = (context.Time.GetTimestamp(), _hasSucceeded ? 0 : _failures + 1);

@@ -24,7 +24,7 @@ internal sealed class TriesApi(string site, Tries tries, TimeProvider time) : IA
         (HttpMethod.Post, _) when !request.MayChange => ApiAnswer.Failure(
             site, 403, "not-from-elsewhere", "Changes are accepted only from the agent's own machine", $"run the command at {site}"),
         (HttpMethod.Post, [""]) => Begin(request.Query.GetValueOrDefault("scope", "")),
-        (HttpMethod.Post, ["", var id]) when tries.Find(id) is { } run => ApiAnswer.Json(200, run.Take()),
+        (HttpMethod.Post, ["", var id]) when tries.Find(id) is { } run => ApiAnswer.OfCommand(200, run.Take()),
         (HttpMethod.Post, ["", var id, "end"]) when tries.Find(id) is { } run => await EndAsync(run),
         (HttpMethod.Post, ["", _] or ["", _, "end"]) => ApiAnswer.Failure(
             site, 404, "no-try", "There is no such run here", "the run has ended, or the agent has restarted. Run the command again"),
@@ -36,7 +36,7 @@ internal sealed class TriesApi(string site, Tries tries, TimeProvider time) : IA
         if (!ScopeParser.TryParse(text, out var scope, out var error))
             return ApiAnswer.Failure(site, 400, "bad-request", "The scope cannot be read", error.Message);
         return tries.Begin(scope) is { } run
-            ? ApiAnswer.Json(200, run.Take())
+            ? ApiAnswer.OfCommand(200, run.Take())
             : ApiAnswer.Failure(
                 site, 409, "try-running", "Another run is under way",
                 "another 'cheops profile try' watches this scope, or too many are running. "
@@ -48,6 +48,6 @@ internal sealed class TriesApi(string site, Tries tries, TimeProvider time) : IA
         tries.End(run);
         for (var waitedMs = 0; run.IsBusy && waitedMs < EndWaitMs; waitedMs += PauseMs)
             await Task.Delay(TimeSpan.FromMilliseconds(PauseMs), time);
-        return ApiAnswer.Json(200, run.Conclude());
+        return ApiAnswer.OfCommand(200, run.Conclude());
     }
 }

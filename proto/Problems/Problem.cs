@@ -47,10 +47,8 @@ public sealed record Problem
     public required int Status { get; init; }
 
     /// <summary>What happened this time, and what to do. It is one line without control characters, since clients print it.</summary>
+    /// <remarks>Its <see cref="Quotes"/> are shown to the client, and withheld from the log.</remarks>
     public required string Detail { get; init => field = Printable.Line(value); }
-
-    /// <summary>Whether <see cref="Detail"/> may have a service's text, which may repeat what a user has sent. No log gets it.</summary>
-    public bool QuotesService { get; init; }
 
     /// <summary>Where it happened.</summary>
     public required Stage Stage { get; init; }

@@ -32,7 +32,7 @@ public static class ProblemDocument
         json.WriteString("type", "urn:cheops:problem:" + problem.Kind);
         json.WriteString("title", problem.Title);
         if (withStatus) json.WriteNumber("status", problem.Status);
-        json.WriteString("detail", problem.Detail);
+        json.WriteString("detail", Quotes.Shown(problem.Detail));
         if (problem.Site.Length > 0) json.WriteString("site", problem.Site);
         if (problem.Service.Length > 0) json.WriteString("service", problem.Service);
         json.WriteString("stage", Problem.NameOf(problem.Stage));
@@ -45,7 +45,8 @@ public static class ProblemDocument
     }
 
     /// <summary>The problem in one sentence, for clients that print nothing else.</summary>
-    public static string MessageOf(Problem problem) => problem.Detail.Length > 0 ? $"{problem.Title}: {problem.Detail}" : problem.Title;
+    public static string MessageOf(Problem problem) =>
+        problem.Detail.Length > 0 ? $"{problem.Title}: {Quotes.Shown(problem.Detail)}" : problem.Title;
 
     private static void WriteValue(Utf8JsonWriter json, object value)
     {

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Cheops.Agent.Translation.Json;
+using Cheops.Proto;
 
 namespace Cheops.Agent.Applications.Kubernetes;
 
@@ -61,8 +62,17 @@ internal static class KubernetesConditions
     public static bool HasFailure(JsonObject status) => All(status).Any(IsFailure);
 
     /// <summary>The words of the first condition that tells of a fault; null for none.</summary>
-    public static string? FaultIn(JsonObject status) => Describe(All(status).FirstOrDefault(static one =>
-        IsFailure(one) || (IsTrue(one) && Array.Exists(Faults, part => TypeOf(one).Contains(part, StringComparison.Ordinal)))));
+    public static string? FaultIn(JsonObject status) => Describe(All(status).FirstOrDefault(IsFault));
+
+    /// <summary>The same for a message of the agent. A reason is a word in CamelCase, and all else may quote a value.</summary>
+    public static string? QuotedFaultIn(JsonObject status)
+    {
+        if (All(status).FirstOrDefault(IsFault) is not { } fault) return null;
+        var (reason, message) = ($"{fault["reason"]}", Quotes.Of($"{fault["message"]}"));
+        if (!reason.All(char.IsAsciiLetter) || reason is not [>= 'A' and <= 'Z', ..]) reason = Quotes.Of(reason);
+        var why = reason.Length > 0 && message.Length > 0 ? $"{reason}: {message}" : reason + message;
+        return $"{TypeOf(fault)}={fault["status"]}{(why.Length > 0 ? $" ({why})" : "")}";
+    }
 
     /// <summary>The words of the first condition that says that the object is not ready; null for none.</summary>
     public static string? UnreadyIn(JsonObject status) =>
@@ -80,6 +90,9 @@ internal static class KubernetesConditions
     {
         if (Find(status, type) is { } condition) ListIn(status).Remove(condition);
     }
+
+    private static bool IsFault(JsonObject condition) => IsFailure(condition)
+        || (IsTrue(condition) && Array.Exists(Faults, part => TypeOf(condition).Contains(part, StringComparison.Ordinal)));
 
     private static string? Describe(JsonObject? condition) => condition is null ? null
         : $"{TypeOf(condition)}={condition["status"]}{((condition["message"] ?? condition["reason"]) is { } why ? $" ({why})" : "")}";

@@ -15,7 +15,7 @@ internal static class KubernetesReadiness
         if (IsOutdated(resource) || (isWorkload && status["observedGeneration"] is null))
             return ("its controller has yet to observe the latest change", false);
 
-        var fault = KubernetesConditions.FaultIn(status);
+        var fault = KubernetesConditions.QuotedFaultIn(status);
         var hasFailed = KubernetesConditions.Holds(status, "Stalled") || Text(status, "phase") == "Failed"
             || (kind is "Deployment" or "Job" && KubernetesConditions.HasFailure(status));
         if (hasFailed) return (fault ?? "its controller has given up", true);

@@ -11,10 +11,10 @@ internal static class WarningHeader
 
     /// <summary>A warning that names the site that it comes from. Characters other than printable ASCII become <c>?</c>.</summary>
     public static string Of(string site, string text) =>
-        Write(site, string.Concat(text.Select(c => c is >= ' ' and <= '~' ? c : '?')), cutMark: "...");
+        Write(site, string.Concat(Quotes.Shown(text).Select(c => c is >= ' ' and <= '~' ? c : '?')), cutMark: "...");
 
     /// <summary>A warning about replicas, which may quote any site's service: it names no site, and is one line of UTF-8.</summary>
-    public static byte[] Unattributed(string text) => Encoding.UTF8.GetBytes(Write("-", OneLine(text), cutMark: ""));
+    public static byte[] Unattributed(string text) => Encoding.UTF8.GetBytes(Write("-", OneLine(Quotes.Shown(text)), cutMark: ""));
 
     /// <summary>The texts with code 299 in the value of a <c>Warning</c> header (RFC 7234 5.5), fit for a terminal.</summary>
     public static List<string> TextsIn(string value)

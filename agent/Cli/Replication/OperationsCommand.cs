@@ -100,7 +100,8 @@ internal static class OperationsCommand
     {
         if (step.Waits is { } waits) return waits;
         if (step.Answer is not { Length: > 0 } text) return "";
-        var said = string.Concat(ResponseText.MessageIn(text).Select(c => Printable.IsControl(c) || c == '\uFFFD' ? ' ' : c));
+        var said = string.Concat(
+            Quotes.Shown(ResponseText.MessageIn(text)).Select(c => Printable.IsControl(c) || c == '\uFFFD' ? ' ' : c));
 
         // A command that is cut would name another resource.
         if (said.Length > AnswerLengthMax && !said.Contains("cheops ", StringComparison.Ordinal)) said = said[..AnswerLengthMax] + "…";

@@ -43,7 +43,7 @@ internal sealed record Holding(Entry Entry, HoldingState State)
 
     public ReadOnlyMemory<byte> Write() =>
         Entry.Write(new EntryWriter().Byte(Format)).Byte((byte)State).Bytes(Local.Span).Byte(IsStale ? (byte)1 : (byte)0)
-            .Text(Finding).Written;
+            .Text(Marked().Finding == Finding ? Finding : Quotes.Vouched(Finding)).Written;
 
     /// <summary>Null when it is malformed.</summary>
     public static Holding? Read(ReadOnlyMemory<byte> written)
@@ -56,6 +56,9 @@ internal sealed record Holding(Entry Entry, HoldingState State)
             IsStale = reader.Byte() != 0,
             Finding = reader.Text(4 * Report.DetailLengthMax),
         };
-        return reader.IsWhole ? holding : null;
+        return reader.IsWhole ? holding.Marked() : null;
     }
+
+    // Only the finding of a failed run has a service's text.
+    private Holding Marked() => State == HoldingState.Failed ? this with { Finding = Report.Marked(Finding, hasAddress: false) } : this;
 }

@@ -17,6 +17,7 @@ internal enum FollowState : byte
 }
 
 /// <summary>What a site tells an author of the edition that it has begun last.</summary>
+/// <remarks>Neighbours pass it on, and can read it. So its detail has no text of a service.</remarks>
 internal sealed record Report(string Fleet, Epoch Epoch, long Round, EditionName Edition, FollowState State, string Detail)
 {
     public const int DetailLengthMax = 400;
@@ -37,5 +38,21 @@ internal sealed record Report(string Fleet, Epoch Epoch, long Round, EditionName
 
     /// <summary>A text as a report carries it.</summary>
     public static string Shorten(string detail) => detail.Length <= DetailLengthMax ? detail
-        : string.Concat(detail.AsSpan(0, DetailLengthMax - (char.IsHighSurrogate(detail[DetailLengthMax - 4]) ? 4 : 3)), "...");
+        : $"{Quotes.Cut(detail, DetailLengthMax - 3)}...";
+
+    /// <summary>
+    /// A detail that was stored or sent, with its <see cref="Quotes"/> marked. Agents of version 11 mark none. In theirs, any text of a
+    /// service comes after the first colon or bracket that follows the resource's address.
+    /// </summary>
+    public static string Marked(string detail, bool hasAddress = true)
+    {
+        if (Quotes.ReadVouched(detail) is { } marked) return marked;
+        var from = hasAddress ? detail.IndexOf(": ", StringComparison.Ordinal) + 1 : 0;
+        var at = ((string[])[": ", " ("]).Select(sign => detail.IndexOf(sign, from, StringComparison.Ordinal))
+            .Where(static at => at >= 0).DefaultIfEmpty(-1).Min();
+        return at < 0 || (hasAddress && from == 0) ? detail : $"{detail[..at]}: {Quotes.Of(detail[(at + 2)..])}";
+    }
+
+    /// <summary>This report of any agent, as an author keeps it.</summary>
+    public Report WithoutQuotes() => this with { Detail = Quotes.Vouched(Quotes.Withheld(Marked(Detail))) };
 }

@@ -112,11 +112,11 @@ internal sealed class ConflictCommands(
         }
 
         if (id is not null && failed.Values.FirstOrDefault() is { } why)
-            return ApiAnswer.Failure(_site, 409, "not-restored", "The conflict is not restored", why).QuotingService();
+            return ApiAnswer.Failure(_site, 409, "not-restored", "The conflict is not restored", why);
 
         var failures = new List<ConflictFailureInfo>();
         foreach (var (name, reason) in failed) failures.Add(new() { Id = name, Reason = reason });
-        return ApiAnswer.Json(200, new ConflictsEndedResponse { Site = _site, Ended = [.. ended], Failed = failures });
+        return ApiAnswer.OfCommand(200, new ConflictsEndedResponse { Site = _site, Ended = [.. ended], Failed = failures });
     }
 
     private static bool IsDocument(Listed one) => one.Conflict.Note.Kind == ConflictKind.Document;

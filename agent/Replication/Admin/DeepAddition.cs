@@ -55,7 +55,7 @@ internal sealed class DeepAddition(
         var isLate = deadline.Token.IsCancellationRequested || started < wanted.Count;
         progress.IsUnfinished = isLate || run.HasOnlyTransientFailures;
         var response = run.ResponseOf(isLate);
-        return ApiAnswer.Json(response.Moved ? 200 : 202, response);
+        return ApiAnswer.OfCommand(response.Moved ? 200 : 202, response);
     }
 
     private Run Prepare(string name, ApiRequest request, CommandProgress progress)

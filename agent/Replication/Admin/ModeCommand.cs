@@ -65,7 +65,7 @@ internal sealed class ModeCommand(
                 409, $"{record.Key} has {symbol} now, but its part {current.Key.DisplayPath()} does not: {e.Message}");
         }
 
-        return ApiAnswer.Json(problem.Length == 0 ? 200 : 202, new ModeResponse
+        return ApiAnswer.OfCommand(problem.Length == 0 ? 200 : 202, new ModeResponse
         {
             Service = record.Key.Service,
             Path = record.Key.DisplayPath(),

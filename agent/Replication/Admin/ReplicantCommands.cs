@@ -158,7 +158,7 @@ internal sealed class ReplicantCommands(
             }
         }
 
-        return ApiAnswer.Json(200, new ConfirmResponse
+        return ApiAnswer.OfCommand(200, new ConfirmResponse
         {
             Service = record.Key.Service,
             Path = record.Key.DisplayPath(),

@@ -131,7 +131,7 @@ internal sealed class ReplicationApi(
             progress?.IsUnfinished = e.IsTransient;
 
             // Released versions give this type to the errors of all these commands, and scripts may test it.
-            return ApiAnswer.Failure(site, e.Status, "not-moved", TitleFor(path), e.Message).QuotingService();
+            return ApiAnswer.Failure(site, e.Status, "not-moved", TitleFor(path), e.Message);
         }
         catch (IOException e)
         {

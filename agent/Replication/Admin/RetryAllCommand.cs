@@ -40,7 +40,7 @@ internal sealed class RetryAllCommand(ReplicationContext context, GroupRegistry 
             }
         }
 
-        return ApiAnswer.Json(200, new RetryAllResponse
+        return ApiAnswer.OfCommand(200, new RetryAllResponse
         {
             Site = site,
             Retried = tally.Retried,

@@ -73,7 +73,7 @@ internal sealed class SiteCommands(
         }
 
         progress.IsUnfinished = !change.IsDone;
-        return ApiAnswer.Json(change.IsDone ? 200 : 202, new SiteChangeResponse
+        return ApiAnswer.OfCommand(change.IsDone ? 200 : 202, new SiteChangeResponse
         {
             Service = change.Key.Service,
             Path = change.Key.DisplayPath(),

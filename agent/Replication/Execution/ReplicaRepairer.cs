@@ -115,7 +115,7 @@ internal sealed class ReplicaRepairer(ReplicationContext context, LocalInstance 
         if (Compare(repair).Differences() is not { IsEmpty: false } left) return Done;
         if (OperationHeaders.NameConflictPolicyOf(operation) == NameConflictPolicy.Replace && repair.Refusal is not { Status: >= 500 })
             return await DeleteAsync(repair);
-        return Failed(attempt, $"the replica differs in {string.Join(", ", left)}{WayOut(repair)}{Explain(repair.Refusal)}");
+        return Failed(attempt, $"the replica differs in {string.Join(", ", left)}{WayOut(repair)}{Explain(repair, repair.Refusal)}");
     }
 
     /// <summary>The fields in which a replica differs from what a repair wants, whose body is in memory. It sends nothing.</summary>
@@ -185,7 +185,7 @@ internal sealed class ReplicaRepairer(ReplicationContext context, LocalInstance 
     {
         var reply = await SendAsync(repair, new MadeRequest("DELETE", repair.Path + repair.Query.OfUser, default));
         if (reply.Response is { Status: >= 300 } refusal && !IsInconclusive(reply))
-            return Failed(repair.Attempt, $"the replica was not deleted{Explain(refusal)}");
+            return Failed(repair.Attempt, $"the replica was not deleted{Explain(repair, refusal)}");
         repair.Attempt.Retry.MayBeExecuted = true;
         if (await ReadAsync(repair) is { } ended) return ended;
 
@@ -264,9 +264,13 @@ internal sealed class ReplicaRepairer(ReplicationContext context, LocalInstance 
             ? ". If the resource is immutable, delete it and create it again with the fleet's scope"
             : "";
 
-    private static string Explain(BufferedResponse? refusal) => refusal is null
-        ? ", which the agent cannot write"
-        : $". The service responded with {refusal.Status}: {ResponseText.MessageIn(Excerpts.Of(refusal))}";
+    private static string Explain(Repair repair, BufferedResponse? refusal)
+    {
+        if (refusal is null) return ", which the agent cannot write";
+        var operation = repair.Attempt.Operation;
+        var signs = operation.Operator == Operation.OfFleet ? RefusalSigns.Of(refusal.Body.Span, operation.Body.Span) : "";
+        return $". The service responded with {refusal.Status}{signs}: {ResponseText.MessageIn(Excerpts.Of(refusal))}";
+    }
 
     // No user's later request brings a credential for an operator's repair, and the users' changes would wait behind it.
     private AttemptResult Wait(Attempt attempt, ServiceReply reply)
@@ -274,7 +278,7 @@ internal sealed class ReplicaRepairer(ReplicationContext context, LocalInstance 
         if (reply.Response is { Status: 401 } && attempt.Operation.IsSiteOperation
             && (!instance.Client.HasSiteCredential(attempt.Operation.Replicant.Service) || HasWaitedEnough(attempt)))
         {
-            return Failed(attempt, $"the service responded with 401: {reply.Detail}", 401);
+            return Failed(attempt, $"the service responded with 401; {reply.Detail}", 401);
         }
 
         attempt.Context.ReportWaiting(reply.Describe());

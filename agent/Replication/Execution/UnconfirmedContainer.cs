@@ -48,7 +48,7 @@ internal sealed class UnconfirmedContainer(ReplicationContext context, ResourceI
             if (result.Outcome is not { } outcome) return result;
             if (outcome.Kind is not (OutcomeKind.Done or OutcomeKind.Absent))
             {
-                var failure = $"the contained {content.Key.DisplayPath()} was not deleted: {outcome.Result.Excerpt}";
+                var failure = $"the contained {content.Key.DisplayPath()} was not deleted: {Excerpts.Quoted(outcome.Result)}";
                 return new(ExecutionOutcome.Without(OutcomeKind.Refused, outcome.Result.Status, failure));
             }
 

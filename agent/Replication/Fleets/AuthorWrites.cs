@@ -179,7 +179,7 @@ internal sealed class AuthorWrites(
         {
             outcome = await executor.FindOutcomeAsync(
                 FleetExecution.Deciding(context.Site, HeldReplica.GroupOf(fleet), write, null, mayBeExecuted: true));
-            if (outcome is { Kind: OutcomeKind.InDoubt }) return new(StepState.Failed, outcome.Result.Excerpt);
+            if (outcome is { Kind: OutcomeKind.InDoubt }) return new(StepState.Failed, Excerpts.Quoted(outcome.Result));
             if (outcome is null && write.Method == "POST") return StepResult.Done;
 
             // Each look draws another meta-id for a number, and the draft would have the resource under both.

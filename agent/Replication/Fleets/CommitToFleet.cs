@@ -76,7 +76,7 @@ internal sealed class CommitToFleet(ReplicationContext context, FleetRecords rec
         if (outcome.Response is not { } response)
         {
             var detail = $"{context.Site} may have executed the request. "
-                + $"The fleet {fleet} gets the resource as the next read shows it: {outcome.Result.Excerpt}";
+                + $"The fleet {fleet} gets the resource as the next read shows it: {Excerpts.Quoted(outcome.Result)}";
             return new WriteOutcome.Reject(CallProblems.Lost() with { Detail = detail });
         }
 

@@ -69,9 +69,8 @@ internal sealed class FleetResources(
         if (outcome is { Kind: OutcomeKind.InDoubt })
         {
             if (await AdoptAnyAsync(head, begun, copy, overwrites: false) is { State: not StepState.Failed } equal) return equal;
-            context.Events.Publish(
-                new DataDamaged(
-                    $"{create.Replicant} of the fleet {head.Name} may exist twice at {context.Site}: {outcome.Result.Excerpt}"));
+            context.Events.Publish(new DataDamaged(
+                $"{create.Replicant} of the fleet {head.Name} may exist twice at {context.Site}: {Excerpts.Quoted(outcome.Result)}"));
         }
 
         records.Forget(create.Id);

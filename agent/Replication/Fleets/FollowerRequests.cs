@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Cheops.Agent.Fleets;
+using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Execution;
 using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Instance;
@@ -25,7 +26,7 @@ internal sealed class FollowerRequests(ReplicationContext context, LocalInstance
 
     /// <summary>Describes the reply to a write, with the service's own words if it refuses.</summary>
     public static string Describe(ServiceReply reply) => reply is { Response: { Status: >= 400 } refusal, IsOfAgent: false }
-        ? $"{reply.Describe()}: {ResponseText.MessageIn(Excerpts.Of(refusal))}"
+        ? $"{reply.Describe()}{RefusalSigns.Of(refusal.Body.Span, [])}: {ResponseText.MessageIn(Excerpts.Of(refusal))}"
         : reply.Describe();
 
     /// <summary>Why this site does not act for a request's user, with the setting that decides it; null when it does.</summary>
@@ -58,9 +59,12 @@ internal sealed class FollowerRequests(ReplicationContext context, LocalInstance
             null => (new(StepState.Failed, execution.Waiting!), null),
             { Kind: OutcomeKind.Done } => (StepResult.Done, outcome),
             { Kind: OutcomeKind.Absent } => (new(StepState.Missing, outcome.Result.Excerpt), outcome),
-            { Response.Status: var status } =>
-                (new(StepState.Failed, $"the service responded with {status}: {ResponseText.MessageIn(outcome.Result.Excerpt)}"), null),
+            { Response: { } refusal } => (new(StepState.Failed, Describe(request, refusal, outcome.Result.Excerpt)), null),
             _ => (new(StepState.Failed, outcome.Result.Excerpt), null),
         };
     }
+
+    private static string Describe(DecodedOperation request, BufferedResponse refusal, string excerpt) =>
+        $"the service responded with {refusal.Status}{RefusalSigns.Of(refusal.Body.Span, request.Body.Span)}: "
+        + ResponseText.MessageIn(excerpt);
 }

@@ -139,7 +139,7 @@ internal sealed class ConflictRestorer(ProtocolParts parts, ReplicaDocuments doc
 
     private static ServiceReply ReplyOf(Submission submission) => submission.Response is { } response
         ? new(ReplyKind.Responded, response, "")
-        : new(ReplyKind.Lost, null, submission.Operation.ResultAt(submission.Operation.Decider)?.Excerpt ?? "");
+        : new(ReplyKind.Lost, null, Excerpts.Quoted(submission.Operation.ResultAt(submission.Operation.Decider)));
 
     private static void Require(ServiceReply reply)
     {

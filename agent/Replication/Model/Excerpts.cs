@@ -2,6 +2,7 @@ using System.Text;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Translation.Json;
 using Cheops.Proto;
+using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Model;
 
@@ -11,7 +12,10 @@ internal static class Excerpts
     // A character takes up to three bytes of UTF-8.
     private const int LengthMax = Bounds.ResponseExcerptSizeMax / 3;
 
-    public static string Of(string text) => text.Length <= LengthMax ? text : text[..LengthMax];
+    public static string Of(string text) => Quotes.Cut(text, LengthMax);
+
+    /// <summary>A result's excerpt, for use in a message. That of a result with a status may be the service's own response.</summary>
+    public static string Quoted(ServiceResult? result) => result is { Status: > 0 } ? Quotes.Of(result.Excerpt) : result?.Excerpt ?? "";
 
     /// <summary>The beginning of a response's body; empty for no response.</summary>
     public static string Of(BufferedResponse? response) => response is null

@@ -117,7 +117,7 @@ internal sealed class ReplicationContext
         {
             IsConcurrent = isConcurrent,
             OnError = onError ?? (static (_, _) => { }),
-            OnBug = bug => Events.Publish(new HousekeepingFailed(bug.ToString())),
+            OnBug = bug => Events.Publish(new HousekeepingFailed(Quotes.TraceOf(bug))),
         };
 
     /// <summary>A client for a service that other sites' agents offer.</summary>

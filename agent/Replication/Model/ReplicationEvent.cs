@@ -29,7 +29,7 @@ internal sealed record ReplicaSuspected(ReplicantKey Key) : ReplicationEvent;
 /// <summary>This site's service may have executed a change of a replica long after its response was lost.</summary>
 internal sealed record RequestOverdue(ReplicantKey Key) : ReplicationEvent;
 
-/// <summary>An event that a person should know of. Each kind has a line in the log, so none has a service's text.</summary>
+/// <summary>An event that a person should know of. Each kind has a line in the log, which withholds its quotes.</summary>
 /// <remarks>The name of the type is the line's <c>event</c>, and public.</remarks>
 internal abstract record Notice : ReplicationEvent;
 

@@ -145,8 +145,10 @@ internal sealed class Preflight(
             if (response.Status != 200 || !reader.IsWhole) return null;
             responded?.Invoke(site);
             if (status == UnknownUser) status = 401;
+
+            // The message travels without marks, and is mostly the service's.
             return status is >= 400 and < 500
-                ? new PreflightRefusal(site, status, message, exists != 0) { HasAnotherId = exists == ExistsWithAnotherId }
+                ? new PreflightRefusal(site, status, Quotes.Of(message), exists != 0) { HasAnotherId = exists == ExistsWithAnotherId }
                 : null;
         }
         catch (Exception e) when (e is IOException or TimeoutException)
@@ -218,7 +220,7 @@ internal sealed class Preflight(
     private static AgentResponse Respond(PreflightRefusal? refusal)
     {
         byte exists = refusal switch { { HasAnotherId: true } => ExistsWithAnotherId, { AlreadyExists: true } => Exists, _ => 0 };
-        var (status, message) = (refusal?.Status ?? 0, Excerpts.Of(refusal?.Message ?? ""));
+        var (status, message) = (refusal?.Status ?? 0, Excerpts.Of(Quotes.Shown(refusal?.Message ?? "")));
         return AgentResponse.Binary(new EntryWriter().Small(status == 401 ? UnknownUser : status).Text(message).Byte(exists).Written);
     }
 

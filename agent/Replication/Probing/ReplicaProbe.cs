@@ -177,7 +177,7 @@ internal sealed class ReplicaProbe(ReplicationContext context, ReplicaComparer c
             .Byte(observation.IsReplica ? (byte)1 : (byte)0)
             .Text(observation.LocalId)
             .Text(observation.Identity)
-            .Text(Excerpts.Of(observation.Detail));
+            .Text(Excerpts.Of(Quotes.Shown(observation.Detail)));
         return AgentResponse.Binary((isContent ? writer.Byte(observation.IsGone ? (byte)1 : (byte)0) : writer).Written);
     }
 
@@ -198,6 +198,9 @@ internal sealed class ReplicaProbe(ReplicationContext context, ReplicaComparer c
             reader.Text(Bounds.LocalIdSizeMax),
             reader.Text(Bounds.IdentitySizeMax),
             reader.Text(Bounds.ResponseExcerptSizeMax));
+
+        // The detail travels without marks. Only that of a refusal has a service's text.
+        if (observation.Condition == ReplicaCondition.Refused) observation = observation with { Detail = Quotes.Of(observation.Detail) };
         if (isContent) observation = observation with { IsGone = reader.Byte() != 0 };
         return reader.IsWhole && Enum.IsDefined(observation.Condition) ? observation : null;
     }

@@ -183,11 +183,8 @@ internal static class RepairPlanner
     /// <summary>Why a resource that the user has seen at another site does not become a replica; null when it may.</summary>
     public static Problem? WhyNotChangeable(ReplicantKey key, ImmutableArray<ReplicaObservation> observations) =>
         observations.FirstOrDefault(site => site is { Condition: ReplicaCondition.Refused, LocalId.Length: > 0 }) is { } refused
-            ? ReplicationProblems.NotAdopted("", 403) with
-            {
-                Detail = $"{refused.Site} has its own {key.MetaId}, and does not let you change it: {refused.Detail}",
-                QuotesService = true,
-            }
+            ? ReplicationProblems.NotAdopted(
+                $"{refused.Site} has its own {key.MetaId}, and does not let you change it: {refused.Detail}", 403)
             : null;
 
     private static bool IsReplaceable(ReplicaObservation site) => site is { IsInTheWay: true, IsOfOldAgent: false, DiffersInBytes: false };
@@ -213,7 +210,7 @@ internal static class RepairPlanner
         if (observations.FirstOrDefault(site => site.Condition == ReplicaCondition.Refused) is { } refused)
         {
             var detail = $"{refused.Site} does not let you see whether it has {key.MetaId}: {refused.Detail}";
-            return ReplicationProblems.NotAdopted(detail, 403) with { QuotesService = true };
+            return ReplicationProblems.NotAdopted(detail, 403);
         }
 
         var other = observations.FirstOrDefault(site => site is { Condition: ReplicaCondition.Differs, IsReplica: false }

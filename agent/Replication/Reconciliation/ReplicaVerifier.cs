@@ -13,6 +13,7 @@ using Cheops.Agent.Replication.Probing;
 using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Json;
 using Cheops.Agent.Translation.Resources;
+using Cheops.Proto;
 using Cheops.Proto.Http;
 using Cheops.Proto.Operations;
 
@@ -213,7 +214,7 @@ internal sealed class ReplicaVerifier
             if (group.MembersLacking(PeerFeature.Returns).Length > 0) continue;
             var reason = Excerpts.Of(
                 $"{Site} changed the resource alone while it did not allow {site}. Run "
-                + $"{key.Advice("repair")} at {Site}: {seen?.Detail ?? "the replica may lack changes"}");
+                + $"{key.Advice("repair")} at {Site}: {Quotes.Withheld(seen?.Detail ?? "the replica may lack changes")}");
             await group.ReportLapseAsync(ReadOf(replica) with { Origin = site }, new(0, "", reason), _context.Closing);
             _context.Events.Publish(new ReplicaLapsed(key, reason));
         }

@@ -62,7 +62,7 @@ internal sealed class ShareDivider(ReplicationContext context, GroupRegistry gro
         var (_, operation, response) = await group.SubmitAsync(patch, reissue: null, cancellation);
         if (operation.Decision == Decision.Accepted) return operation;
         var reason = response is null
-            ? operation.ResultAt(operation.Decider)?.Excerpt
+            ? Excerpts.Quoted(operation.ResultAt(operation.Decider))
             : ResponseText.MessageIn(Encoding.UTF8.GetString(response.Body.Span));
         throw new CommandException(502, $"the shares were not changed at {operation.Decider}: {reason}");
     }

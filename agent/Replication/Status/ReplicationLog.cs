@@ -23,7 +23,7 @@ internal static class ReplicationLog
     {
         OperationWaiting e => $"{Name(e.Operation)} waits at {site}: {e.Reason}. {Retried}",
         AttemptInterrupted e =>
-            $"{Name(e.Operation)}: {(e.Error is IOException ? e.Error.Message : e.Error.ToString())}. {Retried}",
+            $"{Name(e.Operation)}: {(e.Error is IOException ? e.Error.Message : Quotes.TraceOf(e.Error))}. {Retried}",
         OperationFailed e => $"{Name(e.Operation)} has failed at {site}: {e.Reason}. {See(e.Operation)}",
         OperationRefused e =>
             $"{Name(e.Operation)} at {site} {(e.IsInDoubt ? "is in doubt: it may have been executed before" : "has failed")}. "

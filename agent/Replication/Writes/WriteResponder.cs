@@ -195,13 +195,10 @@ internal sealed class WriteResponder(
     private Problem? ProblemOf(OperationView operation, bool hasResponse)
     {
         var (id, result, isNowhere) = (operation.Id, operation.ResultAt(operation.Decider), operation.IsRefused && operation.IsFinished);
-        var because = result is { Excerpt.Length: > 0 } ? $": {result.Excerpt}" : "";
+        var because = result is { Excerpt.Length: > 0 } ? $": {Excerpts.Quoted(result)}" : "";
         return operation.Decision switch
         {
-            null => ReplicationProblems.Undecided(id, $"the change may have been executed at {operation.Decider}{because}", 502) with
-            {
-                QuotesService = true,
-            },
+            null => ReplicationProblems.Undecided(id, $"the change may have been executed at {operation.Decider}{because}", 502),
             _ when isNowhere && operation.LacksOriginsReport => ReplicationProblems.RefusedWithoutOrigin(id, operation.Origin),
             Decision.NotExecuted when isNowhere && result is { Status: 403 } => CallProblems.NotAllowed(result.Excerpt),
             Decision.NotExecuted when isNowhere => ReplicationProblems.NotExecuted(id, result ?? new ServiceResult(0, "", "")),

@@ -1,13 +1,14 @@
 using System.Text;
 using System.Text.Json;
+using Cheops.Proto;
 
 namespace Cheops.Agent.Translation.Json;
 
 /// <summary>Finds the text for people in a service's response body, which may be truncated.</summary>
 internal static class ResponseText
 {
-    /// <summary>The body's <c>message</c> at any depth, or else the whole body.</summary>
-    public static string MessageIn(string body) => TextIn(body, "message") ?? body;
+    /// <summary>The body's <c>message</c> at any depth, or else the whole body, as one of the <see cref="Quotes"/>.</summary>
+    public static string MessageIn(string body) => Quotes.Of(TextIn(body, "message") ?? body.Trim());
 
     /// <summary>The longest text in a binary body that follows its own length, as in protobuf; null for a body that is text.</summary>
     public static string? InBinary(ReadOnlySpan<byte> body)

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Translation.Json;
+using Cheops.Proto;
 
 namespace Cheops.Agent.Translation.Resources;
 
@@ -37,7 +38,7 @@ public readonly record struct ResourceReadiness(ReadinessKind Kind, string Said)
             if (rest.Failed.Contains(status) || (isAccepted && rest.Begun.Contains(status)))
             {
                 var reason = TextAt(document.RootElement, rest.Reason);
-                return new ResourceReadiness(ReadinessKind.Failed, reason is { Length: > 0 } ? $"{status}: {reason}" : status);
+                return new ResourceReadiness(ReadinessKind.Failed, reason is { Length: > 0 } ? $"{status}: {Quotes.Of(reason)}" : status);
             }
 
             var isReady = rest.Values.Contains(status) || rest.Begun.Contains(status);
@@ -60,7 +61,7 @@ public readonly record struct ResourceReadiness(ReadinessKind Kind, string Said)
             if (JsonFields.Read(field.Sent, request) is { Length: > 0 } sent && JsonFields.Read(field.Shown, resource) is { } shown
                 && sent != shown && !sent.EndsWith($"/{shown}", StringComparison.Ordinal))
             {
-                return new(ReadinessKind.Failed, $"{Said} without the change: {field.Shown.Text} is still {shown}");
+                return new(ReadinessKind.Failed, $"{Said} without the change: {field.Shown.Text} is still {Quotes.Of(shown)}");
             }
         }
 

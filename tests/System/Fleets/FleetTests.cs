@@ -110,7 +110,10 @@ public sealed class FleetTests : Chain
 
         At(canary).PriceMax = 10;
         await ExpectAsync(200, Office, "PATCH", Tea, Till, """{"price":50}""");
-        Assert.Contains("too expensive", (await Office.CheopsAsync("fleets", "till", "--wait")).Output, StringComparison.Ordinal);
+        Assert.Matches(
+            @"(?s)responded with 422: \[withheld\].*'cheops fleets till --site shop-1'",
+            (await Office.CheopsAsync("fleets", "till", "--wait")).Output);
+        Assert.Contains("422: too expensive", await RunAsync(Office, "fleets", "till", "--site", "shop-1"), StringComparison.Ordinal);
         Assert.Equal("1", At(shop)[Tea, "price"]);
         await RunAsync(Office, "fleets", "proceed", "till");
         await UntilAsync("the last wave has it", () => At(shop)[Tea, "price"] == "50");

@@ -221,7 +221,7 @@ public sealed class HelmFleetTests(KubernetesChain sites) : IClassFixture<Kubern
         var taken = await sites.Mesh[Spare].CheopsAsync("fleets", "take", "till");
         Assert.True(
             Require(taken, 1).Contains("configmaps/menu: its field managers cannot be recorded", StringComparison.Ordinal), taken.All);
-        Assert.True(taken.All.Contains("frozen", StringComparison.Ordinal), taken.All);
+        Assert.Contains("frozen", await CheopsAsync(Spare, "fleets", "till", "--site", $"Site{Spare}"), StringComparison.Ordinal);
 
         Require(await DirectAsync("delete", "validatingadmissionpolicybinding", "frozen"), 0);
         await Wait.UntilAsync("the policy has ended", async () => (await ProbeAsync()).ExitCode == 0);

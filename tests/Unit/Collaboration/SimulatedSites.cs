@@ -528,8 +528,13 @@ internal sealed class SimulatedSites : IAsyncDisposable
                         : request.Json.Span.IndexOf("autoscaler"u8) > 0 ? "system:serviceaccount:kube-system:horizontal-pod-autoscaler"
                         : "dev", StringComparison.Ordinal))));
 
+        /// <summary>The errors that the agent would log.</summary>
+        public System.Collections.Concurrent.ConcurrentQueue<Cheops.Proto.Problems.Problem> Failures { get; } = new();
+
         public void Failed(Exchange exchange)
         {
+            if (exchange.Failure is { } failure) Failures.Enqueue(failure);
+
             // Whatever fails, whoever is told must be told where.
             if (exchange.Failure is not { Site.Length: > 0, Service.Length: > 0 })
                 Errors.Add(new InvalidOperationException($"a problem without its site or service: {exchange.Failure}"));

@@ -187,7 +187,9 @@ internal static class ApiRoutes
             Body = "The sites, with white space between them.",
         },
         new("GET", V1 + "fleets", "List fleets (cheops fleets)", Ok<FleetsResponse>()),
-        new("GET", V1 + "fleets/{name}", "One fleet (cheops fleets NAME)", Ok<FleetInfo>())
+        new(
+            "GET", V1 + "fleets/{name}", "One fleet (cheops fleets NAME)", Ok<FleetInfo>(),
+            Text("site", "The site to ask instead, whose `here` has its service's text. Only for those who may give commands."))
         {
             Description = "An admin site asks the fleet's author.",
         },

@@ -157,7 +157,8 @@ public sealed class MetricsPageTests
 
         Another site gets one line when it goes down, and one when it is up again. If one site refuses another, both log the reason.
 
-        The log omits values whose name suggests a secret. It also omits a service's text, which `cheops operations` shows.
+        The log omits values whose name suggests a secret. It also omits a service's text, which `cheops operations` and
+        `cheops fleets NAME --site SITE` show.
         `CHEOPS_LOG=debug` adds all output of `nats-server`.
         """;
 

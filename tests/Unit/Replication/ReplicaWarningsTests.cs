@@ -1,6 +1,7 @@
 using System.Text;
 using Cheops.Agent.Calls.Headers;
 using Cheops.Agent.Translation.Json;
+using Cheops.Proto;
 
 namespace Cheops.Tests.Unit.Replication;
 
@@ -42,5 +43,6 @@ public sealed class ReplicaWarningsTests
     [InlineData("""{"message":""", """{"message":""")]
     [InlineData("<html>no</html>", "<html>no</html>")]
     [InlineData("", "")]
-    public void The_message_of_an_answer_is_found(string answer, string message) => Assert.Equal(message, ResponseText.MessageIn(answer));
+    public void The_message_of_an_answer_is_found(string answer, string message) =>
+        Assert.Equal(Quotes.Of(message), ResponseText.MessageIn(answer));
 }

@@ -18,7 +18,7 @@ public sealed class ReadinessTests
         """{"server": {"status": "ACTIVE", "OS-EXT-STS:task_state": "powering-off"}}""", ReadinessKind.Busy, "ACTIVE (powering-off)")]
     [InlineData("""{"server": {"status": "RESIZE"}}""", ReadinessKind.Busy, "RESIZE")]
     [InlineData("""{"server": {"status": "ERROR", "fault": {"code": 500, "message": "No valid host was found."}}}""", ReadinessKind.Failed,
-        "ERROR: No valid host was found.")]
+        "ERROR: \u206ANo valid host was found.\u206B")]
     [InlineData("""{"server": {"status": "ERROR"}}""", ReadinessKind.Failed, "ERROR")]
     [InlineData("""{"server": {"id": "1"}}""", ReadinessKind.Ready, "")]
     [InlineData("""{"server": 1}""", ReadinessKind.Ready, "")]

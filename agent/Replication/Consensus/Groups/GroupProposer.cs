@@ -80,7 +80,7 @@ internal sealed class GroupProposer(
         if (resolution.How == Resolve.Retry && ViewOf(resolution.Id) is { IsLapse: true } lapse)
         {
             throw new CommandException(
-                409, $"operation {lapse.Id} has no request to retry: {lapse.ResultAt(resolution.Site)?.Excerpt}");
+                409, $"operation {lapse.Id} has no request to retry: {Excerpts.Quoted(lapse.ResultAt(resolution.Site))}");
         }
 
         var entry = new ResolvedEntry(resolution.Id, resolution.Site, resolution.How, resolution.LocalId);

@@ -147,7 +147,7 @@ internal sealed class GroupRunner : IGroupMachine
             {
                 _failedIndex = index;
                 _parts.Events.Publish(new EntryIncomplete(_founding.Sites, index, e.GetType().Name));
-                _parts.Events.Publish(new HousekeepingFailed(e.ToString()));
+                _parts.Events.Publish(new HousekeepingFailed(Quotes.TraceOf(e)));
             }
 
             throw;

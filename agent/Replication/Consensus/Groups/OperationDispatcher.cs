@@ -226,8 +226,8 @@ internal sealed class OperationDispatcher
 #pragma warning restore CA1031
         {
             // An exception that comes from no disk, group or service is a bug. It stays visible until the operation is finished.
-            _problems[state.Id] = $"operation {state.Id}: {e.Message}";
-            _waits[state.Id] = e.Message;
+            _problems[state.Id] = $"operation {state.Id}: {Quotes.MessageOf(e)}";
+            _waits[state.Id] = Quotes.MessageOf(e);
             _parts.Events.Publish(new AttemptInterrupted(state.View, e));
             _parts.Shared.Context.NoteInterrupted(state.Key, state.Id, e);
             await Task.Delay(TimeSpan.FromMilliseconds(Bounds.FollowPauseMaxMs), _parts.Time, CancellationToken.None);

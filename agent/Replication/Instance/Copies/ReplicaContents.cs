@@ -237,7 +237,7 @@ internal sealed class ReplicaContents(ReplicationContext context, ReplicaReader 
         });
         if (size <= Bounds.ComparedSizeMax) await DocumentShare.CoverAsync(body.WrittenMemory);
         return size > Bounds.ComparedSizeMax
-            ? new(ReplyKind.Lost, null, $"{target} has more than {Bounds.ComparedSizeMax} bytes") { IsTooLarge = true }
+            ? new(ReplyKind.Lost, null, $"{Quotes.InTarget(target)} has more than {Bounds.ComparedSizeMax} bytes") { IsTooLarge = true }
             : reply.Response is { Status: 200 } whole ? reply with { Response = whole with { Body = body.WrittenMemory } }
             : reply;
     }

@@ -6,6 +6,7 @@ using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Documents;
 using Cheops.Agent.Translation.Json;
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Instance.Revisions;
@@ -79,11 +80,11 @@ internal static class RevisionRules
         var resource = operation.ResourceProfile;
         if (!isOfRevision || resource is { Traits.HasVersionInBody: true }) return null;
 
-        var message = ResponseText.MessageIn(Excerpts.Of(refusal)).Trim();
+        var message = ResponseText.MessageIn(Excerpts.Of(refusal));
         var kind = resource is null or { Collection.IsConvention: true } ? "" : $" for {resource.Name}";
         if (lacking.Length > 0)
             return $"revisions differ between sites, and the profile lacks \"revision\": {{{lacking}}}{kind}: {message}";
-        if (message.Length > MessageLengthMax) message = $"{message[..MessageLengthMax]}...";
+        if (message.Length > MessageLengthMax) message = $"{Quotes.Cut(message, MessageLengthMax)}...";
         return resource?.Revision is null ? $"{message}; if revisions differ between sites, the profile lacks \"revision\"{kind}" : null;
     }
 

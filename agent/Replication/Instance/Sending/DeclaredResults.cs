@@ -6,6 +6,7 @@ using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Json;
+using Cheops.Proto;
 
 namespace Cheops.Agent.Replication.Instance.Sending;
 
@@ -52,7 +53,8 @@ internal sealed class DeclaredResults(TimeProvider time)
             if (shown is { Status: 200 or 202 } && Ended(task, reply, shown) is { } ended) return ended;
             pauseMs = Math.Min(pauseMs, PauseMaxMs);
             await Task.Delay(TimeSpan.FromMilliseconds(pauseMs), time, cancellation).IgnoringErrors();
-            if (cancellation.IsCancellationRequested) return new(ReplyKind.Lost, null, $"the service's task {target} has not ended");
+            if (cancellation.IsCancellationRequested)
+                return new(ReplyKind.Lost, null, $"the service's task {Quotes.InTarget(target)} has not ended");
         }
 
         // The status makes the check of replicas wait for the result.

@@ -137,11 +137,11 @@ internal sealed class StepRunner(StepParts parts, LocalChanges local, RemoteChan
         }
         catch (Exception e) when (e is not OperationCanceledException)
         {
-            (slot.Waiting, slot.IsStalled) = (e.Message, true);
+            (slot.Waiting, slot.IsStalled) = (Quotes.MessageOf(e), true);
             parts.Context.NoteInterrupted(slot.Key, slot.Intent?.Request.Id ?? work.Step?.Change?.Id ?? default, e);
             if (!work.Retry.ShouldReport()) return false;
 
-            var reason = e is IOException ? e.Message : e.ToString();
+            var reason = e is IOException ? e.Message : Quotes.TraceOf(e);
             parts.Context.Events.Publish(
                 work.Step?.Change is { } change
                     ? new OperationWaiting(_store.ViewOf(slot, change), reason)

@@ -31,7 +31,7 @@ internal sealed class VerbatimWrites(VerbatimParts parts, IWriteStep openGroup, 
         if (!isOfItem || (isPut ? isUploaded : method != "DELETE"))
         {
             var how = isUploaded ? "uploaded" : "put";
-            return ReplicationProblems.NotReplicable($"{method} {write.Operation.Target}: {kind.Name} can only be {how} or deleted whole");
+            return ReplicationProblems.NotReplicable($"{method} {write.Operation.Path}: {kind.Name} can only be {how} or deleted whole");
         }
 
         await openGroup.RunAsync(write);

@@ -63,9 +63,12 @@ internal static class ReplicaWarnings
     private static IEnumerable<byte[]> OfReplicasBehind(ReplicaFacts facts) =>
         from behind in facts.Backlog.Failed
         where behind.IsLapse
-        select WarningHeader.Unattributed($"{NameOf(behind.Key)} at {behind.Origin}: behind{Quote(behind.ResultAt(behind.Origin))}");
+        let found = behind.ResultAt(behind.Origin)
+        let own = found is null ? null : found with { Excerpt = Quotes.Withheld(found.Excerpt) }
+        select WarningHeader.Unattributed($"{NameOf(behind.Key)} at {behind.Origin}: behind{Quote(own)}");
 
-    private static IEnumerable<byte[]> OfGroup(ReplicaFacts facts) => facts.GroupWarnings.Select(WarningHeader.Unattributed);
+    private static IEnumerable<byte[]> OfGroup(ReplicaFacts facts) =>
+        facts.GroupWarnings.Select(Quotes.Withheld).Select(WarningHeader.Unattributed);
 
     // Null when the site has done what the decision says.
     private static string? ReasonAt(string site, ReplicaFacts facts)

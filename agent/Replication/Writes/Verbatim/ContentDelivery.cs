@@ -109,7 +109,7 @@ internal sealed class ContentDelivery(VerbatimParts parts, WriteContext write)
     /// <returns>The outcome that ends the write; null when it is accepted.</returns>
     public async Task<WriteOutcome?> SubmitAsync(DecodedOperation operation)
     {
-        if (operation.ExceededLimit() is { } limit) return ReplicationProblems.NotReplicable($"{operation.Target}: {limit}");
+        if (operation.ExceededLimit() is { } limit) return ReplicationProblems.NotReplicable($"{operation.Path}: {limit}");
         using var deadline = _context.GroupDeadlineIn(Bounds.OperationWaitMaxMs);
         Submission submission;
         try
@@ -118,7 +118,7 @@ internal sealed class ContentDelivery(VerbatimParts parts, WriteContext write)
         }
         catch (OperationCanceledException)
         {
-            return ReplicationProblems.Undecided(operation.Id, $"{operation.Target} was not decided in time", 504);
+            return ReplicationProblems.Undecided(operation.Id, $"{operation.Path} was not decided in time", 504);
         }
 
         var view = submission.Operation;

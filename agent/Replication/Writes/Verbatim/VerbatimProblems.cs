@@ -18,14 +18,13 @@ internal static class VerbatimProblems
         var reason = operation.StepAt(site) == SiteStep.Skipped
             ? $"{site} has skipped it. "
                 + $"Check that the profile of {operation.Key.Service} there describes {operation.Resource} as verbatim too"
-            : $"{site} responds {result?.Status}: {ResponseText.MessageIn(result?.Excerpt ?? "").Trim()}";
+            : $"{site} responds {result?.Status}: {ResponseText.MessageIn(result?.Excerpt ?? "")}";
         return new()
         {
             Kind = "not-at-all-sites",
             Title = "A site has not stored the content",
             Status = 424,
             Detail = $"{operation.Method} {operation.Key.DisplayPath()} was executed at {operation.Decider}, but {reason}",
-            QuotesService = true,
             Stage = Stage.Apply,
             RetrySafe = false,
             Members = [("operation", operation.Id.ToString()), ("refusedAt", site)],
