@@ -12,7 +12,6 @@ namespace Cheops.Agent.Planning;
 /// </summary>
 internal static class NeededAccess
 {
-    private static readonly char[] Separators = ['/', '\\'];
     private static readonly string[] ReadMethods = ["HEAD", "OPTIONS", "PROPFIND", "REPORT", "SEARCH", "QUERY"];
     private static readonly string[] CredentialStems = ["token", "secret", "credential", "passw", "keypair", "apikey", "kubeconfig"];
     private static readonly string[] CredentialWords = ["auth", "oauth", "oauth2", "login", "signin", "session", "sessions", "key", "keys"];
@@ -29,52 +28,46 @@ internal static class NeededAccess
     }
 
     /// <summary>The same of its target.</summary>
-    public static string? WhyNoRead(this ServiceProfile profile, ReadOnlySpan<byte> target) =>
-        WhyNoRead(profile, target, SegmentsOf(TargetParts.PathOf(target)));
-
-    private static string? WhyNoRead(ServiceProfile profile, ReadOnlySpan<byte> target, string[] segments) =>
-        WhyMayGiveAccess(profile, target, segments) ?? (HasAny(profile.Confidential.AsSpan(), segments) ? "confidential data" : null);
-
-    private static string? WhyMayGiveAccess(ServiceProfile profile, ReadOnlySpan<byte> target, string[] segments)
+    public static string? WhyNoRead(this ServiceProfile profile, ReadOnlySpan<byte> target)
     {
-        var query = Uri.UnescapeDataString(Encoding.UTF8.GetString(TargetParts.QueryOf(target)));
-        if (query.Contains("_method=", StringComparison.OrdinalIgnoreCase)
-            && query.Split('?', '&', ';').Any(static parameter => parameter.StartsWith("_method=", StringComparison.OrdinalIgnoreCase)))
-        {
-            return "another method in the query";
-        }
+        var readings = new PathReadings(TargetParts.PathOf(target));
+        var (paths, parameters) = profile.UnsafeReads;
+        var isUnsafe = readings.IsAnyOf(paths.AsSpan()) || HasParameter(target, parameters.AsSpan());
+        return WhySecret(profile, target, readings) ?? (isUnsafe ? "a read that changes something" : null);
+    }
 
-        var path = TargetParts.PathOf(target);
-        if (segments.Contains("..")) return "a path with '..'";
-        for (var at = 0; at < segments.Length; at++)
-        {
-            // The service may be mounted below a prefix.
-            foreach (var credential in profile.Credentials)
-            {
-                if (Names(credential, segments.AsSpan(at))) return "credentials";
-            }
-        }
+    private static string? WhySecret(ServiceProfile profile, ReadOnlySpan<byte> target, PathReadings readings) =>
+        WhyMayGiveAccess(profile, target, readings) ?? (readings.IsAnyOf(profile.Confidential.AsSpan()) ? "confidential data" : null);
+
+    private static string? WhyMayGiveAccess(ServiceProfile profile, ReadOnlySpan<byte> target, PathReadings readings)
+    {
+        if (HasParameter(target, ["_method"])) return "another method in the query";
+        if (readings.Cleaned.Contains("..")) return "a path with '..'";
+        if (readings.IsAnyOf(profile.Credentials.AsSpan())) return "credentials";
 
         // A resource or a namespace may have that name.
+        var path = TargetParts.PathOf(target);
         var match = profile.Paths.Match(path);
         var isKnown = match.Kind is PathKind.Collection or PathKind.Item or PathKind.Action && !path.Contains((byte)'%');
-        return (isKnown ? SegmentsOf(match.Action) : segments).Contains("proxy") ? "a proxy" : null;
+        return (isKnown ? new PathReadings(match.Action) : readings).Cleaned.Contains("proxy") ? "a proxy" : null;
     }
 
     /// <summary>What in a target may give a client the credential of its stand-in, for a person; null for nothing.</summary>
     public static string? WhyNoStandIn(this ServiceProfile profile, ReadOnlySpan<byte> target) =>
-        SegmentsOf(TargetParts.PathOf(target)) is var segments && profile.Whoami is { } whoami && HasAny([whoami.Path], segments)
+        new PathReadings(TargetParts.PathOf(target)) is var readings && profile.Whoami is { } whoami && readings.IsAnyOf([whoami.Path])
             ? "whoami"
-            : WhyMayGiveAccess(profile, target, segments);
+            : WhyMayGiveAccess(profile, target, readings);
 
-    // The service may be mounted below a prefix.
-    private static bool HasAny(ReadOnlySpan<SitePath> paths, string[] segments)
+    private static bool HasParameter(ReadOnlySpan<byte> target, ReadOnlySpan<string> names)
     {
-        for (var at = 0; at < segments.Length; at++)
+        if (names.IsEmpty || TargetParts.QueryOf(target).IsEmpty) return false;
+        var query = Uri.UnescapeDataString(Encoding.UTF8.GetString(TargetParts.QueryOf(target))).AsSpan();
+        foreach (var range in query.SplitAny("?&;"))
         {
-            foreach (var path in paths)
+            var sent = query[range].IndexOf('=') is >= 0 and var end ? query[range][..end] : query[range];
+            foreach (var name in names)
             {
-                if (Names(path, segments.AsSpan(at))) return true;
+                if (sent.Equals(name, StringComparison.OrdinalIgnoreCase)) return true;
             }
         }
 
@@ -86,8 +79,8 @@ internal static class NeededAccess
     /// profile, so the words of the path count too. A wrong guess only keeps a body from being compressed.
     /// </summary>
     public static bool MayHoldCredentials(this ServiceProfile profile, ReadOnlySpan<byte> target) =>
-        SegmentsOf(TargetParts.PathOf(target)) is var segments
-        && (WhyNoRead(profile, target, segments) is not null || Array.Exists(segments, HasCredentialWord));
+        new PathReadings(TargetParts.PathOf(target)) is var readings
+        && (WhySecret(profile, target, readings) is not null || Array.Exists(readings.Cleaned, HasCredentialWord));
 
     private static bool HasCredentialWord(string segment)
     {
@@ -114,31 +107,4 @@ internal static class NeededAccess
         whyNot(whyNoRead is null ? Access.Read : Access.Write) is not { } reason ? null
         : whyNoRead is { Length: > 0 } && whyNot(Access.Read) is null ? $"{reason} for {whyNoRead}"
         : reason;
-
-    // Proxies and services may each decode a path, ignore its case, and drop empty segments and the parameters after a semicolon.
-    private static string[] SegmentsOf(ReadOnlySpan<byte> path)
-    {
-        var decoded = Uri.UnescapeDataString(Uri.UnescapeDataString(Encoding.UTF8.GetString(path))).ToLowerInvariant();
-        var segments = decoded.Split(Separators, StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
-        return !decoded.Contains(';', StringComparison.Ordinal) && !segments.Contains(".")
-            ? segments
-            : [.. segments.Select(static segment => segment.Split(';')[0].Trim()).Where(static segment => segment is not ("" or "."))];
-    }
-
-    // An ending such as .json chooses a format.
-    private static bool Names(SitePath credential, ReadOnlySpan<string> segments)
-    {
-        var wanted = credential.Template.Segments;
-        if (segments.Length < wanted.Length || (segments.Length > wanted.Length && !credential.IsTree)) return false;
-        for (var at = 0; at < wanted.Length; at++)
-        {
-            if (wanted[at] != PathTemplate.VariableSegment && !wanted[at].Equals(segments[at], StringComparison.OrdinalIgnoreCase)
-                && !segments[at].StartsWith(wanted[at] + ".", StringComparison.OrdinalIgnoreCase))
-            {
-                return false;
-            }
-        }
-
-        return true;
-    }
 }

@@ -98,6 +98,9 @@ public sealed record ServiceProfile
     /// <summary>The paths with secrets that give no access to the service. They count as credentials, but stand-ins reach them.</summary>
     public ImmutableArray<SitePath> Confidential { get; init; } = [];
 
+    /// <summary>The reads that change something. A site that may only read is refused them.</summary>
+    public UnsafeReads UnsafeReads { get; init; } = UnsafeReads.None;
+
     /// <summary>Its kinds of resource, by name.</summary>
     public FrozenDictionary<string, ResourceProfile> Resources { get; init; } = FrozenDictionary<string, ResourceProfile>.Empty;
 

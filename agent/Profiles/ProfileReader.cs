@@ -163,6 +163,7 @@ public sealed class ProfileReader
             Confidential = document.Has("confidential")
                 ? document.Each("confidential", SitePath.Parse, "a path such as /v1/notes/{id}, or /v1/notes/* with all below it")
                 : defaults.Confidential,
+            UnsafeReads = UnsafeReads.Read(document) ?? defaults.UnsafeReads,
         };
         var whoami = WhoamiProfile.Read(document);
         if (service.Identity != IdentityRule.FrontProxy) return service with { Whoami = whoami ?? defaults.Whoami };

@@ -16,6 +16,7 @@ public sealed class NeededAccessTests
     [InlineData("kube", "/api/v1/namespaces/a/%73ecrets/db", "credentials")]
     [InlineData("kube", "/api/v1/namespaces/a%2Fsecrets%2Fdb", "credentials")]
     [InlineData("kube", "//api/./v1/namespaces/a//secrets/", "credentials")]
+    [InlineData("kube", "/api/v1/namespaces//secrets", "credentials")]
     [InlineData("kube", "/api/v1/namespaces/a/pods/../secrets", "a path with '..'")]
     [InlineData("kube", "/api/v1/namespaces/a/services/https:web:443/proxy/", "a proxy")]
     [InlineData("kube", "/api/v1/namespaces/a/pods/p/%70roxy", "a proxy")]
