@@ -17,6 +17,9 @@ namespace Cheops.Agent.Profiles;
 public sealed record OrdersProfile(
     string List, ImmutableArray<string> Key, ImmutableArray<string> Fields, string Verb, string Set, string Remove)
 {
+    /// <summary>The verb's values in orders that change only a part of an element, such as one record of a set.</summary>
+    public ImmutableArray<string> Edits { get; init; } = [];
+
     /// <summary>The fields within an element that belong to a site.</summary>
     public ImmutableArray<FieldPath> SiteSpecific { get; init; } = [];
 
@@ -30,6 +33,7 @@ public sealed record OrdersProfile(
         var orders = new OrdersProfile(
             Required("list"), document.Texts("key"), document.Texts("fields"), Required("verb"), Required("set"), Required("remove"))
         {
+            Edits = document.Texts("edits"),
             SiteSpecific = document.Each("siteSpecific", FieldPath.Parse, ResourceReader.AField),
             SiteWord = SiteWord.Read(document),
         };
@@ -61,6 +65,10 @@ public sealed record OrdersProfile(
             Operations = resource.Operations.Add(new("orders", "PATCH", "", [], Idempotent: true)),
         };
     }
+
+    /// <summary>Whether the body of a PATCH has one of the <see cref="Edits"/>, in any case.</summary>
+    public bool HasEdit(JsonNode? body) => ((body as JsonObject)?[List] as JsonArray ?? []).OfType<JsonObject>()
+        .Any(order => Edits.Contains(JsonTree.TextOf(order[Verb]), StringComparer.OrdinalIgnoreCase));
 
     /// <summary>Whether two elements have the same key.</summary>
     public bool AreSame(JsonObject one, JsonObject other) => Key.All(name => JsonNode.DeepEquals(one[name], other[name]));

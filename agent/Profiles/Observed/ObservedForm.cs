@@ -44,10 +44,12 @@ internal static class ObservedForm
             return null;
 
         var key = KeyOf(orders, verb);
+        var edits = orders.Where(order => order.IsShownInPart(key)).Select(order => JsonTree.TextOf(order.Members[verb])).ToHashSet();
+        orders.RemoveAll(order => edits.Contains(JsonTree.TextOf(order.Members[verb])));
         var (set, removed) = (orders.Find(order => order.IsShown(key)), orders.Find(order => !order.IsShown(key)));
         if (set is null || key.Count == 0) return null;
         var fields = set.Elements.SelectMany(static element => element.Select(static member => member.Key)).Distinct().Except(key);
-        return new()
+        var found = new JsonObject
         {
             ["list"] = first.List,
             ["key"] = ObservedKind.ListOf(key),
@@ -56,6 +58,8 @@ internal static class ObservedForm
             ["set"] = set.Members[verb]!.DeepClone(),
             ["remove"] = removed?.Members[verb]!.DeepClone(),
         };
+        if (edits.Count > 0) found["edits"] = ObservedKind.ListOf(edits.Order(StringComparer.Ordinal));
+        return found;
     }
 
     private static string? VerbOf(List<Order> orders) => orders[0].Members.Select(static member => member.Key).FirstOrDefault(name =>
@@ -109,7 +113,13 @@ internal static class ObservedForm
 
     private sealed record Order(string List, JsonObject Members, List<JsonObject> Elements)
     {
-        public bool IsShown(List<string> key) =>
-            Elements.Exists(element => key.TrueForAll(name => JsonNode.DeepEquals(element[name], Members[name])));
+        public bool IsShown(List<string> key) => ElementOf(key) is not null;
+
+        /// <summary>Whether its element has kept more of a list than the order has sent, so that it has not replaced that list.</summary>
+        public bool IsShownInPart(List<string> key) => ElementOf(key) is { } element
+            && Members.Any(sent => sent.Value is JsonArray list && element[sent.Key] is JsonArray shown && shown.Count > list.Count);
+
+        private JsonObject? ElementOf(List<string> key) =>
+            Elements.Find(element => key.TrueForAll(name => JsonNode.DeepEquals(element[name], Members[name])));
     }
 }

@@ -33,7 +33,9 @@ internal sealed class ObservedChange
     /// <summary>
     /// The effect of a <see cref="Model.DecodedOperation.Instruction"/>. Orders set elements, and all else runs once at each site.
     /// </summary>
-    public RequestEffect? AsInstruction() => _form.Request.Instruction != _form.Shape.Kind.Orders?.List ? AsAction()
+    /// <remarks>As a value, the element that an edit has left would replace what other sites have added to it meanwhile.</remarks>
+    public RequestEffect? AsInstruction() =>
+        _form.Shape.Kind.Orders is not { } orders || _form.Request.Instruction != orders.List || orders.HasEdit(_form.Body) ? AsAction()
         : _ofUser.FindAll(static field => FieldPointer.IsPart(field.Path)) is [_, ..] elements ? new(elements, [])
         : null;
 
