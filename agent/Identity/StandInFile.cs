@@ -4,8 +4,8 @@ using Cheops.Proto.Scopes;
 namespace Cheops.Agent.Identity;
 
 /// <summary>
-/// Reads the file of <c>CHEOPS_USERS</c>. Each line has a user, perhaps the word <c>all</c>, and a header:
-/// <c>Site1:alice all Authorization: Bearer …</c>.
+/// Reads the file of <c>CHEOPS_USERS</c>. Each line has a user, perhaps a role, perhaps the word <c>all</c>, and a header:
+/// <c>Site1:alice role=dev all Authorization: Bearer …</c>.
 /// </summary>
 /// <remarks>A mistake has its line's number, and quotes nothing: a secret may stand anywhere in a line that is wrong.</remarks>
 internal static class StandInFile
@@ -36,7 +36,7 @@ internal static class StandInFile
     /// <summary>Reads a file's text; null when it has <paramref name="mistakes"/>.</summary>
     public static StandInTable? Parse(string text, out List<string> mistakes)
     {
-        var (lines, number) = (new Dictionary<(string Site, string Name), StandIn>(), 0);
+        var (lines, number) = (new Dictionary<(string Site, string Name, string Role), StandIn>(), 0);
         mistakes = [];
         using var reader = new StringReader(text);
 
@@ -51,16 +51,21 @@ internal static class StandInFile
     }
 
     // Returns what is wrong; null for nothing.
-    private static string? Add(string line, Dictionary<(string Site, string Name), StandIn> lines)
+    private static string? Add(string line, Dictionary<(string Site, string Name, string Role), StandIn> lines)
     {
         if (line.Length > LineLengthMax) return $"it has more than {LineLengthMax} characters";
         if (line.Split(':', 2) is not [var site, var rest] || !(site == StandIn.AnySite || ScopeParser.IsName(site)))
             return $"expected a site's name or *, a colon, the user's name, and a header, as in: {Example}";
 
-        var (name, credential) = rest.StartsWith('"') ? Quoted(rest) : FirstWord(rest);
+        var (name, afterName) = FirstName(rest);
         if (name == "*") return "* stands only for the site; give each user a line";
         if (!NamedUser.IsName(name))
             return $"expected a name of at most {NamedUser.NameSizeMax} bytes right after the colon, in double quotes if it has spaces";
+
+        var hasRole = afterName.StartsWith(NamedUser.RolePrefix, StringComparison.OrdinalIgnoreCase);
+        var (role, credential) = hasRole ? FirstName(afterName[NamedUser.RolePrefix.Length..]) : ("", afterName);
+        if (hasRole && (role == "*" || !NamedUser.IsName(role)))
+            return $"expected the name of one role right after '{NamedUser.RolePrefix}', in double quotes if it has spaces";
 
         var (word, afterWord) = FirstWord(credential);
         var servesAll = word.Equals("all", StringComparison.OrdinalIgnoreCase);
@@ -70,8 +75,12 @@ internal static class StandInFile
             return $"expected 'all' or nothing after the name, and then a header that holds a credential, in plain ASCII, as in: {Example}";
         }
 
-        return lines.TryAdd((site, name), new(header, secret, servesAll)) ? null : "an earlier line has the same user; keep one of them";
+        return lines.TryAdd((site, name, role), new(header, secret, servesAll))
+            ? null
+            : "an earlier line has the same user; keep one of them";
     }
+
+    private static (string Name, string After) FirstName(string text) => text.StartsWith('"') ? Quoted(text) : FirstWord(text);
 
     private static (string Word, string After) FirstWord(string text) =>
         text.AsSpan().IndexOfAny(' ', '\t') is >= 0 and var end ? (text[..end], text[end..].TrimStart()) : (text, "");

@@ -97,6 +97,9 @@ public sealed record StreamOpening
 
     /// <summary>The text of a <see cref="NamedUser"/>, sent in the place of a credential; empty where the request has its own.</summary>
     public string Named { get; init; } = "";
+
+    /// <summary>That user's <see cref="NamedUser.RoleText"/>.</summary>
+    public string Role { get; init; } = "";
 }
 
 /// <summary>The workflow that a forwarded request belongs to, so that its sub-requests keep their scope at the other site.</summary>

@@ -13,6 +13,15 @@ internal sealed record NamedUser(string Site, string Name)
     /// <summary>Bytes of a name in UTF-8.</summary>
     public const int NameSizeMax = 256;
 
+    /// <summary>What stands before a role in a line of the file.</summary>
+    public const string RolePrefix = "role=";
+
+    /// <summary>What tells the user from others of that name; empty for nothing, or after an agent that knows no roles.</summary>
+    public string Role { get; init; } = "";
+
+    /// <summary>The signature of <see cref="Site"/> on the role, for a name that may be passed on; else empty.</summary>
+    public string RoleSignature { get; init; } = "";
+
     /// <summary>Whether it comes with the client's own change, and not with a read or with something that the agent has derived.</summary>
     public bool IsChange { get; init; }
 
@@ -23,7 +32,13 @@ internal sealed record NamedUser(string Site, string Name)
     public string Hops { get; init; } = "";
 
     /// <summary>The user as a line of the file has it.</summary>
-    public string Who => $"{Site}:{Name}";
+    public string Who => $"{Site}:{FullName}";
+
+    /// <summary>The name with the role, for people.</summary>
+    public string FullName => Role.Length == 0 ? Quoted(Name) : $"{Quoted(Name)} {RolePrefix}{Quoted(Role)}";
+
+    /// <summary>The role's text. It travels beside the name's, which earlier agents parse strictly and write anew for signatures.</summary>
+    public string RoleText => Role.Length == 0 ? "" : $"{Uri.EscapeDataString(Role)};{RoleSignature}";
 
     /// <summary><see cref="Site"/>, and then the sites of <see cref="Hops"/>.</summary>
     public string[] Way() => [Site, .. Via.Hops(Hops).Select(Via.SiteOf)];
@@ -32,8 +47,22 @@ internal sealed record NamedUser(string Site, string Name)
     public static bool IsName(string text) =>
         text.Length > 0 && Encoding.UTF8.GetByteCount(text) <= NameSizeMax && !text.Any(static c => char.IsControl(c) || c == '\uFFFD');
 
-    /// <summary>Reads what <see cref="ToString"/> has written; null for anything else.</summary>
-    public static NamedUser? Parse(string text) =>
+    /// <summary>The user that an opening names, unchecked; null for none.</summary>
+    public static NamedUser? In(StreamOpening opening) => Parse(opening.Named, opening.Role);
+
+    /// <summary>Reads what <see cref="ToString"/> and <see cref="RoleText"/> have written; null for anything else.</summary>
+    public static NamedUser? Parse(string text, string roleText) =>
+        roleText.Length == 0 ? ParseName(text)
+        : roleText.Length <= Bounds.NamedUserLengthMax && roleText.Split(';') is [var escaped, var signature]
+            && Uri.UnescapeDataString(escaped) is var role && IsName(role) && !signature.AsSpan().ContainsAnyExceptInRange('!', '~')
+            && ParseName(text) is { } user
+            ? user with { Role = role, RoleSignature = signature }
+        : null;
+
+    // Else a name could pass for another one with a role.
+    private static string Quoted(string text) => text.Contains($" {RolePrefix}", StringComparison.Ordinal) ? $"\"{text}\"" : text;
+
+    private static NamedUser? ParseName(string text) =>
         text.Length <= Bounds.NamedUserLengthMax
             && text.Split(';') is [var site, var name, ("change" or "other") and var use, var at, var hops]
         && long.TryParse(at, NumberStyles.None, CultureInfo.InvariantCulture, out var ms)

@@ -20,13 +20,23 @@ public sealed record StandIn(string Header, string Secret, bool ServesAll)
 }
 
 /// <summary>The stand-ins of one service.</summary>
-/// <param name="lines">Each by its site, or <see cref="StandIn.AnySite"/>, and its user's name.</param>
-public sealed class StandInTable(IReadOnlyDictionary<(string Site, string Name), StandIn> lines)
+/// <param name="lines">Each by its user, whose site may be <see cref="StandIn.AnySite"/>, and whose role may be empty.</param>
+public sealed class StandInTable(IReadOnlyDictionary<(string Site, string Name, string Role), StandIn> lines)
 {
+    private readonly HashSet<string> _namesWithRoles =
+        [.. lines.Keys.Where(static user => user.Role.Length > 0).Select(static user => user.Name)];
+
     /// <summary>The sites that its lines name.</summary>
     public IEnumerable<string> Sites => lines.Keys.Select(static user => user.Site).Where(static site => site != StandIn.AnySite);
 
-    /// <summary>The stand-in for a site's user; null for none. A line with the site's name comes before one for every site.</summary>
-    public StandIn? Find(string site, string name) =>
-        lines.GetValueOrDefault((site, name)) ?? lines.GetValueOrDefault((StandIn.AnySite, name));
+    /// <summary>The users of its lines.</summary>
+    internal IEnumerable<NamedUser> Users => lines.Keys.Select(static user => new NamedUser(user.Site, user.Name) { Role = user.Role });
+
+    /// <summary>Whether any line has a name with a role.</summary>
+    public bool HasRolesOf(string name) => _namesWithRoles.Contains(name);
+
+    /// <summary>The stand-in for a site's user; null for none. A line with the role comes first, and then one with the site.</summary>
+    public StandIn? Find(string site, string name, string role = "") =>
+        lines.GetValueOrDefault((site, name, role)) ?? lines.GetValueOrDefault((StandIn.AnySite, name, role))
+        ?? (role.Length > 0 ? Find(site, name) : null);
 }

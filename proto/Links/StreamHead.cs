@@ -63,6 +63,9 @@ public sealed record StreamHead
     /// <summary>The user's name, sent in the place of a credential; empty where the request has its own.</summary>
     public string Named { get; init; } = "";
 
+    /// <summary>The role of the named user; empty for none.</summary>
+    public string Role { get; init; } = "";
+
     /// <summary>Encodes it.</summary>
     public ReadOnlyMemory<byte> Encode()
     {
@@ -91,6 +94,7 @@ public sealed record StreamHead
         if (Compressed) json.WriteBoolean("compressed"u8, true);
         if (Via.Length > 0) json.WriteString("via"u8, Via);
         if (Named.Length > 0) json.WriteString("named"u8, Named);
+        if (Role.Length > 0) json.WriteString("role"u8, Role);
         json.WriteEndObject();
         json.Flush();
         Scratch = buffer.Capacity <= Bounds.LargeBufferSize ? buffer : null;
@@ -135,6 +139,7 @@ public sealed record StreamHead
                 Compressed = root.TryGetProperty("compressed"u8, out var compressed) && compressed.GetBoolean(),
                 Via = Text(root, "via"u8, Bounds.ViaLengthMax),
                 Named = Text(root, "named"u8, Bounds.NamedUserLengthMax),
+                Role = Text(root, "role"u8, Bounds.NamedUserLengthMax),
             };
             var isUser = UserNames.SizeOf(head.User, head.Groups) <= Bounds.UserSizeMax && head.Uid.Length <= Bounds.UserUidLengthMax;
             return head.Service.Length > 0 && head.Scheme is "http" or "https" && isUser ? head : null;

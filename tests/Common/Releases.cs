@@ -17,6 +17,9 @@ internal static class Releases
     /// <summary>Version 0.2.0. It has no baselines, stand-ins or fleets, and stores requests unencrypted.</summary>
     public const string Third = "73c17b1a";
 
+    /// <summary>Version 0.3.0. Its stand-ins know no roles.</summary>
+    public const string Fourth = "e4b0fa25";
+
     /// <summary>Whether a release has what 0.3.0 has brought, such as fleets and sealed entries.</summary>
     public static bool HasFleets(string release) => release is not (First or Second or Third);
 

@@ -27,6 +27,9 @@ internal sealed record NamedCall
     /// <inheritdoc cref="StreamOpening.Named"/>
     public string Named { get; init; } = "";
 
+    /// <inheritdoc cref="StreamOpening.Role"/>
+    public string Role { get; init; } = "";
+
     /// <summary>The names of the headers that stay behind.</summary>
     public IReadOnlyList<byte[]> Withheld { get; init; } = [];
 

@@ -384,6 +384,7 @@ internal sealed class SiteClient(
             && !request.Profile.MayHoldCredentials(request.Question is { } question ? question.Target.Span : request.Exchange.Target),
         Via = Users.ViaFor(request, there),
         Named = named.Named,
+        Role = named.Role,
     };
 
     private Scope ScopeFor(SiteStatus? there, in PlannedRequest request)

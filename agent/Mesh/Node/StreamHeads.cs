@@ -23,6 +23,7 @@ internal static class StreamHeads
         Compressed = opening.Compressed,
         Via = opening.Via,
         Named = opening.Named,
+        Role = opening.Role,
     };
 
     public static StreamOpening OpeningOf(StreamHead head) => new()
@@ -38,5 +39,6 @@ internal static class StreamHeads
         Compressed = head.Compressed,
         Via = head.Via,
         Named = head.Named,
+        Role = head.Role,
     };
 }

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Interception;
-using Cheops.Agent.Mesh;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto;
@@ -17,20 +16,20 @@ internal sealed record Actor(string Origin, string User, ImmutableArray<string> 
 {
     /// <summary>Whether a header of an operation says who its user is, or by which address they came.</summary>
     public static bool IsOfUser(string header, ServiceProfile profile) =>
-        header is OperationHeaders.Via or OperationHeaders.Named || OperationHeaders.Address.Contains(header) || ActingHeaders.Has(header)
-        || profile.Rules.FrontProxy?.IsUserHeader(header) == true;
+        header is OperationHeaders.Via or OperationHeaders.Named or OperationHeaders.Role || OperationHeaders.Address.Contains(header)
+        || ActingHeaders.Has(header) || profile.Rules.FrontProxy?.IsUserHeader(header) == true;
 
     /// <remarks>The author's signature stands for those of the sites that a name has passed.</remarks>
     public static Actor Of(DecodedOperation write)
     {
         var said = write with { Headers = HeaderLines.Where(write.Headers.Span, name => IsOfUser(name, write.Profile)) };
         if (OperationHeaders.NamedUserOf(write) is not { } named) return new(write.Origin, write.User, write.UserGroups, said.Headers);
-        var headers = said.WithHeader(OperationHeaders.Named, new NamedUser(named.Site, named.Name) { IsChange = true }.ToString()).Headers;
-        return new(named.Site, "", [], HeaderLines.Where(headers.Span, static name => name != OperationHeaders.Via));
+        var headers = OperationHeaders.Naming(said.Headers.Span, new(named.Site, named.Name) { Role = named.Role, IsChange = true });
+        return new(named.Site, "", [], HeaderLines.Where(headers, static name => name != OperationHeaders.Via));
     }
 
     /// <summary>The user's name, for people; empty for none.</summary>
-    public string Name => NamedUser.Parse(HeaderLines.ValueOf(Headers.Span, OperationHeaders.Named))?.Name ?? User;
+    public string Name => OperationHeaders.NamedUserIn(Headers.Span)?.FullName ?? User;
 
     /// <remarks>The headers differ with each token and each port of a client.</remarks>
     public bool IsSameAs(Actor other) =>

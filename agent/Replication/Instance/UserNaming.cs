@@ -97,9 +97,9 @@ internal sealed class UserNaming(
     {
         var mayGoOn = request.Replicate || request.IsStrong
             || (request.Exchange.Request.Method == HttpMethod.Delete && request.Match.Kind == PathKind.Collection);
-        var named = signatures.HandTo(there, user, request.Service, mayGoOn).ToString();
-        return named.Length <= Bounds.NamedUserLengthMax
-            ? new() { Named = named }
+        var named = signatures.HandTo(there, user, request.Service, mayGoOn);
+        return named.ToString() is { Length: <= Bounds.NamedUserLengthMax } text
+            ? new() { Named = text, Role = named.RoleText }
             : new() { Problem = UserProblems.NotTaken($"the request of {user.Who} has passed too many sites") };
     }
 
@@ -116,7 +116,7 @@ internal sealed class UserNaming(
     }
 
     private static NamedUser? ReceivedWith(in PlannedRequest request) =>
-        request.Exchange.Origin.Link is { StandIn: not null } link ? NamedUser.Parse(link.Opening.Named) : null;
+        request.Exchange.Origin.Link is { StandIn: not null } link ? NamedUser.In(link.Opening) : null;
 
     private static string NoWhoami(string service) =>
         $"a fleet passes on its user's name and no credential, and the profile of {service} has no 'whoami' to ask for that name. "

@@ -57,6 +57,9 @@ internal static class OperationHeaders
     /// <summary>The header with the <see cref="NamedUser"/>, for the sites that get no credential.</summary>
     public const string Named = "Cheops-Named";
 
+    /// <summary>The header with that user's <see cref="NamedUser.RoleText"/>.</summary>
+    public const string Role = "Cheops-Role";
+
     /// <summary>What a deletion replaces that only records that a resource is gone.</summary>
     public const string Nothing = "nothing";
 
@@ -152,14 +155,24 @@ internal static class OperationHeaders
     /// <summary>The asserted or named user, or else what <see cref="By"/> has recorded; empty when it is not known.</summary>
     public static string UserName(this Operation operation) => operation.User.Length > 0 || operation.Credentials.IsEmpty
         ? operation.User
-        : NamedUserOf(operation)?.Name ?? Uri.UnescapeDataString(operation.Header(Author));
+        : NamedUserOf(operation)?.FullName ?? Uri.UnescapeDataString(operation.Header(Author));
 
     /// <summary>Whether an operation names its user for sites with <c>CHEOPS_USERS</c>.</summary>
     public static bool IsNamed(this Operation operation) => operation.Header(Named).Length > 0;
 
     /// <summary>The user that an operation names, unchecked; null for none.</summary>
-    public static NamedUser? NamedUserOf(Operation operation) =>
-        operation.Header(Named) is { Length: > 0 } text ? NamedUser.Parse(text) : null;
+    public static NamedUser? NamedUserOf(Operation operation) => NamedUserIn(operation.Headers.Span);
+
+    /// <summary>The same of recorded headers.</summary>
+    public static NamedUser? NamedUserIn(ReadOnlySpan<byte> headers) =>
+        HeaderLines.ValueOf(headers, Named) is { Length: > 0 } text ? NamedUser.Parse(text, HeaderLines.ValueOf(headers, Role)) : null;
+
+    /// <summary>Headers that name a user, in the place of any other.</summary>
+    public static byte[] Naming(ReadOnlySpan<byte> headers, NamedUser user)
+    {
+        var named = HeaderLines.With(headers, Named, user.ToString());
+        return user.Role.Length > 0 ? HeaderLines.With(named, Role, user.RoleText) : HeaderLines.Where(named, static name => name != Role);
+    }
 
     public static T Through<T>(this T operation, string via) where T : Operation =>
         operation.WithHeader(Via, via);

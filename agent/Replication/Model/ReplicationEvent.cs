@@ -144,6 +144,9 @@ internal sealed record MoveWaiting(ReplicantKey Key, ImmutableArray<string> To, 
 /// <summary>The sites of some replicants do not allow each other to write any more. <paramref name="Named"/> has the first.</summary>
 internal sealed record ReplicantsCutOff(string Reason, int Count, string Named) : Notice;
 
+/// <summary>A user with a role has got the stand-in of a line that names none.</summary>
+internal sealed record RolesShareLine(string Service, string Line, string User) : Notice;
+
 /// <summary>A pair of sites was founded without a witness, so neither can change anything alone.</summary>
 internal sealed record WitnessMissing(ImmutableArray<string> Sites) : Notice;
 

@@ -74,6 +74,9 @@ internal static class ReplicationLog
         ReplicantsCutOff e =>
             $"{e.Reason}. The two sites stop replicating {Plural.Of(e.Count, "replicant")}, and no replica is deleted: {e.Named}"
             + $"{(e.Count > Bounds.NarrowedNamesMax ? " and more" : "")}. 'cheops replicants' lists all with their sites",
+        RolesShareLine e =>
+            $"{e.User} has got the stand-in that CHEOPS_USERS has for {e.Line}, as every role of {e.Service} with that name does. "
+            + "Give each role a line of its own",
         WitnessMissing e =>
             $"the group of {Group(e.Sites)} has no witness yet, since no third site is up and known to both. "
             + "Without a witness, neither site can change a replicant while the other is down",

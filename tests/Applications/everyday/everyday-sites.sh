@@ -105,7 +105,11 @@ broker() {
         exec /usr/lib/rabbitmq/bin/rabbitmq-server
 }
 
-kv() { exec consul agent -dev -node site -bind "$ip" -client "$ip" -log-level warn -hcl 'disable_update_check = true'; }
+# A request needs no token, but one that it has must be this site's.
+kv() {
+    exec consul agent -dev -node site -bind "$ip" -client "$ip" -log-level warn -hcl 'disable_update_check = true' \
+        -hcl 'primary_datacenter = "dc1"' -hcl 'acl { enabled = true, default_policy = "allow", tokens { master = "root-secret" } }'
+}
 
 case ${1:-} in
 run)

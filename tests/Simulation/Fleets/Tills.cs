@@ -64,7 +64,7 @@ internal sealed class Tills : IServiceCredentials
         Rules = FleetScenario.Admins.ToImmutableDictionary(admin => admin, _ => "write"),
         StandIns = !Plan.ChoosesIds ? SitePolicy.Open.StandIns : SitePolicy.Open.StandIns.Add(Service, new(
             Merging.MergeScenario.Users.ToDictionary(
-                user => (StandIn.AnySite, user),
+                user => (StandIn.AnySite, user, ""),
                 user => new StandIn("Authorization", $"Bearer {StandInPrefix}{user}", ServesAll: FleetScenario.Admins.Contains(site))))),
     };
 

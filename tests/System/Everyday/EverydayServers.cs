@@ -63,7 +63,8 @@ public abstract class EverydayServers(string application, int port, string ready
         Directory.Delete(_state, recursive: true);
     }
 
-    private async Task StartAsync(int sites)
+    /// <summary>Starts the servers of the first sites, unless they run.</summary>
+    internal async Task StartAsync(int sites)
     {
         while (_servers.Count < sites)
         {

@@ -63,6 +63,19 @@ public sealed class VaultLoginTests(VaultServers servers) : IAsyncLifetime
         foreach (var site in _sites.Mesh.Sites) Assert.False(UsersFile.IsInClearAt(site, token) || UsersFile.IsInClearAt(site, standIn));
     }
 
+    [Fact]
+    public async Task Each_AppRole_is_a_user_of_its_own()
+    {
+        var (standIn, db, metrics) = (await LogInAsync(2), await LogInAsRoleAsync("db"), await LogInAsRoleAsync("metrics"));
+        await _sites.DirectAsync(2, "PUT", $"/v1/secret/data/{_user}/db", """{"data": {"colour": "red"}}""");
+        await SetAsync($"Site1:approle role=db all X-Vault-Token: {standIn}", db, 200, "db");
+        Refused(await SendAsync(metrics, "Site2", "GET", $"secret/data/{_user}/db"), "no line for Site1:approle role=metrics");
+        Assert.DoesNotContain("every role", (await _sites.Mesh[2].CheopsAsync("check")).All, StringComparison.Ordinal);
+
+        await SetAsync($"Site1:approle all X-Vault-Token: {standIn}", metrics, 200, "db");
+        Assert.Contains("Site1:approle serves every role", (await _sites.Mesh[2].CheopsAsync("check")).All, StringComparison.Ordinal);
+    }
+
     private static void Refused(Answer response, string text) => Assert.True(
         response.Status == 403 && response.Body.Contains(text, StringComparison.Ordinal), $"{response.Status} {response.Body}");
 
@@ -84,6 +97,19 @@ public sealed class VaultLoginTests(VaultServers servers) : IAsyncLifetime
         await _sites.DirectAsync(site, "PUT", $"/v1/sys/policies/acl/{_user}", JsonSerializer.Serialize(new { policy }));
         await _sites.DirectAsync(site, "POST", $"/v1/auth/logins/users/{_user}", password);
         return TokenIn(await Client.PostAsync(_sites.Agent(site), $"/v1/auth/logins/login/{_user}", password));
+    }
+
+    // Whoever makes a secret id chooses its metadata, which the token then has.
+    private async Task<string> LogInAsRoleAsync(string role)
+    {
+        var (path, metadata) = ($"/v1/auth/approle/role/{role}", """{"role_name": "db", "role": "db"}""");
+        await _sites.DirectAsync(1, "POST", "/v1/sys/auth/approle", """{"type": "approle"}""");
+        await _sites.DirectAsync(1, "POST", path, "{}");
+        var id = await _sites.DirectAsync(1, "GET", $"{path}/role-id");
+        var secret = await _sites.DirectAsync(1, "POST", $"{path}/secret-id", JsonSerializer.Serialize(new { metadata }));
+        var (roleId, secretId) = (id.Json.GetProperty("data").Text("role_id"), secret.Json.GetProperty("data").Text("secret_id"));
+        var login = new { role_id = roleId, secret_id = secretId };
+        return TokenIn(await Client.PostAsync(_sites.Agent(1), "/v1/auth/approle/login", JsonSerializer.Serialize(login)));
     }
 
     // Site1 has heard of the setting when its request gets the expected response.

@@ -2,6 +2,7 @@ using System.Text;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Identity;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Profiles;
 using Cheops.Agent.Settings;
 using Cheops.Proto.Links;
 
@@ -40,6 +41,9 @@ public sealed class StandInFileTests : IDisposable
     [InlineData("Site1: alice Authorization: s3cret", "right after the colon")]
     [InlineData("Site1:\"ann lee Authorization: s3cret", "double quotes")]
     [InlineData("Site1:ann lee Authorization: s3cret", "'all' or nothing")]
+    [InlineData("Site1:bob role= Authorization: s3cret", "one role")]
+    [InlineData("Site1:bob role=* Authorization: s3cret", "one role")]
+    [InlineData("Site1:bob all role=a Authorization: s3cret", "'all' or nothing")]
     [InlineData("Site1:bob s3cret", "a header")]
     [InlineData("Site1:bob Authorization:", "a header")]
     [InlineData("Site1:bob Authorization: s3cretä", "plain ASCII")]
@@ -95,6 +99,55 @@ public sealed class StandInFileTests : IDisposable
     }
 
     [Theory]
+    [InlineData("gitea,consul,rabbitmq", "gitea", true)]
+    [InlineData("consul,rabbitmq", "", false)]
+    [InlineData("consul", "consul", null)]
+    [InlineData("rabbitmq", "rabbitmq", null)]
+    public void A_file_of_several_services_does_not_reach_those_that_have_gained_whoami(string services, string served, bool? isWarning)
+    {
+        var (settings, profiles) = SettingsOf(services.Split(','), Line);
+        Assert.Equal(isWarning, StandInSettings.Check(settings, profiles).SingleOrDefault()?.IsWarning);
+        Assert.Equal(served, string.Join(',', StandInSettings.Read(settings, profiles).Keys));
+    }
+
+    [Theory]
+    [InlineData("Site1:approle", "every role")]
+    [InlineData("*:ci-approle all", "every role")]
+    [InlineData("Site1:machines", "every role")]
+    [InlineData("Site1:kubernetes-shop-till", "every role")]
+    [InlineData("Site1:token", "can choose")]
+    [InlineData("Site1:token-ci", "can choose")]
+    [InlineData("Site1:approle role=metrics", null)]
+    [InlineData("Site1:userpass-alice", null)]
+    [InlineData("Site1:root", null)]
+    public void A_line_for_more_than_one_user_of_Vault_is_warned_of_and_read(string user, string? told)
+    {
+        var (settings, profiles) = SettingsOf(["vault"], $"{user} X-Vault-Token: s3cret");
+        var found = StandInSettings.Check(settings, profiles).SingleOrDefault();
+        Assert.True(told is null ? found is null : found!.IsWarning && found.Message.Contains(told, StringComparison.Ordinal), $"{found}");
+        Assert.Single(StandInSettings.Read(settings, profiles)["vault"].Users);
+    }
+
+    [Fact]
+    public void A_role_with_a_name_that_users_choose_is_a_mistake()
+    {
+        var (settings, profiles) = SettingsOf(["vault"], "Site1:token-ci role=ci X-Vault-Token: s3cret");
+        Assert.False(Assert.Single(StandInSettings.Check(settings, profiles)).IsWarning);
+    }
+
+    [Fact]
+    public void A_line_with_the_role_comes_first_and_no_name_passes_for_one()
+    {
+        var lines = "Site1:app Cookie: any\n*:app role=db Cookie: db\nSite1:app role=\"a b\" all Cookie: ab";
+        var table = StandInFile.Parse(lines, out _)!;
+        Assert.Equal(
+            ["db", "ab", "any", "any"], ((string[])["db", "a b", "other", ""]).Select(role => table.Find("Site1", "app", role)!.Secret));
+        Assert.Null(table.Find("Site2", "app"));
+        Assert.Null(table.Find("Site2", "app role=db"));
+        Assert.NotEqual(new NamedUser("Site2", "app role=db").Who, new NamedUser("Site2", "app") { Role = "db" }.Who);
+    }
+
+    [Theory]
     [InlineData("""{ "path": "/v1/me" }""", "'field'")]
     [InlineData("""{ "path": "v1/me", "field": "name" }""", "is not a path")]
     [InlineData("""{ "path": "/v1/{me}", "field": "name" }""", "is not a path")]
@@ -104,6 +157,18 @@ public sealed class StandInFileTests : IDisposable
         var text = $$"""{ "profile": "p", "services": { "shop": { "whoami": {{whoami}} } } }""";
         Assert.False(ProfileLoader.TryRead(Encoding.UTF8.GetBytes(text), out _, out var mistakes));
         Assert.Contains(told, Assert.Single(mistakes).ToString(), StringComparison.Ordinal);
+    }
+
+    private (AgentSettings, ProfileSet) SettingsOf(string[] services, string lines)
+    {
+        var variables = new Dictionary<string, string>
+        {
+            ["CHEOPS_SITE"] = "Site2",
+            ["CHEOPS_SERVICES"] = string.Join(',', services.Select(static (name, at) => $"{name}@127.0.0.1:1{at}=http://127.0.0.1:2{at}")),
+            ["CHEOPS_USERS"] = Write(lines),
+        };
+        Assert.True(SettingsReader.TryRead(variables, out var settings, out var wrong), string.Join('\n', wrong));
+        return (settings, ProfileLoader.Combine([.. services.Select(static name => BuiltInProfiles.Find(name)!)], out _));
     }
 
     private string Write(string text, Encoding? encoding = null)

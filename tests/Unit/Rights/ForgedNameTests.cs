@@ -55,6 +55,33 @@ public sealed class ForgedNameTests : TokenSites
         Assert.Equal(isServed ? ["Site2.alice"] : [], TokensAt("Site2"));
     }
 
+    [Theory]
+    [InlineData("db", "db", "Site3", true)]
+    [InlineData("metrics", "db", "Site3", false)]
+    [InlineData("", "db", "Site3", false)]
+    [InlineData("db", "", "Site3", false)]
+    [InlineData("db", "db", "Site4", false)]
+    public async Task A_role_is_served_only_as_its_site_has_signed_it(string signed, string sent, string signedFor, bool isServed)
+    {
+        SetFile("Site2", "Site1:alice role=db all Authorization: Bearer Site2.db");
+        var user = Named with { Role = signed };
+        var given = Given(user) with { Role = sent, RoleSignature = Given(user, to: signedFor).RoleSignature };
+        var passed = Signatures("Site3").HandTo("Site2", given, "shop", isSigned: false);
+        var opening = new StreamOpening { Service = "shop", Named = passed.ToString(), Role = passed.RoleText };
+
+        await Sites.WithTimeAsync(LinkTap.SendAsync(Sites["Site3"], "Site2", opening, $"DELETE {Tea}", [], ""));
+
+        Assert.Equal(isServed ? ["Site2.db"] : [], TokensAt("Site2"));
+    }
+
+    // An agent that knows no roles passes on the name's text alone, and checks its signature by that.
+    [Fact]
+    public void A_name_that_has_lost_its_role_keeps_its_signature()
+    {
+        var given = Given(Named with { Role = "db" });
+        Assert.True(Signatures("Site2").AreSigned(NamedUser.Parse(given.ToString(), "")!, "shop", count: 1));
+    }
+
     [Fact]
     public async Task A_request_that_ends_at_a_site_gives_it_no_signature()
     {
@@ -82,6 +109,7 @@ public sealed class ForgedNameTests : TokenSites
     [InlineData("unsigned", false)]
     [InlineData("with another body", false)]
     [InlineData("with another name", false)]
+    [InlineData("with another role", false)]
     [InlineData("as a change of &~", false)]
     [InlineData("as its own", false)]
     [InlineData("as one that was handed to it", false)]
@@ -95,6 +123,7 @@ public sealed class ForgedNameTests : TokenSites
             "unsigned" => Change("Site1", Own),
             "with another body" => signed with { Body = "{ }"u8.ToArray() },
             "with another name" => signed.WithHeader(OperationHeaders.Named, "Site1;root;change;0;"),
+            "with another role" => signed.WithHeader(OperationHeaders.Role, "db;"),
             "as a change of &~" => signed with { Operator = Operation.Mergeable },
             "as its own" => At("Site3").Origins.Sign(Change("Site3", Own)),
             "as one that was handed to it" => At("Site3").Origins.Sign(Change("Site3", Given(Named, by: "Site3").ToString())),

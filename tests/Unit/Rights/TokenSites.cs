@@ -10,7 +10,10 @@ using Cheops.Tests.Unit.Replication;
 namespace Cheops.Tests.Unit.Rights;
 
 /// <summary>Three sites with keys of their own, whose shops each take only their own tokens.</summary>
-/// <remarks>A token is <c>SITE.USER</c>. With <c>.ro</c> behind it, it may only read. The user <c>root</c> may use <c>Sudo</c>.</remarks>
+/// <remarks>
+/// A token is <c>SITE.USER</c> or <c>SITE.USER~ROLE</c>. With <c>.ro</c> behind it, it may only read. The user <c>root</c> may use
+/// <c>Sudo</c>.
+/// </remarks>
 [InSimulatedTime]
 public abstract class TokenSites : IAsyncLifetime
 {
@@ -21,7 +24,7 @@ public abstract class TokenSites : IAsyncLifetime
 
     private const string Profile = """
         { "profile": "p", "services": { "shop": {
-          "whoami": { "path": "/v1/me", "field": "user.name" },
+          "whoami": { "path": "/v1/me", "field": "user.name", "role": "user.role" },
           "credentials": ["/v1/tokens/*", "/v1/secrets/*"],
           "confidential": ["/v1/notes/*"],
           "resources": {
@@ -141,8 +144,9 @@ public abstract class TokenSites : IAsyncLifetime
         if ((asked.Field("Sudo") is not null && user != "root") || (limits is ["ro"] && method != "GET"))
             return PairOfSites.Answer(403, """{"message":"not for you"}""");
 
+        var (name, role) = user.Split('~') is [var shared, var own] ? (shared, own) : (user, "");
         var (status, body) = path == "/v1/me"
-            ? (200, JsonSerializer.Serialize(new { user = new { name = asked.Field("Sudo") ?? user } }))
+            ? (200, JsonSerializer.Serialize(new { user = new { name = asked.Field("Sudo") ?? name, role } }))
             : Store(Shops[site], method, path, asked.Content);
         return PairOfSites.Answer(status, body, $"Set-Cookie: session={token}\r\n");
     }

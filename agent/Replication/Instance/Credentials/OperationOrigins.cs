@@ -96,7 +96,8 @@ internal sealed class OperationOrigins(ReplicationContext context, ISiteSigner s
         Credentials = [],
     }).Encode().Span;
 
-    private static bool IsNoName(string header) => !header.Equals(OperationHeaders.Named, StringComparison.OrdinalIgnoreCase);
+    private static bool IsNoName(string header) => !header.Equals(OperationHeaders.Named, StringComparison.OrdinalIgnoreCase)
+        && !header.Equals(OperationHeaders.Role, StringComparison.OrdinalIgnoreCase);
 
     private static byte[] Unsigned(Operation operation) => HeaderLines.Where(operation.Headers.Span, static name => name != Signature);
 }

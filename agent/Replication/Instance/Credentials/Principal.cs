@@ -4,6 +4,7 @@ using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Headers;
 using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Interception;
+using Cheops.Agent.Mesh;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Replication.Traces;
@@ -38,7 +39,7 @@ internal sealed record Principal(
         var headers = new FieldLines().Add("Host"u8, Encoding.Latin1.GetString(head.Authority));
         headers.AddEncoded(HeaderLines.Pick(ForwardedFields.Kept(request.Exchange, null).Written.ToArray(), OperationHeaders.Address));
         AddUser(headers, request);
-        if (NameOf(request, isChange: false) is { } named) headers.Add(Encoding.ASCII.GetBytes(OperationHeaders.Named), named);
+        if (NameOf(request, isChange: false) is { } named) headers.AddEncoded(OperationHeaders.Naming([], named));
         if (request.Exchange.Trace is { } span)
             headers.Add(Encoding.ASCII.GetBytes(OperationTrace.Header), OperationTrace.Of(span).ToString());
         var (user, written) = (request.User, headers.Written.ToArray());
@@ -57,14 +58,14 @@ internal sealed record Principal(
         if (ForeignUsers.ViaOf(request) is { Length: > 0 } via) headers.Add(Encoding.ASCII.GetBytes(OperationHeaders.Via), via);
     }
 
-    /// <summary>The value of <see cref="OperationHeaders.Named"/> for a request's user; null where nobody has named the user.</summary>
+    /// <summary>A request's user as an operation names them; null where nobody has named the user.</summary>
     /// <param name="request">The request.</param>
     /// <param name="isChange">Whether it is for the client's own change.</param>
-    public static string? NameOf(in PlannedRequest request, bool isChange) => request.Exchange switch
+    public static NamedUser? NameOf(in PlannedRequest request, bool isChange) => request.Exchange switch
     {
         var exchange when exchange.Origin.Service != request.Service => null,
-        { Origin.Link: { StandIn: not null } link } => link.Opening.Named,
-        { Naming: { IsCompletedSuccessfully: true, Result.User: { } user } } => (user with { IsChange = isChange }).ToString(),
+        { Origin.Link: { StandIn: not null } link } => NamedUser.In(link.Opening),
+        { Naming: { IsCompletedSuccessfully: true, Result.User: { } user } } => user with { IsChange = isChange },
         _ => null,
     };
 
@@ -97,7 +98,7 @@ internal sealed record Principal(
 
     // A signature differs each time.
     private static string Said(ReadOnlyMemory<byte> headers) =>
-        string.Join(',', Mesh.Via.Hops(HeaderLines.ValueOf(headers.Span, OperationHeaders.Via)).Select(Mesh.Via.SiteOf))
+        string.Join(',', Via.Hops(HeaderLines.ValueOf(headers.Span, OperationHeaders.Via)).Select(Via.SiteOf))
         + Encoding.Latin1.GetString(
             HeaderLines.Where(headers.Span, static name => name != OperationHeaders.Via && !OperationHeaders.Address.Contains(name)));
 

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Mesh;
@@ -26,6 +27,9 @@ internal sealed class StandIns(ReplicationContext context, NameSignatures signat
 
     private readonly string _site = context.Site;
 
+    // A reload makes new lines, which are warned of anew.
+    private readonly ConditionalWeakTable<StandIn, StandIn> _warnedOf = [];
+
     /// <summary>As whom an operation's requests are sent; null where that is its own credential, or nobody.</summary>
     public Caller? For(DecodedOperation operation)
     {
@@ -47,7 +51,7 @@ internal sealed class StandIns(ReplicationContext context, NameSignatures signat
     public (StandIn? StandIn, string? Reason) For(Exchange exchange, InboundStream link, ServiceProfile profile)
     {
         var needed = NeededAccess.WhyNoRead(exchange.Request) is null ? Access.Read : Access.Write;
-        if (NamedUser.Parse(link.Opening.Named) is not { } user || !IsProven(user, link, needed))
+        if (NamedUser.In(link.Opening) is not { } user || !IsProven(user, link, needed))
             return (null, $"{link.FromSite} has sent a user's name that is not proven to {_site}, so {StandIn.Variable} does not apply");
 
         var (standIn, reason) = Find(user, link.Opening.Service, needed);
@@ -56,7 +60,7 @@ internal sealed class StandIns(ReplicationContext context, NameSignatures signat
     }
 
     /// <summary>Whether a stream's user still has the line that it was admitted by.</summary>
-    public bool StillHas(InboundStream link) => NamedUser.Parse(link.Opening.Named) is { } user
+    public bool StillHas(InboundStream link) => NamedUser.In(link.Opening) is { } user
         && Find(user, link.Opening.Service, Access.Read).StandIn == link.StandIn;
 
     /// <summary>Why no stand-in repeats a change, whatever service has accepted it; null when one may.</summary>
@@ -112,10 +116,18 @@ internal sealed class StandIns(ReplicationContext context, NameSignatures signat
         if (context.Mesh.WhyNot(needed, service, string.Join(',', user.Way()), _site) is { } notAllowed) return (null, notAllowed);
         if (!context.Mesh.Policy.StandIns.TryGetValue(service, out var table))
             return (null, $"{_site} has received no credential of {user.Who}, and has no {StandIn.Variable} for {service}");
-        return table.Find(user.Site, user.Name) is { } found
-            ? (found, null)
-            : (null, $"{StandIn.Variable} at {_site} has no line for {user.Who}");
+        if (table.Find(user.Site, user.Name, user.Role) is not { } found) return (null, NoLine(user, table));
+
+        // No check of the file can know every name that has roles.
+        if (user.Role.Length > 0 && ReferenceEquals(found, table.Find(user.Site, user.Name)) && _warnedOf.TryAdd(found, found))
+            context.Events.Publish(new RolesShareLine(service, (user with { Role = "" }).Who, user.Who));
+        return (found, null);
     }
+
+    private string NoLine(NamedUser user, StandInTable table) => $"{StandIn.Variable} at {_site} has no line for {user.Who}"
+        + (user.Role.Length == 0 && table.HasRolesOf(user.Name)
+            ? ", only lines for roles. Earlier releases name no role: upgrade the sites, and write again what they have written"
+            : "");
 
     private string? WhyNotServed(DecodedOperation operation, NamedUser user, StandIn standIn)
     {

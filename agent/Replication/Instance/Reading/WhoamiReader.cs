@@ -60,9 +60,19 @@ internal sealed class WhoamiReader(
             return (null, Unnamed(response.Status == 401 ? 401 : 403, refusal));
         }
 
-        return JsonFields.Read(whoami.Field, response.Body.Span) is { } name && NamedUser.IsName(name)
-            ? (new NamedUser(context.Site, name), null)
-            : (null, Unnamed(403, $"{answers} no name of at most {NamedUser.NameSizeMax} bytes in {whoami.Field.Text}"));
+        if (JsonFields.Read(whoami.Field, response.Body.Span) is not { } name || !NamedUser.IsName(name)) return NoName(whoami.Field);
+
+        // Without its role, the user would get the line that serves all others.
+        foreach (var field in whoami.Role)
+        {
+            if (JsonFields.Read(field, response.Body.Span) is { Length: > 0 } role)
+                return NamedUser.IsName(role) ? (new NamedUser(context.Site, name) { Role = role }, null) : NoName(field);
+        }
+
+        return (new NamedUser(context.Site, name), null);
+
+        (NamedUser?, Problem?) NoName(FieldPath field) =>
+            (null, Unnamed(403, $"{answers} no name of at most {NamedUser.NameSizeMax} bytes in {field.Text}"));
     }
 
     private static Problem Unnamed(int status, string reason)

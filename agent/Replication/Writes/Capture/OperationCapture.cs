@@ -117,7 +117,9 @@ internal sealed class OperationCapture(ReplicationContext context, SealedCredent
     }
 
     private static DecodedOperation Named(DecodedOperation operation, in PlannedRequest request) =>
-        Principal.NameOf(request, isChange: true) is { } name ? operation.WithHeader(OperationHeaders.Named, name) : operation;
+        Principal.NameOf(request, isChange: true) is { } user
+            ? operation with { Headers = OperationHeaders.Naming(operation.Headers.Span, user) }
+            : operation;
 
     private async Task<ImmutableArray<(string Site, ReadOnlyMemory<byte> Sealed)>> SealAsync(
         WriteContext write, ImmutableArray<string> sites, OperationId id)
