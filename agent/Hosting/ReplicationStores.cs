@@ -1,9 +1,9 @@
+using Cheops.Agent.Identity;
 using Cheops.Agent.Replication.Consensus.Groups;
 using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Support;
 using Cheops.Proto.Operations;
 using Cheops.Raft;
-using Cheops.Store;
 using Cheops.Store.Contents;
 using Cheops.Store.Log;
 using Cheops.Store.Table;
@@ -18,10 +18,11 @@ internal sealed class ReplicationStores : IAsyncDisposable
     private readonly LogRetention _retention = new();
 
     private ReplicationStores(
-        FasterOperationLog log, GroupLogRecovery groups, Journal.Recovery journal, FasterReplicantTable table, FileContentStore contents)
+        FasterOperationLog log, GroupLogRecovery groups, Journal.Recovery journal, FasterReplicantTable table, FileContentStore contents,
+        Keyring? keys)
     {
         (_log, _groups, Table, Contents) = (log, groups, table, contents);
-        Journal = journal.Open(log, _retention);
+        Journal = journal.Open(log, _retention, keys);
     }
 
     /// <summary>The replicant table; whoever replicates disposes of it.</summary>
@@ -42,11 +43,11 @@ internal sealed class ReplicationStores : IAsyncDisposable
     /// <param name="warn">Told what is found damaged, also after the start.</param>
     /// <param name="step">Called again and again as long as it gets on.</param>
     /// <param name="beforeLoss">Called before a log is begun anew, or loses a part.</param>
-    /// <param name="keys">Has the keys of large bodies.</param>
+    /// <param name="keys">Has the keys of large bodies and of the journal.</param>
     /// <exception cref="IOException">Something cannot be opened; the message says what and what to do.</exception>
     public static async ValueTask<ReplicationStores> OpenAsync(
         DataDirectory data, TimeProvider time, Action<string> tell, Action<string> warn, Action step, Action? beforeLoss = null,
-        IFileKeys? keys = null)
+        Keyring? keys = null)
     {
         var begun = time.GetTimestamp();
         var (log, groups, journal) = OpenLog();
@@ -69,7 +70,7 @@ internal sealed class ReplicationStores : IAsyncDisposable
             if (table.Count > 0) data.CloseToEarlierVersions();
         };
         var contents = new FileContentStore(data.PathOf("contents"), time, keys: keys);
-        var stores = new ReplicationStores(log, groups, journal, table, contents);
+        var stores = new ReplicationStores(log, groups, journal, table, contents, keys);
         tell(
             $"recovered {log.Recovery.Records} records of the operation log ({log.DiskBytes >> 20} MiB), groups: {groups.GroupCount}, "
             + $"and {table.Count} entries of the replicant table ({table.DiskBytes >> 20} MiB) in "

@@ -79,6 +79,9 @@ public enum PeerFeature
 
     /// <summary>Passes the changes of <c>&amp;~</c> on at once, and tells its key in its entry of the catalog.</summary>
     SyncTrees,
+
+    /// <summary>Records identities as digests, and takes generated values from a sealed response.</summary>
+    Digests,
 }
 
 /// <summary>Agents announce one number, the newest version of log entries that they read. This table says what it implies.</summary>
@@ -105,6 +108,7 @@ public static class PeerFeatures
         PeerFeature.Checks or PeerFeature.Positions => Proto.Operations.GroupEntry.Effects,
         PeerFeature.Sealing or PeerFeature.NamesAgain => Proto.Operations.GroupEntry.Sealing,
         PeerFeature.Fleets or PeerFeature.SyncTrees => Proto.Operations.GroupEntry.Sealing,
+        PeerFeature.Digests => Proto.Operations.GroupEntry.Digests,
         _ => throw new ArgumentOutOfRangeException(nameof(feature)),
     };
 

@@ -1,5 +1,6 @@
 using Cheops.Agent.Identity;
 using Cheops.Agent.Replication.Bodies;
+using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
@@ -14,7 +15,7 @@ namespace Cheops.Agent.Replication;
 /// unreadable or the disk is full.
 /// </remarks>
 internal sealed class KeySweep(
-    ReplicationContext context, Keyring keyring, IReplicationProtocol[] protocols, BlobStore blobs, DifferenceTable differences,
+    ReplicationContext context, Keyring keyring, IReplicationProtocol[] protocols, BlobStore blobs, ResourceIndex index, Journal journal,
     TimeSpan period)
 {
     /// <summary>What is locked during a sweep goes with the next, and a body that nothing refers to with the third.</summary>
@@ -88,7 +89,9 @@ internal sealed class KeySweep(
 
         if (!found.HasUnapplied) blobs.Sweep(2 * Period);
         needed.UnionWith(blobs.KeyNames);
-        needed.UnionWith(differences.KeyNames());
+        needed.UnionWith(index.Differences.KeyNames());
+        needed.UnionWith(index.Store.Tenants.KeyNames);
+        needed.UnionWith(journal.KeyNames);
 
         // After a crash the table would else have a former value again, whose key is gone.
         foreach (var protocol in protocols) await protocol.CheckpointAsync();

@@ -34,6 +34,7 @@ using Cheops.Agent.Replication.Writes.Place;
 using Cheops.Agent.Replication.Writes.Verbatim;
 using Cheops.Agent.Requests;
 using Cheops.Agent.Support;
+using Cheops.Agent.Translation.Resources;
 using Cheops.Agent.Workflows;
 using Cheops.Proto.Scopes;
 using Cheops.Store.Bodies;
@@ -67,6 +68,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             Mesh = parts.Mesh,
             Deadlines = parts.Deadlines,
             Time = parts.Time,
+            Digests = new IdentityDigests(parts.Seal.DeriveKey("identities")),
             Transfers = parts.Blobs.Transfers,
             Tracer = parts.Tracer,
             Closing = _closing.Token,
@@ -250,7 +252,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             Policies = policies,
         };
 
-        Keys = new KeySweep(context, parts.Keyring, [Merging, Protocol], parts.Blobs, Index.Differences, parts.KeySweepPeriod);
+        Keys = new KeySweep(context, parts.Keyring, [Merging, Protocol], parts.Blobs, Index, parts.Journal, parts.KeySweepPeriod);
         _housekeeping = new Housekeeping(
             context,
             [Merging, Protocol],
@@ -270,6 +272,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             differenceCalls.Tick,
             new RestoreSweep(differences, keeper, restoreCalls).Tick,
             new ReplicaVerifier(context, groups, Index, instance, probe, divider.RestoreAsync).Tick,
+            new IdentityRenewal(context, groups, Index, instance, probe).Tick,
             BroadWrites.Tick,
             Checking.Tick,
             new ShareRebalancer(context, groups, Index, silent, divider, parts.TakeOverAfter).Tick,

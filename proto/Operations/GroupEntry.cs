@@ -32,7 +32,7 @@ public enum SiteResult : byte
 public abstract record GroupEntry
 {
     /// <summary>The newest version that this agent reads; older ones it reads too. Each site tells its own in its heartbeats.</summary>
-    public const byte Newest = 11;
+    public const byte Newest = 12;
 
     /// <summary>The first version whose readers assert every user as it is (<see cref="UserNames"/>).</summary>
     public const byte WideUsers = 5;
@@ -48,6 +48,9 @@ public abstract record GroupEntry
 
     /// <summary>The first version whose readers take the marks of skipped changes from a snapshot.</summary>
     public const byte SkipMarks = 11;
+
+    /// <summary>The first version whose readers find <see cref="ServiceResult.Generated"/> in a sealed response.</summary>
+    public const byte Digests = 12;
 
     private protected GroupEntry()
     {
@@ -167,6 +170,11 @@ public sealed record ServiceResult(int Status, string LocalId, string Excerpt)
 
     /// <summary>What tells the replica that a create has made from another thing of its name; empty when nothing was told.</summary>
     public string Identity { get; init; } = "";
+
+    /// <summary>
+    /// The identity in clear, where it has values that the other sites must give their replicas; else empty. It is only ever sealed.
+    /// </summary>
+    public string Generated { get; init; } = "";
 
     /// <summary>What the operation has done to the deciding site's replica, in hashes; null when that is not known.</summary>
     public ReadOnlyMemory<byte>? Effect { get; init; }

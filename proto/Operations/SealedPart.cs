@@ -67,8 +67,12 @@ public sealed record SealedPart(OperationId Id, bool IsResponse, ReadOnlyMemory<
     }
 
     /// <summary>The clear text of a response's part.</summary>
-    public static ReadOnlyMemory<byte> ContentOf(ServiceResult response) => new EntryWriter(96)
-        .Text(response.Excerpt).Byte(response.Effect is null ? (byte)0 : (byte)1).Bytes(response.Effect.GetValueOrDefault().Span).Written;
+    public static ReadOnlyMemory<byte> ContentOf(ServiceResult response)
+    {
+        var writer = new EntryWriter(96)
+            .Text(response.Excerpt).Byte(response.Effect is null ? (byte)0 : (byte)1).Bytes(response.Effect.GetValueOrDefault().Span);
+        return (response.Generated.Length > 0 ? writer.Text(response.Generated) : writer).Written;
+    }
 
     /// <summary>The whole response; null when the clear text is malformed or breaks a bound.</summary>
     public static ServiceResult? Complete(ServiceResult outline, ReadOnlyMemory<byte> content)
@@ -76,7 +80,10 @@ public sealed record SealedPart(OperationId Id, bool IsResponse, ReadOnlyMemory<
         var reader = new EntryReader(content);
         var (excerpt, hasEffect) = (reader.Text(Bounds.ResponseExcerptSizeMax), reader.Byte() != 0);
         var effect = reader.Bytes(OutcomeEntry.EffectSizeMax);
-        return reader.IsWhole ? outline with { Excerpt = excerpt, Effect = hasEffect ? effect : Absent.Bytes } : null;
+        var generated = reader.IsWhole ? "" : reader.Text(Bounds.IdentitySizeMax);
+        return reader.IsWhole
+            ? outline with { Excerpt = excerpt, Effect = hasEffect ? effect : Absent.Bytes, Generated = generated }
+            : null;
     }
 
     internal static void Write(EntryWriter writer, ImmutableArray<SealedPart> parts)

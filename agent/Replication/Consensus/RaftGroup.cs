@@ -122,8 +122,8 @@ internal sealed class RaftGroup(
 
     /// <inheritdoc/>
     /// <remarks>Beside an earlier release the other sites are not told, and go on warning.</remarks>
-    public Task ConfirmAsync(ReplicantKey key, string identity, bool isContainer, CancellationToken cancellation) =>
-        isContainer && MembersLacking(PeerFeature.Waits).Length == 0
+    public Task ConfirmAsync(ReplicantKey key, string identity, bool isShared, CancellationToken cancellation) =>
+        isShared && MembersLacking(PeerFeature.Waits).Length == 0
             ? runner.Proposer.ProposeAsync(new ConfirmedEntry(key, self, identity), cancellation)
             : Task.CompletedTask;
 

@@ -124,8 +124,10 @@ internal sealed class ReplicaDocuments(ReplicationContext context, LocalInstance
     private ReplicaRead Interpret(ReplicantRecord replicant, ContentRead read)
     {
         if (read.Content is null || read.Reply.Response!.IsOutline) return new(read.Reply);
+        if (replicant.HasLostIdentity(context))
+            return new(new ServiceReply(ReplyKind.Unreachable, null, replicant.DescribeLostIdentity(context.Site)));
         var shape = ShapeOf(replicant.Key, replicant.Resource);
-        return read.IsOtherThan(replicant.TiedAt(context.Site), context.Site)
+        return read.IsOtherThan(replicant.TiedAt(context.Site), context)
             ? new(read.Reply) { IsAnother = true }
             : new(read.Reply, shape.Read(isActual ? read.Content.AsItIs() : read.Content)) { Content = read.Content, Source = read };
     }

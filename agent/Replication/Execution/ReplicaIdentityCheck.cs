@@ -37,6 +37,9 @@ internal enum ReplicaPresence
     /// <summary>Another tenant's resource or another replicant has the create's name, and cannot be adopted.</summary>
     NameOfOther,
 
+    /// <summary>The change would give the replica another identity, and would not reach the other sites.</summary>
+    Unmergeable,
+
     /// <summary>The replica's path is not known.</summary>
     NoPath,
 
@@ -175,7 +178,7 @@ internal sealed class ReplicaIdentityCheck(
         var ofHolder = job with { Operation = tenants.InTenantOf(holder.Key, job.Operation) };
         var reply = await replicas.ReadItemAsync(ofHolder, attempt.Cancellation);
         if (reply.Response is not { } item || ServiceStatus.IsTransient(item.Status)) return Unchecked(reply.Describe());
-        if (item.Status != 200 || holder.IsOtherAt(_site, IdentityOf(job, item))) return null;
+        if (item.Status != 200 || holder.IsOtherHere(context, IdentityOf(job, item))) return null;
         if (attempt.Context.IsSupersededByDeletion)
             return new(ReplicaPresence.Absent, "the resource was deleted before this site created it, and another replicant has its name");
         var isShared = job.Operation.ResourceProfile.IsContainer();
@@ -206,6 +209,15 @@ internal sealed class ReplicaIdentityCheck(
         var (job, operation) = (attempt.Job, attempt.Operation);
         var known = job.Replicant!.Identities.GetValueOrDefault(_site, "");
         var id = job.Replicant.AddressAt(_site)!.Value.Id;
+
+        // The values of an identity are no fields of a mergeable document.
+        if (job is { Decides: true, Replicant.Operator: Operation.Mergeable } && IsSetTo(operation, known) == false)
+        {
+            var fields = string.Join("', '", operation.ResourceProfile!.HandedOn.Select(static field => field.Text));
+            return new(new IdentityCheckResult(
+                ReplicaPresence.Unmergeable, $"'&~' cannot merge a change of '{fields}'. Delete the resource, and create it anew"));
+        }
+
         if (known == ResourceIdentity.ByName || ReplicaIds.IsUnique(operation.ResourceProfile, id))
             return new(IdentityCheckResult.Here);
         if (known.Length > 0 && known != ServiceResult.Given && RequestBuilder.CanCarryPrecondition(job, known))
@@ -248,6 +260,8 @@ internal sealed class ReplicaIdentityCheck(
             case ReplicaPresence.NameInUse or ReplicaPresence.NameOfOther or ReplicaPresence.NoPath:
                 context.Events.Publish(new OperationFailed(job.View, check.Reason));
                 return ExecutionOutcome.Without(OutcomeKind.Refused, 409, check.Reason);
+            case ReplicaPresence.Unmergeable:
+                return ExecutionOutcome.Without(OutcomeKind.Refused, 409, check.Reason);
             case ReplicaPresence.Unconfirmed when job.Decides && !job.View.IsTakenOver:
                 return ExecutionOutcome.Without(
                     OutcomeKind.Refused, 409, $"{check.Reason}. If it is the replica, run 'cheops replicants confirm'");
@@ -273,7 +287,7 @@ internal sealed class ReplicaIdentityCheck(
         var item = (await replicas.ReadItemAsync(job, cancellation)).Response;
         if (item is { Status: 200 })
         {
-            var isAnother = ResourceIdentity.AreSame(job.Precondition, IdentityOf(job, item)) == false;
+            var isAnother = context.Digests.AreSame(job.Precondition, IdentityOf(job, item)) == false;
             return isAnother ? ExecutionOutcome.NoReplica(IsAnotherResource) : null;
         }
 
@@ -314,11 +328,7 @@ internal sealed class ReplicaIdentityCheck(
         if (item.Status != 200) return IdentityCheckResult.Here;
 
         var identity = IdentityOf(job, item);
-        if (known.Length > 0 && known != ServiceResult.Given)
-        {
-            var isAnother = ResourceIdentity.AreSame(known, identity) == false;
-            return isAnother ? new(ReplicaPresence.Absent, IsAnotherResource) : IdentityCheckResult.Here;
-        }
+        if (known.Length > 0 && known != ServiceResult.Given) return Compare(attempt, known, identity);
 
         // No identity is on record. The first read establishes it, if the resource is young enough to come from the replicant's create.
         var isVouchedFor = known == ServiceResult.Given || job.IsConfirmed;
@@ -331,6 +341,23 @@ internal sealed class ReplicaIdentityCheck(
         if (identity.Length > 0) attempt.Context.RememberIdentity(job.Replicant!, identity);
         return IdentityCheckResult.Here;
     }
+
+    private IdentityCheckResult Compare(Attempt attempt, string known, string identity)
+    {
+        // An earlier attempt may have given the replica the identity that the change sets.
+        if (IsSetTo(attempt.Operation, identity) == true) return IdentityCheckResult.Here;
+        if (context.Digests.AreSame(known, identity) == false) return new(ReplicaPresence.Absent, IsAnotherResource);
+        if (!context.Digests.IsLost(known) || identity.Length == 0) return IdentityCheckResult.Here;
+        if (!attempt.Job.IsConfirmed)
+            return new(ReplicaPresence.Unconfirmed, $"{_site} has lost its sealing key, so the resource there may not be the replica");
+        attempt.Context.RememberIdentity(attempt.Job.Replicant!, identity);
+        return IdentityCheckResult.Here;
+    }
+
+    // Null for a change that sets no identity.
+    private bool? IsSetTo(DecodedOperation change, string identity) => GeneratedValues.AreSetBy(change) && identity != ServiceResult.Given
+        ? context.Digests.AreSame(identity, ResourceIdentity.Of(change.ResourceProfile, change.Body.Span))
+        : null;
 
     // A guess that the service shows to be wrong is not relied on. A 404 after a first request may mean that it has deleted the replica.
     private async Task<IdentityCheckResult> CheckGuessAsync(Attempt attempt, ReplicaAddress address)
@@ -392,8 +419,7 @@ internal sealed class ReplicaIdentityCheck(
         || (context.IsTerminating(job.Operation, item)
             && !Termination.IsTerminating(job.Operation.Rules.Resources, job.Operation.Body));
 
-    private static string IdentityOf(ExecutionJob job, BufferedResponse item) =>
-        ResourceIdentity.Of(job.Operation.ResourceProfile, item.Body.Span);
+    private string IdentityOf(ExecutionJob job, BufferedResponse item) => context.Digests.Of(job.Operation.ResourceProfile, item.Body.Span);
 
     private static bool IsYoungEnough(ExecutionJob job, BufferedResponse item) =>
         ResourceIdentity.CreatedAt(job.Operation.ResourceProfile, item.Body.Span) is { } createdAt

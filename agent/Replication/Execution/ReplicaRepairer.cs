@@ -202,7 +202,8 @@ internal sealed class ReplicaRepairer(ReplicationContext context, LocalInstance 
         var own = repair.Own = await instance.Contents.ReadAsync(repair.Query, attempt.Cancellation);
         if (own.Content is not null)
         {
-            if (own.IsOtherThan(job.Replicant!, _site)) return new(ExecutionOutcome.NoReplica($"another resource has its name at {_site}"));
+            if (own.IsOtherThan(job.Replicant!, context))
+                return new(ExecutionOutcome.NoReplica($"another resource has its name at {_site}"));
             if (!context.IsTerminating(job.Operation, own.Reply.Response!)) return null;
             return attempt.Retry.MayBeExecuted && !HasWaitedEnough(attempt)
                 ? AttemptResult.RetryLater

@@ -30,7 +30,7 @@ internal sealed record DeletionEvidence(DecodedOperation Deletion, ReplicantReco
         }
 
         var mayLinger = outcome.Result.Status == 202 || Deletion.ResourceProfile is { EndsLater: true };
-        if (mayLinger || after.IsOtherThan(Record!, context.Site) || context.IsTerminating(Deletion, shown)) return null;
+        if (mayLinger || after.IsOtherThan(Record!, context) || context.IsTerminating(Deletion, shown)) return null;
 
         // A service may go on showing what it has deleted, with a mark that no profile describes. But a field may also change by
         // itself, so a change counts only for a request that can have meant nothing else.

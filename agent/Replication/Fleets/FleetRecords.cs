@@ -62,6 +62,13 @@ internal sealed class FleetRecords(ReplicationContext context, ResourceIndex ind
     /// <summary>False when another replicant has the path.</summary>
     public bool Claim(ReplicantRecord record)
     {
+        // The holdings of an earlier agent have the identity in clear, and the index is not sealed.
+        if (record.Identities.TryGetValue(context.Site, out var identity))
+        {
+            var concealed = context.Digests.Conceal(context.ResourceOf(record), identity);
+            record = record with { Identities = record.Identities.SetItem(context.Site, concealed) };
+        }
+
         var known = At(record.Key);
         if (known is not null && known.Group != record.Group) return false;
         if (known is not null && known.Key != record.Key) Release(known);

@@ -271,7 +271,7 @@ internal sealed class FleetResources(
         instance.Contents.ReadAsync(new(reader, record.LocalIds[context.Site], Reading), context.Closing);
 
     private StepResult? WhyUnread(DecodedOperation reader, ReplicantRecord record, ContentRead read) =>
-        read.IsGone || (read.Content is not null && (read.IsOtherThan(record, context.Site) || records.IsReused(record)))
+        read.IsGone || (read.Content is not null && (read.IsOtherThan(record, context) || records.IsReused(record)))
             ? new(StepState.Missing)
         : read.Content is null ? FollowerRequests.ResultOf(read.Reply)
         : context.IsTerminating(reader, read.Reply.Response!) ? new(StepState.Waiting, "the resource is being deleted")
@@ -283,7 +283,7 @@ internal sealed class FleetResources(
         var record = HeldReplica.Of(held).Record;
         var kind = context.ResourceOf(record)!;
         var isKnown = AdoptedRecord.IsNamedByClients(kind, record.Key.MetaId) || read.Content!.OwnPaths.Any()
-            || ResourceIdentity.AreSame(record.Identities.GetValueOrDefault(context.Site, ""), read.Identity) is not null;
+            || context.Digests.AreSame(record.Identities.GetValueOrDefault(context.Site, ""), read.Identity) is not null;
         if (isKnown || NaturalKey.Of(kind, read.Reply.Response!.Body.Span) is not { } own) return false;
         var former = ContentOf(head, held);
         return former is not null && !HasKeyOf(former) && (wanted is null || !HasKeyOf(wanted));

@@ -13,7 +13,7 @@ namespace Cheops.Agent.Replication.Index;
 /// <remarks>The mark is a last line of the replica's identity. So it goes wherever the record goes, and comparisons pass over it.</remarks>
 internal static class Containers
 {
-    private const string Mark = "\n!unconfirmed";
+    private const string Mark = ResourceIdentity.Unconfirmed;
 
     public static bool IsContainer(this ResourceProfile? kind) => kind is { Contains.Length: > 0 } or { Defines.Length: > 0 };
 
@@ -32,8 +32,7 @@ internal static class Containers
         : identity.Length > 0 && Encoding.UTF8.GetByteCount(identity) + Mark.Length <= Bounds.IdentitySizeMax ? identity + Mark
         : ResourceIdentity.ByName + Mark;
 
-    public static string Unmarked(string identity) =>
-        IsMarked(identity) ? identity[..^Mark.Length] : ResourceIdentity.WithoutAdoption(identity);
+    public static string Unmarked(string identity) => ResourceIdentity.WithoutMarks(identity);
 
     public static bool IsUnconfirmedAt(this ReplicantRecord record, string site) =>
         record.Identities.TryGetValue(site, out var identity) && IsMarked(identity) && record.LocalIds.ContainsKey(site);

@@ -16,6 +16,19 @@ internal sealed class KeptReplicas(string site, IReplicantTable table)
         if (record.LocalIds.ContainsKey(site)) table.Put(IndexKeys.Hashed('K', record.Key), record.Encode().Span);
     }
 
+    /// <summary>Replaces each record for which a function gives another. It scans the whole table.</summary>
+    /// <exception cref="IOException">The table cannot be written.</exception>
+    public void Rewrite(Func<ReplicantRecord, ReplicantRecord?> rewrite)
+    {
+        var changed = new List<ReplicantRecord>();
+        table.Visit("K"u8, (_, value) =>
+        {
+            if (ReplicantRecord.Decode(value.ToArray()) is { } record && rewrite(record) is { } other) changed.Add(other);
+            return true;
+        });
+        changed.ForEach(Add);
+    }
+
     public ReplicantRecord? Find(ReplicantKey key)
     {
         var (tableKey, value) = (IndexKeys.Hashed('K', key), new ArrayBufferWriter<byte>());

@@ -1,4 +1,5 @@
 using System.Text;
+using Cheops.Agent.Translation.Resources;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
@@ -11,7 +12,7 @@ namespace Cheops.Agent.Replication.Index;
 /// <remarks>The mark stands before the replica's identity, so it goes wherever the record goes.</remarks>
 internal static class ProvisionalTies
 {
-    private const string Mark = "provisional:";
+    private const string Mark = ResourceIdentity.Provisional;
 
     public static bool IsProvisionalAt(this ReplicantRecord record, string site) =>
         record.Identities.GetValueOrDefault(site, "").StartsWith(Mark, StringComparison.Ordinal);

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Replication.Model;
+using Cheops.Agent.Translation.Resources;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Index;
@@ -151,12 +152,48 @@ internal sealed class RecordUpdater(string site, ReplicantStore store, GroupNote
         }
     }
 
-    /// <summary>Ends the mark of a container at another site. No entry confirms this site's: a leader could make it up.</summary>
+    /// <summary>Records the identity that a change has given a site's replica. Its mark stays.</summary>
+    /// <remarks>The last parameters are as for <see cref="AddReplica"/>.</remarks>
+    public void ChangeIdentity(
+        GroupId group, ReplicantKey key, string atSite, string identity, long? reportedAt, Func<ReplicantRecord, bool> isEarlier)
+    {
+        lock (store.Gate)
+        {
+            if (Newest(group, key) is not { } record) return;
+            if (isEarlier(record))
+            {
+                if (atSite != site || record.Earlier is not { } earlier) return;
+                store.Update(record with { Earlier = earlier with { Identity = ResourceIdentity.WithMarkOf(earlier.Identity, identity) } });
+            }
+            else if (record.LocalIds.ContainsKey(atSite) && (reportedAt is not { } index || notes.CanBeNewer(group, index, atSite, record)))
+            {
+                var marked = ResourceIdentity.WithMarkOf(record.Identities.GetValueOrDefault(atSite, ""), identity);
+                store.Update(record with { Identities = record.Identities.SetItem(atSite, marked) });
+            }
+        }
+    }
+
+    /// <summary>Forgets the identities of some sites' replicas.</summary>
+    public void ForgetIdentities(ReplicantRecord seen, string[] sites)
+    {
+        lock (store.Gate)
+        {
+            if (store.Find(seen.Group, seen.Key) is not { } record) return;
+            var unchanged = sites.Where(one => record.Identities.GetValueOrDefault(one) == seen.Identities[one]);
+            store.Update(record with { Identities = record.Identities.RemoveRange(unchanged) });
+        }
+    }
+
+    /// <summary>Ends the mark of a container at another site, or takes the digest that the site has made of its identity.</summary>
+    /// <remarks>No entry confirms this site's: a leader could make it up. A digest of the same key may be a later replica's.</remarks>
     public void Confirm(GroupId group, ConfirmedEntry confirmed)
     {
         lock (store.Gate)
         {
-            if (confirmed.Site != site && Newest(group, confirmed.Key) is { } record && record.OutlivesDeletionAt(confirmed.Site))
+            if (confirmed.Site == site || Newest(group, confirmed.Key) is not { } record) return;
+            var isRenewed = record.Identities.TryGetValue(confirmed.Site, out var known)
+                && IdentityDigests.Supersedes(confirmed.Identity, known);
+            if (isRenewed || record.OutlivesDeletionAt(confirmed.Site))
                 store.Update(record with { Identities = record.Identities.SetItem(confirmed.Site, confirmed.Identity) });
         }
     }

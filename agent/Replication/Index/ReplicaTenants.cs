@@ -1,4 +1,5 @@
 using System.Buffers;
+using Cheops.Agent.Identity;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto;
@@ -8,13 +9,22 @@ using Cheops.Store.Table;
 namespace Cheops.Agent.Replication.Index;
 
 /// <summary>The headers, such as <c>X-Tenant</c>, with which each replica was made (<see cref="DecodedHeaders.Tenant"/>).</summary>
-/// <remarks>A row has the create's id and the lines. A replica that was made without such a header has no row.</remarks>
-internal sealed class ReplicaTenants(string site, IReplicantTable table, ReplicantStore store)
+/// <remarks>
+/// A row has the create's id and the lines. Those are locked, since a header such as <c>X-Tenant-Key</c> is a credential too. A replica
+/// that was made without such a header has no row.
+/// </remarks>
+internal sealed class ReplicaTenants(string site, IReplicantTable table, ReplicantStore store, Keyring keyring)
 {
+    // Random names are odd.
+    private static readonly UInt128 KeyName = 2;
+
     private int _changes;
 
     /// <summary>Counts the rows, which no replay of a log would write again.</summary>
     public int Changes => Volatile.Read(ref _changes);
+
+    /// <summary>The names of the keys that the rows need.</summary>
+    public UInt128[] KeyNames => table.MayHold(IndexKeys.Tenants) ? [KeyName] : [];
 
     /// <summary>A replicant's lines; empty for none.</summary>
     public byte[] Of(ReplicantKey key) => Read(key)?.Lines ?? [];
@@ -42,10 +52,11 @@ internal sealed class ReplicaTenants(string site, IReplicantTable table, Replica
         try
         {
             table.Put(IndexKeys.Tenants, [1]);
-            table.Put(KeyOf(key), new EntryWriter().Id(create).Bytes(lines).Written.Span);
+            keyring.RequireStored();
+            table.Put(KeyOf(key), new EntryWriter().Id(create).Bytes([]).Bytes(keyring.Lock(KeyName, lines)).Written.Span);
             Interlocked.Increment(ref _changes);
         }
-        catch (TableException)
+        catch (IOException)
         {
             // The create is executed. The look before the next change finds the tenant again, or refuses that change.
         }
@@ -67,6 +78,7 @@ internal sealed class ReplicaTenants(string site, IReplicantTable table, Replica
         var value = new ArrayBufferWriter<byte>();
         if (!table.TryGet(KeyOf(key), value)) return null;
         var reader = new EntryReader(value.WrittenMemory);
-        return (reader.Id(), reader.Bytes(Bounds.HeadSizeMax).ToArray());
+        var (create, clear) = (reader.Id(), reader.Bytes(Bounds.HeadSizeMax));
+        return (create, reader.IsWhole ? clear.ToArray() : keyring.Unlock(KeyName, reader.Bytes(Bounds.TableValueSizeMax).Span) ?? []);
     }
 }

@@ -1,6 +1,6 @@
 using System.Text;
 using Cheops.Agent.Profiles;
-using Cheops.Agent.Translation.Resources;
+using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Translation.Text;
 using Cheops.Proto.Operations;
 
@@ -24,10 +24,20 @@ internal static class ReplicantPaths
     public static ReplicaAddress? AddressAt(this ReplicantRecord record, string site) =>
         record.LocalIds.TryGetValue(site, out var localId) ? ReplicaAddress.Parse(localId) : null;
 
-    /// <summary>Whether a resource of some identity is certainly not a site's replica.</summary>
-    public static bool IsOtherAt(this ReplicantRecord record, string site, string identity) =>
-        record.Identities.GetValueOrDefault(site, "") is var known and not ServiceResult.Given
-        && ResourceIdentity.AreSame(known, identity) == false;
+    /// <summary>Whether a resource of some identity is certainly not this site's replica.</summary>
+    public static bool IsOtherHere(this ReplicantRecord record, ReplicationContext context, string identity) =>
+        record.Identities.GetValueOrDefault(context.Site, "") is var known and not ServiceResult.Given
+        && context.Digests.AreSame(known, identity) == false;
+
+    /// <summary>Whether this site has lost the key of its replica's identity, and so cannot tell it from another resource.</summary>
+    public static bool HasLostIdentity(this ReplicantRecord record, ReplicationContext context) =>
+        record.Identities.TryGetValue(context.Site, out var known) && context.Digests.IsLost(known)
+        && record.LocalIds.ContainsKey(context.Site);
+
+    /// <summary>What a person is told where <see cref="HasLostIdentity"/> stops something.</summary>
+    public static string DescribeLostIdentity(this ReplicantRecord record, string site) =>
+        $"{site} has lost its sealing key, so its {record.Key.MetaId} may not be the replica. "
+        + $"If it is, run {record.Key.Advice("confirm")} at {site}";
 
     /// <summary>Whether a resource grants permissions, or defines a kind of resource.</summary>
     public static bool IsGoverning(this ServiceProfile profile, ReplicantKey key) =>

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Collections.Concurrent;
 using System.Text;
 using Cheops.Agent.Calls.Rewrites;
+using Cheops.Agent.Identity;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Translation.Text;
 using Cheops.Proto;
@@ -19,7 +20,8 @@ namespace Cheops.Agent.Replication.Index;
 /// A 201 with the number of a replica shows that the service counts anew (<c>NoteCreated</c>). That replica is then verified like those of
 /// a restored site.
 /// </remarks>
-internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplicantTable table, UnverifiedReplicas unverified) : IReplicaIds
+internal sealed class ReplicantStore(
+    string site, ProfileSet profiles, IReplicantTable table, UnverifiedReplicas unverified, Keyring keyring) : IReplicaIds
 {
     private const int KeyOnStackMax = 512;
 
@@ -47,9 +49,12 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
 
     public Reliances Reliances => field ??= new(profiles, table, this);
 
-    public ReplicaTenants Tenants => field ??= new(site, table, this);
+    public ReplicaTenants Tenants => field ??= new(site, table, this, keyring);
 
     public PathHints Hints { get; } = new(site, profiles, isComplete: table.Count == 0);
+
+    /// <summary>Told of each record that is stored, under the <see cref="Gate"/>.</summary>
+    public Action<ReplicantRecord>? Writing { get; set; }
 
     /// <summary>Held while records change. Groups apply their entries concurrently, and a moving replicant is in two of them.</summary>
     public Lock Gate { get; } = new();
@@ -375,6 +380,8 @@ internal sealed class ReplicantStore(string site, ProfileSet profiles, IReplican
     /// <param name="mayWait">Whether an open create has made the change. <see cref="Flush"/> must follow when that is finished.</param>
     public void Write(ReplicantRecord record, bool updatesAliases, bool mayWait = false)
     {
+        Writing?.Invoke(record);
+
         // A record that waits in memory comes last. On a full disk it would else be found while its aliases are missing.
         if (!mayWait) _records.Put(record, Find);
         WriteAround(record, updatesAliases);

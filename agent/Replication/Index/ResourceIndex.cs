@@ -35,8 +35,8 @@ internal sealed class ResourceIndex : IReplicantIndex
         Handovers = new HandoverGate(table);
         Kept = new KeptReplicas(site, table);
         Skipped = new SkippedChanges(table);
-        Differences = new DifferenceTable(table, keyring ?? Keyring.InMemory());
-        Store = new ReplicantStore(site, profiles, table, Unverified);
+        Differences = new DifferenceTable(table, keyring ??= Keyring.InMemory());
+        Store = new ReplicantStore(site, profiles, table, Unverified, keyring);
         Sweep = new SweepOrder(table, Store);
         Expected = new ExpectedReplicants(profiles);
         _updater = new RecordUpdater(site, Store, new GroupNotes(table), groups);
@@ -364,6 +364,14 @@ internal sealed class ResourceIndex : IReplicantIndex
     /// <inheritdoc cref="RecordUpdater.RememberIdentity"/>
     public void RememberIdentity(GroupId group, ReplicantKey key, OperationId createdBy, string identity, bool isConfirmed = false) =>
         _updater.RememberIdentity(group, key, createdBy, identity, isConfirmed);
+
+    /// <inheritdoc cref="RecordUpdater.ChangeIdentity"/>
+    public void ChangeIdentity(
+        GroupId group, ReplicantKey key, string atSite, string identity, long? reportedAt, Func<ReplicantRecord, bool> isEarlier) =>
+        _updater.ChangeIdentity(group, key, atSite, identity, reportedAt, isEarlier);
+
+    /// <inheritdoc cref="RecordUpdater.ForgetIdentities"/>
+    public void ForgetIdentities(ReplicantRecord seen, string[] sites) => _updater.ForgetIdentities(seen, sites);
 
     /// <inheritdoc cref="RecordUpdater.Confirm"/>
     public void Confirm(GroupId group, ConfirmedEntry confirmed) => _updater.Confirm(group, confirmed);

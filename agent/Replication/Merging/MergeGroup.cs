@@ -258,7 +258,7 @@ internal sealed class MergeGroup : ISiteGroup
         return true;
     }
 
-    public Task ConfirmAsync(ReplicantKey key, string identity, bool isContainer, CancellationToken cancellation)
+    public Task ConfirmAsync(ReplicantKey key, string identity, bool isShared, CancellationToken cancellation)
     {
         Store.Edit(key, edit => edit.Retie(null, identity));
         return Task.CompletedTask;

@@ -81,9 +81,9 @@ internal interface ISiteGroup : IOperationBacklog
     /// <summary>Tells the group which identity a person has given this site's replica.</summary>
     /// <param name="key">The replicant.</param>
     /// <param name="identity">The identity.</param>
-    /// <param name="isContainer">Whether the other sites must know it too.</param>
+    /// <param name="isShared">Whether the other sites must know it too.</param>
     /// <param name="cancellation">Ends the wait.</param>
-    Task ConfirmAsync(ReplicantKey key, string identity, bool isContainer, CancellationToken cancellation) => Task.CompletedTask;
+    Task ConfirmAsync(ReplicantKey key, string identity, bool isShared, CancellationToken cancellation) => Task.CompletedTask;
 
     /// <summary>The member that is to take the group's own initiatives, as of the last barrier; null when there is none.</summary>
     string? Coordinator { get; }

@@ -7,6 +7,7 @@ using Cheops.Agent.Profiles;
 using Cheops.Agent.Progress;
 using Cheops.Agent.Support;
 using Cheops.Agent.Tracing;
+using Cheops.Agent.Translation.Resources;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
@@ -32,6 +33,9 @@ internal sealed class ReplicationContext
     public required Deadlines Deadlines { get; init; }
 
     public required TimeProvider Time { get; init; }
+
+    /// <summary>Makes and compares the identities of this site's replicas.</summary>
+    public required IdentityDigests Digests { get; init; }
 
     /// <summary>Null while tracing is off.</summary>
     public Tracer? Tracer { get; init; }

@@ -134,7 +134,7 @@ internal sealed class NeedFinder(
         reader.IsSiteOperation ? ReadOptions.WithFallback : ReadOptions.None;
 
     private bool IsAnothers(ReplicantRecord record, Need need, BufferedResponse? read) => read is { Status: 404 }
-        || (read is { Status: 200 } && record.IsOtherAt(context.Site, ResourceIdentity.Of(need.Kind, read.Body.Span)));
+        || (read is { Status: 200 } && record.IsOtherHere(context, ResourceIdentity.Of(need.Kind, read.Body.Span)));
 
     private async Task<ImmutableArray<ReplicaObservation>> ObserveAsync(
         NeedFinding found, DecodedOperation reader, ImmutableArray<string> sites, bool isPatient)

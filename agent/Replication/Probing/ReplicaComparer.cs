@@ -129,12 +129,17 @@ internal sealed class ReplicaComparer(
     {
         var (described, record, response) = (item.Query.OnBehalfOf, item.Record, item.Reply.Response!);
         var (resource, isRecorded) = (context.ResourceOf(described), record?.LocalIds.ContainsKey(_site) == true);
-        var identity = ResourceIdentity.Of(resource, response.Body.Span);
-        var isReplica = isRecorded && ResourceIdentity.AreSame(record!.Identities.GetValueOrDefault(_site, ""), identity) != false;
+        var identity = context.Digests.Of(resource, response.Body.Span);
+        var isReplica = isRecorded && context.Digests.AreSame(record!.Identities.GetValueOrDefault(_site, ""), identity) != false;
         var differs = new ReplicaObservation(_site, ReplicaCondition.Differs, isReplica, item.Query.LocalId, identity);
         if (isRecorded && !isReplica) differs = differs with { IsGone = WouldShow(record, described, item.Reply) };
         if (context.IsTerminating(described, response)) return differs with { Detail = ReplicaObservation.BeingDeleted };
-        return comparison is { } fields ? CompareFields(item, differs, fields) : await CompareContentAsync(item, differs, wanted);
+        var found = comparison is { } fields ? CompareFields(item, differs, fields) : await CompareContentAsync(item, differs, wanted);
+
+        // A repair would overwrite what may be a resource of the site's own.
+        return found is { Condition: ReplicaCondition.Differs, IsReplica: true } && record!.HasLostIdentity(context)
+            ? Unknown(record!.DescribeLostIdentity(_site))
+            : found;
     }
 
     private async Task<ReplicaObservation> CompareContentAsync(FoundItem item, ReplicaObservation differs, ResourceContent? wanted)
@@ -187,7 +192,7 @@ internal sealed class ReplicaComparer(
             return null;
         if (index.Find(key.Service, IndexKeys.ItemPath(key, id))?.Record is { } other && other.Key != key) return null;
         if ((await ReadAsync(described, key.ItemPath(id))).Response is not { Status: 200 } item) return id;
-        return kept.IsOtherAt(_site, ResourceIdentity.Of(context.ResourceOf(described), item.Body.Span)) ? null : id;
+        return kept.IsOtherHere(context, ResourceIdentity.Of(context.ResourceOf(described), item.Body.Span)) ? null : id;
     }
 
     // A replica's immutable fields cannot drift, and each site's service adds its own values to them at creation.
@@ -215,7 +220,7 @@ internal sealed class ReplicaComparer(
         if (index.Find(key.Service, Encoding.ASCII.GetBytes(path)) is not null) return missing;
         if ((await ReadAsync(described, path)).Response is not { Status: 200 } item) return missing;
         return ResourceDiff.AreEqual(resource.EqualBy, instance.Ids.ToMeta(key, path, item.Body), described.Body)
-            ? new(_site, ReplicaCondition.Same, LocalId: id, Identity: ResourceIdentity.Of(resource, item.Body.Span))
+            ? new(_site, ReplicaCondition.Same, LocalId: id, Identity: context.Digests.Of(resource, item.Body.Span))
             : missing;
     }
 

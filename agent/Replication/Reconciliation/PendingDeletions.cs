@@ -181,7 +181,7 @@ internal sealed class PendingDeletions
         if (reply.Response is not { Status: 200 } item) return reply.Response?.Status is 404 or 410;
 
         var identity = ResourceIdentity.Of(_context.ResourceOf(record), item.Body.Span);
-        return ResourceIdentity.AreSame(record.Identities.GetValueOrDefault(_context.Site, ""), identity) == false;
+        return _context.Digests.AreSame(record.Identities.GetValueOrDefault(_context.Site, ""), identity) == false;
 
         Task<ServiceReply> ReadAsync(DecodedOperation onBehalfOf) =>
             _instance.Reader.GetAsync(onBehalfOf, path, ReadOptions.WithFallback | ReadOptions.Outline, _context.Closing);

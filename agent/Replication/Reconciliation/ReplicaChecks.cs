@@ -222,7 +222,8 @@ internal sealed class ReplicaChecks(ReplicationContext context, GroupRegistry gr
 
         return [.. sites.Select(site => recorded[site] ?? new ReplicaCheck(site, ReplicaState.Same))];
 
-        bool IsUnconfirmed(string site) => ReplicaCheck.RecordedState(record, backlog, site) == ReplicaState.Unconfirmed;
+        bool IsUnconfirmed(string site) => ReplicaCheck.RecordedState(record, backlog, site) == ReplicaState.Unconfirmed
+            || (site == context.Site && record.HasLostIdentity(context));
     }
 
     // The reason is null where the content is read, and where this site's own state says why it is not.
@@ -246,7 +247,7 @@ internal sealed class ReplicaChecks(ReplicationContext context, GroupRegistry gr
         if (read.Content is not { } content)
             return (exists, read.IsGone ? null : $"the replica cannot be read at {site}: {read.Reply.Describe()}");
         reader = reader with { Replicant = read.Key };
-        if (record.IsTerminating || read.IsOtherThan(record, site) || context.IsTerminating(reader, read.Reply.Response!))
+        if (record.IsTerminating || read.IsOtherThan(record, context) || context.IsTerminating(reader, read.Reply.Response!))
             return (exists with { Described = reader }, null);
 
         // Released agents take each site's own values for differences, so they compare only what clients name and write.

@@ -27,9 +27,9 @@ internal sealed class ReplicaConfirmation(ReplicationContext context, GroupRegis
             reader, record.Key.ItemPath(localId), ReadOptions.WithFallback | ReadOptions.Outline, cancellation);
         if (reply.Response is not { Status: 200 } item) return $"the resource cannot be read here: {reply.Describe()}";
 
-        var identity = ResourceIdentity.Of(context.ResourceOf(record), item.Body.Span);
+        var identity = context.Digests.Of(context.ResourceOf(record), item.Body.Span);
         if (identity.Length == 0) identity = ResourceIdentity.ByName;
-        var isShared = context.ResourceOf(record).IsContainer() || record.IsAdoptedAt(context.Site);
+        var isShared = context.ResourceOf(record).IsContainer() || record.IsAdoptedAt(context.Site) || record.HasLostIdentity(context);
         if (groups.Find(record.Group) is { } group) await group.ConfirmAsync(record.Key, identity, isShared, cancellation);
         index.RememberIdentity(record.Group, record.Key, record.CreatedBy, identity, isConfirmed: true);
         return null;

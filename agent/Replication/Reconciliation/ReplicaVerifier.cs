@@ -176,7 +176,7 @@ internal sealed class ReplicaVerifier
         ImmutableArray<ReplicaObservation> others = [];
         if (own?.Content is { } content)
         {
-            if (own.IsOtherThan(record, Site)) return NoReplica("another resource has the replica's id there");
+            if (own.IsOtherThan(record, _context)) return NoReplica("another resource has the replica's id there");
             var described = (reader with { Replicant = own.Key }).WithBody(JsonTree.BytesOf(content.Item));
             var holders = group.RemainingSites.Where(site => site != Site && record.LocalIds.ContainsKey(site));
             others = await _probe.ObserveAsync(new ContentProbe(described, Comparison.Whole, content) { IsPatient = true }, holders);
@@ -235,7 +235,8 @@ internal sealed class ReplicaVerifier
 
         // A service that is put back to a backup counts its ids up again from there.
         var isIdentified = AdoptedRecord.IsNamedByClients(resource, key.MetaId) || ReplicaIds.IsUnique(resource, localId)
-            || (own is { Identity: not ("" or ResourceIdentity.ByName) } && own.Identity == record.Identities.GetValueOrDefault(Site));
+            || (own is { Identity: not ("" or ResourceIdentity.ByName) }
+                && own.Identity == _context.Digests.Conceal(resource, record.Identities.GetValueOrDefault(Site, "")));
         var isUncertain = replica.Suspicion.HasFlag(Suspicion.Created) && !isIdentified && !isEqual;
         if (isUncertain && !await HasNaturalKeyOfAsync(differing, own, reader))
             return NoReplica($"the resource with the replica's id, {localId}, may be a different resource. It stays this site's own");

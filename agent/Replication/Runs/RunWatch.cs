@@ -64,7 +64,7 @@ internal sealed class RunWatch(ReplicationContext context, GroupRegistry groups,
             if (run.WhyUnread is not null) return;
 
             var body = reply.Response!.Body;
-            if (reply.Response.Status != 200 || ResourceIdentity.AreSame(run.Identity, ResourceIdentity.Of(kind, body.Span)) == false)
+            if (reply.Response.Status != 200 || context.Digests.AreSame(run.Identity, ResourceIdentity.Of(kind, body.Span)) == false)
                 runs.End(run, run.Stays ? RunState.Removed : RunState.Expired);
             else
                 Note(run, kind, body);

@@ -240,8 +240,10 @@ internal sealed class EffectCheck(
         if (operation.Kind != OperationKind.Create)
         {
             if (job.Replicant is not { IsTerminating: false } record || !record.LocalIds.ContainsKey(_site)) return null;
-            return record.IsUnconfirmedAt(_site) ? null
-                : localId.Length == 0 || localId == record.LocalIds[_site] ? record
+            if (record.IsUnconfirmedAt(_site)) return null;
+            if (done.Result.Identity is { Length: > 0 } set) record = record with { Identities = record.Identities.SetItem(_site, set) };
+            return localId.Length == 0 || localId == record.LocalIds[_site]
+                ? record
                 : record with { LocalIds = record.LocalIds.SetItem(_site, localId), Identities = record.Identities.Remove(_site) };
         }
 

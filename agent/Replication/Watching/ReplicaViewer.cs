@@ -86,7 +86,7 @@ internal sealed class ReplicaViewer(ReplicationContext context, LocalInstance in
     {
         var sight = new Sight(StateOf(read.Reply)) { Read = read, Reply = read.Reply };
         if (read is not { Content: { } content, Reply.Response: { } item } || context.ResourceOf(record) is not { } kind) return sight;
-        if (read.IsOtherThan(record.TiedAt(context.Site), context.Site)) return sight with { State = LookState.Gone };
+        if (read.IsOtherThan(record.TiedAt(context.Site), context)) return sight with { State = LookState.Gone };
         if (kind.Traits.EchoesWrites && Termination.IsTerminating(kind.Rules.Resources, item.Body))
             return sight with { State = LookState.Gone };
         if (kind.Rest is { } rest && ResourceReadiness.Of(rest, item.Body).Kind == ReadinessKind.Busy)

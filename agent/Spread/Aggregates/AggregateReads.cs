@@ -114,7 +114,9 @@ internal sealed class AggregateReads(
         [.. sites.Where(one => scope.Contains(one) && !states.Is(one, ReplicaState.Removed))];
 
     private string IdentityHere(Replicant? replicant) =>
-        replicant?.Record?.Identities.GetValueOrDefault(site) is { } own and not ResourceIdentity.ByName ? own : "";
+        replicant?.Record?.Identities.GetValueOrDefault(site) is { } own and not ResourceIdentity.ByName && !IdentityDigests.AreIn(own)
+            ? own
+            : "";
 
     // Replication remembers what a user was shown of a run, such as a Job.
     private Action<ShownAggregate>? RunListenerFor(in PlannedRequest request, byte[] path, Replicant known)

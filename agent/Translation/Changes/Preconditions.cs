@@ -14,6 +14,10 @@ namespace Cheops.Agent.Translation.Changes;
 /// </summary>
 public static class Preconditions
 {
+    /// <summary>Whether changes of a kind may carry its identity.</summary>
+    public static bool ApplyTo(ResourceProfile resource) =>
+        resource.Sameness.Length == 1 && (resource.Guard ?? resource.DeletionGuard) is not null;
+
     /// <summary>The body with the precondition; null when it cannot hold one, so that the caller must read the resource first.</summary>
     /// <remarks>
     /// The media type is in lower case without parameters. With <paramref name="keepsExisting"/> a client's own precondition stays, and the

@@ -25,6 +25,12 @@ public static class ResourceIdentity
     /// <summary>Ends the identity of a resource that its site had before a create adopted it.</summary>
     public const string Adopted = "\n!adopted";
 
+    /// <summary>Ends the identity of a container that its site had before.</summary>
+    public const string Unconfirmed = "\n!unconfirmed";
+
+    /// <summary>Begins the identity of a resource that only the change which ties it may reach.</summary>
+    public const string Provisional = "provisional:";
+
     private static readonly ConditionalWeakTable<ResourceProfile, Slots> Cache = [];
 
     /// <summary>
@@ -53,7 +59,8 @@ public static class ResourceIdentity
             : null;
     }
 
-    /// <summary>Whether two identities are of the same resource; null when they have no values to compare.</summary>
+    /// <summary>Whether two identities in clear are of the same resource; null when they have no values to compare.</summary>
+    /// <remarks>A recorded identity may have digests, and needs <see cref="IdentityDigests.AreSame"/>.</remarks>
     public static bool? AreSame(string one, string other)
     {
         (one, other) = (WithoutAdoption(one), WithoutAdoption(other));
@@ -67,6 +74,16 @@ public static class ResourceIdentity
     /// <summary>An identity without the mark <see cref="Adopted"/>.</summary>
     public static string WithoutAdoption(string identity) =>
         identity.EndsWith(Adopted, StringComparison.Ordinal) ? identity[..^Adopted.Length] : identity;
+
+    /// <summary>An identity without the mark at its end.</summary>
+    public static string WithoutMarks(string identity) =>
+        identity.EndsWith(Unconfirmed, StringComparison.Ordinal) ? identity[..^Unconfirmed.Length] : WithoutAdoption(identity);
+
+    /// <summary>An identity with the mark that ends a former one.</summary>
+    public static string WithMarkOf(string former, string identity) => identity + former[WithoutMarks(former).Length..];
+
+    /// <summary>Whether a value of an identity is a time.</summary>
+    public static bool IsTime(string value) => TimeOf(value) is not null;
 
     // Services round a time when they store it, and may respond to the create before that. So two times are the same if they are
     // at most one unit of the coarser one apart.
@@ -84,13 +101,14 @@ public static class ResourceIdentity
     }
 
     /// <summary>
-    /// The value of one <see cref="ResourceProfile.Sameness"/> field in an identity; empty when it is absent or may be truncated.
+    /// The value of a <see cref="ResourceProfile.Sameness"/> field in an identity; empty when it is absent, a digest or truncated.
     /// </summary>
     public static string ValueOf(ResourceProfile resource, FieldPath field, string identity)
     {
         // The last value may have line breaks, as a private key has.
         var values = identity.Length == Bounds.IdentitySizeMax / 3 ? [] : WithoutAdoption(identity).Split('\n', resource.Sameness.Length);
-        return resource.Sameness.IndexOf(field) is >= 0 and var at && at < values.Length ? values[at] : "";
+        var at = resource.Sameness.IndexOf(field);
+        return at >= 0 && at < values.Length && !IdentityDigests.AreIn(values[at]) ? values[at] : "";
     }
 
     // A long identity is truncated. Two that differ only after the cut are not distinguished.

@@ -292,7 +292,7 @@ internal sealed partial class Site
                 Blobs = contents,
                 Service = new PooledReplicaService(name, services),
                 Seal = seal,
-                Keyring = _site._disk.OpenKeyring(),
+                Keyring = log.Keyring,
 
                 // Worlds are short, so in two of three the keys of finished requests are dropped early.
                 KeySweepPeriod = _world.Scenario.Seed % 3 == 0 ? KeySweep.Period : TimeSpan.FromSeconds(3),

@@ -12,7 +12,7 @@ using Cheops.Tests.Twins;
 namespace Cheops.Tests.Simulation.Worlds;
 
 /// <summary>The operation log as one start of an agent has opened it, with what the start has found in it.</summary>
-internal sealed record OpenedLog(IOperationLog Log, LogRetention Retention, GroupLogRecovery Groups, Journal Journal);
+internal sealed record OpenedLog(IOperationLog Log, LogRetention Retention, GroupLogRecovery Groups, Journal Journal, Keyring Keyring);
 
 /// <summary>A disk as a crash would have left it. Large bodies are not in it.</summary>
 internal sealed record DiskImage(
@@ -74,7 +74,8 @@ internal sealed class SiteDisk(World world, Random chance)
         if (world.Scenario.ForgetsCommit) groups.ForgetCommits();
         Fill(_isFull);
         var log = new SyncedLog(_log, _clock, chance);
-        return new OpenedLog(log, retention, groups, journal.Open(log, retention));
+        var keyring = OpenKeyring();
+        return new OpenedLog(log, retention, groups, journal.Open(log, retention, keyring), keyring);
 
         void Visit(long position, in LogRecord record, ReadOnlySpan<byte> payload)
         {
@@ -84,7 +85,7 @@ internal sealed class SiteDisk(World world, Random chance)
     }
 
     /// <summary>The keyring of one start. An agent that has ended stores nothing more.</summary>
-    public Keyring OpenKeyring()
+    private Keyring OpenKeyring()
     {
         var start = _starts;
         var keyring = new Keyring(_keyring, bytes => _keyring = start == _starts ? bytes : throw new IOException("the agent has ended"));

@@ -285,7 +285,7 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 parts,
                 machines => new(Host = groups.Join(Name, founding => Machines[founding.Id] = machines(founding))),
                 () => _all.Gone(Name)));
-            var journal = new Journal.Recovery();
+            var (journal, keyring) = (new Journal.Recovery(), new Keyring(StoredKeyring, bytes => StoredKeyring = bytes));
             if (RecoversJournal) OperationLog = OperationLog.Crash(new Random(1), journal.Visit);
             Replication = await SiteReplication.OpenAsync(new SiteReplicationParts
             {
@@ -294,7 +294,7 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 Mesh = this,
                 Table = Table,
                 Files = Files,
-                Journal = journal.Open(OperationLog, new LogRetention()),
+                Journal = journal.Open(OperationLog, new LogRetention(), keyring),
                 MergeStorage = new(OpenMergeLog, Exists: MergeLog is not null) { Shelf = this.Shelf = new(), InMemorySizeMax = 0 },
                 Incidents = Incidents,
                 Fleets = Fleets ?? FleetSurroundings.None(Name, _all.Time),
@@ -305,7 +305,7 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 Loans = _parts.Loans,
                 Service = new PooledReplicaService(Name, _parts.Services),
                 Seal = seal,
-                Keyring = new Keyring(StoredKeyring, bytes => StoredKeyring = bytes),
+                Keyring = keyring,
                 KeySweepPeriod = _all.KeySweepPeriod,
                 SiteKeys = SiteKeys,
                 SiteUsers = SiteUsers,

@@ -75,7 +75,7 @@ internal sealed class ExecutionBench : IDisposable
 
     /// <summary>The surroundings of a site that has no mesh.</summary>
     public static ReplicationContext ContextOf(string site, ProfileSet profiles, TimeProvider time) =>
-        new() { Site = site, Profiles = profiles, Mesh = new NoMesh(), Deadlines = null!, Time = time };
+        new() { Site = site, Profiles = profiles, Mesh = new NoMesh(), Deadlines = null!, Time = time, Digests = new([1]) };
 
     private sealed class NoMesh : IMesh
     {

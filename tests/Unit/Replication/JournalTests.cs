@@ -1,3 +1,4 @@
+using Cheops.Agent.Identity;
 using Cheops.Agent.Replication.Execution.Jobs;
 using Cheops.Proto.Operations;
 using Cheops.Store.Log;
@@ -28,6 +29,24 @@ public sealed class JournalTests
         Assert.Equal((201, "17", 2L),
             (after.Find(new OperationId(2))!.Status, after.Find(new OperationId(2))!.LocalId, after.Find(new OperationId(2))!.Index));
         Assert.Null(after.Find(new OperationId(3)));
+    }
+
+    [Theory]
+    [InlineData(true, "7\t?/keys/hidden")]
+    [InlineData(false, "7\t?")]
+    public async Task The_other_paths_of_a_guess_are_known_with_their_key(bool hasKey, string localId)
+    {
+        var (keyring, id) = (Keyring.InMemory(), new OperationId(1));
+        var journal = new Journal.Recovery().Open(_log, _retention, keyring);
+        await journal.NoteAcceptedAsync(Group, 1, id, 201, "7\t?/keys/hidden");
+        await keyring.SweepAsync(needed =>
+        {
+            if (hasKey) needed.UnionWith(journal.KeyNames);
+            return Task.FromResult(true);
+        });
+
+        var recovery = new Journal.Recovery();
+        Assert.Equal(localId, recovery.Open(_log.Crash(new Random(1), recovery.Visit), new LogRetention(), keyring).Find(id)!.LocalId);
     }
 
     [Fact]

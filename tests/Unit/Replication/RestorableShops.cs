@@ -5,6 +5,7 @@ using System.Text.Json.Nodes;
 using Cheops.Agent.Api;
 using Cheops.Agent.Hosting;
 using Cheops.Agent.Identity;
+using Cheops.Proto.Operations;
 using Cheops.Store.Bodies;
 using Cheops.Tests.Twins;
 using Cheops.Tests.Unit.Collaboration;
@@ -22,6 +23,8 @@ internal sealed class RestorableShops : IAsyncDisposable
             "names": { "collection": "/v1/names", "id": "name", "idChosenBy": "client" },
             "herds": { "collection": "/v1/herds", "id": "name", "idChosenBy": "client", "divisible": ["heads"] },
             "keyed": { "collection": "/v1/keyed", "naturalKey": ["key"] },
+            "keys": { "collection": "/v1/keys", "sameness": "secret", "handedOn": "secret" },
+            "serials": { "collection": "/v1/serials", "sameness": "secret" },
             "numbers": { "collection": "/v1/numbers" } } } } }
         """;
 
@@ -53,10 +56,10 @@ internal sealed class RestorableShops : IAsyncDisposable
     }
 
     /// <summary>Starts sites that have a key each, and sweep their keyrings with some period.</summary>
-    public static async Task<RestorableShops> StartSealedAsync(TimeSpan sweepPeriod)
+    public static async Task<RestorableShops> StartSealedAsync(TimeSpan sweepPeriod, byte version = GroupEntry.Newest)
     {
         var shops = new RestorableShops(new MemoryBodyStore());
-        shops.Sites.KeySweepPeriod = sweepPeriod;
+        (shops.Sites.KeySweepPeriod, shops.Sites.EntryVersion) = (sweepPeriod, version);
         foreach (var name in Names) shops.ReplaceKey(name);
         await shops.Sites.ReplicateAsync(1, shops.SealOf);
         return shops;
@@ -164,6 +167,9 @@ internal sealed class RestorableShops : IAsyncDisposable
         /// <summary>Members that stand before all others in each resource that it shows.</summary>
         public string Bulk { get; set; } = "";
 
+        /// <summary>Makes up the member <c>secret</c> of a new resource that lacks it; null for never.</summary>
+        public Func<string>? NewSecret { get; set; }
+
         public bool RefusesDeletions { get; set; }
 
         public bool LosesNextResponse { get; set; }
@@ -199,6 +205,7 @@ internal sealed class RestorableShops : IAsyncDisposable
                 if (method != "POST") return (405, "{}");
                 var made = JsonNode.Parse(content)!.AsObject();
                 if (made["name"] is null) made["id"] = firstId + members.Length;
+                if (NewSecret is not null) made["secret"] ??= NewSecret();
                 path = $"{path}/{made["name"] ?? made["id"]}";
                 return Held.ContainsKey(path) ? (409, "{}") : (201, Store(path, made));
             }

@@ -243,6 +243,7 @@ internal sealed class SimulatedReplicas : IDisposable
             var mesh = new NoLinks(all);
             var context = new ReplicationContext
             {
+                Digests = new([1]),
                 Site = name,
                 Profiles = all._profiles,
                 Mesh = mesh,

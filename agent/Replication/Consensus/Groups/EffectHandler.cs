@@ -99,6 +99,7 @@ internal sealed class EffectHandler(
         ReplicantCreated { Operation: var operation } => IsTaken(operation.Key, operation, index),
         ReplicaCreated { Operation: var operation } => IsTaken(operation.Key, operation, index),
         ReplicaReplaced { Operation: var operation } => IsTaken(operation.Key, operation, index),
+        IdentityChanged { Operation: var operation } => IsTaken(operation.Key, operation, index),
         ReplicantOpened opened => IsTaken(opened.Record.Key, null, index),
         ReplicantAdopted adopted => adopted.Record.LocalIds.IsEmpty || IsTaken(adopted.Record.Key, null, index),
         _ => true,
@@ -127,8 +128,10 @@ internal sealed class EffectHandler(
                     founding.Id, created.Operation.View, created.Site, created.LocalId, identity, reportedAt, IsEarlier(created.Operation));
                 break;
             case ReplicaReplaced { Operation: var change, Site: var atSite, LocalId: var localId }:
-                var isFirstHand = atSite == parts.Site && dispatcher.HasExecuted(change.Id);
-                parts.Index.ReplaceReplica(founding.Id, change.View, atSite, localId, isFirstHand ? null : index);
+                parts.Index.ReplaceReplica(founding.Id, change.View, atSite, localId, ReportedAt(change, atSite, index));
+                break;
+            case IdentityChanged { Operation: var change, Site: var atSite, Identity: var set }:
+                parts.Index.ChangeIdentity(founding.Id, change.Key, atSite, set, ReportedAt(change, atSite, index), IsEarlier(change));
                 break;
             case ChangeSkipped skipped when parts.Index.Find(skipped.Operation.Key) is { } record:
                 if (skipped.IsSuperseded) parts.Index.Skipped.Remove(record, skipped.Site);
@@ -155,6 +158,10 @@ internal sealed class EffectHandler(
                 break;
         }
     }
+
+    // Null for what this site knows at first hand.
+    private long? ReportedAt(OperationState change, string site, long index) =>
+        site == parts.Site && dispatcher.HasExecuted(change.Id) ? null : index;
 
     private Func<ReplicantRecord, bool> IsEarlier(OperationState operation) =>
         record => group.Now.ConcernsEarlier(operation, record.CreatedBy);

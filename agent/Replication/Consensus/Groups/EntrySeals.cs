@@ -41,14 +41,14 @@ internal sealed class EntrySeals(GroupFounding founding, GroupRunnerParts parts)
 
         ServiceResult SealResponse(OperationId id, ServiceResult response)
         {
-            // Of all entries, only an outcome has an effect.
-            if (entry is not OutcomeEntry) response = response with { Effect = Absent.Bytes };
-            if (response is { Excerpt: "", Effect: null }) return response;
+            // Of all entries, only an outcome has an effect, or hands values on.
+            if (entry is not OutcomeEntry) response = response with { Effect = Absent.Bytes, Generated = "" };
+            if (response is { Excerpt: "", Effect: null, Generated: "" }) return response;
 
             var content = SealedPart.ContentOf(response);
             isReadable &= SealedPart.Complete(response, content) is not null;
             sealedParts.Add(Seal(id, isResponse: true, content));
-            return response with { Excerpt = "", Effect = Absent.Bytes };
+            return response with { Excerpt = "", Effect = Absent.Bytes, Generated = "" };
         }
     }
 

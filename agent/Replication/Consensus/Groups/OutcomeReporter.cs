@@ -1,6 +1,8 @@
 using System.Collections.Concurrent;
+using Cheops.Agent.Mesh;
 using Cheops.Agent.Replication.Consensus.State;
 using Cheops.Agent.Replication.Execution.Jobs;
+using Cheops.Agent.Replication.Execution.Senders;
 using Cheops.Agent.Replication.Model;
 using Cheops.Proto.Operations;
 using Cheops.Raft;
@@ -36,7 +38,7 @@ internal sealed class OutcomeReporter(GroupFounding founding, GroupRunnerParts p
     public Task ReportDecidedAsync(OperationState state, ExecutionOutcome outcome, long claim)
     {
         GroupEntry entry = outcome.Decision is { } decision
-            ? new OutcomeEntry(state.Id, _site, decision, outcome.MetaId, AsReadByAll(outcome.Result), claim)
+            ? new OutcomeEntry(state.Id, _site, decision, outcome.MetaId, AsReadByAll(WithValuesForAll(outcome.Result)), claim)
             : new AppliedEntry(state.Id, _site, outcome.SiteResult, outcome.Result);
         NoteIfUnapplied(state, outcome);
         return member.RecordAsync(entry, () => state.Decision is not null || state.Decider != _site);
@@ -71,6 +73,13 @@ internal sealed class OutcomeReporter(GroupFounding founding, GroupRunnerParts p
         result.Effect is null || GroupReplicas.EntryVersionOf(founding, parts) >= GroupEntry.Effects
             ? result
             : result with { Effect = null };
+
+    // An earlier agent takes generated values from the identity, which is not sealed. A witness only has to store sealed entries.
+    private ServiceResult WithValuesForAll(ServiceResult result) =>
+        result.Generated.Length == 0
+        || (member.Seals.IsSealing && !GroupReplicas.MembersLacking(founding, parts, PeerFeature.Digests).Any(founding.Sites.Contains))
+            ? result
+            : result with { Identity = GeneratedValues.IdentityWith(result), Generated = "" };
 
     private Task RecordStepAsync(OperationState state, SiteResult step, ServiceResult result) =>
         member.RecordAsync(new AppliedEntry(state.Id, _site, step, result), () => state.StepAt(_site) != SiteStep.Pending);

@@ -51,6 +51,9 @@ public sealed record ReplicaCreated(OperationState Operation, string Site, strin
 /// <summary>A site has applied a change, and reports the id that its replica has from now on.</summary>
 public sealed record ReplicaReplaced(OperationState Operation, string Site, string LocalId) : Effect;
 
+/// <summary>A change has given a site's replica another identity.</summary>
+public sealed record IdentityChanged(OperationState Operation, string Site, string Identity) : Effect;
+
 /// <summary>A person has confirmed a site's container, so the table gets its identity without the mark.</summary>
 public sealed record ReplicaConfirmed(ConfirmedEntry Entry) : Effect;
 

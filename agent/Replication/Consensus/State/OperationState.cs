@@ -154,17 +154,25 @@ public sealed class OperationState
         return writer.Written;
     }
 
-    /// <summary>The excerpts of the sites' responses; empty when there is none.</summary>
-    internal ReadOnlyMemory<byte> ExportExcerpts() => View.Results.All(static result => result is not { Excerpt.Length: > 0 })
-        ? default
-        : new EntryWriter().Texts([.. View.Results.Select(static result => result?.Excerpt ?? "")]).Written;
+    /// <summary>The excerpts of the sites' responses, and what the deciding site hands on; empty when there is nothing.</summary>
+    internal ReadOnlyMemory<byte> ExportExcerpts()
+    {
+        var generated = ResultAt(Decider)?.Generated ?? "";
+        if (generated.Length == 0 && View.Results.All(static result => result is not { Excerpt.Length: > 0 })) return default;
+        var writer = new EntryWriter().Texts([.. View.Results.Select(static result => result?.Excerpt ?? "")]);
+        return (generated.Length > 0 ? writer.Text(generated) : writer).Written;
+    }
 
     /// <summary>Takes what <see cref="ExportExcerpts"/> wrote.</summary>
     internal void ImportExcerpts(ReadOnlyMemory<byte> bytes)
     {
-        foreach (var (site, excerpt) in Sites.Zip(new EntryReader(bytes).Texts(Bounds.GroupSitesMax, Bounds.ResponseExcerptSizeMax)))
+        var reader = new EntryReader(bytes);
+        var excerpts = reader.Texts(Bounds.GroupSitesMax, Bounds.ResponseExcerptSizeMax);
+        var generated = reader.IsWhole ? "" : reader.Text(Bounds.IdentitySizeMax);
+        foreach (var (site, excerpt) in Sites.Zip(excerpts))
         {
-            if (ResultAt(site) is { } result) Set(site, StepAt(site), result with { Excerpt = excerpt });
+            if (ResultAt(site) is { } result)
+                Set(site, StepAt(site), result with { Excerpt = excerpt, Generated = site == Decider ? generated : "" });
         }
     }
 

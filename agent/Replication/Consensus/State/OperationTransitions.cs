@@ -192,6 +192,8 @@ internal sealed class OperationTransitions(
     {
         if (operation.Kind == OperationKind.Update && result.LocalId.Length > 0)
             effects.Add(new ReplicaReplaced(operation, site, result.LocalId));
+        if (operation.Kind == OperationKind.Update && result.Identity is not ("" or ServiceResult.Given))
+            effects.Add(new IdentityChanged(operation, site, result.Identity));
     }
 
     // A site has no replica if it has refused or skipped the create, or if the replica has vanished without an operation. It reports

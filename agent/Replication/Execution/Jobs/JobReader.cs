@@ -43,7 +43,7 @@ internal sealed class JobReader(ReplicationContext context, LocalInstance instan
         var site = instance.Operations.Read(Principal.Operator(record.Key.Service, context.ProfileOf(record.Key)), record);
         var item = (await ReadAsync(site, job.ItemPathAt(context.Site), cancellation)).Response;
         if (item is not { Status: 200 }) return item is { Status: 404 or 410 } ? false : null;
-        return !record.IsOtherAt(context.Site, ResourceIdentity.Of(kind, item.Body.Span))
+        return !record.IsOtherHere(context, ResourceIdentity.Of(kind, item.Body.Span))
             && (await ReadItemAsync(job, cancellation)).Response is { Status: 404 };
     }
 

@@ -1,5 +1,8 @@
 using System.Collections.Concurrent;
+using System.Text;
+using Cheops.Agent.Identity;
 using Cheops.Agent.Replication.Instance.Sending;
+using Cheops.Agent.Translation.Text;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Store.Log;
@@ -10,6 +13,7 @@ namespace Cheops.Agent.Replication.Execution.Jobs;
 /// A write-ahead journal, in this site's operation log, for requests whose execution no read can verify. It notes that a request is about
 /// to be sent, and then its response. After a crash, an operation with the first note and without the second is in doubt.
 /// </summary>
+/// <remarks>A guess's <see cref="ReplicaAddress.OtherPaths"/> are locked: they have values of the response, such as its key.</remarks>
 internal sealed class Journal
 {
     /// <summary>The stored kind of a record that notes a request before it is sent.</summary>
@@ -24,6 +28,7 @@ internal sealed class Journal
     private readonly ConcurrentDictionary<OperationId, Note> _notes;
     private readonly IOperationLog _log;
     private readonly LogRetention _retention;
+    private readonly Keyring _keyring;
     private readonly Lock _gate = new();
     private long _heldFrom = long.MaxValue;
     private long _lastPosition = -1;
@@ -34,11 +39,18 @@ internal sealed class Journal
     /// <param name="Position">The position of the operation's oldest journal record in this site's log.</param>
     /// <param name="Status">The response's status; 0 while only the request is noted.</param>
     /// <param name="LocalId">The id in the response; empty for none.</param>
-    internal sealed record Note(GroupId Group, long Index, long Position, int Status, string LocalId);
+    internal sealed record Note(GroupId Group, long Index, long Position, int Status, string LocalId)
+    {
+        /// <summary>In a record: the end of the id, locked; empty for nothing.</summary>
+        public ReadOnlyMemory<byte> Locked { get; init; }
+    }
 
-    /// <summary>The payload of a record: the group, the entry's index, the operation, the status, the id.</summary>
-    internal static ReadOnlyMemory<byte> Encode(OperationId id, Note note) =>
-        new EntryWriter().Id(new OperationId(note.Group.Value)).Number(note.Index).Id(id).Small(note.Status).Text(note.LocalId).Written;
+    /// <summary>The payload of a record: the group, the entry's index, the operation, the status, the id, and what is locked.</summary>
+    internal static ReadOnlyMemory<byte> Encode(OperationId id, Note note)
+    {
+        var writer = new EntryWriter().Id(new(note.Group.Value)).Number(note.Index).Id(id).Small(note.Status).Text(note.LocalId);
+        return (note.Locked.IsEmpty ? writer : writer.Bytes(note.Locked.Span)).Written;
+    }
 
     /// <summary>Reads what <see cref="Encode"/> wrote; null for any other payload.</summary>
     internal static (OperationId Id, Note Note)? Decode(long position, ReadOnlyMemory<byte> payload)
@@ -46,11 +58,15 @@ internal sealed class Journal
         var reader = new EntryReader(payload);
         var (group, index, id) = (new GroupId(reader.Id().Value), reader.Number(), reader.Id());
         var note = new Note(group, index, position, reader.Small(), reader.Text(Bounds.LocalIdSizeMax));
+        if (!reader.IsWhole) note = note with { Locked = reader.Bytes(2 * Bounds.LocalIdSizeMax) };
         return reader.IsWhole ? (id, note) : null;
     }
 
-    private Journal(IOperationLog log, LogRetention retention, ConcurrentDictionary<OperationId, Note> notes) =>
-        (_log, _retention, _notes) = (log, retention, notes);
+    private Journal(IOperationLog log, LogRetention retention, Keyring keyring, ConcurrentDictionary<OperationId, Note> notes) =>
+        (_log, _retention, _keyring, _notes) = (log, retention, keyring, notes);
+
+    /// <summary>The names of the keys that the notes need.</summary>
+    public IEnumerable<UInt128> KeyNames => _notes.Where(static one => HasPaths(one.Value)).Select(static one => KeyNameOf(one.Key));
 
     /// <summary>Collects the journal's records while the log is opened.</summary>
     internal sealed class Recovery
@@ -62,13 +78,21 @@ internal sealed class Journal
         {
             if (record.Kind is not (SendingKind or ResponseKind)) return;
             if (Decode(position, payload.ToArray()) is not (var id, var note)) return;
-            _notes.AddOrUpdate(id, note, (_, known) => known with { Status = note.Status, LocalId = note.LocalId });
+            _notes.AddOrUpdate(id, note, (_, known) => known with { Status = note.Status, LocalId = note.LocalId, Locked = note.Locked });
         }
 
         /// <summary>The journal of the log that was opened.</summary>
-        public Journal Open(IOperationLog log, LogRetention retention)
+        public Journal Open(IOperationLog log, LogRetention retention, Keyring? keyring = null)
         {
-            var journal = new Journal(log, retention, _notes);
+            // Without its key, a guess has no other paths to try.
+            keyring ??= Keyring.InMemory();
+            foreach (var (id, note) in _notes.Where(static one => !one.Value.Locked.IsEmpty))
+            {
+                var paths = Encoding.UTF8.GetString(keyring.Unlock(KeyNameOf(id), note.Locked.Span) ?? []);
+                _notes[id] = note with { LocalId = note.LocalId + paths, Locked = default };
+            }
+
+            var journal = new Journal(log, retention, keyring, _notes);
             journal.Retain();
             retention.ForwardBy(Owner, journal.ForwardAsync);
             return journal;
@@ -147,7 +171,7 @@ internal sealed class Journal
 
     private async Task<long> AppendAsync(byte kind, OperationId id, Note note)
     {
-        var position = await _log.AppendAsync(new LogRecord { Group = Owner, Kind = kind, Payload = Encode(id, note) });
+        var position = await _log.AppendAsync(new LogRecord { Group = Owner, Kind = kind, Payload = Stored(id, note) });
         _notes.AddOrUpdate(id, note with { Position = position }, (_, known) => note with { Position = known.Position });
 
         // Until now the group has held the log, by the operation's own entry, which lies before this record.
@@ -205,13 +229,26 @@ internal sealed class Journal
         var last = -1L;
         foreach (var (id, note) in _notes.Where(pair => pair.Value.Position < before))
         {
-            var record = new LogRecord { Group = Owner, Kind = note.Status == 0 ? SendingKind : ResponseKind, Payload = Encode(id, note) };
+            var record = new LogRecord { Group = Owner, Kind = note.Status == 0 ? SendingKind : ResponseKind, Payload = Stored(id, note) };
             last = await _log.AppendAsync(record, RoomFor.Reclaiming);
             _notes.TryUpdate(id, note with { Position = last }, note);
         }
 
         if (last >= 0) await _log.WaitDurableAsync(last);
         Retain();
+    }
+
+    private static bool HasPaths(Note note) => ReplicaAddress.Parse(note.LocalId) is { Kind: AddressKind.Unconfirmed, Detail.Length: > 0 };
+
+    // A note may outlive its request, whose key has the operation's id for its name.
+    private static UInt128 KeyNameOf(OperationId id) => ~id.Value;
+
+    private ReadOnlyMemory<byte> Stored(OperationId id, Note note)
+    {
+        if (!HasPaths(note)) return Encode(id, note);
+        var guess = ReplicaAddress.Parse(note.LocalId);
+        var locked = _keyring.Lock(KeyNameOf(id), Encoding.UTF8.GetBytes(guess.Detail));
+        return Encode(id, note with { LocalId = (guess with { Detail = "" }).ToString(), Locked = locked });
     }
 
     private void Retain()

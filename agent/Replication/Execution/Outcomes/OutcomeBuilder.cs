@@ -60,7 +60,11 @@ internal sealed class OutcomeBuilder(ReplicationContext context, ReplicaIds ids,
         // A PUT or PATCH that entered where the replicant was not known yet has changed the replica, which keeps its id.
         if (localId.Length == 0 && operation.Method != "POST") localId = job.Replicant?.LocalIds.GetValueOrDefault(context.Site) ?? "";
         var identity = response is { Status: < 400 } ? ResourceIdentity.Of(operation.ResourceProfile, response.Body.Span) : "";
-        var result = new ServiceResult(status, localId.Length > 0 ? localId : key.MetaId, "") { Identity = identity };
+        var result = new ServiceResult(status, localId.Length > 0 ? localId : key.MetaId, "")
+        {
+            Identity = context.Digests.Conceal(operation.ResourceProfile, identity),
+            Generated = GeneratedValues.AreNeededBy(operation) ? identity : "",
+        };
         return new(OutcomeKind.Done, result, metaId, shown);
     }
 

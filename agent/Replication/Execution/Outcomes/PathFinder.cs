@@ -1,3 +1,4 @@
+using Cheops.Agent.Identity;
 using Cheops.Agent.Interception;
 using Cheops.Agent.Profiles;
 using Cheops.Agent.Replication.Execution.Jobs;
@@ -124,7 +125,10 @@ internal sealed class PathFinder(ReplicationContext context, ReplicaIds ids, Job
         var (status, collection, read) = (search.Response.Status, search.Operation.Replicant.Collection, search.AtGuess);
         if (search.Id.Length == 0)
         {
+            // An id is stored in clear, and shown to all.
             var uuid = PathCandidates.OnlyUuidIn(search.Response.Body);
+            if (uuid is { Key: var member } && CredentialNames.Has(member) && !member.EndsWith("id", StringComparison.OrdinalIgnoreCase))
+                uuid = null;
             if (uuid is null && status != 201) return IsCovered(search) ? Nothing : Nothing with { Warning = NoSignOfCreate(collection) };
             var field = uuid?.Key is { Length: <= 64 } name && !name.Any(char.IsControl) ? name : null;
             var line = ProfileAdvice.ItemLine(collection, null, field);

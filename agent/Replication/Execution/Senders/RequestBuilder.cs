@@ -15,6 +15,7 @@ using Cheops.Agent.Replication.Model;
 using Cheops.Agent.Support;
 using Cheops.Agent.Translation.Changes;
 using Cheops.Agent.Translation.Json;
+using Cheops.Agent.Translation.Resources;
 using Cheops.Agent.Transport.Compression;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
@@ -114,7 +115,7 @@ internal sealed class RequestBuilder(ReplicationContext context, BlobStore blobs
     /// <summary>Whether the request can carry an identity as a precondition.</summary>
     public static bool CanCarryPrecondition(ExecutionJob job, string identity) =>
         job.Operation.BodyHash.IsEmpty && (job.Operation.BodySize == 0 || !job.Operation.Body.IsEmpty)
-        && WithPrecondition(job with { Precondition = identity }, job.Operation.Body) is not null;
+        && !IdentityDigests.AreIn(identity) && WithPrecondition(job with { Precondition = identity }, job.Operation.Body) is not null;
 
     /// <inheritdoc cref="OwnerTranslator.WhyAwaited"/>
     public string? WhyOwnerIsAwaited(DecodedOperation operation) => owners.WhyAwaited(operation);

@@ -26,13 +26,13 @@ internal sealed record ContentRead(ServiceReply Reply, ReplicantKey Key)
     /// <summary>The content, with meta-ids; null unless everything was read.</summary>
     public ResourceContent? Content { get; init; }
 
-    /// <summary>The item's <see cref="ResourceIdentity"/>; empty when it is not known.</summary>
+    /// <summary>The item's <see cref="ResourceIdentity"/> as it is recorded; empty when it is not known.</summary>
     public string Identity { get; init; } = "";
 
     public bool IsGone => Reply.Response is { Status: 404 or 410 };
 
-    /// <summary>Whether the resource only has the name of a site's replica.</summary>
-    public bool IsOtherThan(ReplicantRecord record, string site) => record.IsOtherAt(site, Identity);
+    /// <summary>Whether the resource only has the name of this site's replica.</summary>
+    public bool IsOtherThan(ReplicantRecord record, ReplicationContext context) => record.IsOtherHere(context, Identity);
 }
 
 /// <summary>What <see cref="ReplicaContents"/> reads, and how.</summary>
@@ -64,6 +64,7 @@ internal sealed class ReplicaContents(ReplicationContext context, ReplicaReader 
         if (resource?.Copy.User is not { } field) return "";
         var identity = record?.Identities.GetValueOrDefault(context.Site, "").Split('\n') ?? [];
         var user = resource.Sameness.IndexOf(field) is >= 0 and var at && identity.Length > Math.Max(at, 1)
+            && !IdentityDigests.AreIn(identity[at])
             ? identity[at]
             : JsonTree.TextOf(JsonTree.At(wanted?.Item, field.Segments));
         return user.Length == 0 ? "" : $"?{field.Segments[^1]}={Uri.EscapeDataString(user)}";
@@ -117,7 +118,7 @@ internal sealed class ReplicaContents(ReplicationContext context, ReplicaReader 
         }
 
         OwnFields?.ToCommon(query.OnBehalfOf.Replicant, content);
-        return new(reply, key) { Content = content, Identity = ResourceIdentity.Of(resource, item.Body.Span) };
+        return new(reply, key) { Content = content, Identity = context.Digests.Of(resource, item.Body.Span) };
     }
 
     /// <summary>Compares this site's content of a replicant with another site's.</summary>

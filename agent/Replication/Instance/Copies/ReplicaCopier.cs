@@ -105,7 +105,8 @@ internal sealed class ReplicaCopier(
         // Another site's service will ask for what this one was given.
         var scope = Reliances?.ScopeOf(key) is { Length: > 0 } recorded ? recorded : Workflows?.LendersOf(key, localId);
         if (scope is { Length: > 0 } && OperationHeaders.ScopeOf(template).Length == 0) template = template.Within(scope);
-        return read.IsOtherThan(record, site)
+        if (record.HasLostIdentity(context)) return new(template, record, read, record.DescribeLostIdentity(site));
+        return read.IsOtherThan(record, context)
             ? new(template, record, read, $"the replica of {key} at {site} is missing, and another resource has its name") { IsGone = true }
             : new(template, record, read);
     }

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Translation.Documents;
+using Cheops.Agent.Translation.Resources;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
@@ -51,6 +52,13 @@ internal sealed class RecordEdit(MergeRecord record, string site, Dot last)
         identity ??= localId == known ? tied.Identities.GetValueOrDefault(site, "") : ServiceResult.Given;
         Replica = Replica with { Replicant = tied.WithReplicaOf(site, localId ?? known, identity) };
     }
+
+    /// <summary>Records what the result of a change says of the replica.</summary>
+    public void Retie(ServiceResult result) => Retie(
+        result.LocalId,
+        result.Identity.Length == 0
+            ? null
+            : ResourceIdentity.WithMarkOf(Replica?.Replicant.Identities.GetValueOrDefault(site) ?? "", result.Identity));
 
     /// <summary>Records a change that this site's replica holds already.</summary>
     /// <param name="change">The change.</param>

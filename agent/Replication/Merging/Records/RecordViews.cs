@@ -20,8 +20,8 @@ internal static class RecordViews
         {
             // Another site's resource counts from its adoption on. This site's own counts once it has agreed to that.
             var known = (one == site || record.Base is null ? record.ReplicaOf(one) : record.LiveReplicaOf(one))?.Replicant
-                ?? record.Edits.LastOrDefault(change =>
-                    one != site && change.Replicant is not null && !record.ProgressOf(one).Passed.Covers(change.Dot))?.Replicant;
+                ?? TiedBy(record.Edits.LastOrDefault(change =>
+                    one != site && change.Replicant is not null && !record.ProgressOf(one).Passed.Covers(change.Dot)));
             if (known?.LocalIds.GetValueOrDefault(one) is not { } id) continue;
 
             replicant = replicant with
@@ -34,6 +34,10 @@ internal static class RecordViews
         }
 
         return replicant;
+
+        // The identity of the create's own site may have generated values in clear, and the index is not sealed.
+        static ReplicantRecord? TiedBy(Change? create) =>
+            create?.Replicant is { } made ? made with { Identities = made.Identities.Remove(create.Site) } : null;
     }
 
     /// <summary>A replicant with one site's replica alone; with a null id, without any.</summary>

@@ -147,7 +147,7 @@ internal sealed class ChangeAttempt
         null => false,
         OutcomeKind.Done => Pass(edit =>
         {
-            if (Change.Request?.Kind == OperationKind.Update) edit.Retie(outcome.Result.LocalId, null);
+            if (Change.Request?.Kind == OperationKind.Update) edit.Retie(outcome.Result);
             ifDone?.Invoke(edit);
         }),
         OutcomeKind.Absent => Pass(

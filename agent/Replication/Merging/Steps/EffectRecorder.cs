@@ -1,5 +1,6 @@
 using Cheops.Agent.Replication.Documents;
 using Cheops.Agent.Replication.Execution.Jobs;
+using Cheops.Agent.Replication.Execution.Senders;
 using Cheops.Agent.Replication.Index;
 using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Storage;
@@ -131,7 +132,7 @@ internal sealed class EffectRecorder(StepParts parts, Deletions deletions, Actio
     {
         var replicant = create.Replicant!;
         var earlier = edit.Replica?.Creates.RemoveAll(dot => !edit.Record.IsLive(dot)) ?? [];
-        var own = replicant.WithReplicaOf(_site, replicant.LocalIds[_site], replicant.Identities.GetValueOrDefault(_site, ""));
+        var own = parts.WithOwnReplica(replicant, replicant.LocalIds[_site], replicant.Identities.GetValueOrDefault(_site, ""));
         edit.Replica = new(own, earlier.Add(edit.Make(create).Dot));
     }
 
@@ -210,8 +211,8 @@ internal sealed class EffectRecorder(StepParts parts, Deletions deletions, Actio
     private async Task RecordCreateAsync(RecordSlot slot, DecodedOperation request, ExecutionOutcome outcome)
     {
         var key = outcome.MetaId.Length > 0 ? request.Replicant with { MetaId = outcome.MetaId } : request.Replicant;
-        var replicant =
-            ReplicantOf(request, key, outcome.Result.LocalId.Length > 0 ? outcome.Result.LocalId : key.MetaId, outcome.Result.Identity);
+        var localId = outcome.Result.LocalId.Length > 0 ? outcome.Result.LocalId : key.MetaId;
+        var replicant = ReplicantOf(request, key, localId, GeneratedValues.IdentityWith(outcome.Result));
         if (outcome.Result.Identity == ServiceResult.OfOtherTenant)
         {
             RecordInOtherTenant(slot, request, replicant);

@@ -184,7 +184,7 @@ internal sealed class LocalChanges(StepParts parts, EffectRecorder recorder, Act
             return outcome;
         }
 
-        _store.Edit(slot.Key, edit => edit.Retie(request.Kind == OperationKind.Update ? outcome.Result.LocalId : null, null));
+        if (request.Kind == OperationKind.Update) _store.Edit(slot.Key, edit => edit.Retie(outcome.Result));
 
         // Anybody can send a body, so it is made into fields only once the service has accepted it.
         var form = await recorder.FormOfAsync(slot, request);

@@ -176,7 +176,7 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
     {
         if (create.IsInOtherTenant || identity == ServiceResult.OfOtherTenant) return;
 
-        var replicant = create.Replicant!.WithReplicaOf(_site, localId.Length > 0 ? localId : edit.Record.Key.MetaId, identity);
+        var replicant = parts.WithOwnReplica(create.Replicant!, localId.Length > 0 ? localId : edit.Record.Key.MetaId, identity);
         edit.Replica = new(replicant, create.Kind == ChangeKind.Create ? create.Creates.Add(create.Dot) : create.Creates);
         var missed = edit.Progress.Unapplied.RemoveAll(unapplied => unapplied.Kind != UnappliedState.Skipped);
         edit.Progress = edit.Progress with { Unapplied = edit.Progress.Unapplied.RemoveRange(missed) };

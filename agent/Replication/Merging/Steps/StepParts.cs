@@ -51,6 +51,10 @@ internal sealed record StepParts(ProtocolParts Shared, RecordStore Store, Replic
         return await Store.Turns.HoldAsync(key => key != request.Replicant && container.Holds(key));
     }
 
+    /// <summary>A replicant with this site's replica alone, as the index may have it. A create's identity may be in clear.</summary>
+    public ReplicantRecord WithOwnReplica(ReplicantRecord replicant, string localId, string identity) =>
+        replicant.WithReplicaOf(Site, localId, Context.Digests.Conceal(Context.ResourceOf(replicant), identity));
+
     public Author AuthorOf(Operation request) => new(request.UserName(), Site, request.AtUnixMs);
 
     /// <summary>A conflict that keeps a whole document: the one that was read, else the one that the record knows.</summary>

@@ -46,7 +46,7 @@ internal sealed class NoOpWriteFilter(
         write.RepeatsRevertedChange = !await ChangesNothingHereAsync(operation, before, repetition.IsOfLastChange);
         if (write.RepeatsRevertedChange) return null;
         var identity = ResourceIdentity.Of(resource, before.Span);
-        if (ResourceIdentity.AreSame(record.Identities.GetValueOrDefault(site, ""), identity) == false) return null;
+        if (context.Digests.AreSame(record.Identities.GetValueOrDefault(site, ""), identity) == false) return null;
         var described = operation.WithBody(own?.ToCommon(key, shown) ?? shown);
         if (!await probe.AreAllEqualAsync(described, write.Group.Sites.Except(repetition.Lagging))) return null;
 

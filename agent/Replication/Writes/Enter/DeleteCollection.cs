@@ -220,7 +220,7 @@ internal sealed class DeleteCollection(
         var query = new ContentQuery(About(operation, record), localId, ReadOptions.ForAgent);
         var read = await instance.Contents.ReadAsync(query, context.Closing);
         if (read.Content is null) return read.IsGone ? true : null;
-        return read.IsOtherThan(record, context.Site) || context.IsTerminating(operation, read.Reply.Response!);
+        return read.IsOtherThan(record, context) || context.IsTerminating(operation, read.Reply.Response!);
     }
 
     // Another client may have deleted the replicant since it was listed. A resource that proves to be this site's own goes with the rest.

@@ -133,7 +133,8 @@ internal sealed class UnknownPaths(WriteParts parts)
         if (onRecord is { Status: 200 } && MayBeIt(onRecord)) return onRecord.Body.Span.SequenceEqual(read.Body.Span);
         return onRecord is { Status: 200 or 404 } && MayBeIt(read);
 
-        bool MayBeIt(BufferedResponse item) => ResourceIdentity.AreSame(identity, ResourceIdentity.Of(kind, item.Body.Span)) != false;
+        bool MayBeIt(BufferedResponse item) =>
+            parts.Context.Digests.AreSame(identity, ResourceIdentity.Of(kind, item.Body.Span)) != false;
     }
 
     private Problem NotFound(ReplicantRecord record, string? aboveItem, string? idField) => Refusal(

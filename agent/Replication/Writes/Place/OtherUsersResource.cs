@@ -27,7 +27,7 @@ internal sealed class OtherUsersResource(ReplicationContext context, ResourceInd
         var item = (await instance.Reader.GetAsync(write.Operation, path, ReadOptions.Outline, context.Closing)).Response;
         var known = record.Identities.GetValueOrDefault(context.Site, "");
         var isOthers = item?.Status == 404
-            || (item?.Status == 200 && ResourceIdentity.AreSame(known, ResourceIdentity.Of(write.Shape.Resource, item.Body.Span)) == false);
+            || (item?.Status == 200 && context.Digests.AreSame(known, ResourceIdentity.Of(write.Shape.Resource, item.Body.Span)) == false);
         if (!isOthers) return null;
         if (!isNew) return new WriteOutcome.RunLocally(record);
 

@@ -4,12 +4,23 @@ using Cheops.Agent.Replication.Merging.Records;
 using Cheops.Agent.Replication.Merging.Storage;
 using Cheops.Proto.Operations;
 using Cheops.Raft.Protocol;
+using Cheops.Tests.Twins;
 
 namespace Cheops.Tests.Unit.Replication.Sealing;
 
 /// <summary>Reads all that a site's disk gives away to somebody who also has the sealing keys of some sites.</summary>
 internal static class Thief
 {
+    /// <summary>What the site's table has now, and with <paramref name="withLogs"/> its logs, without any key.</summary>
+    public static string ReadClear(RestorableShops shops, string site, bool withLogs = true)
+    {
+        var found = new StringBuilder();
+        shops.Sites[site].Table.Visit([], (_, value) => found.Append(Encoding.Latin1.GetString(value)).Length >= 0);
+        foreach (var log in withLogs ? [shops.Sites.Groups!.Logs[site], shops.Sites[site].OperationLog] : Array.Empty<MemoryOperationLog>())
+            log.Copy(new Random(1), (_, in _, payload) => found.Append(Encoding.Latin1.GetString(payload)));
+        return found.ToString();
+    }
+
     public static string Read(RestorableShops shops, string site, params string[] keysOf)
     {
         var found = new StringBuilder();
