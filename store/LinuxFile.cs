@@ -14,6 +14,9 @@ namespace Cheops.Store;
 /// </remarks>
 public static partial class LinuxFile
 {
+    /// <summary>The end of the name that a file has while <see cref="Replace"/> writes it.</summary>
+    public const string Unfinished = ".new";
+
     private const int Interrupted = 4, NoSpaceLeft = 28, NotSupported = 95, QuotaExceeded = 122; // EINTR, ENOSPC, EOPNOTSUPP, EDQUOT
     private const int DoNotNeed = 4; // POSIX_FADV_DONTNEED
     private const int CurrentDirectory = -100, WantsInode = 0x100, WantsBirth = 0x800; // AT_FDCWD, STATX_INO, STATX_BTIME
@@ -86,7 +89,7 @@ public static partial class LinuxFile
     /// <exception cref="IOException">It is not durable.</exception>
     public static void Replace(string path, ReadOnlySpan<byte> content)
     {
-        var beside = path + ".new";
+        var beside = path + Unfinished;
         var options = new FileStreamOptions
         {
             Mode = FileMode.Create,

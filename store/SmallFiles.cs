@@ -14,8 +14,8 @@ public sealed class SmallFiles(string? path)
 
     private readonly ConcurrentDictionary<string, byte[]> _inMemory = new(StringComparer.Ordinal);
 
-    // Two writers of one name would share its temporary file.
-    private readonly Lock[] _writing = [.. Enumerable.Range(0, 8).Select(static _ => new Lock())];
+    // Two writers of one file would share its temporary file, and a rewrite would undo a write or a removal.
+    private static readonly Lock[] Writing = [.. Enumerable.Range(0, 256).Select(static _ => new Lock())];
 
     /// <summary>The names of all.</summary>
     /// <exception cref="IOException">They cannot be read.</exception>
@@ -50,9 +50,8 @@ public sealed class SmallFiles(string? path)
         }
 
         LinuxFile.MakeDirectory(path, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
-        var stored = ToStored(content.ToArray());
-        lock (_writing[(uint)name.GetHashCode(StringComparison.Ordinal) % _writing.Length])
-            LinuxFile.Replace(Path.Combine(path, name), stored);
+        var file = Path.Combine(path, name);
+        lock (LockOf(file)) LinuxFile.Replace(file, ToStored(content.ToArray()));
     }
 
     /// <summary>Removes a file; after a crash it may be there again.</summary>
@@ -60,6 +59,35 @@ public sealed class SmallFiles(string? path)
     public void Remove(string name)
     {
         if (path is null) _inMemory.TryRemove(name, out _);
-        else if (Directory.Exists(path)) File.Delete(Path.Combine(path, name));
+        else if (Directory.Exists(path))
+        {
+            lock (LockOf(Path.Combine(path, name))) File.Delete(Path.Combine(path, name));
+        }
     }
+
+    /// <summary>Replaces the stored bytes of the files at and below a directory, while they are in use.</summary>
+    /// <param name="directory">The directory.</param>
+    /// <param name="change">Makes a file's new bytes; null leaves it.</param>
+    /// <remarks>It meets the writes that were under way at the call, and removes what a crash has left of earlier ones.</remarks>
+    /// <exception cref="IOException">A file cannot be read or written.</exception>
+    public static void Rewrite(string directory, Func<byte[], byte[]?> change)
+    {
+        foreach (var writing in Writing)
+        {
+            writing.Enter();
+            writing.Exit();
+        }
+
+        foreach (var found in Directory.Exists(directory) ? Directory.GetFiles(directory, "*", SearchOption.AllDirectories) : [])
+        {
+            var file = found.EndsWith(LinuxFile.Unfinished, StringComparison.Ordinal) ? found[..^LinuxFile.Unfinished.Length] : found;
+            lock (LockOf(file))
+            {
+                if (file != found) File.Delete(found);
+                else if (File.Exists(file) && change(File.ReadAllBytes(file)) is { } changed) LinuxFile.Replace(file, changed);
+            }
+        }
+    }
+
+    private static Lock LockOf(string file) => Writing[(uint)Path.GetFullPath(file).GetHashCode(StringComparison.Ordinal) % Writing.Length];
 }

@@ -48,8 +48,10 @@ internal static class MeshCommands
 
             Use --new-key after a key has leaked. It shuts out everyone who has the old keys, and withdraws this
             site's open invitations. Another site must be up, and links drop for about a second. If they do not
-            come back, run 'cheops invite SITE --again' at another site, and join again. Take a new backup
-            afterwards.
+            come back, run 'cheops invite SITE --again' at another site, and join again. Take a new backup.
+
+            It also replaces sealing.key, and encrypts the stored data anew. If that key is a systemd credential,
+            the command prints the steps.
 
             The command does not renew CHEOPS_MESH_CERT. Replace those files yourself, and reload the agent.
             """,
@@ -64,14 +66,16 @@ internal static class MeshCommands
         var isKey = invocation.Has(NewKey);
         var reply = await client.PostAsync($"{MembersApi.RenewedPath}{(isKey ? "?key=1" : "")}", Bounds.JoinTimeMaxMs);
         if (reply.Status != 200) return MembershipCommands.Failed(invocation, reply);
-        var missing = string.Join(", ", reply.Read<RenewResponse>().Missing);
+        var response = reply.Read<RenewResponse>();
+        var missing = string.Join(", ", response.Missing);
         await invocation.Out.WriteLineAsync(
-            isKey ? "this site has new keys, and the old ones are refused from now on" : "the certificates were renewed");
-        if (isKey) await invocation.Out.WriteLineAsync("earlier backups have the old keys. Take a new one: cheops backup FILE");
+            !isKey ? "the certificates were renewed"
+            : response.KeepsLinkKeys ? "the links keep their keys. If CHEOPS_MESH_KEY has leaked, replace it and the CA"
+            : "this site has new keys, and the old ones are refused from now on");
         if (missing.Length > 0) await invocation.Out.WriteLineAsync(isKey
             ? $"sites that are down learn of the new keys from the others: {missing}"
             : $"the certificates from sites that are down were not renewed, and stay valid: {missing}");
-        return ExitCode.Ok;
+        return isKey ? await SealingKeyReport.PrintAsync(invocation, response) : ExitCode.Ok;
     }
 
     private static int RunConfig(Invocation invocation)

@@ -120,7 +120,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
         var client = new LocalServiceClient(_settings.Site, _services);
         _tokens = new TokenUsers(client, context.Time);
         _known = new Mirroring(
-            _settings.Site, _profiles, _mesh.Node, _secrets.FilesIn("known"), _tokens, _deadlines, context.Time, Warn);
+            _settings.Site, _profiles, _mesh.Node, _secrets.KnownFiles(), _tokens, _deadlines, context.Time, Warn);
         _credentials = SiteCredentials.Make(() => _settings, _deadlines, context.Time);
         _versions = new VersionWatch(
             _services.Values.Select(service => service.Profile.Named(service.Name)), client, context.Time, _mesh.Node.SetServices);
@@ -195,6 +195,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
         var members = new MembersApi(_settings.Site, _members, commands, _settings.Mesh.NatsUrl is not null, _context.Time)
         {
             RequireAdmin = _membership.Labels.RequireAdmin,
+            Sealing = () => _replication.Opened is { } opened ? new SealingRenewal(_secrets, opened.Keys, _context.Time) : null,
         };
         var fleets = new FleetsApi(_membership.Trust, _membership.Labels, () => _replication.Opened?.Fleets.Commands);
         var ping = new PingApi(this, new LinkMeter(_mesh.Node, _deadlines, _context.Time), _membership.DialingOf);

@@ -93,7 +93,8 @@ internal sealed class AgentReplication(
         var (seal, keyring) = (Secrets.Seal, Secrets.Keyring);
         _stores ??= await ReplicationStores.OpenAsync(
             context.Data, context.Time, tell, TellDamage, context.Recovering, () => unreported?.Set(), keyring);
-        mesh.SetData(context.Data.Incarnation, seal.PublicKey);
+        seal.Changed = () => mesh.SetData(context.Data.Incarnation, seal.PublicKey);
+        seal.Changed();
         var transport = new MeshGroupTransport(_site, context.Data.Incarnation, mesh, () => Members.Gone)
         {
             LinkOnDemand = (site, other) =>
@@ -125,6 +126,7 @@ internal sealed class AgentReplication(
             Tokens = new TokenUsers(new LocalServiceClient(_site, services), context.Time),
             Seal = seal,
             Keyring = keyring,
+            Renewal = new(Secrets.EncryptAnew, line => _log.Event(LogLevel.Information, "SealingKey", line)),
             SiteKeys = new SiteKeys(context.Data.Read("sites.keys"), text => context.Data.Keep("sites.keys", text), warn),
             SiteVersions = new SiteKeys(context.Data.Read("sites.versions"), text => context.Data.Keep("sites.versions", text), warn,
                 "what other sites' agents understand"),
@@ -143,7 +145,7 @@ internal sealed class AgentReplication(
             DriftOf = name => context.Settings.Services.FirstOrDefault(service => service.Name == name)?.Drift ?? DriftMode.Report,
             GoneSites = () => Members.Gone,
             Fleets = new(
-                Trust, Labels, FleetFiles(seal.DeriveKey("fleets")), context.Settings.Mesh.Heartbeat.TotalMilliseconds > Bounds.HeartbeatMs,
+                Trust, Labels, Secrets.FleetFiles, context.Settings.Mesh.Heartbeat.TotalMilliseconds > Bounds.HeartbeatMs,
                 line => _log.Event(LogLevel.Information, "Fleet", line)),
             RemoveFromMesh = Members.RemoveAsync,
             Workflows = Workflows,
@@ -163,13 +165,6 @@ internal sealed class AgentReplication(
         mesh.Partners = () => opened.Administration.Members;
         _api = opened.Api;
     }
-
-    // A file that does not open counts as empty.
-    private Func<string, SmallFiles> FleetFiles(byte[] key) => folder => new(Path.Combine(context.Data.PathOf("fleets"), folder))
-    {
-        ToStored = content => Cipher.Seal(key, content),
-        FromStored = stored => Cipher.Open(key, stored) ?? [],
-    };
 
     private void KeepRestored(ReadOnlyMemory<byte> content)
     {

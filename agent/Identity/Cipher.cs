@@ -63,7 +63,8 @@ public static class Cipher
         }
     }
 
-    private static ReadOnlySpan<byte> NextNonce()
+    /// <summary>A random nonce.</summary>
+    internal static ReadOnlySpan<byte> NextNonce()
     {
         var nonces = Nonces.IsEmpty ? RandomNumberGenerator.GetBytes(NoncesDrawn * NonceSize) : Nonces;
         Nonces = nonces[NonceSize..];

@@ -1,35 +1,29 @@
 using System.Collections.Concurrent;
 using System.Security.Cryptography;
-using System.Text;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Identity;
 
 /// <summary>Encrypts a request or a response once, with a key of its own, and wraps that key for each site that may read it.</summary>
 /// <remarks>
-/// The wrapped keys are a point of P-256 (65 bytes), and for each site 4 bytes of the SHA-256 of its public key and the key (32), to which
-/// a pad is added. The pad is the HMAC-SHA256 of the content's nonce and tag, under the secret that the site agrees on with the point. A
-/// run of the agent uses one point, whose private key is in memory alone, so only its first use for a site costs a key agreement.
+/// The wrapped keys are a point of P-256 (65 bytes), and for each site its <see cref="Recipient.Mark"/> and a <see cref="KeyWrap"/>. Those
+/// for shared keys are shorter and come first, so that earlier releases find theirs. The nonce of the others ends all. A run of the agent
+/// uses one point, whose private key is in memory alone, so only its first use for a site costs a key agreement.
 /// </remarks>
 public sealed class Envelopes(CredentialSeal seal) : IDisposable
 {
-    private const int MarkSize = 4, WrapSize = MarkSize + Cipher.KeySize;
-
     /// <summary>Most secrets that are remembered, in each direction.</summary>
     private const int SecretsMax = 4_096;
 
-    private static readonly byte[] Info = "cheops envelope 1"u8.ToArray();
-
-    private readonly ConcurrentDictionary<string, (byte[] Mark, IncrementalHash Secret)?> _toSites = new(StringComparer.Ordinal);
-    private readonly ConcurrentDictionary<string, IncrementalHash?> _fromPoints = new(StringComparer.Ordinal);
-    private readonly byte[] _mark = MarkOf(seal.PublicKey);
-    private readonly Lazy<(CredentialSeal Key, byte[] Point)> _sender = new(static () =>
+    private readonly ConcurrentDictionary<string, (Recipient Site, KeyWrap? Wrap)> _toSites = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<(string Own, string Point), KeyWrap?> _fromPoints = new();
+    private readonly Lazy<(ECDiffieHellman Key, byte[] Point)> _sender = new(static () =>
     {
-        var key = CredentialSeal.CreateEphemeral();
-        return (key, Convert.FromBase64String(key.PublicKey));
+        var key = Curve.NewKey();
+        return (key, Curve.PointOf(key));
     });
 
-    /// <summary>This site's public key.</summary>
+    /// <inheritdoc cref="CredentialSeal.PublicKey"/>
     public string PublicKey => seal.PublicKey;
 
     /// <summary>Seals for the sites with some public keys. What is no key is left out.</summary>
@@ -56,53 +50,61 @@ public sealed class Envelopes(CredentialSeal seal) : IDisposable
 
     private ReadOnlyMemory<byte> Wrap(byte[] key, ReadOnlySpan<byte> content, IEnumerable<string> publicKeys)
     {
-        var writer = new EntryWriter(CredentialSeal.PointSize + (3 * WrapSize)).Append(_sender.Value.Point);
+        var writer = new EntryWriter(256).Append(_sender.Value.Point);
         if (_toSites.Count > SecretsMax) _toSites.Clear();
-        foreach (var publicKey in publicKeys)
+        var sites = publicKeys.Select(one => _toSites.GetOrAdd(one, static (text, self) => self.AgreeWith(text), this)).ToList();
+        var nonce = Cipher.NextNonce();
+        foreach (var isShared in (ReadOnlySpan<bool>)[true, false])
         {
-            if (_toSites.GetOrAdd(publicKey, AgreeWithSite) is var (mark, secret)) writer.Append(mark).Append(Pad(key, secret, content));
+            foreach (var (site, wrap) in sites)
+            {
+                if (wrap is not null && site.IsShared == isShared)
+                    writer.Append(site.Mark).Append(wrap.Wrap(key, nonce, content[..Cipher.HeadSize]));
+            }
         }
 
-        return writer.Written;
+        return (sites.Exists(static one => !one.Site.IsShared) ? writer.Append(nonce) : writer).Written;
     }
 
     private byte[]? Unwrap(SealedPart part)
     {
-        var keys = part.Keys.Span;
-        for (var at = CredentialSeal.PointSize; at + WrapSize <= keys.Length && part.Content.Length >= Cipher.HeadSize; at += WrapSize)
+        if (part.Content.Length < Cipher.HeadSize) return null;
+        foreach (var keys in seal.Keys.All)
         {
-            if (!keys[at..].StartsWith(_mark)) continue;
-            if (_fromPoints.Count > SecretsMax) _fromPoints.Clear();
-            return _fromPoints.GetOrAdd(Convert.ToBase64String(keys[..CredentialSeal.PointSize]), AgreeWithPoint) is { } secret
-                ? Pad(keys.Slice(at + MarkSize, Cipher.KeySize), secret, part.Content.Span)
-                : null;
+            if ((Unwrap(part, keys, keys.Agreement) ?? Unwrap(part, keys, keys.Shared)) is { } key) return key;
         }
 
         return null;
     }
 
-    private (byte[] Mark, IncrementalHash Secret)? AgreeWithSite(string publicKey) =>
-        _sender.Value.Key.Agree(publicKey, _sender.Value.Point, Info) is { } secret ? (MarkOf(publicKey), Keyed(secret)) : null;
-
-    private IncrementalHash? AgreeWithPoint(string point) =>
-        seal.Agree(point, Convert.FromBase64String(point), Info) is { } secret ? Keyed(secret) : null;
-
-    private static IncrementalHash Keyed(byte[] secret) => IncrementalHash.CreateHMAC(HashAlgorithmName.SHA256, secret);
-
-    private static byte[] Pad(ReadOnlySpan<byte> key, IncrementalHash secret, ReadOnlySpan<byte> content)
+    // The two kinds differ in size, so one is looked for from the start, and the other from the end.
+    private byte[]? Unwrap(SealedPart part, KeySet keys, Recipient own)
     {
-        byte[] padded;
-        lock (secret)
+        var (size, length) = (Recipient.MarkSize + KeyWrap.SizeFor(own), part.Keys.Length - (own.IsShared ? 0 : KeyWrap.NonceSize));
+        for (var passed = 0; Curve.PointSize + passed + size <= length; passed += size)
         {
-            secret.AppendData(content[..Cipher.HeadSize]);
-            padded = secret.GetHashAndReset();
+            var row = part.Keys.Span.Slice(own.IsShared ? Curve.PointSize + passed : length - passed - size, size);
+            if (!row.StartsWith(own.Mark)) continue;
+            if (_fromPoints.Count > SecretsMax) _fromPoints.Clear();
+
+            var name = (own.Text, Convert.ToBase64String(part.Keys.Span[..Curve.PointSize]));
+            if (!_fromPoints.TryGetValue(name, out var wrap))
+            {
+                var agreed = keys.Agree(own.IsShared, part.Keys.Span[..Curve.PointSize], KeyWrap.PurposeFor(own));
+                _fromPoints[name] = wrap = KeyWrap.For(own, agreed);
+            }
+
+            return wrap?.Unwrap(row[Recipient.MarkSize..], part.Keys.Span[length..], part.Content.Span[..Cipher.HeadSize]);
         }
 
-        for (var at = 0; at < padded.Length; at++) padded[at] ^= key[at];
-        return padded;
+        return null;
     }
 
-    private static byte[] MarkOf(string publicKey) => SHA256.HashData(Encoding.ASCII.GetBytes(publicKey))[..MarkSize];
+    private (Recipient Site, KeyWrap? Wrap) AgreeWith(string publicKey)
+    {
+        var site = Recipient.Of(publicKey);
+        return (site, KeyWrap.For(site, Curve.Agree(_sender.Value.Key, site.Point, _sender.Value.Point, KeyWrap.PurposeFor(site))));
+    }
 
     private static byte[] ContextOf(OperationId id, bool isResponse)
     {

@@ -10,7 +10,8 @@ namespace Cheops.Agent.Identity;
 /// </summary>
 /// <remarks>
 /// A new name costs no write: its key is derived from a secret. A sweep replaces that secret, and keeps only the keys of the names that
-/// are still needed. What is stored is the secret (32 bytes), and each kept name (16) with its key (32).
+/// are still needed. What is stored is the secret (32 bytes), each kept name (16) with its key (32), and the byte 1. Without that
+/// byte the secret is of an earlier release, and derives by HMAC alone in place of HKDF.
 /// </remarks>
 public sealed class Keyring : IFileKeys
 {
@@ -20,7 +21,7 @@ public sealed class Keyring : IFileKeys
     private readonly Lock _gate = new();
     private readonly KnownCipher?[] _ciphers = new KnownCipher?[CiphersKept];
     private byte[] _secret;
-    private IncrementalHash? _derivation;
+    private bool _isSecretEarlier;
     private Dictionary<UInt128, byte[]> _kept = [];
 
     // The names that were used since a sweep began; null outside a sweep.
@@ -34,6 +35,7 @@ public sealed class Keyring : IFileKeys
     {
         (_store, _isStored, _isSecretUsed) = (store, stored is not null, stored is not null);
         _secret = stored?[..Cipher.KeySize] ?? RandomNumberGenerator.GetBytes(Cipher.KeySize);
+        _isSecretEarlier = (stored?.Length - Cipher.KeySize) % RowSize == 0;
         for (var at = Cipher.KeySize; at + RowSize <= stored?.Length; at += RowSize)
             _kept[BinaryPrimitives.ReadUInt128LittleEndian(stored.AsSpan(at))] = stored[(at + NameSize)..(at + RowSize)];
     }
@@ -50,8 +52,15 @@ public sealed class Keyring : IFileKeys
     {
         lock (_gate)
         {
-            if (!_isStored) Store(_secret, _kept);
+            if (!_isStored) Store(_secret, _isSecretEarlier, _kept);
         }
+    }
+
+    /// <summary>Stores it once more, for a file whose own key has changed.</summary>
+    /// <exception cref="IOException">It cannot be stored.</exception>
+    public void StoreAgain()
+    {
+        lock (_gate) Store(_secret, _isSecretEarlier, _kept);
     }
 
     /// <inheritdoc/>
@@ -123,10 +132,8 @@ public sealed class Keyring : IFileKeys
         if (!_isSecretUsed && _kept.Keys.All(needed.Contains)) return;
 
         var (secret, kept) = (RandomNumberGenerator.GetBytes(Cipher.KeySize), needed.ToDictionary(static name => name, Find));
-        Store(secret, kept);
-        (_secret, _kept, _isSecretUsed) = (secret, kept, false);
-        _derivation?.Dispose();
-        _derivation = null;
+        Store(secret, isEarlier: false, kept);
+        (_secret, _kept, _isSecretUsed, _isSecretEarlier) = (secret, kept, false, false);
         foreach (var known in _ciphers) known?.Cipher.Dispose();
         Array.Clear(_ciphers);
     }
@@ -149,9 +156,10 @@ public sealed class Keyring : IFileKeys
     }
 
     // A full disk keeps the former version. After another failure it may have either, so the one in memory has to be stored again.
-    private void Store(byte[] secret, Dictionary<UInt128, byte[]> kept)
+    private void Store(byte[] secret, bool isEarlier, Dictionary<UInt128, byte[]> kept)
     {
-        var (bytes, at) = (new byte[Cipher.KeySize + (RowSize * kept.Count)], Cipher.KeySize);
+        var (bytes, at) = (new byte[Cipher.KeySize + (RowSize * kept.Count) + (isEarlier ? 0 : 1)], Cipher.KeySize);
+        bytes[^1] = 1;
         secret.CopyTo(bytes, 0);
         foreach (var (name, key) in kept)
         {
@@ -175,11 +183,11 @@ public sealed class Keyring : IFileKeys
     private byte[] Find(UInt128 name)
     {
         if (_kept.TryGetValue(name, out var key)) return key;
-        Span<byte> bytes = stackalloc byte[NameSize];
+        var bytes = new byte[NameSize];
         BinaryPrimitives.WriteUInt128LittleEndian(bytes, name);
-        _derivation ??= IncrementalHash.CreateHMAC(HashAlgorithmName.SHA256, _secret);
-        _derivation.AppendData(bytes);
-        return _derivation.GetHashAndReset();
+        return _isSecretEarlier
+            ? HMACSHA256.HashData(_secret, bytes)
+            : HKDF.Expand(HashAlgorithmName.SHA256, _secret, Cipher.KeySize, bytes);
     }
 
     private sealed record KnownCipher(UInt128 Name, AesGcm Cipher);

@@ -15,13 +15,13 @@ internal sealed class SiteSecrets : IDisposable
     /// <summary>What the key's file begins with while the key is a credential. The public key follows.</summary>
     private const string Outside = "outside ";
 
-    private const string KeyringName = "keyring", FilePurpose = "cheops files 1";
+    private const string KeyringName = "keyring", Known = "known", Fleets = "fleets";
+    private const string FilePurpose = "cheops files 1", FleetPurpose = "fleets";
 
     private readonly DataDirectory _data;
-    private readonly Lock _gate = new();
+    private readonly Lock _gate = new(), _storing = new();
     private CredentialSeal? _seal;
     private Keyring? _keyring;
-    private byte[]? _fileKey;
 
     /// <param name="data">The data directory.</param>
     /// <param name="credentials">The directory of systemd's credentials; null for none.</param>
@@ -35,17 +35,21 @@ internal sealed class SiteSecrets : IDisposable
         if (path is null) return;
 
         // The marker has the public key, so that a wrong credential does not pass for a new key and cost the data.
-        _seal = ReadKey(path);
-        if (MarkerOf(_seal) is var marker && !ReadAll(data.PathOf(KeyName)).SequenceEqual(marker))
+        (_seal, IsOutside) = (SealOf(ReadKey(path)), true);
+        if (MarkerOf(_seal.Keys.Current) is var marker && !ReadAll(data.PathOf(KeyName)).SequenceEqual(marker))
             KeyFile.Replace(data.PathOf(KeyName), marker);
     }
+
+    /// <summary>Whether the key is a credential, which only root can replace.</summary>
+    public bool IsOutside { get; }
 
     /// <exception cref="IOException">The key cannot be read or made.</exception>
     public CredentialSeal Seal
     {
         get
         {
-            lock (_gate) return _seal ??= CredentialSeal.Open(_data.PathOf(KeyName));
+            if (Volatile.Read(ref _seal) is { } opened) return opened;
+            lock (_gate) return _seal ??= SealOf(CredentialSeal.ReadOrCreate(_data.PathOf(KeyName)));
         }
     }
 
@@ -66,33 +70,100 @@ internal sealed class SiteSecrets : IDisposable
     // No file of an earlier release begins with it.
     private static ReadOnlySpan<byte> Mark => "sealed 1"u8;
 
-    private byte[] FileKey => _fileKey ??= Seal.DeriveKey(FilePurpose);
-
     /// <summary>The keyring of a stopped agent's data, to read with. It opens nothing if the sealing key is not among the data.</summary>
     /// <exception cref="IOException">A file cannot be read.</exception>
     public static Keyring ReadKeyring(string directory)
     {
         var file = Path.Combine(directory, KeyName);
-        using var seal = HasKey(ReadAll(file)) ? ReadKey(file) : null;
-        var stored = seal is null ? null : OpenFile(ReadAll(Path.Combine(directory, KeyringName)), () => seal.DeriveKey(FilePurpose));
+        using var seal = HasKey(ReadAll(file)) ? new CredentialSeal(FormerKeysIn(directory).HistoryOf(ReadKey(file))) : null;
+        var stored = seal is null ? null : OpenFile(ReadAll(Path.Combine(directory, KeyringName)), () => seal.Keys);
         return new(stored, static _ => throw new InvalidOperationException("only an agent changes its keyring"));
     }
 
-    /// <summary>A directory of small files that the sealing key encrypts. A file of another key reads as empty.</summary>
-    public SmallFiles FilesIn(string directory) => new(_data.PathOf(directory))
+    /// <summary>The last known states of other sites' resources. A file of another key reads as empty.</summary>
+    public SmallFiles KnownFiles() => new(_data.PathOf(Known))
     {
         ToStored = SealFile,
         FromStored = stored => stored.AsSpan().StartsWith(Mark) ? OpenFile(stored) ?? [] : stored,
     };
 
+    /// <summary>A folder of the fleets. A file that does not open reads as empty.</summary>
+    public SmallFiles FleetFiles(string folder) => new(Path.Combine(_data.PathOf(Fleets), folder))
+    {
+        ToStored = content => Cipher.Seal(Seal.Keys.Current.DeriveKey(FleetPurpose), content),
+        FromStored = stored => Seal.Keys.Open(FleetPurpose, stored) ?? [],
+    };
+
+    /// <summary>Makes a key that the next start accepts as the credential, in the place of the present one.</summary>
+    /// <param name="directory">Where its file is written. That must be in memory, since no disk may have the key in clear.</param>
+    /// <returns>The file.</returns>
+    /// <exception cref="IOException">A file cannot be written.</exception>
+    public string OfferKey(string directory)
+    {
+        using var next = KeySet.Create();
+        var keys = Seal.Keys.With(next);
+        lock (_storing) KeyFile.Replace(_data.PathOf(FormerKeysFile.Name), FormerKeysIn(_data.Path).Offering(keys));
+
+        // Other users may write in such a directory, so the name is one that they cannot foresee.
+        var path = Path.Combine(directory, $"cheops-{RandomNumberGenerator.GetHexString(16, lowercase: true)}.key");
+        var mode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write, UnixCreateMode = mode };
+        using (var file = new FileStream(path, options)) file.Write(next.Export());
+        return path;
+    }
+
+    /// <summary>Encrypts all files with the present key that a former one opens. A crash leaves each file whole, with either key.</summary>
+    /// <exception cref="IOException">A file cannot be read or written.</exception>
+    public void EncryptAnew()
+    {
+        try
+        {
+            // That takes the former key's own slot out of its file.
+            Seal.Change(static keys => keys with { });
+            Keyring.StoreAgain();
+            SmallFiles.Rewrite(_data.PathOf(Known), stored =>
+                stored.AsSpan().StartsWith(Mark) && Anew(FilePurpose, stored[Mark.Length..]) is { } bytes ? [.. Mark, .. bytes] : null);
+            SmallFiles.Rewrite(_data.PathOf(Fleets), stored => Anew(FleetPurpose, stored));
+        }
+        catch (UnauthorizedAccessException e)
+        {
+            throw new IOException(e.Message, e);
+        }
+
+        byte[]? Anew(string purpose, byte[] stored) => Seal.Keys is var keys && keys.Current.DeriveKey(purpose) is var key
+            && Cipher.Open(key, stored) is null && keys.Open(purpose, stored) is { } content
+            ? Cipher.Seal(key, content)
+            : null;
+    }
+
     public void Dispose() => _seal?.Dispose();
 
-    private byte[] SealFile(byte[] content) => [.. Mark, .. Cipher.Seal(FileKey, content)];
+    private CredentialSeal SealOf(KeySet key) => new(FormerKeysIn(_data.Path).HistoryOf(key), Store);
 
-    private byte[]? OpenFile(byte[] stored) => OpenFile(stored, () => FileKey);
+    private void Store(KeyHistory keys)
+    {
+        lock (_storing)
+        {
+            var (file, path) = (FormerKeysIn(_data.Path), _data.PathOf(FormerKeysFile.Name));
+            var isRenewed = keys.Current != Seal.Keys.Current;
+            if (isRenewed && IsOutside) throw new InvalidOperationException("a credential is replaced by a start");
+            KeyFile.Replace(path, isRenewed ? file.Offering(keys) : file.Settled(keys));
+            if (isRenewed) KeyFile.Replace(_data.PathOf(KeyName), keys.Current.Export());
+        }
+    }
 
-    private static byte[]? OpenFile(byte[] stored, Func<byte[]> key) =>
-        stored.AsSpan().StartsWith(Mark) ? Cipher.Open(key(), stored.AsSpan(Mark.Length)) : null;
+    private static FormerKeysFile FormerKeysIn(string directory)
+    {
+        var path = Path.Combine(directory, FormerKeysFile.Name);
+        return new(path, ReadAll(path));
+    }
+
+    private byte[] SealFile(byte[] content) => [.. Mark, .. Cipher.Seal(Seal.Keys.Current.DeriveKey(FilePurpose), content)];
+
+    private byte[]? OpenFile(byte[] stored) => OpenFile(stored, () => Seal.Keys);
+
+    private static byte[]? OpenFile(byte[] stored, Func<KeyHistory> keys) =>
+        stored.AsSpan().StartsWith(Mark) ? keys().Open(FilePurpose, stored.AsSpan(Mark.Length)) : null;
 
     /// <summary>Whether the content of the key's file is a key, and no marker.</summary>
     public static bool HasKey(ReadOnlySpan<byte> stored) => !stored.IsEmpty && !stored.StartsWith(Encoding.ASCII.GetBytes(Outside));
@@ -115,20 +186,20 @@ internal sealed class SiteSecrets : IDisposable
                 + $"a unit that loads that credential. {restore}");
         }
 
-        using var given = ReadKey(credential);
+        using var given = new CredentialSeal(FormerKeysIn(directory).HistoryOf(ReadKey(credential)));
         using var former = HasKey(stored) ? ReadKey(file) : null;
-        if (stored is [] || stored.SequenceEqual(MarkerOf(given)) || former?.PublicKey == given.PublicKey) return;
+        if (stored is [] || given.Keys.All.Any(keys => stored.SequenceEqual(MarkerOf(keys)) || former?.SharedKey == keys.SharedKey)) return;
         var advice = former is null ? $"load the previous credential. {restore}" : $"create the credential from {file}";
         throw new IOException($"the systemd credential '{KeyName}' is not the key of {directory}: {advice}");
     }
 
-    private static byte[] MarkerOf(CredentialSeal key) => Encoding.ASCII.GetBytes($"{Outside}{key.PublicKey}\n");
+    private static byte[] MarkerOf(KeySet key) => Encoding.ASCII.GetBytes($"{Outside}{key.SharedKey}\n");
 
-    private static CredentialSeal ReadKey(string path)
+    private static KeySet ReadKey(string path)
     {
         try
         {
-            return CredentialSeal.Read(ReadAll(path));
+            return KeySet.Read(ReadAll(path));
         }
         catch (CryptographicException e)
         {

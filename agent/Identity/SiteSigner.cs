@@ -1,5 +1,6 @@
 using Cheops.Agent.Calls.Sites;
 using Cheops.Agent.Mesh;
+using Cheops.Proto.Links;
 
 namespace Cheops.Agent.Identity;
 
@@ -13,7 +14,9 @@ internal sealed class SiteSigner(string site, CredentialSeal seal, IMesh mesh, S
         : stored.Of(name);
 
     /// <inheritdoc/>
-    public string Sign(ReadOnlySpan<byte> content) => seal.Sign(content);
+    /// <remarks>A signature may be passed on to any site, so the key for signatures is used once all are known to check it.</remarks>
+    public string Sign(ReadOnlySpan<byte> content) => seal.Sign(content, forEarlierReleases: mesh.Sites.Any(other =>
+        !other.IsSelf && !PublicKeys.AreSeparate(other.SealingKey.Length > 0 ? other.SealingKey : stored.Of(other.Name))));
 
     /// <inheritdoc/>
     bool ISiteSigner.IsSignedBy(string other, ReadOnlySpan<byte> content, string signature) =>

@@ -28,9 +28,10 @@ internal sealed class KeyRenewal(MembersParts parts, KeptMembership kept, Member
     /// Has other keys from now on, as after a leak: this site is another member with the same name and place, and whoever has the former
     /// keys is removed, for ever. Links are interrupted for a moment.
     /// </summary>
+    /// <param name="sealing">Is begun once the other sites have agreed, so that the new links announce its key from their start.</param>
     /// <returns>The sites that were not asked, and learn of it from the others.</returns>
     /// <exception cref="JoinException">No other site would know the new keys.</exception>
-    public async Task<string[]> RenewKeyAsync()
+    public async Task<string[]> RenewKeyAsync(ISealingRenewal? sealing = null)
     {
         await links.Turn.WaitAsync();
         try
@@ -50,6 +51,8 @@ internal sealed class KeyRenewal(MembersParts parts, KeptMembership kept, Member
                 .ToDictionary(one => one.By);
             if (given.Count == 0)
                 throw new JoinException("the keys cannot be renewed: all other sites are down. Retry when one is up", isFinal: false);
+
+            sealing?.Begin();
 
             // Kept before anybody gives up the former ones: a full disk or a crash must not leave this site with keys that are removed.
             var former = state.Own.Key;
@@ -71,7 +74,8 @@ internal sealed class KeyRenewal(MembersParts parts, KeptMembership kept, Member
             if (!told.Contains(true))
                 throw new JoinException(
                     "this site has new keys, but no other site has confirmed them. If its links stay down, "
-                        + $"run 'cheops invite {own.Site} --again' at another site and join here with that line",
+                        + $"run 'cheops invite {own.Site} --again' at another site and join here with that line. "
+                        + "Then repeat this command, which has not finished with the sealing key",
                     isFinal: false);
             var unasked = state.Others.Where(other => !given.ContainsKey(other.Key));
             return [.. unasked.Select(other => other.Site).Order(StringComparer.Ordinal)];

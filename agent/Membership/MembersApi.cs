@@ -48,6 +48,9 @@ internal sealed class MembersApi(string site, Members members, LongCommands comm
     /// <summary>Throws unless other sites accept this one's labels.</summary>
     public Action RequireAdmin { get; init; } = static () => { };
 
+    /// <summary>Begins a renewal of the sealing key; null at a site that has nobody to replicate with.</summary>
+    public Func<ISealingRenewal?> Sealing { get; init; } = static () => null;
+
     /// <inheritdoc/>
     public async ValueTask<ApiAnswer> AnswerAsync(ApiRequest request)
     {
@@ -198,8 +201,12 @@ internal sealed class MembersApi(string site, Members members, LongCommands comm
 
     private async Task<ApiAnswer> RenewAsync(bool key)
     {
-        var missing = key ? await members.RenewKeyAsync() : await members.RenewAsync();
-        return ApiAnswer.Json(200, new RenewResponse { Site = site, Missing = [.. missing] });
+        var sealing = key ? Sealing() : null;
+        var response = new RenewResponse { Site = site, KeepsLinkKeys = sealing is not null && !members.HasOthers };
+        if (response.KeepsLinkKeys) sealing!.Begin();
+        else response.Missing = key ? await members.Renewal.RenewKeyAsync(sealing) : await members.RenewAsync();
+        if (sealing is not null) await sealing.FinishAsync(response);
+        return ApiAnswer.Json(200, response);
     }
 
     private ApiAnswer Failure(int status, string kind, string title, string detail) => ApiAnswer.Failure(site, status, kind, title, detail);

@@ -189,7 +189,7 @@ public sealed record SiteStatus
     /// <summary>The random name of the site's durable data, made with it; empty when it was not heard.</summary>
     public string Incarnation { get; init; } = "";
 
-    /// <summary>The public key for which credentials are sealed to the site, in Base64; empty when it was not heard.</summary>
+    /// <summary>The site's <see cref="Proto.Links.PublicKeys"/>; empty when it was not heard.</summary>
     public string SealingKey { get; init; } = "";
 
     /// <summary>The services for which it has <c>CHEOPS_USERS</c>, with commas between. It tells them with its key.</summary>

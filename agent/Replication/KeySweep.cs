@@ -22,7 +22,7 @@ internal sealed class KeySweep(
     public static readonly TimeSpan Period = TimeSpan.FromMinutes(15);
 
     /// <summary>The first sweep, and the next after a failure, come after this part of the period, so that restarts skip none.</summary>
-    private const int EarlyPart = 15;
+    public const int EarlyPart = 15;
 
     /// <summary>How long an agent that stops waits for its last sweep.</summary>
     private const int LastSweepMaxMs = 3_000;
@@ -37,13 +37,27 @@ internal sealed class KeySweep(
     /// <summary>Completes when no sweep is under way.</summary>
     public Task Idle => _sweep;
 
+    private bool IsSettled => _hasSucceeded && Retirement.Obstacle is null;
+
+    public required KeyRetirement Retirement { get; init; }
+
     public void Tick()
     {
         lock (_gate)
         {
-            var isDue = context.Time.GetElapsedTime(_endedAt) >= (_hasSucceeded ? period : period / EarlyPart);
+            var isDue = Retirement.IsNew || context.Time.GetElapsedTime(_endedAt) >= (IsSettled ? period : period / EarlyPart);
             if (_sweep.IsCompleted && isDue && !_isEnding) _sweep = SweepAsync();
         }
+    }
+
+    /// <summary>Sweeps at once, after a renewal of the sealing key.</summary>
+    /// <returns><see cref="KeyRetirement.Obstacle"/> after that.</returns>
+    public async Task<string?> SweepNowAsync()
+    {
+        Task sweep;
+        lock (_gate) sweep = _isEnding ? _sweep : _sweep = SweepAfterAsync(_sweep);
+        await sweep;
+        return Retirement.Obstacle;
     }
 
     /// <summary>Sweeps once more, since no key is dropped while the agent is off.</summary>
@@ -51,21 +65,23 @@ internal sealed class KeySweep(
     {
         lock (_gate) (_isEnding, _sweep) = (true, SweepAfterAsync(_sweep));
         await _sweep.OrCancelled(TimeSpan.FromMilliseconds(LastSweepMaxMs), context.Time, context.Closing).IgnoringErrors();
+    }
 
-        async Task SweepAfterAsync(Task running)
-        {
-            await running;
-            await SweepAsync();
-        }
+    private async Task SweepAfterAsync(Task running)
+    {
+        await running;
+        await SweepAsync();
     }
 
     private async Task SweepAsync()
     {
         await Scheduling.Yield();
         var obstacle = "a group cannot be read or is not ready. Run 'cheops groups' to see which";
+        NeededKeys? found = null;
         try
         {
-            _hasSucceeded = !context.Unreadable.All.Any() && await keyring.SweepAsync(FindNeededAsync);
+            _hasSucceeded = !context.Unreadable.All.Any()
+                && await keyring.SweepAsync(needed => FindNeededAsync(needed, found = new(needed)));
         }
 #pragma warning disable CA1031 // A sweep that fails drops nothing, and the next one tries again.
         catch (Exception e)
@@ -74,14 +90,15 @@ internal sealed class KeySweep(
             (_hasSucceeded, obstacle) = (false, e is IOException ? e.Message : Quotes.TraceOf(e));
         }
 
+        // The keyring has a new secret by now, which a thief of the former file lacks.
+        await Retirement.StepAsync(_hasSucceeded && !_isEnding ? found!.Operations : null);
         (_endedAt, _failures) = (context.Time.GetTimestamp(), _hasSucceeded ? 0 : _failures + 1);
         if (_failures == EarlyPart)
             context.Events.Publish(new HousekeepingFailed($"finished requests stay readable, since no key can be dropped: {obstacle}"));
     }
 
-    private async Task<bool> FindNeededAsync(HashSet<UInt128> needed)
+    private async Task<bool> FindNeededAsync(HashSet<UInt128> needed, NeededKeys found)
     {
-        var found = new NeededKeys(needed);
         foreach (var protocol in protocols)
         {
             if (!await protocol.FindNeededKeysAsync(found)) return false;

@@ -252,7 +252,10 @@ internal sealed class SiteReplication : IAsyncDisposable
             Policies = policies,
         };
 
-        Keys = new KeySweep(context, parts.Keyring, [Merging, Protocol], parts.Blobs, Index, parts.Journal, parts.KeySweepPeriod);
+        Keys = new KeySweep(context, parts.Keyring, [Merging, Protocol], parts.Blobs, Index, parts.Journal, parts.KeySweepPeriod)
+        {
+            Retirement = new(context, parts.Seal, instance.Signer, [Merging, Protocol], parts.Renewal, parts.KeySweepPeriod),
+        };
         _housekeeping = new Housekeeping(
             context,
             [Merging, Protocol],

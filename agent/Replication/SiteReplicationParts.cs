@@ -53,6 +53,8 @@ internal sealed class SiteReplicationParts
 
     public required Keyring Keyring { get; init; }
 
+    public RenewalParts Renewal { get; init; } = new(static () => { }, static _ => { });
+
     /// <summary>The time between two sweeps of <see cref="Keyring"/>.</summary>
     public TimeSpan KeySweepPeriod { get; init; } = KeySweep.Period;
 

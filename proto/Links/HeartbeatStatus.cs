@@ -41,7 +41,7 @@ public sealed record HeartbeatStatus
     /// <summary>A random name of the site's durable data, made with it.</summary>
     public string Incarnation { get; init; } = "";
 
-    /// <summary>The public key for which credentials are sealed to the site, in Base64; empty for none.</summary>
+    /// <summary>The site's <see cref="PublicKeys"/>; empty for none.</summary>
     public string SealingKey { get; init; } = "";
 
     /// <summary>Whether the site holds replicas: it is asked of what another site does not know.</summary>
@@ -120,7 +120,7 @@ public sealed record HeartbeatStatus
         if (SharesBulk) json.WriteBoolean("sharesBulk", true);
         json.WriteString("agent", AgentVersion);
         json.WriteString("incarnation", Incarnation);
-        if (SealingKey.Length > 0) json.WriteString("sealingKey", SealingKey);
+        WriteKeys(json, PublicKeys.Parse(SealingKey));
         if (HoldsReplicants) json.WriteBoolean("replicants", true);
         if (Relays) json.WriteBoolean("relays", true);
         if (HearsTwo) json.WriteBoolean("hearsTwo", true);
@@ -218,7 +218,7 @@ public sealed record HeartbeatStatus
                 SharesBulk = root.TryGetProperty("sharesBulk", out var shares) && shares.GetBoolean(),
                 AgentVersion = Text(root, "agent"),
                 Incarnation = Text(root, "incarnation"),
-                SealingKey = Text(root, "sealingKey"),
+                SealingKey = ReadKeys(root).ToString(),
                 HoldsReplicants = root.TryGetProperty("replicants", out var replicants) && replicants.GetBoolean(),
                 Relays = root.TryGetProperty("relays", out var relays) && relays.GetBoolean(),
                 HearsTwo = root.TryGetProperty("hearsTwo", out var hearsTwo) && hearsTwo.GetBoolean(),
@@ -258,6 +258,16 @@ public sealed record HeartbeatStatus
 
     private static string Text(JsonElement root, string name) =>
         root.TryGetProperty(name, out var value) ? Limited(value.GetString()) : "";
+
+    private static void WriteKeys(Utf8JsonWriter json, PublicKeys keys)
+    {
+        if (keys.Shared.Length > 0) json.WriteString("sealingKey", keys.Shared);
+        if (keys.Separate.Length > 0) json.WriteString("keys", keys.Separate);
+    }
+
+    private static PublicKeys ReadKeys(JsonElement root) => new(
+        Text(root, "sealingKey"),
+        root.TryGetProperty("keys", out var keys) && keys.GetString() is { Length: <= PublicKeys.SeparateLengthMax } text ? text : "");
 
     // It is shown to people at other sites.
     private static string Printable(string text) => text.Any(char.IsControl) ? "" : text;

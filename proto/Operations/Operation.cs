@@ -68,6 +68,9 @@ public record Operation
     /// <summary>Whether the site that holds this object knows <see cref="Origin"/> to be true. No entry records it.</summary>
     public bool IsOriginProven { get; init; }
 
+    /// <summary>Whether that site may lack the proof only because it has not heard the origin's keys. No entry records it.</summary>
+    public bool IsOriginUnheard { get; init; }
+
     /// <summary>Whether the site that holds this object knows that the origin's service has accepted it. No entry records it.</summary>
     public bool IsAcceptedAtOrigin { get; init; }
 

@@ -122,6 +122,10 @@ public sealed class UnattendedTests() : HostsTest(2)
         Assert.Contains("Take a new one: cheops backup", renewed.Output, StringComparison.Ordinal);
         await Wait.UntilAsync("Site1 has the new keys", async () => await File.ReadAllTextAsync(members) != known);
         await AllLinkedAsync(2);
+        (await CheopsAsync(2, "backup", $"{backup}.new")).Succeeded();
+        await RestoreAsync(".new");
+        await AllLinkedAsync(2);
+        Assert.True(File.Exists(Path.Combine(DataOf(2), "former.keys")));
         await RestoreAsync();
         await StatusAsync(2, "keys that it had replaced");
 
@@ -130,11 +134,11 @@ public sealed class UnattendedTests() : HostsTest(2)
         (await CheopsAsync(2, "incidents", "dismiss", "--all")).Succeeded();
         await IsWellAsync(2);
 
-        async Task RestoreAsync()
+        async Task RestoreAsync(string suffix = "")
         {
             await StopAsync(2);
             Directory.Delete(DataOf(2), recursive: true);
-            (await CheopsAsync(2, "restore", backup)).Succeeded();
+            (await CheopsAsync(2, "restore", backup + suffix)).Succeeded();
             await StartAsync(2);
         }
     }

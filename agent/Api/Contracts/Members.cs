@@ -96,4 +96,19 @@ internal sealed class RenewResponse : ApiBody
 
     [JsonRequired]
     public string[] Missing { get; set; } = [];
+
+    /// <summary>Whether the keys of the links have stayed, since no site is linked by invitation.</summary>
+    public bool KeepsLinkKeys { get; set; }
+
+    /// <summary>Whether the site has a new sealing key.</summary>
+    public bool HasNewSealingKey { get; set; }
+
+    /// <summary>Why stored data are not encrypted with that key yet; empty when all are.</summary>
+    public string Unfinished { get; set; } = "";
+
+    /// <summary>Where the sealing key is a systemd credential: the file with the key that is to replace it.</summary>
+    public string KeyFile { get; set; } = "";
+
+    /// <summary>The older agents that have unfinished changes of this site, and cannot check the old key's signatures.</summary>
+    public string[] EarlierSites { get; set; } = [];
 }

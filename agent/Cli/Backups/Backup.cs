@@ -51,8 +51,8 @@ internal sealed record Backup
 
     /// <summary>The files of the data directory that no other site refills. A restore writes no others.</summary>
     public static string[] DataFilesOf(string site) =>
-        [DataOwner.Name, KeptMembership.FileName, ProvenNames.FileName, SealingKey, "loans", "lent", RedirectMark.FileNameOf(site),
-            HostName.FileName];
+        [DataOwner.Name, KeptMembership.FileName, ProvenNames.FileName, SealingKey, FormerKeysFile.Name, "loans", "lent",
+            RedirectMark.FileNameOf(site), HostName.FileName];
 
     public byte[] Write()
     {

@@ -32,6 +32,17 @@ internal sealed class UnitCredentials(UnitFile unit)
             : []).FirstOrDefault(static file => FileFacts.Of(PathWalk.Real(file)) is { IsRegular: true });
     }
 
+    /// <summary>The file that a credential is loaded from; null when no line names one.</summary>
+    public (string Path, bool IsEncrypted)? FileOf(string id)
+    {
+        var source = Loaded.FirstOrDefault(one => one.Id == id && one.Line.Name == "Service.LoadCredentialEncrypted").Source;
+        var file = source is null ? SourceOf($"{UnitFile.Credentials}/{id}")
+            : source.StartsWith('/') ? source
+            : Stores.Select(static store => $"{store}.encrypted").Concat(Stores).Select(store => Path.Join(store, source))
+                .FirstOrDefault(File.Exists);
+        return file is null ? null : (file, source is not null);
+    }
+
     /// <summary>The lines whose file is missing, so that the unit does not start.</summary>
     public IEnumerable<SettingMistake> Mistakes() => Loaded
         .Where(one => one.Source.StartsWith('/') && !IsSet(one.Id) && new PathWalk(one.Source, null, null).IsMissing)

@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Cheops.Agent.Transport;
 using Cheops.Proto;
+using Cheops.Proto.Links;
 using Cheops.Proto.Operations;
 using Cheops.Proto.Scopes;
 
@@ -103,7 +104,7 @@ internal delegate string? EntryProof(SiteFacts facts, ReadOnlySpan<byte> content
 /// The bytes are content and signature (ECDSA P-256, SHA-256). The content is: version 1, name, number, order, admitted by, addresses,
 /// authority (DER), link key (DER), start, admitted sites, services with their versions, time, time of joining, invited by, place, near
 /// sites (4 bytes of each key), succession, and where there are any: admins (as the admitted sites), keys that it does not honour (8 bytes
-/// of each), the version of entries that it reads (a byte), its sealing key, and its services with <c>CHEOPS_USERS</c>.
+/// of each), the version of entries that it reads (a byte), its shared key, its services with <c>CHEOPS_USERS</c>, its separate keys.
 /// </remarks>
 internal sealed class SiteEntry
 {
@@ -179,7 +180,9 @@ internal sealed class SiteEntry
             .Bytes(facts.Succession.Span);
         var tellsGroups = facts.ForGroups != GroupFacts.None;
         if (tellsGroups || !facts.Admins.IsEmpty || !facts.Strangers.IsEmpty) writer.Bytes(facts.Admins.Span).Bytes(facts.Strangers.Span);
-        if (tellsGroups) writer.Byte(facts.ForGroups.EntryVersion).Text(facts.ForGroups.SealingKey).Text(facts.ForGroups.UserServices);
+        var keys = PublicKeys.Parse(facts.ForGroups.SealingKey);
+        if (tellsGroups) writer.Byte(facts.ForGroups.EntryVersion).Text(keys.Shared).Text(facts.ForGroups.UserServices);
+        if (keys.Separate.Length > 0) writer.Text(keys.Separate);
         var content = writer.Written.ToArray();
         return Read(new EntryWriter().Bytes(content).Bytes(sign(content)).Written.ToArray(), proof)
             ?? throw new ArgumentException("a site's entry that none would take", nameof(facts));
@@ -248,8 +251,12 @@ internal sealed class SiteEntry
         };
     }
 
-    private static GroupFacts ReadGroupFacts(ref EntryReader reader) =>
-        reader.IsWhole ? GroupFacts.None : new(reader.Byte(), reader.Text(GroupFacts.TextLengthMax), reader.Text(GroupFacts.TextLengthMax));
+    private static GroupFacts ReadGroupFacts(ref EntryReader reader)
+    {
+        if (reader.IsWhole) return GroupFacts.None;
+        var (version, shared, services) = (reader.Byte(), reader.Text(GroupFacts.TextLengthMax), reader.Text(GroupFacts.TextLengthMax));
+        return new(version, new PublicKeys(shared, reader.IsWhole ? "" : reader.Text(PublicKeys.SeparateLengthMax)).ToString(), services);
+    }
 
     /// <summary>The key of an authority.</summary>
     public static string KeyOf(X509Certificate2 authority) =>

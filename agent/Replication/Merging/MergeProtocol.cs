@@ -136,6 +136,14 @@ internal sealed class MergeProtocol : IReplicationProtocol
 
     public Task CheckpointAsync() => _log.SyncAsync();
 
+    public async Task EncryptAnewAsync()
+    {
+        await _compaction;
+        if (!_log.HasFormerKey) return;
+        if (!_mayCompact) throw new IOException("a group of '&~' cannot be read. Run 'cheops groups' to see which");
+        await _compactor.CompactAsync(Stores);
+    }
+
     /// <remarks>A request that names its sites does not wait here for a create, since only its credential may settle that.</remarks>
     public async Task<string?> WaitForRecoveryAsync(string service, ReadOnlyMemory<byte> path, bool isRead)
     {

@@ -43,6 +43,10 @@ internal interface IReplicationProtocol : IAsyncDisposable
     /// <exception cref="IOException">The table cannot be written.</exception>
     Task CheckpointAsync();
 
+    /// <summary>Stores anew what a former sealing key opens.</summary>
+    /// <exception cref="IOException">Some of that stays.</exception>
+    Task EncryptAnewAsync() => Task.CompletedTask;
+
     /// <summary>Names the keys of all that it has stored and still needs. No crash may bring back a need for another.</summary>
     /// <returns>False when it cannot tell now.</returns>
     /// <exception cref="IOException">Its log cannot be read or written.</exception>

@@ -97,6 +97,9 @@ internal sealed record Freeze(int AtMs, string Site, int ForMs) : Step(AtMs);
 /// <summary>A site's disk has no room for a while.</summary>
 internal sealed record DiskFull(int AtMs, string Site, int ForMs) : Step(AtMs);
 
+/// <summary>A site renews its sealing key.</summary>
+internal sealed record RenewKey(int AtMs, string Site) : Step(AtMs);
+
 /// <summary>How bad a scenario may be.</summary>
 internal sealed record Wishes
 {

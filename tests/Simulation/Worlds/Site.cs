@@ -42,6 +42,7 @@ internal sealed partial class Site
     private readonly SiteBackup _empty;
     private SiteBackup? _atFirstCrash;
     private bool _isCopy;
+    private int _keysMade;
 
     public Site(World world, string name, int number)
     {
@@ -82,6 +83,14 @@ internal sealed partial class Site
         _agent = new Agent(this);
         _agent.Life.Run(() => _world.Watch($"the start of {Name}", _agent.StartAsync()));
     }
+
+    /// <summary>Replaces its sealing key, if its agent runs and its disk has room.</summary>
+    public void RenewKey() => _agent?.Life.Run(() =>
+    {
+        if (_agent?.Replication is null || _disk.IsFull) return;
+        _world.Tell(Name, null, "it renews its sealing key");
+        _agent.Seal!.Renew(Seals.Of(_number + (1_000 * ++_keysMade)).Keys.Current);
+    });
 
     /// <summary>The site is gone for good.</summary>
     public void Lose()
@@ -238,6 +247,8 @@ internal sealed partial class Site
 
         public IApiSection? Api { get; private set; }
 
+        public CredentialSeal? Seal { get; private set; }
+
         public IncidentBook? Incidents { get; private set; }
 
         // As Hosting/Agent composes it.
@@ -247,7 +258,7 @@ internal sealed partial class Site
             var log = _site._disk.Open();
             var incarnation = $"{_site._disk.Renewals + 1} of {name}";
             _deadlines = new Deadlines(Clock);
-            var seal = Seals.Of(_site._number);
+            var seal = Seal = _site._disk.OpenKeys(Seals.Of(_site._number).Keys);
             var profiles = _world.Profiles;
             _mesh = new MeshNode(
                 new MeshOptions
@@ -267,7 +278,8 @@ internal sealed partial class Site
             { StreamHandler = ServeLinkAsync };
             if (_world.Vaults is { } vaults) _mesh.SetPolicy(vaults.PolicyOf(name));
             if (_world.Tills is { } tills) _mesh.SetPolicy(tills.PolicyOf(name));
-            _mesh.SetData(incarnation, seal.PublicKey);
+            seal.Changed = () => _mesh.SetData(incarnation, seal.PublicKey);
+            seal.Changed();
             var services = _world.Services.Select(
                 service => new LocalService(service, profiles.For(service), new UpstreamPool((_, _) => new(Dial()), _deadlines, Clock)))
                 .ToFrozenDictionary(service => service.Name);
@@ -293,6 +305,7 @@ internal sealed partial class Site
                 Service = new PooledReplicaService(name, services),
                 Seal = seal,
                 Keyring = log.Keyring,
+                Renewal = new(static () => { }, line => _world.Tell(name, null, line)),
 
                 // Worlds are short, so in two of three the keys of finished requests are dropped early.
                 KeySweepPeriod = _world.Scenario.Seed % 3 == 0 ? KeySweep.Period : TimeSpan.FromSeconds(3),

@@ -26,6 +26,7 @@ internal sealed class SiteDisk(World world, Random chance)
     private MemoryOperationLog? _log;
     private MemoryOperationLog? _merges;
     private byte[]? _keyring;
+    private KeyHistory? _keys;
     private int _starts;
     private bool _isFull;
     private bool _isDamaged;
@@ -82,6 +83,15 @@ internal sealed class SiteDisk(World world, Random chance)
             groups.Visit(position, record, payload);
             journal.Visit(position, record, payload);
         }
+    }
+
+    public bool IsFull => _isFull;
+
+    /// <summary>The sealing keys of one start. They outlive every loss, as with a backup after each renewal.</summary>
+    public CredentialSeal OpenKeys(KeyHistory first)
+    {
+        var start = _starts;
+        return new(_keys ?? first, keys => _keys = start == _starts && !_isFull ? keys : throw new IOException("the keys are not stored"));
     }
 
     /// <summary>The keyring of one start. An agent that has ended stores nothing more.</summary>

@@ -507,6 +507,9 @@ internal sealed partial class World
                 _sites[freeze.Site].Freeze(TimeSpan.FromMilliseconds(freeze.ForMs));
                 Reachability.OnStill(freeze.Site, Now, Now + (freeze.ForMs * TimeSpan.TicksPerMillisecond));
                 break;
+            case RenewKey renewal:
+                _sites[renewal.Site].RenewKey();
+                break;
             case DiskFull full:
                 Tell(full.Site, null, "its disk is full");
                 OnFault(Fault.FullDisk, full.Site);

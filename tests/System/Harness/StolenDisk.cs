@@ -32,9 +32,9 @@ internal sealed class StolenDisk
     public bool HasOperation(string id) => FilesWith([.. Convert.FromHexString(id).Reverse()]).Length > 0;
 
     /// <summary>The last known states of other sites' resources.</summary>
-    public string OpenKnown()
+    public string OpenKnown(byte[]? sealingKey = null)
     {
-        using var seal = CredentialSeal.Read(_files["sealing.key"]);
+        using var seal = OwnKeys(sealingKey);
         return string.Concat(_files.Where(static file => file.Key.StartsWith("known/", StringComparison.Ordinal))
             .Select(file => Encoding.Latin1.GetString(OpenFile(seal, file.Value) ?? [])));
     }
@@ -42,7 +42,7 @@ internal sealed class StolenDisk
     /// <summary>The requests and responses in the log that the site can still open.</summary>
     public string OpenLog()
     {
-        using var seal = CredentialSeal.Read(_files["sealing.key"]);
+        using var seal = OwnKeys();
         using var envelopes = new Envelopes(seal);
         var (keyring, found) = (new Keyring(OpenFile(seal, _files["keyring"]), static _ => { }), new StringBuilder());
         foreach (var (_, bytes) in _files.Where(static file => file.Key.StartsWith("log/", StringComparison.Ordinal)))
@@ -60,8 +60,45 @@ internal sealed class StolenDisk
         return found.ToString();
     }
 
+    /// <summary>The content of <c>sealing.key</c>.</summary>
+    public byte[] Key => _files["sealing.key"];
+
+    /// <summary>The files of which a sealing key opens all or some bytes, also bytes that the agent would not read any more.</summary>
+    public string[] OpenedBy(byte[] sealingKey)
+    {
+        using var keys = KeySet.Read(sealingKey);
+        var (file, fleets) = (keys.DeriveKey("cheops files 1"), keys.DeriveKey("fleets"));
+        using var merges = Cipher.For(keys.DeriveKey("cheops merge log 1"));
+        return
+        [
+            .. _files.Where(one => one.Key switch
+            {
+                "sealing.key" => one.Value.SequenceEqual(sealingKey),
+                "former.keys" => !new FormerKeysFile("", one.Value).HistoryOf(keys).Former.IsEmpty,
+                _ when one.Key.StartsWith("merge/", StringComparison.Ordinal) => HasRecord(one.Value),
+                _ => (Cipher.Open(fleets, one.Value) ?? Cipher.Open(file, one.Value.AsSpan(Math.Min(one.Value.Length, 8)))) is not null,
+            }).Select(static one => one.Key.Split('/')[0]).Distinct().Order(StringComparer.Ordinal),
+        ];
+
+        bool HasRecord(byte[] segment)
+        {
+            for (var at = 0; at + sizeof(int) < segment.Length; at += sizeof(int))
+            {
+                // A record follows its length, and has a head before the encrypted piece.
+                var size = BitConverter.ToInt32(segment, at);
+                if (size is <= Cipher.HeadSize or > 40_000 || at + sizeof(int) + size > segment.Length) continue;
+                var record = segment.AsMemory(at + sizeof(int), size);
+                if (Enumerable.Range(0, Math.Min(size, 64)).Any(head => Cipher.Open(merges, record.Span[head..]) is not null)) return true;
+            }
+
+            return false;
+        }
+    }
+
+    private CredentialSeal OwnKeys(byte[]? sealingKey = null) => new(KeyHistory.Of(KeySet.Read(sealingKey ?? Key)));
+
     private static byte[]? OpenFile(CredentialSeal seal, byte[] stored) =>
-        Cipher.Open(seal.DeriveKey("cheops files 1"), stored.AsSpan(Math.Min(stored.Length, "sealed 1".Length)));
+        seal.Keys.Open("cheops files 1", stored.AsSpan(Math.Min(stored.Length, "sealed 1".Length)));
 
     private string[] FilesWith(byte[] bytes) => [.. _files.Keys.Where(file => _files[file].AsSpan().IndexOf(bytes) >= 0)];
 }

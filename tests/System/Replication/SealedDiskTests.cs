@@ -140,6 +140,76 @@ public sealed class SealedDiskTests : ShopSites
         (await Mesh[1].CheopsAsync("agent")).Failed(1, "'sealing.key'");
     }
 
+    [Fact]
+    public async Task AfterARenewalTheOldKeyOpensNoByteAndWaitingChangesArrive()
+    {
+        var leaked = await StoreAndWaitAsync();
+        var renewed = (await Mesh[1].CheopsAsync("mesh", "renew", "--new-key")).Succeeded();
+        Assert.Matches("(?s)CHEOPS_MESH_KEY.*stored data are encrypted", renewed.Output);
+        Assert.Empty((await StolenDisk.OfAsync(Mesh[1])).OpenedBy(leaked));
+
+        await Mesh[1].KillAsync();
+        await Mesh[1].StartAsync();
+        await AllArrivesAsync();
+    }
+
+    [Fact]
+    public async Task ThePrintedStepsRenewAKeyThatIsACredential()
+    {
+        var leaked = await StoreAndWaitAsync();
+        var (credentials, tools) = (Places.NewDirectory(), Places.NewDirectory());
+        var credential = Path.Combine(credentials, "sealing.key");
+        await File.WriteAllBytesAsync(credential, leaked);
+        await Mesh[1].EndAsync();
+        Mesh[1].Surroundings["CREDENTIALS_DIRECTORY"] = credentials;
+        await Mesh[1].StartAsync();
+
+        // The steps are run without a TPM and without systemd, and the command is repeated before the restart.
+        var printed = (await Mesh[1].CheopsAsync("mesh", "renew", "--new-key")).Succeeded().Output;
+        var steps = string.Join('\n', printed.Split('\n').Where(static line => line.StartsWith("  ", StringComparison.Ordinal)));
+        var stubs = $"systemd-creds() {{ cp \"$4\" {credential}; }}; systemctl() {{ touch {tools}/$1; }}; sync() {{ :; }}";
+        (await Commands.RunAsync(["bash", "-c", $"{stubs}\n{steps}"])).Succeeded();
+        Assert.True(File.Exists(Path.Combine(tools, "restart")));
+        var again = (await Mesh[1].CheopsAsync("mesh", "renew", "--new-key")).Succeeded().Output;
+        File.Delete(again.Split(' ').First(static word => word.StartsWith("/dev/shm/", StringComparison.Ordinal)));
+        await Mesh[1].EndAsync();
+        await Mesh[1].StartAsync();
+
+        await Wait.UntilAsync("it is done", () => Mesh[1].Log.Contains("the new sealing key", StringComparison.Ordinal), more: Mesh.Logs);
+        var disk = await StolenDisk.OfAsync(Mesh[1]);
+        Assert.Empty(disk.OpenedBy(leaked));
+        Assert.DoesNotContain("sealing.key", disk.OpenedBy(await File.ReadAllBytesAsync(credential)));
+        await AllArrivesAsync();
+    }
+
+    // Returns the key of Site1, which has files of each kind, and changes that wait for Site2.
+    private async Task<byte[]> StoreAndWaitAsync()
+    {
+        await StartShopsAsync();
+        await PlantAsync(201, "PUT", "/v1/items/tea", Body("created"), "Site1 &~ Site2");
+        await PlantAsync(201, "PUT", "/v1/items/rum", Body("created"), "Site1 & Site2");
+        await SendAsync(1, "POST", "/v1/notes", Body("whole"), "Site2 + Site1");
+        await BothHaveAsync("rum", ".*created.*");
+        await Wait.UntilAsync("Site1 knows it", async () => (await StolenDisk.OfAsync(Mesh[1])).OpenKnown().Length > 0);
+        await Mesh[2].EndAsync();
+        foreach (var item in (string[])["tea", "rum"]) await PlantAsync(200, "PATCH", $"/v1/items/{item}", Body("waiting"));
+        var disk = await StolenDisk.OfAsync(Mesh[1]);
+        Assert.Equal(["keyring", "known", "merge", "sealing.key"], disk.OpenedBy(disk.Key));
+        return disk.Key;
+    }
+
+    private async Task AllArrivesAsync()
+    {
+        await Mesh[2].StartAsync();
+        foreach (var item in (string[])["tea", "rum"]) await BothHaveAsync(item, $".*{Secret}-waiting.*");
+        Assert.Contains($"{Secret}-whole", (await StolenDisk.OfAsync(Mesh[1])).OpenKnown(KeyOfSite1()), StringComparison.Ordinal);
+        Assert.DoesNotContain("CheopsIncident", await Mesh[1].AlertsAsync());
+
+        byte[]? KeyOfSite1() => Mesh[1].Surroundings.TryGetValue("CREDENTIALS_DIRECTORY", out var directory)
+            ? File.ReadAllBytes(Path.Combine(directory, "sealing.key"))
+            : null;
+    }
+
     private static string Body(string word) => $$"""{"stock":4,"note":"{{Secret}}-{{word}}"}""";
 
     private Task StartShopsAsync() => StartAsync(3, site =>

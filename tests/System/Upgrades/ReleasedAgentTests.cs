@@ -39,6 +39,10 @@ public sealed class ReleasedAgentTests
             await ChangeAtEachSiteAsync(sites, others, $"led by {leader}");
         }
 
+        // The release seals for the new key from now on, and opens what that site seals.
+        (await sites.Mesh[1].CheopsAsync("mesh", "renew", "--new-key")).Succeeded();
+        await ChangeAsync(sites, ofToday, ofRelease, "renewed");
+
         // A handover needs all sites. Each version drives one.
         if (others.Count > 0)
         {
@@ -59,6 +63,7 @@ public sealed class ReleasedAgentTests
         await sites.Mesh.LinkedAsync();
 
         await ShareAsync(sites);
+        (await upgraded.CheopsAsync("mesh", "renew", "--new-key")).Succeeded();
         await ChangeAsync(sites, ofToday, ofRelease, "upgraded");
         await sites.AssertReplicatedAsync("meanwhile", meanwhile, 1, 2, 3);
         foreach (var key in others.Keys) await ComesToAsync(sites, key, "meanwhile");

@@ -39,6 +39,17 @@ public sealed class UnitCheckTests : IDisposable
         Assert.Null(Find());
     }
 
+    [Theory]
+    [InlineData("LoadCredentialEncrypted=sealing.key:TOP/a key", true)]
+    [InlineData("LoadCredential=sealing.key:TOP/a key", false)]
+    public void The_file_of_a_credential_is_found_for_the_steps_of_a_renewal(string line, bool isEncrypted)
+    {
+        Assert.Null(new UnitCredentials(Find()!).FileOf("sealing.key"));
+        DropIn(line.Replace("TOP", _top, StringComparison.Ordinal));
+        var file = Write("a key", "");
+        Assert.Equal((file, isEncrypted), new UnitCredentials(Find()!).FileOf("sealing.key"));
+    }
+
     [Fact]
     public async Task A_file_behind_links_and_closed_directories_is_an_error_with_lines_for_each()
     {

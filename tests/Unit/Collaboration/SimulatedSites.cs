@@ -163,7 +163,6 @@ internal sealed class SimulatedSites : IAsyncDisposable
         private readonly Deadlines _deadlines;
         private readonly RequestParts _parts;
         private IExchangeHandler _handler;
-        private string _sealingKey = "";
         private readonly Dictionary<string, UpstreamPool> _pools = [];
 
         public Site(SimulatedSites all, string name)
@@ -233,6 +232,15 @@ internal sealed class SimulatedSites : IAsyncDisposable
         /// <summary>The name of its data, as other sites hear it.</summary>
         public string Incarnation { get; set; } = "";
 
+        /// <summary>Its keys; null before it replicates.</summary>
+        public CredentialSeal? Seal { get; private set; }
+
+        /// <summary>The keys of other sites as it has heard them last, where those are outdated.</summary>
+        public Dictionary<string, string> OutdatedKeys { get; } = [];
+
+        /// <summary>What its agent has told of the end of former keys.</summary>
+        public System.Collections.Concurrent.ConcurrentQueue<string> Renewal { get; } = new();
+
         /// <summary>The file of its keyring; null for none.</summary>
         public byte[]? StoredKeyring { get; set; }
 
@@ -279,7 +287,7 @@ internal sealed class SimulatedSites : IAsyncDisposable
 
         public async Task ReplicateAsync(MemoryGroups groups, CredentialSeal seal, Random chance)
         {
-            _sealingKey = seal.PublicKey;
+            Seal = seal;
             var contents = new BlobStore(Name, new MemoryContentStore(_all.Time), this, _deadlines, _all.Time);
             var protocol = _all.Protocol ?? (parts => new RaftProtocol(
                 parts,
@@ -307,6 +315,7 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 Seal = seal,
                 Keyring = keyring,
                 KeySweepPeriod = _all.KeySweepPeriod,
+                Renewal = new(static () => { }, Renewal.Enqueue),
                 SiteKeys = SiteKeys,
                 SiteUsers = SiteUsers,
                 Credentials = Credentials,
@@ -438,6 +447,8 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 ErrorsOf = service => _all.UsesErrorFormats ? _parts.Profiles.For(service).Errors : ProblemErrors.Instance,
             };
 
+        private string KeysOf(Site other) => OutdatedKeys.GetValueOrDefault(other.Name) ?? other.Seal?.PublicKey ?? "";
+
         public ImmutableArray<SiteStatus> Sites =>
         [
             .. _all._sites.Keys.Select(site => new SiteStatus
@@ -445,7 +456,7 @@ internal sealed class SimulatedSites : IAsyncDisposable
                 Name = site,
                 IsSelf = site == Name,
                 State = _all.Down.Contains(site) || !_all.Hears(Name, site) ? SiteState.Down : SiteState.Up,
-                SealingKey = _all.Unheard.Contains(site) || _all.Idle.Contains(site) ? "" : _all._sites[site]._sealingKey,
+                SealingKey = _all.Unheard.Contains(site) || _all.Idle.Contains(site) ? "" : KeysOf(_all._sites[site]),
                 UserServices = _all.Unheard.Contains(site) || _all.Idle.Contains(site) ? "" : _all._sites[site].Policy.UserServices,
                 Grant = _all.HearsGrants ? _all._sites[site].GrantTo(Name) : Grant.All,
                 Policy = _all.HearsGrants && site != Name ? _all._sites[site].Policy : SitePolicy.Open,

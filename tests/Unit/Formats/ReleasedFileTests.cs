@@ -87,7 +87,7 @@ public sealed class ReleasedFileTests : IDisposable
 
         using var two = Open(release, "Site2");
         using var secrets = new SiteSecrets(two, credentials: null);
-        var files = secrets.FilesIn("known");
+        var files = secrets.KnownFiles();
         var file = Assert.Single(files.Names);
         var known = Mirror.Read(files.Read(file));
         Assert.NotNull(known);

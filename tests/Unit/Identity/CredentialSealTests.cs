@@ -78,7 +78,7 @@ public sealed class CredentialSealTests : IDisposable
     [Fact]
     public void Nothing_is_sealed_for_a_point_beside_the_curve()
     {
-        var point = Convert.FromBase64String(_first.PublicKey);
+        var point = Convert.FromBase64String(_first.Keys.Current.SharedKey);
         point[^1] ^= 1;
         Assert.Null(CredentialSeal.Seal(Credential, Convert.ToBase64String(point), Operation));
     }

@@ -87,14 +87,14 @@ public sealed class SiteSecretsTests : IDisposable
 
         WriteOtherKey(ECCurve.NamedCurves.nistP256);
         using var secrets = new SiteSecrets(_data, _credentials);
-        Assert.Equal($"outside {secrets.Seal.PublicKey}\n", _data.Read("sealing.key"));
+        Assert.Equal($"outside {secrets.Seal.Keys.Current.SharedKey}\n", _data.Read("sealing.key"));
     }
 
     [Fact]
     public void Small_files_are_sealed_and_those_of_earlier_releases_are_read()
     {
         using var secrets = new SiteSecrets(_data, null);
-        var files = secrets.FilesIn("known");
+        var files = secrets.KnownFiles();
         files.Write("new", "a value"u8);
         File.WriteAllText(_data.PathOf("known/old"), "a value");
 

@@ -1,5 +1,6 @@
 using System.Text;
 using Cheops.Agent.Applications.Kubernetes;
+using Cheops.Agent.Identity;
 using Cheops.Agent.Support;
 using Cheops.Proto.Operations;
 using Cheops.Tests.Unit.Collaboration;
@@ -47,6 +48,48 @@ public sealed class ForeignUserTests : GuardedSites
         await QuietAsync();
         Assert.Equal([atFirst], WritersAt("Site1"));
         Assert.Equal([atSecond], WritersAt("Site2"));
+    }
+
+    [Fact]
+    public async Task A_signature_of_a_renewed_key_counts_while_its_change_is_unfinished_and_not_later()
+    {
+        await ShareAsync();
+        Rights[("Site2", "cheops:Site1:admin")] = All;
+        var (seal, serve) = (Sites["Site1"].Seal!, Sites["Site2"].Services["kube"]);
+        var signature = seal.Sign([1], forEarlierReleases: true);
+        Sites["Site2"].Services["kube"] = _ => Task.FromResult<string?>(SimulatedSites.Answer(503, "{}"));
+        Assert.Equal(200, StatusOf(await KubeAsync("Site1", "admin", "PATCH", Web, Merge, Change)));
+        seal.Renew(KeySet.Create());
+        await SimulatedTime.PassAsync(Sites.Time, 1_200_000, 2_000);
+
+        Sites["Site2"].Services["kube"] = serve;
+        await QuietAsync();
+        Assert.Equal(["cheops:Site1:admin in cheops:Site1:devs"], WritersAt("Site2"));
+        Assert.True(CredentialSeal.IsSigned([1], signature, seal.PublicKey));
+        await Sites.UntilAsync("the old key counts no more", () => seal.Keys.Signers == 0);
+        Assert.False(CredentialSeal.IsSigned([1], signature, seal.PublicKey));
+    }
+
+    [Fact]
+    public async Task A_change_waits_at_a_site_that_has_not_heard_the_new_key_of_its_origin()
+    {
+        await ShareAsync();
+        Rights[("Site2", "cheops:Site1:admin")] = All;
+        var (seal, serve) = (Sites["Site1"].Seal!, Sites["Site2"].Services["kube"]);
+        var old = seal.PublicKey;
+        Sites["Site2"].Services["kube"] = _ => Task.FromResult<string?>(SimulatedSites.Answer(503, "{}"));
+        seal.Renew(KeySet.Create());
+        Assert.Equal(200, StatusOf(await KubeAsync("Site1", "admin", "PATCH", Web, Merge, Change)));
+        await Sites.PassAsync(100);
+        Sites.Down.Add("Site1");
+        (Sites["Site2"].OutdatedKeys["Site1"], Sites["Site2"].Services["kube"]) = (old, serve);
+        await Sites.PassAsync(60_000);
+
+        Sites["Site2"].OutdatedKeys.Clear();
+        Sites.Down.Remove("Site1");
+        await QuietAsync();
+        Assert.Equal(["cheops:Site1:admin in cheops:Site1:devs"], WritersAt("Site2"));
+        Assert.Equal("now", Clusters["Site2"].Of("web"));
     }
 
     [Fact]

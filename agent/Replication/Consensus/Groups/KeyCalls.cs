@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using Cheops.Agent.Calls.Agents;
 using Cheops.Agent.Mesh;
 using Cheops.Proto;
+using Cheops.Proto.Links;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Replication.Consensus.Groups;
@@ -35,10 +36,13 @@ internal sealed class KeyCalls(GroupRunnerParts parts) : AgentService(LinkServic
     public async Task<SealedPart> FetchAsync(GroupId group, IEnumerable<string> members, SealedPart part)
     {
         var envelopes = parts.Shared.Instance.Envelopes;
-        var question = new EntryWriter().Id(new(group.Value)).Id(part.Id).Text(envelopes.PublicKey).Written;
         var awaited = new List<string>();
         foreach (var member in members.Where(member => member != parts.Site))
         {
+            // An earlier release reads only the shared key.
+            var own = envelopes.PublicKey;
+            if (!PublicKeys.AreSeparate(parts.Shared.Instance.Signer.KeyOf(member))) own = PublicKeys.Parse(own).Shared;
+            var question = new EntryWriter().Id(new(group.Value)).Id(part.Id).Text(own).Written;
             if (await AskAsync(member, question) is not { } keys) awaited.Add(member);
             else if (part with { Keys = keys } is var given && envelopes.Open(given) is not null) return given;
         }

@@ -45,7 +45,7 @@ internal sealed class OperationOrigins(ReplicationContext context, ISiteSigner s
 
     private T AdmitAsserted<T>(T operation) where T : Operation =>
         !operation.IsOriginProven && context.Mesh.Policy.Prefixed.Contains(operation.Replicant.Service)
-            ? Prove(operation)
+            ? NoteUnheard(Prove(operation))
             : operation with { IsOriginProven = true };
 
     /// <summary>An operation from a log, as the template of operations that this site makes and signs for the same user.</summary>
@@ -68,6 +68,15 @@ internal sealed class OperationOrigins(ReplicationContext context, ISiteSigner s
         return (signed.Operator == Operation.Mergeable ? signed with { Body = default } : signed).ExceededLimit() is null
             ? signed
             : operation;
+    }
+
+    // The origin may have renewed its keys while this site was away. The service would refuse the user for good.
+    private T NoteUnheard<T>(T operation) where T : Operation
+    {
+        var isUnheard = !operation.IsOriginProven && operation.Header(Signature).Length > 0 && context.Mesh.Sites.Named(operation.Origin)
+            is { IsSelf: false } and ({ State: SiteState.Unknown or SiteState.Down } or { IsOccasional: true, Through: "" });
+        if (isUnheard) _ = context.Mesh.WakeAllAsync([operation.Origin]).AsTask();
+        return operation with { IsOriginUnheard = isUnheard };
     }
 
     // An agent of an earlier release cannot sign.

@@ -118,6 +118,8 @@ internal sealed class InstanceClient(
         CancellationToken cancellation)
     {
         if (user.Withheld is { } reason) return UnknownUser(reason);
+        if (operation is { IsOriginUnheard: true, IsOriginProven: false })
+            return new(ReplyKind.Unreachable, null, $"{operation.Origin} may have new keys, and {context.Site} waits to hear them from it");
         var reply = await SendAsAsync(operation, user, build, receive, cancellation);
         if (reply.Response is not { Status: 401 or 403 } refusal) return reply;
         if (user.StandsFor is { } who)

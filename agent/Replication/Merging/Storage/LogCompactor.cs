@@ -19,6 +19,9 @@ internal sealed class LogCompactor(MergeLog log)
     /// <exception cref="IOException">The log cannot be written.</exception>
     public async Task CompactAsync(Func<IEnumerable<RecordStore>> stores)
     {
+        var renewed = log.HasFormerKey ? log.Keys : null;
+        if (renewed is not null) await log.LeaveSegmentAsync();
+
         // A batch of its own marks the new beginning, since the last one may be large.
         stores().FirstOrDefault()?.SaveGroup();
         await log.SyncAsync();
@@ -35,7 +38,7 @@ internal sealed class LogCompactor(MergeLog log)
         }
 
         await log.SyncAsync();
-        await log.TruncateAsync(begin);
+        await log.TruncateAsync(begin, renewed);
         (_liveSize, HasUnlockedFrames) = (size, false);
     }
 
@@ -50,8 +53,8 @@ internal sealed class LogCompactor(MergeLog log)
             store.Transact(() =>
             {
                 if (store.IsUnsettled) store.SaveDigest();
-                if (!store.Salvaged.IsEmpty) needed.Add(store.SalvageKeyName);
-                foreach (var slot in store.Slots) needed.Add(slot.KeyName);
+                if (!store.Salvaged.IsEmpty) needed.AddLasting(store.SalvageKeyName);
+                foreach (var slot in store.Slots) needed.AddLasting(slot.KeyName);
             });
         }
 

@@ -18,13 +18,19 @@ internal sealed class MergeLog(MergeStorage storage, CredentialSeal seal, Random
     private const int PieceSize = 32 * 1024, NonceSize = 12, TagSize = 16;
     private const byte Piece = 4, First = 1, Last = 2;
 
+    /// <summary>Frames in one batch of <see cref="LeaveSegmentAsync"/>, about 100 kB.</summary>
+    private const int FillersEach = 2_500;
+
+    private const string Purpose = "cheops merge log 1";
+
     private readonly Lock _gate = new();
     private List<ReadOnlyMemory<byte>> _waiting = [];
     private TaskCompletionSource? _next;
     private Task _last = Task.CompletedTask;
     private bool _isWriting;
     private IOperationLog? _log;
-    private AesGcm? _cipher;
+    private (KeySet Keys, AesGcm Cipher)? _cipher;
+    private KeySet? _onlyKeys;
     private IOException? _failure;
 
     /// <summary>Why the last batch is not stored; null when it is. Its frames go with the next one.</summary>
@@ -43,7 +49,12 @@ internal sealed class MergeLog(MergeStorage storage, CredentialSeal seal, Random
 
     public long Size => _log is null ? 0 : _log.Tail - _log.Begin;
 
-    private AesGcm Cipher => _cipher ??= new AesGcm(seal.DeriveKey("cheops merge log 1"), TagSize);
+    /// <summary>The sealing key that encrypts batches now.</summary>
+    public KeySet Keys => seal.Keys.Current;
+
+    /// <summary>Whether a former sealing key may open some of its files' bytes.</summary>
+    /// <remarks>A start does not read what lies before the log's beginning, so it knows only whether there is such a key.</remarks>
+    public bool HasFormerKey => _log is not null && seal.Keys is { Former.IsEmpty: false } keys && _onlyKeys != keys.Current;
 
     /// <inheritdoc cref="CredentialSeal.DeriveKey"/>
     public byte[] DeriveKey(string purpose) => seal.DeriveKey(purpose);
@@ -125,14 +136,35 @@ internal sealed class MergeLog(MergeStorage storage, CredentialSeal seal, Random
         return failure;
     }
 
+    /// <summary>Fills the log up with batches that say nothing, until the last one shares no file with what was before.</summary>
+    /// <exception cref="IOException">The log cannot be written.</exception>
+    public async Task LeaveSegmentAsync()
+    {
+        await SyncAsync();
+        var segment = SegmentOf(_log!.Tail);
+        while (SegmentOf(LastBatch) <= segment)
+        {
+            Append([.. Enumerable.Repeat(StoreFrames.Filler, FillersEach)]);
+            await SyncAsync();
+        }
+
+        static long SegmentOf(long position) => position >> MergeStorage.Options.SegmentSizeBits;
+    }
+
     /// <summary>Lets go of all batches before one.</summary>
-    public ValueTask TruncateAsync(long batch) => _log!.TruncateAsync(batch);
+    /// <param name="batch">The first one that stays.</param>
+    /// <param name="onlyKeys">The sealing key that is the only one in the files from there on; null when that is not known.</param>
+    public async Task TruncateAsync(long batch, KeySet? onlyKeys)
+    {
+        await _log!.TruncateAsync(batch);
+        _onlyKeys = onlyKeys ?? _onlyKeys;
+    }
 
     public async ValueTask DisposeAsync()
     {
         await SyncAsync().IgnoringErrors();
         if (_log is not null) await _log.DisposeAsync();
-        _cipher?.Dispose();
+        _cipher?.Cipher.Dispose();
         storage.Shelf?.Dispose();
     }
 
@@ -205,24 +237,20 @@ internal sealed class MergeLog(MergeStorage storage, CredentialSeal seal, Random
     private int Seal(ReadOnlySpan<byte> clear, Span<byte> bytes)
     {
         random(bytes[..NonceSize]);
-        Cipher.Encrypt(bytes[..NonceSize], clear, bytes.Slice(NonceSize + TagSize, clear.Length), bytes.Slice(NonceSize, TagSize));
+        CipherOf(Keys).Encrypt(bytes[..NonceSize], clear, bytes.Slice(NonceSize + TagSize, clear.Length), bytes.Slice(NonceSize, TagSize));
         return NonceSize + TagSize + clear.Length;
     }
 
-    private byte[] Unseal(ReadOnlySpan<byte> bytes)
+    private byte[] Unseal(ReadOnlySpan<byte> bytes) =>
+        Cipher.Open(CipherOf(Keys), bytes) ?? seal.Keys.Open(Purpose, bytes) ?? throw new IOException(
+            $"the data directory's 'merge' was sealed with another 'sealing.key': put that key back with its '{FormerKeysFile.Name}', "
+            + "or remove 'merge', and the other sites send their records again");
+
+    private AesGcm CipherOf(KeySet keys)
     {
-        try
-        {
-            var clear = new byte[bytes.Length - NonceSize - TagSize];
-            Cipher.Decrypt(bytes[..NonceSize], bytes[(NonceSize + TagSize)..], bytes.Slice(NonceSize, TagSize), clear);
-            return clear;
-        }
-        catch (CryptographicException e)
-        {
-            throw new IOException(
-                "the data directory's 'merge' was sealed with another 'sealing.key': put that key back, or remove 'merge', "
-                + "and the other sites send their records again",
-                e);
-        }
+        if (_cipher?.Keys == keys) return _cipher.Value.Cipher;
+        _cipher?.Cipher.Dispose();
+        _cipher = (keys, Cipher.For(keys.DeriveKey(Purpose)));
+        return _cipher.Value.Cipher;
     }
 }

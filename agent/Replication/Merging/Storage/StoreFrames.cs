@@ -14,6 +14,9 @@ internal static class StoreFrames
 
     private const byte GroupKind = 1, DeltaKind = 2, RecordKind = 3, UnderWayKind = 4, LockedKind = 5, DigestKind = 6;
 
+    /// <summary>A frame that a start skips: the digest of no group.</summary>
+    public static ReadOnlyMemory<byte> Filler { get; } = Head(DigestKind, default).Id(default).Written;
+
     public static ReadOnlyMemory<byte> OfGroup(RecordStore store)
     {
         var writer = Head(GroupKind, store.Id).Texts(store.Sites).Texts(store.Remaining).Put(store.Seen).Text(store.Incarnation)

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text;
+using Cheops.Agent.Identity;
 using Cheops.Agent.Replication;
 using Cheops.Agent.Replication.Model;
 using Cheops.Tests.Unit.Collaboration;
@@ -318,6 +319,100 @@ public sealed class SealingTests : IAsyncLifetime
         Assert.DoesNotContain("-second", Thief.Read(_shops, "Site3"), StringComparison.Ordinal);
         Assert.Empty(Assert.Single(_shops.Sites["Site1"].Replication!.Administration.DescribeGroups()).Unsealed);
     }
+
+    [Theory]
+    [InlineData("&")]
+    [InlineData("&&")]
+    [InlineData("&~")]
+    public async Task After_a_renewal_the_old_key_opens_nothing_that_is_stored_or_sent(string op)
+    {
+        await StartAsync();
+        await SendAsync("POST", "/v1/names", "first", $"Site1 {op} Site2");
+        using var leaked = new CredentialSeal(KeyHistory.Of(KeySet.Read(_shops.SealOf("Site2").Keys.Current.Export())));
+        Assert.Contains("token-first", Thief.Read(_shops, "Site2", [leaked]), StringComparison.Ordinal);
+
+        await RenewAsync("Site2");
+        await SendAsync("PATCH", Tea, "second");
+        await ArrivesAsync("second", Places);
+        if (op == "&~") Assert.Throws<IOException>(() => Thief.Read(_shops, "Site2", [leaked], ofMerges: leaked));
+        Assert.All(All, site => Assert.DoesNotMatch(op == "&~" ? "token-second" : "-second", Thief.Read(_shops, site, [leaked])));
+
+        await OldKeyEndsAsync("Site2");
+        await _shops.StartAsync("Site2", await _shops.StopAsync("Site2"));
+        await SendAsync("PATCH", Tea, "third");
+        await ArrivesAsync("third", Places);
+        Assert.All(All, site => Assert.Empty(_shops.Sites[site].Incidents.All));
+    }
+
+    [Theory]
+    [InlineData("&")]
+    [InlineData("&~")]
+    public async Task The_old_keys_stay_while_a_change_waits_that_is_sealed_for_one(string op)
+    {
+        await StartAsync();
+        await SendAsync("POST", "/v1/names", "first", $"Site1 {op} Site2");
+        _shops["Site2"].BusyFor = "PATCH";
+        await SendAsync("PATCH", Tea, "second");
+        await RenewAsync("Site2");
+        await RenewAsync("Site2");
+        await SweepsAsync();
+        await _shops.StartAsync("Site2", await _shops.StopAsync("Site2"));
+        await SweepsAsync();
+        Assert.Contains("until earlier changes are finished", _shops.Sites["Site2"].Renewal.Last(), StringComparison.Ordinal);
+
+        _atSite2.Clear();
+        _shops["Site2"].BusyFor = "";
+        await ArrivesAsync("second", Places);
+        await OldKeyEndsAsync("Site2");
+    }
+
+    [Fact]
+    public async Task The_old_key_stays_for_a_site_that_is_cut_off_and_still_seals_for_it()
+    {
+        await StartAsync();
+        await SendAsync("POST", "/v1/names", "first", "Site1 &~ Site2");
+        _shops.Sites["Site1"].OutdatedKeys["Site2"] = _shops.SealOf("Site2").PublicKey;
+        _shops.Sites.Down.Add("Site2");
+        await SendAsync("PATCH", Tea, "second");
+        var away = await _shops.StopAsync("Site1");
+        _shops.Sites.Down.Remove("Site2");
+        await RenewAsync("Site2");
+        await SweepsAsync();
+        Assert.EndsWith("up for a while: Site1", _shops.Sites["Site2"].Renewal.Last(), StringComparison.Ordinal);
+
+        _shops.Sites["Site1"].OutdatedKeys.Clear();
+        await _shops.StartAsync("Site1", away);
+        await ArrivesAsync("second", Places);
+        await OldKeyEndsAsync("Site2");
+    }
+
+    [Theory]
+    [InlineData("&")]
+    [InlineData("&~")]
+    public async Task A_change_that_comes_for_a_key_after_its_end_waits_and_says_why(string op)
+    {
+        await StartAsync();
+        await SendAsync("POST", "/v1/names", "first", $"Site1 {op} Site2");
+        var old = _shops.SealOf("Site2").PublicKey;
+        await RenewAsync("Site2");
+        await OldKeyEndsAsync("Site2");
+        _shops.Sites["Site1"].OutdatedKeys["Site2"] = old;
+        _shops.Sites["Site2"].Services["shop"] = _ => Task.FromResult<string?>(SimulatedSites.Answer(401, "{}"));
+        await SendAsync("PATCH", Tea, "second");
+
+        var at = _shops.Sites["Site2"].Replication!;
+        await _shops.Sites.UntilAsync("it waits", () => at.Protocol.Groups.Concat(at.Merging.Groups).Any(group =>
+            group.Open(static _ => true)
+                .Any(one => group.WhyWaiting(one.Id)?.Contains("new sealing key", StringComparison.Ordinal) == true)));
+    }
+
+    private async Task RenewAsync(string site)
+    {
+        _shops.SealOf(site).Renew(KeySet.Create());
+        Assert.Null(await _shops.Sites.WithTimeAsync(_shops.Sites[site].Replication!.Keys.SweepNowAsync()));
+    }
+
+    private Task OldKeyEndsAsync(string site) => _shops.Sites.UntilAsync("the old key ends", () => _shops.SealOf(site).Keys.Former.IsEmpty);
 
     private async Task StartAsync(TimeSpan? period = null)
     {

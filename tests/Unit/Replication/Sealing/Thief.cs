@@ -21,11 +21,16 @@ internal static class Thief
         return found.ToString();
     }
 
-    public static string Read(RestorableShops shops, string site, params string[] keysOf)
+    public static string Read(RestorableShops shops, string site, params string[] keysOf) =>
+        Read(shops, site, Array.ConvertAll(keysOf, shops.SealOf));
+
+    /// <param name="keys">The keys for entries and credentials.</param>
+    /// <param name="ofMerges">The key for the log of <c>&amp;~</c>; null for the site's own.</param>
+    public static string Read(RestorableShops shops, string site, CredentialSeal[] keys, CredentialSeal? ofMerges = null)
     {
         var found = new StringBuilder();
         var keyring = new Keyring(shops.Sites[site].StoredKeyring, static _ => { });
-        var readers = Array.ConvertAll(keysOf, other => new Envelopes(shops.SealOf(other)));
+        var readers = Array.ConvertAll(keys, static seal => new Envelopes(seal));
 
         shops.Sites.Groups!.Logs[site].Copy(new Random(1), (_, in record, payload) =>
         {
@@ -42,7 +47,7 @@ internal static class Thief
         if (shops.Sites[site].MergeLog is { } merges)
         {
             var storage = new MergeStorage((visit, _) => merges.Copy(new Random(1), visit), Exists: true);
-            new MergeLog(storage, shops.SealOf(site), null!, keyring).Recover(stored =>
+            new MergeLog(storage, ofMerges ?? shops.SealOf(site), null!, keyring).Recover(stored =>
             {
                 var frame = StoreFrames.Unlock(stored, keyring).Frame;
                 Note(frame.Span);
@@ -72,7 +77,7 @@ internal static class Thief
         {
             foreach (var (_, credential) in request?.Credentials ?? [])
             {
-                foreach (var other in keysOf) Note(shops.SealOf(other).Open(credential, request!.Id).Span);
+                foreach (var seal in keys) Note(seal.Open(credential, request!.Id).Span);
             }
         }
     }
