@@ -65,6 +65,7 @@ internal static class CommandTable
             MembershipCommands.Invite,
             MembershipCommands.Invites,
             MembershipCommands.Withdraw,
+            MembershipCommands.Reopen,
             JoinCommand.Command,
             MembershipCommands.Leave,
             RemoveSiteCommand.Command,

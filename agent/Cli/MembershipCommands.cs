@@ -18,6 +18,8 @@ internal static class MembershipCommands
 
     private static readonly Option Label = new("--label", "KEY=VALUE,…", "the new site's labels (default: the labels that its name had)");
 
+    private static readonly Option Id = new("--id", "ID", "if several invitations have that name: its id, from 'cheops invites'");
+
     private static readonly Option Force = new("--force", "", "leave even if all other sites are down, or a group still needs this site");
 
     public static readonly Command Invite = new()
@@ -77,6 +79,21 @@ internal static class MembershipCommands
         Options = [CommonOptions.Api, CommonOptions.EnvFile],
         Examples = ["cheops invites withdraw Site2"],
         Run = WithdrawAsync,
+    };
+
+    public static readonly Command Reopen = new()
+    {
+        Name = "invites reopen",
+        Summary = "reopen an invitation that a restore or a theft has closed",
+        Details = """
+            A backup does not know which of its invitations were withdrawn later, so a restore closes them all.
+            The removal of a stolen site closes those that its disk has. Reopen an invitation only if nobody
+            else can have its line. Otherwise withdraw it, and issue a new one.
+            """,
+        Positionals = [new("SITE", "the site that was invited, or the pattern of an invitation for many")],
+        Options = [Id, CommonOptions.Api, CommonOptions.EnvFile],
+        Examples = ["cheops invites reopen 'shop-*'"],
+        Run = ReopenAsync,
     };
 
     public static readonly Command Leave = new()
@@ -150,8 +167,8 @@ internal static class MembershipCommands
     private static string Parameter(Invocation invocation, Option option, string name) =>
         invocation.Value(option) is { } value ? $"&{name}={Uri.EscapeDataString(value)}" : "";
 
-    private static string StateOf(InvitationInfo one) => one.Count is null ? one.State
-        : $"{one.State}, {one.Joined} of {one.Count} joined{(one.Labels is null ? "" : $", {one.Labels}")}";
+    private static string StateOf(InvitationInfo one) => one.State + (one.Id is null ? "" : $" (id {one.Id})")
+        + (one.Count is null ? "" : $", {one.Joined} of {one.Count} joined{(one.Labels is null ? "" : $", {one.Labels}")}");
 
     internal static int? SecondsOf(string text)
     {
@@ -185,7 +202,7 @@ internal static class MembershipCommands
         {
             var (state, since) = (one.State, screen.Since(one.Until));
             var expires = state is "used" or "withdrawn" ? "-" : since < TimeSpan.Zero ? $"in {Age.Of(-since)}" : $"{Age.Of(since)} ago";
-            table.Add(one.Site, new(StateOf(one), state == "expired" ? Style.Warning : Style.Plain), expires);
+            table.Add(one.Site, new(StateOf(one), state is "expired" or "closed" ? Style.Warning : Style.Plain), expires);
         }
 
         screen.Add(table, "No invitations.");
@@ -197,6 +214,18 @@ internal static class MembershipCommands
         var reply = await client.PostAsync($"{MembersApi.WithdrawnPath}?site={Uri.EscapeDataString(invocation.Positionals[0])}");
         if (reply.Status != 200) return Failed(invocation, reply);
         await invocation.Out.WriteLineAsync($"the invitation for {invocation.Positionals[0]} is withdrawn");
+        return ExitCode.Ok;
+    }
+
+    private static async Task<int> ReopenAsync(Invocation invocation)
+    {
+        if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
+        var query = $"site={Uri.EscapeDataString(invocation.Positionals[0])}{Parameter(invocation, Id, "id")}";
+        var reply = await client.PostAsync($"{MembersApi.ReopenedPath}?{query}");
+        if (reply.Status != 200) return Failed(invocation, reply);
+        foreach (var one in reply.Read<InvitationsResponse>().Invitations)
+            await invocation.Out.WriteLineAsync(
+                $"the invitation for {one.Site}, good until {one.Until:yyyy-MM-dd HH:mm} UTC, is {StateOf(one)}");
         return ExitCode.Ok;
     }
 

@@ -17,7 +17,7 @@ internal static class RemoveSiteCommand
     public static readonly Command Command = new()
     {
         Name = "sites remove",
-        Summary = "remove a lost site from the mesh and from every group",
+        Summary = "remove a lost or stolen site from the mesh and from every group",
         Details = """
             Use it for a site that will not come back. The site no longer counts for any quorum, and no
             operation waits for it. The remaining sites of each group decide on the removal, and the command
@@ -29,25 +29,41 @@ internal static class RemoveSiteCommand
                                       delete the site from their CHEOPS_PEERS.
 
             Changes of &~ that only the removed site has are not passed on. A removal counts only at sites that
-            have this site in CHEOPS_ADMINS, so run it at an admin site.
+            have this site in CHEOPS_ADMINS. A site that is no admin refuses the command, unless another site
+            has removed SITE already.
+
+            With --stolen, the command first lists the admissions and labels that only SITE has signed. At a
+            terminal it asks which sites to keep; a script gives --keep. The others are suspended: such a site
+            has no links, and such labels do not count. To keep more later, repeat the command. The command
+            closes the invitations that SITE has, takes the fleets that SITE wrote, and lists what remains for you.
 
             The exit code is 1 in these cases:
               - A group has no quorum yet.
               - The site is of CHEOPS_PEERS, and another site is down.
               - Another site does not accept this site's removals.
+              - With --stolen, another site is of CHEOPS_PEERS or of an earlier release.
 
             Each replicant still lists the removed site, until 'cheops replicants remove-site'. To bring the
             site back, let a machine join under its name, and run 'cheops replicants repair --site SITE --wait'.
             """,
         Positionals = [new("SITE", "the site")],
-        Options = [Force, Key, CommonOptions.Output, CommonOptions.Api, CommonOptions.EnvFile],
-        Examples = ["cheops sites remove Site3", "cheops sites remove Site3 -o json | jq '.groups[] | select(.removed | not)'"],
+        Options =
+        [
+            Force, StolenSiteCommand.Stolen, StolenSiteCommand.Keep, StolenSiteCommand.DryRun, Key, CommonOptions.Output, CommonOptions.Api,
+            CommonOptions.EnvFile,
+        ],
+        Examples = ["cheops sites remove Site3", "cheops sites remove spare --stolen --keep 'shop-*'",
+            "cheops sites remove Site3 -o json | jq '.groups[] | select(.removed | not)'"],
         Run = RunAsync,
     };
 
     private static async Task<int> RunAsync(Invocation invocation)
     {
         if (ApiClient.From(invocation, out var mistake) is not { } client) return invocation.Fail(ExitCode.Mistake, mistake);
+        if (invocation.Has(StolenSiteCommand.Stolen))
+            return await StolenSiteCommand.RunAsync(invocation, client, invocation.Value(Key) ?? "");
+        if (invocation.Has(StolenSiteCommand.Keep) || invocation.Has(StolenSiteCommand.DryRun))
+            return invocation.Fail(ExitCode.Mistake, "--keep and --dry-run need --stolen");
         var target = $"{ReplicationPaths.RemovedSites}/{Uri.EscapeDataString(invocation.Positionals[0])}"
             + $"?force={(invocation.Has(Force) ? 1 : 0)}{(invocation.Value(Key) is { } key ? $"&key={Uri.EscapeDataString(key)}" : "")}";
         var reply = await client.PostAsync(target, Bounds.SiteRemovalAnswerTimeMaxMs);

@@ -88,6 +88,8 @@ internal sealed class Author
         _ => _whyUnsettled.Length > 0 ? $"the result of a write at {_parts.Site} is not known yet: {_whyUnsettled}" : null,
     };
 
+    private Epoch EpochNow => Head.Epoch.AfterThefts(_parts.Trust.Distrust.Stolen.Count);
+
     private string Full => $"the fleet {_fleet.Name} is full, with {Draft.Count} resources. Put new resources into another fleet";
 
     /// <summary>Removes the files of an author that has ended.</summary>
@@ -217,12 +219,12 @@ internal sealed class Author
             if (await SettleAsync() && isDue && _log.Count > 0 && Draft.Holds.Count == 0) Seal();
 
             // Newcomers cannot check a signature of former keys. A head is of use only when somebody hears it.
-            var isOutdated = _asksAgain || Head.Statement!.Signer != _parts.Trust.Key;
-            if (isOutdated && _fleet.HasHeardNeighbours) Publish(Head);
+            var isOutdated = _asksAgain || Head.Statement!.Signer != _parts.Trust.Key || EpochNow != Head.Epoch;
+            if (isOutdated && _fleet.HasHeardNeighbours) Publish(Head with { Epoch = EpochNow });
         }
 
         await Waves.AdvanceAsync(this);
-        var isBusy = IsUnsettled || (_log.Count > 0 && _hold is null) || _asksAgain || Waves.IsWaiting;
+        var isBusy = IsUnsettled || (_log.Count > 0 && _hold is null) || _asksAgain || EpochNow != Head.Epoch || Waves.IsWaiting;
         return isBusy ? WorkResult.Poll : WorkResult.Done;
     }
 

@@ -102,7 +102,8 @@ internal sealed class Fleet
 
     public bool Matches(string site) => _parts.Labels.Of(site).Include(_head.Labels);
 
-    public bool MayHaveContents(string site) => Matches(site) || _parts.Trust.IsAdmin(site) || (site == _parts.Site && _author is not null);
+    public bool MayHaveContents(string site) => _parts.Trust.IsAdmin(site)
+        || (site == _parts.Site ? Matches(site) || _author is not null : Matches(site) && !_parts.Labels.AreVoid(site));
 
     /// <summary>Waits until nothing else changes the fleet's resources or files.</summary>
     public Task<Turn> TakeTurnAsync() => _turns.TakeAsync(this, _parts.Closing);

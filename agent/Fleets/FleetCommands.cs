@@ -203,16 +203,21 @@ internal sealed class FleetCommands(FleetSite site)
                 new[] { head.Newest, fleet.Follower.Progress.Edition, head.Stable }.Where(one => fleet.Editions.Find(one.Root) is not null);
             var newest = whole.Aggregate(default(EditionName), static (best, one) => best.IsNone || one.IsAfter(best) ? one : best);
             var stable = head.Stable.IsAfter(newest) ? newest : fleet.Editions.Find(head.Stable.Root) is null ? default : head.Stable;
+
+            // A thief decides by itself which edition is stable. No site begins one of its editions before a person has seen it.
+            var isStolen = Parts.Trust.Distrust.Has(head.Statement!.Signer) || head.Halt == Halt.Stolen;
+            if (isStolen) stable = default;
+            var epoch = new Epoch(head.Epoch.Count + 1, (Parts.NowUnixMs << 16) | (Parts.Random() & 0xFFFF));
             fleet.Lead(head with
             {
                 Author = Parts.Site,
-                Epoch = new(head.Epoch.Count + 1, (Parts.NowUnixMs << 16) | (Parts.Random() & 0xFFFF)),
+                Epoch = epoch.AfterThefts(Parts.Trust.Distrust.Stolen.Count),
                 Number = 0,
                 Round = 0,
                 Newest = newest,
                 Stable = stable,
-                Wave = newest == head.Newest ? head.Wave : 0,
-                Halt = newest == stable ? Halt.None : Halt.Taken,
+                Wave = newest == head.Newest && !isStolen ? head.Wave : 0,
+                Halt = newest == stable ? Halt.None : isStolen ? Halt.Stolen : Halt.Taken,
             });
             Parts.Warn($"this site has taken the fleet {head.Name} from {head.Author}");
             return;

@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Fleets.State;
+using Cheops.Agent.Membership.State;
 using Cheops.Agent.Support;
 using Cheops.Proto.Scopes;
 
@@ -22,6 +23,12 @@ internal sealed class FleetSite
     /// <summary>For how long at least an agent that has lost data takes each fleet that it hears of for one that it may have had.</summary>
     private const int RelearnMs = 600_000;
 
+    /// <summary>
+    /// How long the labels of a stolen site wait for the statements that replace them. Without labels, a site leaves its fleets, and a
+    /// wave passes without it.
+    /// </summary>
+    private const int VoidLabelsMs = 30_000;
+
     private readonly FleetParts _parts;
     private readonly long _startedAt;
     private readonly Lock _gate = new();
@@ -33,6 +40,8 @@ internal sealed class FleetSite
         ImmutableSortedDictionary.Create<string, Fleet>(StringComparer.Ordinal);
     private (long Labels, long Trust) _reviewed;
     private HashSet<string> _neighbours = [];
+    private Distrust _distrust = Distrust.None;
+    private long? _distrustSince;
     private long _announced;
     private volatile bool _isRelearning;
 
@@ -83,6 +92,7 @@ internal sealed class FleetSite
         var neighbours = _parts.Links.Neighbours;
         News.Tick(neighbours);
         if (_isRelearning && _parts.HasPassed(_startedAt, RelearnMs) && News.IsCurrent) _isRelearning = false;
+        DropVoidLabels();
         if (_parts.Labels.IsUntidy && _labels.IsIdle) _labels.Request();
         _labels.Tick();
         if (!_fleets.IsEmpty) TickFleets(neighbours);
@@ -166,12 +176,23 @@ internal sealed class FleetSite
     private bool Counts(Head head, string teller)
     {
         var (trust, statement) = (_parts.Trust, head.Statement!);
+        if (trust.Distrust.Has(statement.Signer)) return false;
         var isOfRemoved = trust.NameOf(statement.Signer) is null;
         var guarantor = isOfRemoved && trust.IsAdmin(_parts.Site) ? teller : trust.SignerOf(statement) == head.Author ? head.Author : null;
 
         // A thief must not use up the epochs.
         return guarantor is not null && trust.IsAdmin(guarantor) && trust.MayWrite(guarantor, head.Service)
             && head.Epoch.Count <= _parts.NowUnixMs / 1000;
+    }
+
+    private void DropVoidLabels()
+    {
+        if (_parts.Trust.Distrust is var distrust && distrust != _distrust)
+            (_distrust, _distrustSince) = (distrust, _parts.Time.GetTimestamp());
+        if (_distrustSince is not { } since || !_parts.HasPassed(since, VoidLabelsMs) || !News.IsCurrent) return;
+        _distrustSince = null;
+        if (_parts.Labels.DropVoid() is [_, ..] sites)
+            _parts.Warn($"the labels of {string.Join(", ", sites)} are dropped, since only a stolen or suspended site has signed them");
     }
 
     private Fleet NewFleet(Head head, bool mayHaveForgotten) =>

@@ -1,4 +1,5 @@
 using Cheops.Agent.Fleets.State;
+using Cheops.Agent.Membership.State;
 
 namespace Cheops.Agent.Fleets;
 
@@ -18,6 +19,15 @@ internal interface IFleetTrust
 
     /// <summary>The members that do not honour this site as an admin, by what they have told.</summary>
     IEnumerable<string> Dissenting { get; }
+
+    /// <summary>The keys of stolen and suspended sites. Nothing counts that one of them has signed.</summary>
+    Distrust Distrust => Distrust.None;
+
+    /// <summary>The marks of the keys that the latest thefts name.</summary>
+    string[] LatestStolen => [.. Distrust.Stolen];
+
+    /// <summary>Whether this site has heard of the theft of a key, by its mark, whether or not that counts here.</summary>
+    bool HasHeardOfTheft(string mark) => Distrust.Stolen.Contains(mark);
 
     /// <exception cref="IOException">This site has no key.</exception>
     byte[] Sign(byte[] content);

@@ -46,6 +46,51 @@ internal sealed class LabelBook
 
     public Labels Of(string site) => _all.GetValueOrDefault(site)?.Labels ?? Labels.None;
 
+    /// <summary>Whether a site has its labels from a stolen or suspended site. They are about to be replaced or dropped.</summary>
+    public bool AreVoid(string site) => _all.GetValueOrDefault(site) is { } labels && IsVoid(labels);
+
+    /// <summary>The statements that some keys have signed or given, also those that are suspended.</summary>
+    public IEnumerable<SiteLabels> From(Func<string, bool> isKey) =>
+        _all.Values.Where(one => isKey(one.Statement.Signer) || isKey(one.Giver)).OrderBy(static one => one.Site, StringComparer.Ordinal);
+
+    /// <summary>Replaces the statements of distrusted keys, all or none. Those that are kept become this site's own.</summary>
+    /// <param name="isDistrusted">Whether a key is stolen or suspended, or about to be.</param>
+    /// <param name="isKept">Whether a statement's labels stay, or come back.</param>
+    /// <exception cref="IOException">They cannot be stored.</exception>
+    public void Replace(Func<string, bool> isDistrusted, Func<SiteLabels, bool> isKept)
+    {
+        lock (_gate)
+        {
+            var (now, replaced) = (_time.GetUtcNow().ToUnixTimeSeconds(), new List<SiteLabels>());
+            foreach (var one in _all.Values)
+            {
+                var giver = isDistrusted(one.Statement.Signer) ? one.Statement.Signer : one.Giver;
+
+                // An admin of an earlier release signs the labels of a removed site again, with the next number.
+                var number = Math.Max(now, one.Number + 2);
+                if ((isDistrusted(giver) || !one.Suspended.IsEmpty) && isKept(one))
+                    replaced.Add(Make(one.Site, one.Labels.IsEmpty ? one.Suspended : one.Labels, number));
+                else if (isDistrusted(one.Statement.Signer) || (isDistrusted(giver) && !one.Labels.IsEmpty))
+                    replaced.Add(one.Suspend(giver, number, _trust.Key, _trust.Sign));
+            }
+
+            if (replaced.Count > 0) Keep(replaced);
+        }
+    }
+
+    /// <summary>Drops the statements that no longer count, and that no admin has replaced.</summary>
+    /// <returns>The sites that have lost labels.</returns>
+    public List<string> DropVoid()
+    {
+        lock (_gate)
+        {
+            var dropped = _all.Values.Where(IsVoid).ToList();
+            _all = _all.RemoveRange(dropped.Select(static one => one.Site));
+            Volatile.Write(ref _digest, dropped.Aggregate(_digest, static (sum, one) => unchecked(sum - one.Statement.Digest)));
+            return [.. dropped.Where(static one => !one.Labels.IsEmpty).Select(static one => one.Site).Order(StringComparer.Ordinal)];
+        }
+    }
+
     /// <summary>Gives sites new labels, all or none.</summary>
     /// <exception cref="FleetException">This site is no admin, or too many names have labels.</exception>
     /// <exception cref="IOException">They cannot be stored.</exception>
@@ -77,13 +122,13 @@ internal sealed class LabelBook
         var (isAllAccepted, latest) = (true, _time.GetUtcNow().ToUnixTimeSeconds() + AheadMaxSeconds);
         foreach (var labels in statements.Select(SiteLabels.Read).OfType<SiteLabels>())
         {
-            if (!labels.Supersedes(_all.GetValueOrDefault(labels.Site))) continue;
-            var isAccepted = labels.Number <= latest && _trust.SignerOf(labels.Statement) is { } signer && _trust.IsAdmin(signer);
+            if (!Replaces(labels)) continue;
+            var isAccepted = labels.Number <= latest && !IsVoid(labels)
+                && _trust.SignerOf(labels.Statement) is { } signer && _trust.IsAdmin(signer);
             isAllAccepted &= isAccepted;
             lock (_gate)
             {
-                var known = _all.GetValueOrDefault(labels.Site);
-                if (!isAccepted || !labels.Supersedes(known) || (known is null && _all.Count >= NamesMax)) continue;
+                if (!isAccepted || !Replaces(labels) || (!_all.ContainsKey(labels.Site) && _all.Count >= NamesMax)) continue;
 
                 // A site acts on its own labels. After a crash, older ones would have it leave a fleet, or begin in another wave.
                 if (labels.Site == _trust.Site) Keep([labels]);
@@ -131,15 +176,22 @@ internal sealed class LabelBook
         }
         else if (_trust.IsAdmin(_trust.Site))
         {
-            // The number stays below that of any later command.
-            var orphans = _all.Values.GroupBy(static one => one.Statement.Signer)
+            var orphans = _all.Values.Where(one => !IsVoid(one)).GroupBy(static one => one.Statement.Signer)
                 .Where(signed => _trust.NameOf(signed.Key) is not { } signer || !_trust.IsAdmin(signer))
                 .SelectMany(static signed => signed);
-            if (orphans.Select(one => Make(one.Site, one.Labels, one.Number + 1)).ToList() is [_, ..] signedAgain) Keep(signedAgain);
+            if (orphans.Select(one => one.SignedAgain(_trust.Key, _trust.Sign)).ToList() is [_, ..] signedAgain) Keep(signedAgain);
         }
 
         _reviewed = version;
     }
+
+    // A statement that a site has no labels is harmless, whoever has given the former ones.
+    private bool IsVoid(SiteLabels labels) => _trust.Distrust is { IsEmpty: false } distrust
+        && (distrust.Has(labels.Statement.Signer) || (!labels.Labels.IsEmpty && distrust.Has(labels.Origin)));
+
+    // A thief chooses its numbers.
+    private bool Replaces(SiteLabels labels) =>
+        _all.GetValueOrDefault(labels.Site) is not { } known || labels.Supersedes(known) || (IsVoid(known) && !IsVoid(labels));
 
     private SiteLabels Make(string site, Labels labels, long number) => SiteLabels.Make(site, labels, number, _trust.Key, _trust.Sign);
 

@@ -15,9 +15,9 @@ namespace Cheops.Agent.Fleets;
 /// <param name="isUnproven">Whether a site's link may be one that proves no name.</param>
 internal sealed class MemberTrust(string site, Members members, IMesh mesh, Func<string, bool> isUnproven) : IFleetTrust
 {
-    private volatile View _view = new(null, SitePolicy.Open, [], false, 0);
+    private volatile View _view = new(null, null, SitePolicy.Open, [], false, 0);
 
-    private sealed record View(Catalog? Catalog, SitePolicy Policy, HashSet<string> Names, bool IsAdmin, long Version);
+    private sealed record View(Catalog? Catalog, Distrust? Distrust, SitePolicy Policy, HashSet<string> Names, bool IsAdmin, long Version);
 
     /// <inheritdoc/>
     public string Site => site;
@@ -34,29 +34,42 @@ internal sealed class MemberTrust(string site, Members members, IMesh mesh, Func
     /// <inheritdoc/>
     public IEnumerable<string> Dissenting => members.NotHonouredBy;
 
+    /// <inheritdoc/>
+    public Distrust Distrust => members.State?.Distrust ?? Distrust.None;
+
+    /// <inheritdoc/>
+    public string[] LatestStolen => members.State is { Distrust.IsEmpty: false } state
+        ? [.. from deed in state.Thefts(mesh.Policy).Deeds where deed.Kind == DeedKind.Stolen select Invitation.MarkOf(deed.Key)]
+        : [];
+
     private View Now
     {
         get
         {
             var (view, state, policy) = (_view, members.State, mesh.Policy);
-            if (ReferenceEquals(view.Catalog, state?.Catalog) && ReferenceEquals(view.Policy, policy)) return view;
+            if (ReferenceEquals(view.Catalog, state?.Catalog) && ReferenceEquals(view.Distrust, state?.Distrust)
+                && ReferenceEquals(view.Policy, policy)) return view;
 
             // An entry changes at each start of its site, which changes nothing here.
             var known = state?.Catalog.Members.Where(member => NameOf(member.Key) is not null).ToList() ?? [];
-            var isAdmin = state is not null && IsHonoured(state, policy);
+            var isAdmin = state is not null && members.IsAdmin(state, policy);
             var version = known.Aggregate(
-                (isAdmin ? 1L : 2L) + ((long)RuntimeHelpers.GetHashCode(policy) << 2),
+                (isAdmin ? 1L : 2L) + ((long)RuntimeHelpers.GetHashCode(policy) << 2) + ((long)Distrust.Stolen.Count << 40),
                 static (sum, member) => unchecked(sum + Convert.ToInt64(member.Key[..15], 16)));
-            return _view = new(state?.Catalog, policy, [.. known.Select(static member => member.Site)], isAdmin, version);
+            return _view = new(state?.Catalog, state?.Distrust, policy, [.. known.Select(static one => one.Site)], isAdmin, version);
         }
     }
+
+    /// <inheritdoc/>
+    public bool HasHeardOfTheft(string mark) => members.State is not { } state || state.Distrust.Stolen.Contains(mark)
+        || state.Heard.Deeds.Any(one => one.Kind == DeedKind.Stolen && Invitation.MarkOf(one.Key) == mark && IsDeclined(state, one));
 
     /// <inheritdoc/>
     public byte[] Sign(byte[] content) => members.Sign(content);
 
     /// <inheritdoc/>
     public string? NameOf(string key) => members.State is { } state && state.Catalog.Of(key) is { } member
-        && (key == state.Own.Key || (!state.Catalog.IsContested(member) && member.Site != site))
+        && (key == state.Own.Key || (!state.Catalog.IsContested(member) && member.Site != site && !state.Distrust.Has(key)))
             ? member.Site
             : null;
 
@@ -80,10 +93,6 @@ internal sealed class MemberTrust(string site, Members members, IMesh mesh, Func
     public bool MayWrite(string other, string service) =>
         other == site || mesh.Policy.GrantTo(other, isProven: true).Of(service) == Access.Write;
 
-    // A site's own setting need not name it, and by default each site goes by what it allows.
-    private bool IsHonoured(MemberState state, SitePolicy policy) =>
-        policy.Admins?.Contains(site) == true || !state.Others.Any()
-        || (policy.Admins is null
-            ? Dissenting.Count() < state.OthersByName().Count()
-            : state.Others.Any(other => other.Facts.Admins is { IsEmpty: false } admins && Admission.Takes(admins.Span, site)));
+    // A deed may overtake its signer's entry, and is judged only with that.
+    private static bool IsDeclined(MemberState state, Deed theft) => state.Heard.Of(theft.Signer) is not null;
 }

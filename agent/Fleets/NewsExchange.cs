@@ -1,5 +1,7 @@
 using Cheops.Agent.Fleets.State;
+using Cheops.Agent.Membership.State;
 using Cheops.Agent.Support;
+using Cheops.Proto;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Fleets;
@@ -28,6 +30,7 @@ internal sealed class NewsExchange
     private readonly Lock _gate = new();
     private readonly Queue<long> _past = new();
     private readonly Dictionary<string, Asked> _asked = new(StringComparer.Ordinal);
+    private Distrust _distrust = Distrust.None;
 
     public NewsExchange(FleetParts parts, FleetSite site)
     {
@@ -60,6 +63,14 @@ internal sealed class NewsExchange
     {
         lock (_gate)
         {
+            // What this site had passed over as outdated may now be the newest that counts.
+            if (_parts.Trust.Distrust is var distrust && distrust != _distrust)
+            {
+                _distrust = distrust;
+                _past.Clear();
+                _asked.Clear();
+            }
+
             if (_site.Digest is var digest && !_past.Contains(digest)) _past.Enqueue(digest);
             if (_past.Count > PastMax) _past.Dequeue();
         }
@@ -99,12 +110,16 @@ internal sealed class NewsExchange
 
         var reader = new EntryReader(response);
         var (heads, theirs) = (Statement.ReadAll(ref reader, StatementKind.Head), Numbers.Read(ref reader, LabelBook.Parts));
+        var stolen = reader.IsWhole ? [] : reader.Texts(Bounds.DeedsMax, 32);
         var (own, parts) = (theirs.IsEmpty ? [] : _parts.Labels.DigestsOfParts(), 0L);
         for (var part = 0; part < theirs.Length; part++) parts |= theirs[part] != own[part] && theirs[part] != 0 ? 1L << part : 0;
 
         // A head must not meet outdated labels: they say which wave a site is in.
         var outcome = await AskForLabelsAsync(site, parts);
         if (outcome == Outcome.NoResponse) return outcome;
+
+        // Nor may it come before the news of a theft: this site would pass the edition on to the stolen site.
+        if (!stolen.All(_parts.Trust.HasHeardOfTheft)) return Outcome.NoResponse;
         foreach (var head in heads)
         {
             if (!_site.Offer(Head.Read(head), site)) outcome = Outcome.Refused;
@@ -119,7 +134,8 @@ internal sealed class NewsExchange
         var (labels, known) = (request.Number(), Numbers.Read(ref request, FleetSite.FleetsMax));
         var heads = _site.All.Select(static fleet => fleet.Head.Statement!).Where(head => !known.Contains(head.Digest));
         var parts = labels == _parts.Labels.Digest ? [] : _parts.Labels.DigestsOfParts();
-        return Numbers.Write(Statement.WriteAll(new EntryWriter(), [.. heads]), parts).Written;
+        var response = Numbers.Write(Statement.WriteAll(new EntryWriter(), [.. heads]), parts);
+        return (_parts.Trust.LatestStolen is [_, ..] stolen ? response.Texts(stolen) : response).Written;
     }
 
     /// <summary>Responds to <see cref="FleetCall.Labels"/> with the parts that are told whole, and their statements.</summary>

@@ -63,6 +63,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
     private readonly CurrentHandler _handler = new();
     private readonly AgentListeners _listeners;
     private readonly AgentReplication _replication;
+    private readonly AgentThefts _thefts;
     private readonly AgentMembership _membership;
     private readonly Members _members;
     private readonly AgentHealth _health;
@@ -151,6 +152,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
             Tracer = _tracing?.Tracer,
         };
         _members.LeaveGroups = () => _replication.Opened?.Administration.LeaveAsync() ?? Task.FromResult("");
+        _thefts = new AgentThefts(_membership, _replication, _mesh.Node, _named, _deadlines, context.Time);
         _health = new AgentHealth(context, this, _membership, _replication, _services.Values) { MeshListens = () => _mesh.Listens };
         _health.Load(_settings);
     }
@@ -174,7 +176,7 @@ public sealed partial class Agent : IAgent, IAgentStatus
         DefaultScopes = service => _settings.DefaultScopesOf(service),
         Replication = _replication.Opened,
         Observer = Tries,
-        Offered = [_members.Answers, new Echoes(_mesh.Node)],
+        Offered = [_members.Answers, _thefts.Calls, new Echoes(_mesh.Node)],
     });
 
     // A call for a request of the earlier run must not take the scope of a new one.
@@ -203,7 +205,8 @@ public sealed partial class Agent : IAgent, IAgentStatus
         var tries = new TriesApi(_settings.Site, Tries, _context.Time);
         var values = new OnlyValuesApi(_settings.Site, _context.Data, _secrets, () => _replication.Opened?.Index.Differences);
         var api = new AgentApi(
-            this, _context.Time, AgentHealth.SilentAfter, status, incidents, tries, _replication, members, fleets, ping, commands, values);
+            this, _context.Time, AgentHealth.SilentAfter, status, incidents, tries, _replication, members, fleets, _thefts.Api, ping,
+            commands, values);
         return new DashboardHandler(_settings.Site, new ApiHandler(api, new ChangeGuard(_settings.Site, _settings.ApiGroup)));
     }
 

@@ -148,6 +148,7 @@ internal sealed class AgentReplication(
                 Trust, Labels, Secrets.FleetFiles, context.Settings.Mesh.Heartbeat.TotalMilliseconds > Bounds.HeartbeatMs,
                 line => _log.Event(LogLevel.Information, "Fleet", line)),
             RemoveFromMesh = Members.RemoveAsync,
+            WhyNotRemover = (name, key) => Members.WhyNotRemover(name, key),
             Workflows = Workflows,
             LongCommands = LongCommands,
             Tracer = Tracer,

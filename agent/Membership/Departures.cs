@@ -36,6 +36,49 @@ internal sealed class Departures(MembersParts parts, KeptMembership kept, Member
         return true;
     }
 
+    /// <summary>Why this site may not remove a site; null when it may. Its removal would count nowhere else, and only cut it off.</summary>
+    /// <param name="name">The site.</param>
+    /// <param name="key">As for <see cref="RemoveAsync"/>.</param>
+    /// <param name="isStolen">Whether the site is stolen, so that its own settings say nothing.</param>
+    public string? WhyNotRemover(string name, string key, bool isStolen)
+    {
+        var policy = parts.Mesh.Policy;
+        var isUp = parts.Mesh.Sites.Any(site => site.Name == name && site.State is SiteState.Up or SiteState.Draining);
+        var isBelow = isUp && !isStolen && policy.Admins?.Contains(parts.Site) != true;
+        var refusal = $"{parts.Site} is not an admin site (CHEOPS_ADMINS), so nothing was changed. Run the command at an admin site. "
+            + $"If none is left, add {parts.Site} to CHEOPS_ADMINS at each site";
+
+        // The settings of a site of CHEOPS_PEERS are not known here.
+        if (kept.State is not { } state || KeysOf(state, name, key) is not [_, ..] keys)
+            return isBelow && policy.Admins?.Contains(name) == true ? refusal : null;
+
+        // Any site may accept what another has signed, and may end a machine that it does not link anyway.
+        if (keys.All(one => state.Catalog.Of(one) is null || state.Heard.RemovalOf(one) is not null)) return null;
+        var isLast = policy.Admins is null && (isStolen || !isUp) && state.Others.All(one => keys.Contains(one.Key));
+        var isOutranked = isBelow && policy.Narrows && kept.Honours(name) && kept.NotHonouredBy(state).Contains(name);
+        return (kept.IsAdmin(state, policy) || isLast) && !isOutranked ? null : refusal;
+    }
+
+    /// <summary>What a stolen site has done to the membership; null when no invited site is or was called so.</summary>
+    /// <param name="name">The site.</param>
+    /// <param name="key">As for <see cref="RemoveAsync"/>.</param>
+    public TheftReview? Review(string name, string key)
+    {
+        if (kept.State is not { } state || KeysOf(state, name, key) is not [_, ..] keys) return null;
+
+        // Earlier boxes of that name were not stolen.
+        if (state.Catalog.RemovalOf(keys[0]) is not null) keys = [keys.MaxBy(one => state.Catalog.RemovalOf(one)!.At)!];
+        return key.Length > 0 && keys.Length > 1 ? null : new(state, parts.Mesh.Policy, keys);
+    }
+
+    /// <summary>Removes a stolen site, and suspends the members that it alone has admitted, except those that are kept.</summary>
+    /// <exception cref="IOException">It cannot be stored.</exception>
+    public async Task ShutOutAsync(TheftReview review, IReadOnlyCollection<SiteEntry> staying)
+    {
+        var state = kept.State ?? throw new IOException($"{parts.Site} has left the mesh");
+        await EndAsync(state, [.. kept.Sign(state, review, staying)]);
+    }
+
     // A key that is removed already is signed for again: other sites may honour this one, and not the one that removed it.
     private static string[] KeysOf(MemberState state, string name, string key)
     {

@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using Cheops.Agent.Calls;
 using Cheops.Agent.Membership.State;
 using Cheops.Agent.Mesh;
+using Cheops.Agent.Translation.Text;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Proto.Scopes;
@@ -92,11 +93,12 @@ internal sealed class Inviter(MembersParts parts, KeptMembership kept, MemberLin
         var (name, by, now) = (invitation.Site, invitation.AskedBy.Length > 0 ? invitation.AskedBy : null, parts.Time.GetUtcNow());
 
         // A line that was lost is replaced by another one for the same site. Images with an earlier line for many stay good.
+        kept.Change(state => Withdrawn(state, invitation.IsForMany ? "" : name), founds: true);
         kept.Change(state => state with
         {
             GivenAddresses = [.. addresses.Concat(state.GivenAddresses).Distinct().Take(Bounds.SiteAddressesMax / 2)],
-            Invitations = [.. WithdrawnFor(invitation.IsForMany ? "" : name, Remembered(state.Invitations, kept.NowMs)), invitation],
-        }, founds: true);
+            Invitations = [.. Remembered(state.Invitations, kept.NowMs), invitation],
+        });
         try
         {
             await links.StepAsync();
@@ -226,7 +228,7 @@ internal sealed class Inviter(MembersParts parts, KeptMembership kept, MemberLin
     {
         var told = all.Where(one => one.IsTold(now)).ToArray();
         if (told.Length < Bounds.InvitationsMax) return told;
-        var over = told.Where(one => !one.IsOpen(now)).MinBy(one => one.Until)
+        var over = told.Where(one => !one.IsPending(now)).MinBy(one => one.Until)
             ?? throw new JoinException($"too many invitations are open ({told.Length}). Run 'cheops invites withdraw SITE'", isFinal: true);
         return told.Where(one => one != over);
     }
@@ -248,13 +250,59 @@ internal sealed class Inviter(MembersParts parts, KeptMembership kept, MemberLin
     /// <summary>Withdraws the open invitation of a site; false when there is none.</summary>
     public bool Withdraw(string name)
     {
-        var isOpen = kept.State?.Invitations.Any(one => one.Site == name && one.IsOpen(kept.NowMs)) ?? false;
-        if (isOpen) kept.Change(state => state with { Invitations = [.. WithdrawnFor(name, state.Invitations)] });
+        var isOpen = kept.State?.Invitations.Any(one => one.Site == name && one.IsPending(kept.NowMs)) ?? false;
+        if (isOpen) kept.Change(state => Withdrawn(state, name));
+        kept.Wake();
         return isOpen;
     }
 
-    private IEnumerable<Invitation> WithdrawnFor(string name, IEnumerable<Invitation> all) =>
-        all.Select(one => one.Site == name && one.IsOpen(kept.NowMs) ? one with { EndedAt = kept.NowMs, UsedBy = "" } : one);
+    // With a higher number in this site's entry, other sites show a copy of older data that it is behind.
+    private MemberState Withdrawn(MemberState state, string name)
+    {
+        var ending = state.Invitations.Where(one => one.Site == name && one.IsPending(kept.NowMs)).ToArray();
+        if (ending.Length == 0) return state;
+        using var authority = SiteAuthority.Open(state);
+        var own = SiteEntry.Make(state.Own.Facts with { Number = state.Own.Number + 1 }, authority.Sign);
+        var all = state.Invitations.Select(one => ending.Contains(one) ? one with { EndedAt = kept.NowMs, UsedBy = "" } : one);
+        return (state.Others.Any() ? state.WithOwn(own) : state) with { Invitations = [.. all] };
+    }
+
+    /// <summary>Reopens a closed invitation.</summary>
+    /// <param name="name">Its site or pattern.</param>
+    /// <param name="id">The beginning of its id, where several have that name; else empty.</param>
+    /// <exception cref="JoinException">There is not exactly one.</exception>
+    public Invitation Reopen(string name, string id)
+    {
+        var closed = (kept.State?.Invitations ?? [])
+            .Where(one => one.Site == name && one.IsClosed && one.IsPending(kept.NowMs) && one.Id.StartsWith(id, StringComparison.Ordinal));
+        var meant = closed.ToArray() switch
+        {
+            [var one] => one,
+            [] => throw new JoinException(
+                $"{parts.Site} has no such closed invitation for '{Shown.Of(name)}'. Run 'cheops invites' to list them", isFinal: true),
+            var several => throw new JoinException(
+                $"several invitations for {name} are closed. Choose one with --id: "
+                    + string.Join(", ", several.Select(static one => $"{one.Id} (until {Invitation.Time(one.Until)})")),
+                isFinal: true),
+        };
+        kept.Inherited.TryRemove(meant.Id, out _);
+        var reopened = meant;
+        kept.Change(state => state with
+        {
+            Invitations = [.. state.Invitations.Select(one => one.Id == meant.Id ? reopened = Reopened(state, one) : one)],
+        });
+        parts.Tell($"the invitation for {name} was reopened");
+        return reopened;
+    }
+
+    // The sites that have joined after a backup count too.
+    private static Invitation Reopened(MemberState state, Invitation closed)
+    {
+        var joined = state.Heard.Deeds.Where(one =>
+            one.Kind == DeedKind.Invited && one.Details.Contains(closed.Id) && one.IsSignedBy(state.Own));
+        var users = closed.Users.Union(joined.Select(static one => Invitation.MarkOf(one.Key))).Take(closed.Count);
+        return closed with { IsClosed = false, Users = [.. users] };
+    }
 
     /// <summary>That a site has joined with an invitation for many which may still be good, for a person; null otherwise.</summary>
     public string? WarningAbout(string site)

@@ -82,6 +82,14 @@ internal sealed class KeptMembership(MembersParts parts) : IDisposable
         return Deed.Make(kind, key, site, NowMs, details, authority.Key, authority.Sign);
     }
 
+    /// <summary>Signs the deeds that shut a stolen site out.</summary>
+    public List<Deed> Sign(MemberState state, TheftReview review, IReadOnlyCollection<SiteEntry> staying)
+    {
+        using var authority = SiteAuthority.Open(state);
+        return review.Deeds(
+            staying, (kind, key, site, details) => Deed.Make(kind, key, site, NowMs, details, authority.Key, authority.Sign));
+    }
+
     /// <summary>Signs that a key has joined with an invitation for many. Other sites learn from it how long that is good.</summary>
     public Deed SignInvited(MemberState state, SiteEntry entry, Invitation forMany)
     {
@@ -92,6 +100,13 @@ internal sealed class KeptMembership(MembersParts parts) : IDisposable
 
     /// <summary>Whether a member's invitations and removals count here.</summary>
     public bool Honours(string site) => site == parts.Site || parts.Mesh.Policy.Honours(site, isProven: true);
+
+    /// <summary>Whether this site is an admin. Its own setting need not name it, and by default each site goes by what it allows.</summary>
+    public bool IsAdmin(MemberState state, SitePolicy policy) => !state.Distrust.IsSuspended(state.Own.Key)
+        && (policy.Admins?.Contains(parts.Site) == true || !state.Others.Any()
+            || (policy.Admins is null
+                ? NotHonouredBy(state).Count() < state.OthersByName().Count()
+                : state.Others.Any(other => other.Facts.Admins is { IsEmpty: false } admins && Admission.Takes(admins.Span, parts.Site))));
 
     /// <summary>Takes a new policy over, and signs the invitations that other members gave for this site and that were used.</summary>
     /// <returns>Whether the policy is a new one.</returns>
@@ -252,6 +267,9 @@ internal sealed class KeptMembership(MembersParts parts) : IDisposable
         return state.Others.Where(other => up.Contains(other.Site) && IsLinked(state, other));
     }
 
+    /// <summary>The invitations that this start has found, and that nobody has reopened since. The disk may have gone back.</summary>
+    public ConcurrentDictionary<string, bool> Inherited { get; } = new();
+
     /// <summary>Whether this start has heard what another site knows, also of this one: data from a backup may be older.</summary>
     public bool HasHeard { get; set; }
 
@@ -305,6 +323,7 @@ internal sealed class KeptMembership(MembersParts parts) : IDisposable
 
     private string? BarHere(MemberState state, SiteEntry other)
     {
+        if (Disagreements.OfSuspension(state, other) is { } suspension) return suspension;
         if (state.Catalog.IsContested(other)) return state.Catalog.ContestFor(other.Site);
         return parts.Listed() is { } listed && !listed.Contains(other.Site) ? Joining.Unlisted(other.Site) : null;
     }

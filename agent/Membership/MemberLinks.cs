@@ -191,6 +191,7 @@ internal sealed class MemberLinks(MembersParts parts, KeptMembership kept) : IDi
         var isKnown = !state.Others.Any() || own.Facts.Start.Length == 0 || own.Facts.Start == _start.Number;
         var addresses = isKnown && (now.Except(told).Any() || told.Intersect(state.Unreached).Any()) ? now : told;
         var isBehind = known is not null && !known.Written.Span.SequenceEqual(own.Written.Span);
+        if (isBehind) state = CloseInherited(state);
 
         // This start tells its number only after it has heard what others know of this site: it may run on data from a backup.
         var newest = isBehind ? known! : own;
@@ -235,6 +236,17 @@ internal sealed class MemberLinks(MembersParts parts, KeptMembership kept) : IDi
                 Place = place > 0 ? place : (int)Math.Min(own.Joined, int.MaxValue),
             };
         return state.WithOwn(SiteEntry.Make(facts, kept.Authority.Sign)) with { Listen = listen.ToString() };
+    }
+
+    // Each withdrawal raises the number of this site's entry. So data that lack one are behind what others know.
+    private MemberState CloseInherited(MemberState state)
+    {
+        var open = state.Invitations.Where(one => one.IsOpen(kept.NowMs) && kept.Inherited.ContainsKey(one.Id)).ToArray();
+        foreach (var one in open)
+            parts.RaiseIncident(
+                $"this site's data have gone back, so the invitation for {one.Site} is closed: it may have been withdrawn. "
+                + $"If it was not, run: cheops invites reopen '{one.Site}'");
+        return state.Closing(open.Contains);
     }
 
     /// <summary>Has the next step look at the machine's addresses, however lately that was done.</summary>

@@ -26,6 +26,9 @@ internal sealed class MemberNews(MembersParts parts, KeptMembership kept)
     // Members of the version before take the whole catalog only: what each has of it.
     private readonly ConcurrentDictionary<string, long> _older = new();
 
+    // For each member, how many keys were stolen when it was last told of the thefts.
+    private readonly ConcurrentDictionary<string, int> _warned = new();
+
     // This site's place in the order of joining, as a member has heard it. It changes with a move.
     private long _toldJoined = kept.State?.Own.Joined ?? 0;
 
@@ -54,6 +57,11 @@ internal sealed class MemberNews(MembersParts parts, KeptMembership kept)
         var near = names.Where(site => !_telling.ContainsKey(site)).ToArray();
         foreach (var site in near.Where(site => _older.TryGetValue(site, out var has) && has != state.Heard.Plain.Digest))
             _telling[site] = TellAsync(site, Catalog.Empty, compares: true);
+
+        // A site that was down goes on serving a stolen one until it hears of the theft. That must not wait for a comparison.
+        foreach (var site in near.Where(site => IsUnwarned(state, site) && !_telling.ContainsKey(site)))
+            _telling[site] = WarnAsync(site, state);
+        near = Array.FindAll(near, site => !_telling.ContainsKey(site));
         parts.Mesh.Announce(digests => digests with { Catalog = state.Heard.Digest });
         kept.Clocks.Tick(kept.NowMs, parts.Time.GetElapsedTime(0));
         foreach (var one in _spreading.Next(state.Heard, [.. near.Where(site => !_older.ContainsKey(site))], names, kept.NowMs, IsAlike))
@@ -61,6 +69,17 @@ internal sealed class MemberNews(MembersParts parts, KeptMembership kept)
 
         bool IsAlike(string name) => kept.HasHeard && kept.Clocks.IsCompared(name)
             && parts.Mesh.Sites.Any(site => site.Name == name && site.Digests.Catalog == state.Heard.Digest);
+    }
+
+    /// <summary>Whether a member may not know of a theft.</summary>
+    public bool IsUnwarned(MemberState state, string other) => _warned.GetValueOrDefault(other) != state.Distrust.Stolen.Count;
+
+    private async Task<bool> WarnAsync(string other, MemberState state)
+    {
+        var knows = parts.Mesh.Sites.Any(site => site.Name == other && site.Digests.Catalog == state.Heard.Digest);
+        if (!knows && !await TellAsync(other, state.Thefts(parts.Mesh.Policy), compares: false)) return false;
+        _warned[other] = state.Distrust.Stolen.Count;
+        return true;
     }
 
     /// <summary>Tells a member, and learns from it.</summary>

@@ -42,6 +42,7 @@ internal sealed class Members : IAsyncDisposable
     {
         _parts = parts;
         _kept = new KeptMembership(parts);
+        foreach (var invitation in _kept.State?.Invitations ?? []) _kept.Inherited[invitation.Id] = true;
         _links = new MemberLinks(parts, _kept);
         _talk = new MemberTalk(parts, _kept, _closing.Token);
         _inviter = new Inviter(parts, _kept, _links, _talk.Reach, Run);
@@ -84,6 +85,9 @@ internal sealed class Members : IAsyncDisposable
     /// <summary>The members that do not honour this site's invitations and removals, by what they have told.</summary>
     public IEnumerable<string> NotHonouredBy => _kept.State is { } state ? _kept.NotHonouredBy(state) : [];
 
+    /// <inheritdoc cref="KeptMembership.IsAdmin"/>
+    public bool IsAdmin(MemberState state, SitePolicy policy) => _kept.IsAdmin(state, policy);
+
     /// <summary>
     /// What is known of sites, with what only the membership knows: who proves its name, why an invited site is not linked, of a copy
     /// of this one, and where sites disagree on who is a member. Sites that are no members here stand at the end.
@@ -114,7 +118,7 @@ internal sealed class Members : IAsyncDisposable
                 {
                     InvitedBy = InviterOf(state?.Own),
                     IsDuplicated = site.IsDuplicated || _links.Twin is not null,
-                    Reason = contest ?? (state is null ? null : Disagreements.OfRemoval(state, state.Own)) ?? site.Reason,
+                    Reason = contest ?? (state is null ? null : TroubleOf(state)) ?? site.Reason,
                 };
             }
 
@@ -124,6 +128,9 @@ internal sealed class Members : IAsyncDisposable
             return site with { IsProven = true, InvitedBy = InviterOf(other), Reason = reason, Dissents = doubting.Contains(site.Name) };
         }
     }
+
+    private static string? TroubleOf(MemberState state) =>
+        Disagreements.OfSuspension(state, state.Own) ?? Disagreements.OfRemoval(state, state.Own);
 
     /// <summary>When the certificates end with which this site dials others. They are renewed only while those are reachable.</summary>
     public IEnumerable<CertificateEnd> CertificateEnds() => _kept.State is not { } state ? [] : state.Others
@@ -192,12 +199,24 @@ internal sealed class Members : IAsyncDisposable
     /// <inheritdoc cref="Inviter.Withdraw"/>
     public bool Withdraw(string name) => _inviter.Withdraw(name);
 
+    /// <inheritdoc cref="Inviter.Reopen"/>
+    public Invitation Reopen(string name, string id) => _inviter.Reopen(name, id);
+
     /// <inheritdoc cref="Newcomers.HandleAsync"/>
     public Task<ReadOnlyMemory<byte>> AnswerNewcomerAsync(string id, string what, ReadOnlyMemory<byte> request, bool isShared = false) =>
         _newcomers.HandleAsync(id, what, request, isShared);
 
     /// <inheritdoc cref="Departures.RemoveAsync"/>
     public Task<bool> RemoveAsync(string name, string key) => _departures.RemoveAsync(name, key);
+
+    /// <inheritdoc cref="Departures.WhyNotRemover"/>
+    public string? WhyNotRemover(string name, string key, bool isStolen = false) => _departures.WhyNotRemover(name, key, isStolen);
+
+    /// <inheritdoc cref="Departures.Review"/>
+    public TheftReview? ReviewTheft(string name, string key) => _departures.Review(name, key);
+
+    /// <inheritdoc cref="Departures.ShutOutAsync"/>
+    public Task ShutOutAsync(TheftReview review, IReadOnlyCollection<SiteEntry> kept) => _departures.ShutOutAsync(review, kept);
 
     /// <summary>Leaves the mesh; see <see cref="Departures.LeaveAsync"/>.</summary>
     public Task<string[]> LeaveAsync(bool evenIfAlone) => _departures.LeaveAsync(LeaveGroups, evenIfAlone);
@@ -287,7 +306,8 @@ internal sealed class Members : IAsyncDisposable
     /// <summary>Something was heard of a site. After a start or a move, the first link that is up is used at once.</summary>
     public void Notice(string site)
     {
-        if (_running is not { IsCompleted: false } || (_kept.HasHeard && !_talk.News.OwesAddress)) return;
+        var isUnwarned = _kept.State is { } state && _talk.News.IsUnwarned(state, site);
+        if (_running is not { IsCompleted: false } || (_kept.HasHeard && !_talk.News.OwesAddress && !isUnwarned)) return;
         if (!_parts.IsUnproven(site) && _parts.Mesh.Sites.Any(one => one.Name == site && one.State == SiteState.Up)) _kept.Wake();
     }
 

@@ -33,6 +33,9 @@ internal sealed class MembersApi(string site, Members members, LongCommands comm
     /// <summary>POST with <c>?site=…</c> withdraws one.</summary>
     public const string WithdrawnPath = "/_cheops/v1/withdrawn-invitations";
 
+    /// <summary>POST with <c>?site=…&amp;id=…</c> reopens a closed one.</summary>
+    public const string ReopenedPath = "/_cheops/v1/reopened-invitations";
+
     /// <summary>POST with a line as body, and <c>?address=…</c>, joins.</summary>
     public const string JoinedPath = "/_cheops/v1/joined";
 
@@ -43,7 +46,7 @@ internal sealed class MembersApi(string site, Members members, LongCommands comm
     public const string RenewedPath = "/_cheops/v1/renewed";
 
     /// <inheritdoc/>
-    public ImmutableArray<string> Paths { get; } = [InvitationsPath, WithdrawnPath, JoinedPath, LeftPath, RenewedPath];
+    public ImmutableArray<string> Paths { get; } = [InvitationsPath, WithdrawnPath, ReopenedPath, JoinedPath, LeftPath, RenewedPath];
 
     /// <summary>Throws unless other sites accept this one's labels.</summary>
     public Action RequireAdmin { get; init; } = static () => { };
@@ -76,6 +79,7 @@ internal sealed class MembersApi(string site, Members members, LongCommands comm
             {
                 InvitationsPath => await InviteAsync(request.Query),
                 WithdrawnPath => Withdraw(request.Query.GetValueOrDefault("site", "")),
+                ReopenedPath => Reopen(request.Query),
                 JoinedPath => await JoinAsync(request, progress),
                 LeftPath => await LeaveAsync(request.Query.GetValueOrDefault("force", "") is "1" or "true"),
                 RenewedPath => await RenewAsync(request.Query.GetValueOrDefault("key", "") is "1" or "true"),
@@ -151,20 +155,30 @@ internal sealed class MembersApi(string site, Members members, LongCommands comm
     private ApiAnswer List(string about)
     {
         var now = time.GetUtcNow().ToUnixTimeMilliseconds();
-        var invitations = (members.State?.Invitations ?? []).Select(one => new InvitationInfo
-        {
-            Site = one.Site,
-            State = StateOf(one, now),
-            Until = DateTimeOffset.FromUnixTimeMilliseconds(one.Until),
-            Count = one.IsForMany ? one.Count : null,
-            Joined = one.IsForMany ? one.Users.Length : null,
-            Labels = Omitted.IfEmpty(one.Labels.ToString()),
-        });
+        var invitations = (members.State?.Invitations ?? []).Select(one => InfoOf(one, now));
         return ApiAnswer.Json(200, new InvitationsResponse { Invitations = invitations, Warning = members.WarningAbout(about) });
     }
 
+    private ApiAnswer Reopen(ImmutableDictionary<string, string> query)
+    {
+        var reopened = members.Reopen(query.GetValueOrDefault("site", ""), query.GetValueOrDefault("id", ""));
+        return ApiAnswer.Json(200, new InvitationsResponse { Invitations = [InfoOf(reopened, time.GetUtcNow().ToUnixTimeMilliseconds())] });
+    }
+
+    private static InvitationInfo InfoOf(Invitation invitation, long nowUnixMs) => new()
+    {
+        Site = invitation.Site,
+        State = StateOf(invitation, nowUnixMs),
+        Until = DateTimeOffset.FromUnixTimeMilliseconds(invitation.Until),
+        Count = invitation.IsForMany ? invitation.Count : null,
+        Joined = invitation.IsForMany ? invitation.Users.Length : null,
+        Labels = Omitted.IfEmpty(invitation.Labels.ToString()),
+        Id = invitation.IsClosed && invitation.IsPending(nowUnixMs) ? invitation.Id : null,
+    };
+
     private static string StateOf(Invitation invitation, long nowUnixMs) =>
-        invitation.IsForKnown ? "for the known site"
+        invitation.IsClosed && invitation.IsPending(nowUnixMs) ? "closed"
+        : invitation.IsForKnown ? "for the known site"
         : invitation.UsedBy.Length > 0 || (invitation.IsForMany && invitation.Users.Length == invitation.Count) ? "used"
         : invitation.IsWithdrawn ? "withdrawn"
         : invitation.IsOpen(nowUnixMs) ? "open"

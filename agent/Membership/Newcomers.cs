@@ -6,7 +6,11 @@ namespace Cheops.Agent.Membership;
 /// <summary>Admits the sites that come with an invitation of this site.</summary>
 internal sealed class Newcomers(MembersParts parts, KeptMembership kept, MemberLinks links, MemberTalk talk)
 {
+    /// <summary>How long after a start the invitations of earlier starts wait for the first news of another site.</summary>
+    private const int FirstNewsMs = 5_000, FirstNewsPauseMs = 100;
+
     private readonly SharedReplies _shared = new(parts.Site, parts.Time);
+    private readonly long _startedAt = parts.Time.GetTimestamp();
 
     /// <summary>Responds to a newcomer, or a site that is refused. Which invitation or key it has, its connection has proven.</summary>
     public Task<ReadOnlyMemory<byte>> HandleAsync(string id, string what, ReadOnlyMemory<byte> request, bool isShared) =>
@@ -16,12 +20,13 @@ internal sealed class Newcomers(MembersParts parts, KeptMembership kept, MemberL
 
     private async Task<ReadOnlyMemory<byte>> RespondAsync(string id, string what, ReadOnlyMemory<byte> request)
     {
-        if (what == JoinTalk.Sites && kept.State?.WhyRefused(id) is { } reason)
+        if (what == JoinTalk.Sites && kept.State?.WhyRefused(id, parts.Mesh.Policy) is { } reason)
         {
             LearnOfRefused(id, request);
             return JoinTalk.Answer(new Welcome(reason, []));
         }
 
+        if (what != JoinTalk.Greet && kept.Inherited.ContainsKey(id)) await AwaitFirstNewsAsync();
         if (kept.State is not { } state || state.Invitations.FirstOrDefault(one => one.Id == id) is not { } invitation)
             return JoinTalk.Refuse("");
         var entry = JoinTalk.ReadEntry(what, request, out var offered);
@@ -66,6 +71,21 @@ internal sealed class Newcomers(MembersParts parts, KeptMembership kept, MemberL
         {
             parts.Warn($"{entry.Site} could not be admitted: {e.Message}");
             return JoinTalk.Postpone(parts.Site, e.Message);
+        }
+    }
+
+    // The news may close the invitation: the disk has gone back, or a site was stolen meanwhile.
+    private async Task AwaitFirstNewsAsync()
+    {
+        while (!kept.HasHeard && kept.State?.Others.Any() == true && parts.Time.GetElapsedTime(_startedAt).TotalMilliseconds < FirstNewsMs)
+            await Task.Delay(TimeSpan.FromMilliseconds(FirstNewsPauseMs), parts.Time);
+        try
+        {
+            await links.StepAsync();
+        }
+        catch (IOException)
+        {
+            // The admission takes the same step, and reports the error.
         }
     }
 
@@ -135,6 +155,7 @@ internal sealed class Newcomers(MembersParts parts, KeptMembership kept, MemberL
         return new Welcome(told.With(state.DeedsAbout(entry.Key, DeedKind.Invited)), [.. certificates])
         {
             Declined = declined.Part(static _ => true, Bounds.ToldSizeMax, out _),
+            Distrust = state.Distrust,
             Further = [.. members.Members.Where(one => told.Of(one.Key) is null).Select(one => Honouring.ExemptionOf(one.Key, one.Site))],
         };
     }
@@ -152,6 +173,8 @@ internal sealed class Newcomers(MembersParts parts, KeptMembership kept, MemberL
         if (state.Catalog.RemovalOf(entry.Key) is { } removal)
             return $"this machine was removed from the mesh as {removal.Site} by {removal.By}. Run 'cheops leave' on it, "
                 + "then join with a new invitation";
+        if (state.Distrust.IsSuspended(KnownKeyOf(state, entry)) && (invitation.IsForMany || invitation.EndedAt != 0))
+            return Disagreements.OfSuspension(state, state.Catalog.Of(KnownKeyOf(state, entry)) ?? entry);
         if (state.Catalog.Of(KnownKeyOf(state, entry)) is not null) return null;
         return invitation.IsForMany && WhyNameIsTaken(state, entry.Site) is { } taken
             ? JoinTalk.Postponement(parts.Site, taken)

@@ -82,6 +82,9 @@ public enum PeerFeature
 
     /// <summary>Records identities as digests, and takes generated values from a sealed response.</summary>
     Digests,
+
+    /// <summary>Ends all that a stolen site has signed, and tells whether it has.</summary>
+    Thefts,
 }
 
 /// <summary>Agents announce one number, the newest version of log entries that they read. This table says what it implies.</summary>
@@ -108,7 +111,7 @@ public static class PeerFeatures
         PeerFeature.Checks or PeerFeature.Positions => Proto.Operations.GroupEntry.Effects,
         PeerFeature.Sealing or PeerFeature.NamesAgain => Proto.Operations.GroupEntry.Sealing,
         PeerFeature.Fleets or PeerFeature.SyncTrees => Proto.Operations.GroupEntry.Sealing,
-        PeerFeature.Digests => Proto.Operations.GroupEntry.Digests,
+        PeerFeature.Digests or PeerFeature.Thefts => Proto.Operations.GroupEntry.Digests,
         _ => throw new ArgumentOutOfRangeException(nameof(feature)),
     };
 

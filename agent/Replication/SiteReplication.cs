@@ -217,7 +217,7 @@ internal sealed class SiteReplication : IAsyncDisposable
             new ModeCommand(context, groups, finder, Index, instance, probe, handovers),
             new OperationCommands(context, groups, administration, Status, waits, instance.Client.HasSiteCredential),
             new ConflictCommands(context, groups, Index, Merging, new(Fleets.Site)),
-            new GroupCommands(context, groups, administration, Status, Vitals, parts.RemoveFromMesh));
+            new GroupCommands(context, groups, administration, Status, Vitals, parts.RemoveFromMesh, parts.WhyNotRemover));
         (Api, Checking.Mends.Repair) = (api, (key, recreates) => api.RepairForOtherAsync(key, recreates, new(parts.Time)));
 
         // Writes come last, because 'deep' brings needs along by the commands' means.

@@ -109,6 +109,9 @@ internal sealed class SiteReplicationParts
     /// <summary>Removes an invited site from the mesh, as <see cref="GroupCommands"/> needs it.</summary>
     public Func<string, string, Task<bool>> RemoveFromMesh { get; init; } = static (_, _) => Task.FromResult(false);
 
+    /// <summary>Why this site may not remove a site, by its name and the beginning of its key; null when it may.</summary>
+    public Func<string, string, string?> WhyNotRemover { get; init; } = static (_, _) => null;
+
     /// <summary>Runs the long commands, and serves their progress; null where no API does.</summary>
     public LongCommands? LongCommands { get; init; }
 

@@ -53,6 +53,7 @@ namespace Cheops.Agent.Api.Contracts;
 [JsonSerializable(typeof(SiteRemovalResponse))]
 [JsonSerializable(typeof(SitesResponse))]
 [JsonSerializable(typeof(StatusResponse))]
+[JsonSerializable(typeof(TheftResponse))]
 [JsonSerializable(typeof(TryResponse))]
 [JsonSerializable(typeof(FleetsResponse))]
 [JsonSerializable(typeof(FleetInfo))]

@@ -117,7 +117,7 @@ internal sealed class GroupRemovalInfo
     public string? Reason { get; set; }
 }
 
-/// <summary>A site whose groups could not be told of a removal.</summary>
+/// <summary>A site at which a removal has not taken effect.</summary>
 internal sealed class UnaskedSiteInfo
 {
     [JsonRequired]

@@ -41,7 +41,7 @@ internal sealed class InvitationInfo
     [JsonRequired]
     public string Site { get; set; } = "";
 
-    /// <summary><c>open</c>, <c>used</c>, <c>withdrawn</c>, <c>expired</c> or <c>for the known site</c>.</summary>
+    /// <summary><c>open</c>, <c>closed</c>, <c>used</c>, <c>withdrawn</c>, <c>expired</c> or <c>for the known site</c>.</summary>
     [JsonRequired]
     public string State { get; set; } = "";
 
@@ -55,6 +55,9 @@ internal sealed class InvitationInfo
     public long? Joined { get; set; }
 
     public string? Labels { get; set; }
+
+    /// <summary>For a closed invitation: what tells it from others of its name.</summary>
+    public string? Id { get; set; }
 }
 
 /// <summary>The site whose invitation was withdrawn.</summary>

@@ -40,6 +40,7 @@ internal static class RestoreCommand
               - Run 'systemctl enable --now cheops'. The agent gets its replicants from the other sites.
               - If the site had redirection, run 'systemctl enable --now cheops-redirect'.
               - Resolve the operations that are in doubt.
+              - The backup's invitations are closed. To use one, run 'cheops invites reopen SITE'.
               - If the application has lost its data too, run 'cheops replicants repair --site SITE --wait'.
 
             An old backup may need more:
@@ -117,6 +118,10 @@ internal static class RestoreCommand
             invocation.Out.WriteLine("The site had redirection. Turn it on again: systemctl enable --now cheops-redirect");
         invocation.Out.WriteLine(
             $"If the application has lost its data too, then run: cheops replicants repair --site {backup.Site} --wait");
+        foreach (var closed in plan.Closed.Where(one => one.IsPending(invocation.Context.Time.GetUtcNow().ToUnixTimeMilliseconds())))
+            invocation.Out.WriteLine(
+                $"The invitation for {closed.Site} (id {closed.Id}, good until {Invitation.Time(closed.Until)}) is closed, since it may "
+                + $"have been withdrawn after the backup. If it was not, run: cheops invites reopen '{closed.Site}'");
         if (backup.DataFiles.ContainsKey(KeptMembership.FileName))
             invocation.Out.WriteLine($"If {backup.Site} has got new keys since, or was removed, it needs a new invitation");
         return ExitCode.Ok;

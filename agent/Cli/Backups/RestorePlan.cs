@@ -23,6 +23,7 @@ internal sealed class RestorePlan
         (_backup, _choices) = (backup, choices);
         var saved = Validate(backup);
         DataFiles = new(backup.DataFiles);
+        if (DataFiles.TryGetValue(KeptMembership.FileName, out var members)) CloseInvitations(members);
         if (backup.OwnFields.Count > 0)
             DataFiles[OnlyValues.FileName] = OnlyValues.FileOf(backup.OwnFields) ?? throw new InvalidDataException("has malformed values");
 
@@ -56,6 +57,9 @@ internal sealed class RestorePlan
     /// <summary>What is not restored, for a person.</summary>
     public List<string> Notes { get; } = [];
 
+    /// <summary>The invitations that were open or closed when the backup was taken. They are restored as closed.</summary>
+    public List<Invitation> Closed { get; } = [];
+
     /// <summary>Whether a full path is in or below the directory of the settings file.</summary>
     public bool IsBesideSettings(string path) => _choices.SettingsFile is { } file
         && Path.GetDirectoryName(Path.GetFullPath(file)) is { Length: > 1 } directory
@@ -76,6 +80,14 @@ internal sealed class RestorePlan
         }
 
         return saved;
+    }
+
+    // Any of them may have been withdrawn or used since.
+    private void CloseInvitations(ReadOnlyMemory<byte> members)
+    {
+        var state = MemberState.Read(Encoding.ASCII.GetString(members.Span))!;
+        Closed.AddRange(state.Invitations.Where(static one => one.EndedAt == 0));
+        if (Closed.Count > 0) DataFiles[KeptMembership.FileName] = Encoding.ASCII.GetBytes(state.Closing(static _ => true).Write());
     }
 
     // Null for a file that cannot be understood.

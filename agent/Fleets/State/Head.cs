@@ -8,11 +8,20 @@ namespace Cheops.Agent.Fleets.State;
 /// <summary>The time of one author. Each take counts one further, and the tie-breaker orders two of one count.</summary>
 internal readonly record struct Epoch(long Count, long Tie)
 {
+    /// <summary>More takes than a thief's agent makes.</summary>
+    private const int TheftStep = 100_000;
+
     public static Epoch Read(ref EntryReader reader) => new(reader.Number(), reader.Number());
 
     public EntryWriter Write(EntryWriter writer) => writer.Number(Count).Number(Tie);
 
     public bool IsAfter(Epoch other) => Count != other.Count ? Count > other.Count : Tie > other.Tie;
+
+    /// <summary>
+    /// The same, above the takes that a thief may have told to sites that were cut off. All authors step alike, so their order stays.
+    /// </summary>
+    public Epoch AfterThefts(int stolenKeys) =>
+        Count / TheftStep >= stolenKeys ? this : this with { Count = (Count % TheftStep) + ((long)stolenKeys * TheftStep) };
 }
 
 /// <summary>Names an edition, and orders it among others. The default value names none.</summary>
@@ -45,6 +54,9 @@ internal enum Halt : byte
 
     /// <summary>Another author has taken the fleet before the edition was stable.</summary>
     Taken,
+
+    /// <summary>Another author has taken the fleet from a stolen or suspended site.</summary>
+    Stolen,
 }
 
 /// <summary>What an author says of its fleet: which editions there are, and how far the newest may go.</summary>

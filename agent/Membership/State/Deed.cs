@@ -24,6 +24,9 @@ internal enum DeedKind : byte
 
     /// <summary>The signer is the successor of the key.</summary>
     Renewed,
+
+    /// <summary>The signer has shut the key out as stolen. The details are the marks of the members that stay.</summary>
+    Stolen,
 }
 
 /// <summary>

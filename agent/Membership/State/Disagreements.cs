@@ -16,6 +16,7 @@ internal static class Disagreements
         var (name, key) = (stranger.Site, stranger.Key[..8]);
         var deed = state.DeedsAbout(stranger.Key, DeedKind.Invited).FirstOrDefault();
         var why = deed is null ? "its invitation is unsigned, as those of version 0.1.0 are"
+            : state.Distrust.Has(deed.Signer) ? $"it was invited by {state.Heard.Of(deed.Signer)!.Site}, which is stolen or suspended"
             : state.Catalog.Of(deed.Signer) is { } inviter ? $"it was invited by {inviter.Site}, whose invitations are not accepted"
             : $"it was invited by a non-member that calls itself {state.Heard.Of(deed.Signer)!.Site}";
         return state.Catalog.Called(name).Any()
@@ -30,6 +31,15 @@ internal static class Disagreements
         $"{other} does not accept the invitation of {site}. Add the inviter to CHEOPS_ADMINS at {other}, "
             + $"or run 'cheops invite {site}' at one of its admin sites and join with that line";
 
+    /// <summary>That a member is suspended, and what to do; null when it is not.</summary>
+    public static string? OfSuspension(MemberState state, SiteEntry member)
+    {
+        if (!state.Distrust.IsSuspended(member.Key)) return null;
+        var stolen = state.Catalog.Removed.Where(one => state.Distrust.IsStolen(one.Key)).MaxBy(static one => one.At)?.Site ?? "SITE";
+        return $"{member.Site} is suspended, since only a stolen site has vouched for it. At an admin site, keep it with "
+            + $"'cheops sites remove {stolen} --stolen --keep {member.Site}', or end it with 'cheops sites remove {member.Site}'";
+    }
+
     /// <summary>That a member counts as removed elsewhere; null when it does not.</summary>
     public static string? OfRemoval(MemberState state, SiteEntry member) => state.Heard.RemovalOf(member.Key) is not { } mark
         ? null
@@ -39,6 +49,7 @@ internal static class Disagreements
     /// <summary>The lines for the log after a change of the membership.</summary>
     public static void Report(MemberState before, MemberState after, SitePolicy policy, Action<string> warn, Action<string> tell)
     {
+        if (!ReferenceEquals(before.Distrust, after.Distrust)) ReportThefts(before, after, warn, tell);
         foreach (var entry in after.Heard.Members)
         {
             if (after.Catalog.Of(entry.Key) is not { } member)
@@ -55,5 +66,21 @@ internal static class Disagreements
                 warn($"{member.Site}: {removal}");
             }
         }
+    }
+
+    private static void ReportThefts(MemberState before, MemberState after, Action<string> warn, Action<string> tell)
+    {
+        var stolen = after.Catalog.Removed.Where(one => after.Distrust.IsStolen(one.Key) && !before.Distrust.IsStolen(one.Key));
+        foreach (var site in stolen.Select(static one => one.Site).Distinct()) warn($"{site} is shut out as stolen");
+        foreach (var member in after.Catalog.Members)
+        {
+            if (before.Distrust.IsSuspended(member.Key) == after.Distrust.IsSuspended(member.Key)) continue;
+            if (OfSuspension(after, member) is { } suspension) warn(suspension);
+            else tell($"{member.Site} is no longer suspended");
+        }
+
+        var wasOpen = before.Invitations.Where(static one => !one.IsClosed).Select(static one => one.Id).ToHashSet();
+        foreach (var one in after.Invitations.Where(one => one.IsClosed && wasOpen.Contains(one.Id)))
+            warn($"the invitation for {one.Site} is closed, since a thief may have it. Issue a new one with 'cheops invite'");
     }
 }

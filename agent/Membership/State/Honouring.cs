@@ -12,6 +12,8 @@ namespace Cheops.Agent.Membership.State;
 /// while nothing is narrowed.
 /// An old invitation admits no key that somebody has removed. A newcomer takes the removals that the inviting site has declined as already
 /// heard. A site that stays against its removal learns at the <c>MeshDoor</c> who has removed it, and stops dialling that one.
+/// A theft is a removal that also ends the stolen key's deeds, and suspends the members that its signer has not listed. It is applied once
+/// for each site; invitations then lift suspensions. After a theft, nothing unsigned counts.
 /// <c>AdmittedBy</c> and <c>InvitedBy</c> in an entry, and <c>By</c> in a mark, are only shown.
 /// </remarks>
 internal sealed class Honouring
@@ -25,6 +27,8 @@ internal sealed class Honouring
     private readonly List<SiteEntry> _successors;
     private readonly List<Deed> _removals;
     private readonly List<Deed> _farewells;
+    private readonly Dictionary<Deed, HashSet<string>> _staying = [];
+    private Distrust _distrust;
     private Catalog _heard;
     private Catalog _members;
     private ImmutableDictionary<string, string> _exempt;
@@ -34,6 +38,7 @@ internal sealed class Honouring
     {
         (_before, _policy, _fresh, _exempt, _renewals) = (state, policy, fresh, state.Exempt, state.Renewals);
         _heard = state.Heard.Merge(fresh);
+        _distrust = state.Distrust;
 
         // A key keeps its name: else a member could take another one's.
         _members = state.Catalog.Merge(fresh.Only(one => state.Catalog.Of(one.Key)?.Site == one.Site));
@@ -41,7 +46,9 @@ internal sealed class Honouring
         _farewells = [.. Deeds.Where(one => one.Kind == DeedKind.Left && one.Key == one.Signer)];
 
         // A removal may overtake the entry of its signer.
-        _removals = [.. Deeds.Where(one => one.Kind == DeedKind.Removed && (IsNew(one.Signer) || IsFresh(one)))];
+        _removals = [.. Deeds.Where(one => one.Kind is DeedKind.Removed or DeedKind.Stolen && (IsNew(one.Signer) || IsFresh(one)))];
+
+        _removals.AddRange(Deeds.Where(IsPendingTheft).Except(_removals).ToArray());
     }
 
     // Also those for which the catalog has no room: a flood must not keep a removal from taking effect.
@@ -58,7 +65,7 @@ internal sealed class Honouring
 
     private MemberState Judge()
     {
-        if (IsOpen(_policy))
+        if (IsOpen(_policy) && _distrust.IsEmpty && !Counting().Any(static one => one.Kind == DeedKind.Stolen))
         {
             foreach (var mark in _fresh.Removed.Where(one => _before.Heard.RemovalOf(one.Key) is null)) _members = _members.Without(mark);
             Admit(one => _heard.RemovalOf(one.Key) is null && (IsNew(one.Key) || !_members.Called(one.Site).Any()));
@@ -68,16 +75,17 @@ internal sealed class Honouring
         ExemptRenewed(_fresh.Deeds);
 
         // The order matters to a site that was away: the end of a key comes before whatever else that key has signed.
-        while (Remove(one => !IsEnding(one.Signer) && !Counting().Any(other => TargetOf(other) == one.Signer))
+        while (Remove(one => !IsEnding(one.Signer) && !Counting().Any(other => Hits(other, one.Signer)))
             || Remove(one => !IsEnding(one.Signer) && Counting().Any(other => AreMutual(one, other)))
-            || Leave() || Succeed() || Remove(static _ => true) || AdmitInvited())
+            || Leave() || Succeed() || Remove(static _ => true) || AdmitInvited() || LiftSuspensions())
         {
             // Each step may let further deeds count.
         }
 
         return ReferenceEquals(_heard, _before.Heard) && ReferenceEquals(_members, _before.Catalog) && _exempt == _before.Exempt
+            && ReferenceEquals(_distrust, _before.Distrust)
             ? _before
-            : _before with { Heard = _heard, Catalog = _members, Exempt = _exempt, Renewals = _renewals };
+            : _before with { Heard = _heard, Catalog = _members, Exempt = _exempt, Renewals = _renewals, Distrust = _distrust };
     }
 
     private bool IsNew(string key) => _before.Heard.Of(key) is null;
@@ -92,16 +100,70 @@ internal sealed class Honouring
     private string? AdminOf(Deed deed)
     {
         var key = deed.Signer;
+        if (key != _before.Own.Key && _distrust.Has(key)) return null;
         var name = _members.Of(key) is { } member
-            ? key == _before.Own.Key || !_members.IsContested(member) ? member.Site : null
+            ? key == _before.Own.Key || HasName(member, deed) ? member.Site : null
             : _exempt.ContainsKey(ExemptionOf(key, deed.Id)) ? _members.RemovalOf(key)?.Site : null;
-        var isAdmin = name is not null && (name == _before.Own.Site || _policy.Honours(name, isProven: true));
-        return isAdmin && deed.IsSignedBy(EntryOf(key)) ? name : null;
+        return name is not null && IsAdmin(name) && deed.IsSignedBy(EntryOf(key)) ? name : null;
     }
+
+    private bool IsAdmin(string name) => name == _before.Own.Site || _policy.Honours(name, isProven: true);
+
+    // A thief must not silence an admin by admitting a second machine of its name. That machine is not this site's namesake, though.
+    private bool HasName(SiteEntry member, Deed deed) => !_members.IsContested(member)
+        || (deed.Kind == DeedKind.Stolen && member.Site != _before.Own.Site
+            && _members.Called(member.Site).All(one => one == member || !deed.Details.Contains(Invitation.MarkOf(one.Key))));
 
     private IEnumerable<Deed> Counting() => _removals.Where(one => AdminOf(one) is not null);
 
-    private bool AreMutual(Deed one, Deed other) => TargetOf(one) == other.Signer && TargetOf(other) == one.Signer;
+    private bool AreMutual(Deed one, Deed other) => Hits(one, other.Signer) && Hits(other, one.Signer);
+
+    // Whether a deed removes a key, or suspends it.
+    private bool Hits(Deed deed, string key) => TargetOf(deed) == key || (IsNewTheft(deed) && !Stays(deed, key));
+
+    private bool IsNewTheft(Deed deed) => deed.Kind == DeedKind.Stolen && !_distrust.IsStolen(TargetOf(deed));
+
+    // A theft may overtake its signer's invitation. An agent of an earlier release has applied only the removal that came with it.
+    private bool IsPendingTheft(Deed deed) => IsNewTheft(deed)
+        && (!_members.Knows(deed.Signer) || (_members.RemovalOf(deed.Key) is { } mark && mark.By == EntryOf(deed.Signer)?.Site));
+
+    // The signer cannot list those whom other admins have invited meanwhile.
+    private bool Stays(Deed theft, string key)
+    {
+        if (!_staying.TryGetValue(theft, out var staying))
+        {
+            var paths = new Theft(_renewals, Deeds.Where(one =>
+                one.Kind == DeedKind.Invited && EntryOf(one.Signer) is { } signer && IsAdmin(signer.Site) && one.IsSignedBy(signer)));
+            _staying[theft] = staying = paths.ReachedFrom([Invitation.MarkOf(theft.Signer), .. theft.Details], paths.KinOf([theft.Key]));
+        }
+
+        return staying.Contains(Invitation.MarkOf(key));
+    }
+
+    private HashSet<string> KinOf(IEnumerable<string> keys) => new Theft(_renewals, []).KinOf(keys);
+
+    // The list stands for the invitations that the stolen site had signed, which count no more.
+    private void ShutOut(Deed theft, string admin)
+    {
+        var listed = theft.Details.ToHashSet();
+        var others = _members.Members.Where(one => !Stays(theft, one.Key)).ToArray();
+        Admit(one => listed.Contains(Invitation.MarkOf(one.Key)) && !one.IsSuccessor && _heard.RemovalOf(one.Key) is null);
+        _distrust = _distrust.With(KinOf([theft.Key]), KinOf(others.Select(static one => one.Key)));
+
+        // A suspended machine would go on contesting a name, or keep the stolen name in the groups.
+        foreach (var one in others.Where(one => SiteNames.AreSame(one.Site, theft.Site) || _members.Called(one.Site).Except(others).Any()))
+            End(new RemovedKey(one.Key, one.Site, admin, theft.At));
+    }
+
+    private bool LiftSuspensions()
+    {
+        if (_distrust.Suspended.IsEmpty) return false;
+        var invited = Deeds.Where(one => one.Kind == DeedKind.Invited && _distrust.IsSuspended(one.Key) && !_distrust.Has(one.Signer)
+            && _members.Of(TargetOf(one))?.Site == one.Site && AdminOf(one) is not null);
+        var lifted = KinOf(invited.Select(static one => one.Key));
+        if (lifted.Count > 0) _distrust = _distrust with { Suspended = _distrust.Suspended.Except(lifted) };
+        return lifted.Count > 0;
+    }
 
     // New keys are no way out of a removal.
     private string TargetOf(Deed removal)
@@ -121,9 +183,10 @@ internal sealed class Honouring
         var marks = Array.ConvertAll(
             due, one => new RemovedKey(TargetOf(one), _members.Of(TargetOf(one))?.Site ?? one.Site, AdminOf(one)!, one.At));
         foreach (var mark in marks) End(mark);
-        foreach (var deed in due)
+        foreach (var (deed, mark) in due.Zip(marks))
         {
-            Exempt(deed);
+            if (IsNewTheft(deed)) ShutOut(deed, mark.By);
+            if (deed.Kind == DeedKind.Removed) Exempt(deed);
             _removals.Remove(deed);
         }
 
@@ -145,6 +208,8 @@ internal sealed class Honouring
         End(new RemovedKey(former.Key, former.Site, former.Site, successor.Facts.At));
         _members = _members.With(successor);
         if (!_renewals.ContainsKey(successor.Key)) _renewals = _renewals.SetItem(former.Key, successor.Key);
+        if (_distrust.IsSuspended(former.Key)) _distrust = _distrust.With([], [Invitation.MarkOf(successor.Key)]);
+        _staying.Clear();
         ExemptRenewed(Deeds);
         return true;
     }

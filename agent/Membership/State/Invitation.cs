@@ -34,9 +34,12 @@ internal sealed record Invitation
     /// <summary>Of one for many: the labels that each site gets.</summary>
     public Labels Labels { get; init; } = Labels.None;
 
+    /// <summary>Whether it admits nobody until an admin reopens it: it may have been withdrawn, or a thief may have it.</summary>
+    public bool IsClosed { get; init; }
+
     public bool IsForMany => Count > 0;
 
-    /// <summary>What stands for a key among <see cref="Users"/>.</summary>
+    /// <summary>What stands for a key in lists, such as <see cref="Users"/>.</summary>
     public static string MarkOf(string key) => key[..32];
 
     /// <summary>Whether it was withdrawn.</summary>
@@ -46,7 +49,13 @@ internal sealed record Invitation
     public bool IsForKnown => EndedAt == 0 && UsedBy.Length > 0;
 
     /// <summary>Whether somebody may still enter with it.</summary>
-    public bool IsOpen(long now) => EndedAt == 0 && now < Until && (!IsForMany || Users.Length < Count);
+    public bool IsOpen(long now) => !IsClosed && IsPending(now);
+
+    /// <summary>Whether it is open, or would be if it were reopened.</summary>
+    public bool IsPending(long now) => EndedAt == 0 && now < Until && (!IsForMany || Users.Length < Count);
+
+    /// <summary>The same, closed unless it has ended.</summary>
+    public Invitation Closed() => EndedAt == 0 ? this with { IsClosed = true } : this;
 
     /// <summary>Whether whoever comes with its line still hears why it is over.</summary>
     public bool IsTold(long now) => now < Until + Bounds.InvitationToldMs;
@@ -57,6 +66,9 @@ internal sealed record Invitation
     /// <param name="inviter">Who invites, for the text.</param>
     public string? Refusal(string key, long now, string inviter)
     {
+        // A box goes on trying, so that it joins once the invitation is reopened.
+        if (IsClosed && IsPending(now) && (key.Length == 0 ? Users.IsEmpty : !Users.Contains(MarkOf(key))))
+            return JoinTalk.Postponement(inviter, "the invitation was closed after a restore or a theft. See 'cheops invites' there");
         if (IsForMany) return RefusalOfMany(key, now, inviter);
         var remedy = $"For a new one, run 'cheops invite {Site}' at {inviter} or another site";
         if (IsForKnown && key.Length > 0 && key != UsedBy)

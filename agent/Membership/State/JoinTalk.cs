@@ -23,6 +23,9 @@ internal sealed record Welcome(Catalog Catalog, ImmutableArray<GivenCertificates
 
     /// <summary>The members that did not fit (<see cref="Honouring.ExemptionOf"/>).</summary>
     public string[] Further { get; init; } = [];
+
+    /// <summary>The stolen and suspended keys, which a newcomer takes unjudged like the members.</summary>
+    public Distrust Distrust { get; init; } = Distrust.None;
 }
 
 /// <summary>
@@ -66,7 +69,9 @@ internal static class JoinTalk
         var writer = welcome.Catalog.Write(new EntryWriter().Byte(1)).Small(welcome.Certificates.Length);
         foreach (var one in welcome.Certificates) one.Write(writer);
         welcome.Catalog.WriteDeeds(writer);
-        return welcome.Declined.WriteDeeds(welcome.Declined.Write(writer)).Texts(welcome.Further).Written;
+        welcome.Declined.WriteDeeds(welcome.Declined.Write(writer)).Texts(welcome.Further);
+        if (!welcome.Distrust.IsEmpty) writer.Texts([.. welcome.Distrust.Stolen]).Texts([.. welcome.Distrust.Suspended]);
+        return writer.Written;
     }
 
     /// <summary>Reads an answer to <see cref="Greet"/>; null when it is none.</summary>
@@ -89,6 +94,8 @@ internal static class JoinTalk
         var welcome = new Welcome(catalog.ReadDeeds(ref reader), certificates.ToImmutable());
         if (reader.IsWhole) return welcome;
         welcome = welcome with { Declined = Catalog.Read(ref reader).ReadDeeds(ref reader), Further = reader.Texts(Bounds.MembersMax, 32) };
+        if (!reader.IsWhole)
+            welcome = welcome with { Distrust = Distrust.None.With(reader.Texts(Bounds.DeedsMax, 32), reader.Texts(Bounds.DeedsMax, 32)) };
         return reader.Failed ? null : welcome;
     }
 

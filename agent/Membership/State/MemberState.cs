@@ -39,6 +39,9 @@ internal sealed record MemberState
 
     private const string Head = "cheops members 1\n";
 
+    /// <summary>The lists that stand among the invitations for many. No invitation has such an id, so 0.3.0 passes over them.</summary>
+    private const string ClosedList = "closed", StolenList = "stolen", SuspendedList = "suspended";
+
     /// <summary>The private key of the site's authority, in DER.</summary>
     public required ReadOnlyMemory<byte> AuthorityKey { get; init; }
 
@@ -72,6 +75,9 @@ internal sealed record MemberState
     /// <summary>The successor of each key that was renewed.</summary>
     public ImmutableDictionary<string, string> Renewals { get; init; } = ImmutableDictionary<string, string>.Empty;
 
+    /// <summary>The stolen and the suspended keys. A suspended member stays in <see cref="Catalog"/>, and is not linked.</summary>
+    public Distrust Distrust { get; init; } = Distrust.None;
+
     /// <summary>
     /// The invitations that other members gave for this site, which it signs when it hears who came. <see cref="Invitation.UsedBy"/> is the
     /// key of the member that gave it.
@@ -101,6 +107,24 @@ internal sealed record MemberState
     public IEnumerable<Deed> DeedsAbout(string key, DeedKind kind) =>
         Heard.Deeds.Where(one => one.Kind == kind && one.Key == key && one.IsSignedBy(Heard.Of(one.Signer))).Take(DeedsToldMax);
 
+    /// <summary>What a site needs to apply the thefts that count here: their deeds, and who their signers are.</summary>
+    public Catalog Thefts(SitePolicy policy)
+    {
+        var deeds = Heard.Deeds.Where(one => one.Kind == DeedKind.Stolen && Distrust.IsStolen(one.Key) && !Distrust.Has(one.Signer))
+            .Where(one => Heard.Of(one.Signer) is { } signer && one.IsSignedBy(signer)
+                && (signer.Site == Own.Site || policy.Honours(signer.Site, isProven: true)))
+            .OrderByDescending(static one => one.At).DistinctBy(static one => one.Key).Take(DeedsToldMax).ToArray();
+        var signers = deeds.Select(static one => one.Signer).ToHashSet();
+        return Catalog.Unjudged.Merge(Heard.Only(one => signers.Contains(one.Key)))
+            .With([.. deeds, .. signers.SelectMany(signer => DeedsAbout(signer, DeedKind.Invited))]);
+    }
+
+    /// <summary>With some of this site's invitations closed.</summary>
+    public MemberState Closing(Func<Invitation, bool> isMeant) =>
+        Invitations.Any(one => one is { IsClosed: false, EndedAt: 0 } && isMeant(one))
+            ? this with { Invitations = [.. Invitations.Select(one => isMeant(one) ? one.Closed() : one)] }
+            : this;
+
     /// <summary>The ids of the invitations and removals of a key that are in effect here: the end of that key does not undo them.</summary>
     public string[] InEffectOf(string signer) =>
     [
@@ -109,7 +133,7 @@ internal sealed record MemberState
 
     private bool IsInEffect(Deed deed) => deed.Kind == DeedKind.Invited
         ? Catalog.Knows(deed.Key)
-        : deed.Kind == DeedKind.Removed && Catalog.RemovalOf(deed.Key) is not null;
+        : deed.Kind is DeedKind.Removed or DeedKind.Stolen && Catalog.RemovalOf(deed.Key) is not null;
 
     /// <summary>One member for each name but this site's own: of several the one that is linked.</summary>
     public IEnumerable<SiteEntry> OthersByName() =>
@@ -128,9 +152,10 @@ internal sealed record MemberState
     /// What a key that is refused has to know: that it was removed; or whom this site links with, and who else has its name. Null for a key
     /// that is not known.
     /// </summary>
-    public Catalog? WhyRefused(string key) => Catalog.RemovalOf(key) is { } removal
+    public Catalog? WhyRefused(string key, SitePolicy policy) => Catalog.RemovalOf(key) is { } removal
         ? Catalog.Unjudged.Without(removal).With(DeedsAbout(key, DeedKind.Removed))
         : Catalog.Of(key) is not { } entry ? null
+        : Distrust.IsSuspended(key) ? Thefts(policy)
         : Catalog.Members.Where(one => SiteNames.AreSame(one.Site, entry.Site))
             .Aggregate(Catalog.Empty.With(Own), (all, one) => all.With(one));
 
@@ -175,7 +200,8 @@ internal sealed record MemberState
         var exempt = Exempt;
         foreach (var one in welcome.Further) exempt = exempt.SetItem(one, "");
         var heard = Heard.Merge(welcome.Catalog).Merge(welcome.Declined);
-        return Tidied(this with { Catalog = Catalog.Merge(welcome.Catalog), Heard = heard, Exempt = exempt });
+        var distrust = Distrust.With(welcome.Distrust.Stolen, welcome.Distrust.Suspended);
+        return Tidied(this with { Catalog = Catalog.Merge(welcome.Catalog), Heard = heard, Exempt = exempt, Distrust = distrust });
     }
 
     /// <summary>Without certificates for another key, which 0.3.0 may have stored. With one of them, nats-server does not start.</summary>
@@ -185,12 +211,22 @@ internal sealed record MemberState
     // What was given by keys that are removed is forgotten.
     private MemberState Tidied(MemberState judged)
     {
+        if (judged.Distrust.Stolen.Count > Distrust.Stolen.Count) judged = judged.Closing(judged.IsKnownToThief(Distrust));
         var merged = judged.Catalog;
         return ReferenceEquals(merged, Catalog) ? judged : judged with
         {
             Certificates = Certificates.RemoveRange(Certificates.Keys.Where(key => merged.Of(key) is null)),
-            Invitations = [.. Invitations.Select(one => one.EndedAt == 0 ? EndedBy(merged, one) : one)],
+            Invitations = [.. judged.Invitations.Select(one => one.EndedAt == 0 ? EndedBy(merged, one) : one)],
         };
+    }
+
+    // A stolen disk has the lines that its site has asked for, and the one with which it has joined or was to come again.
+    private Func<Invitation, bool> IsKnownToThief(Distrust before)
+    {
+        var marks = Distrust.Stolen.Except(before.Stolen).Union(Distrust.Suspended.Except(before.Suspended));
+        var names = Heard.Members.Where(one => marks.Contains(Invitation.MarkOf(one.Key))).Select(static one => one.Site).ToHashSet();
+        return one => names.Contains(one.AskedBy) || one.Users.Any(marks.Contains)
+            || (one.IsForKnown && marks.Contains(Invitation.MarkOf(one.UsedBy)));
     }
 
     // Who has come by another site's invitation needs no other one, and nobody else is to use it. Who is known already may be invited
@@ -237,15 +273,23 @@ internal sealed record MemberState
     private ReadOnlyMemory<byte> WriteJudged()
     {
         var beyond = Heard.Since(Catalog.Unjudged.Merge(Catalog));
-        if (beyond.IsEmpty && Exempt.IsEmpty && Renewals.IsEmpty && Asked.IsEmpty
-            && Invitations.All(one => one is { AskedBy: "", IsForMany: false }))
+        if (beyond.IsEmpty && Exempt.IsEmpty && Renewals.IsEmpty && Asked.IsEmpty && Distrust.IsEmpty
+            && Invitations.All(one => one is { AskedBy: "", IsForMany: false, IsClosed: false }))
             return default;
         var writer = beyond.WriteDeeds(beyond.Write(new EntryWriter())).Texts([.. Exempt.Keys.Order(StringComparer.Ordinal)]);
         writer.Texts([.. Renewals.Keys.Order(StringComparer.Ordinal).Select(former => former + Renewals[former])]);
         Write(writer.Texts([.. Invitations.Select(one => one.AskedBy)]), Asked);
         foreach (var one in Invitations.Where(static one => one.IsForMany))
             writer.Text(one.Id).Small(one.Count).Text(one.Labels.ToString()).Texts(one.Users);
+        WriteList(writer, ClosedList, Invitations.Where(static one => one.IsClosed).Select(static one => one.Id));
+        WriteList(writer, StolenList, Distrust.Stolen);
+        WriteList(writer, SuspendedList, Distrust.Suspended);
         return writer.Written;
+    }
+
+    private static void WriteList(EntryWriter writer, string name, IEnumerable<string> all)
+    {
+        foreach (var some in all.Chunk(Bounds.MembersMax)) writer.Text(name).Small(0).Text("").Texts(some);
     }
 
     private MemberState? ReadJudged(ReadOnlyMemory<byte> written)
@@ -259,28 +303,32 @@ internal sealed record MemberState
             renewals = renewals.SetItem(both[..(both.Length / 2)], both[(both.Length / 2)..]);
         var askers = reader.Texts(Bounds.InvitationsMax, Bounds.SiteNameLengthMax);
         var asked = ReadInvitations(ref reader);
-        var invitations = ReadForMany(ref reader);
+        var (invitations, distrust) = ReadForMany(ref reader);
         return reader.Failed || askers.Length != Invitations.Length ? null : this with
         {
             Heard = heard,
             Exempt = exempt,
             Renewals = renewals,
             Asked = asked,
+            Distrust = distrust,
             Invitations = [.. invitations.Select((one, at) => one with { AskedBy = askers[at] })],
         };
     }
 
-    private ImmutableArray<Invitation> ReadForMany(ref EntryReader reader)
+    private (ImmutableArray<Invitation> Invitations, Distrust Distrust) ReadForMany(ref EntryReader reader)
     {
-        var invitations = Invitations;
+        var (invitations, distrust) = (Invitations, Distrust.None);
         while (!reader.IsWhole && !reader.Failed)
         {
             var (id, count, labels) = (reader.Text(32), reader.Small(), Labels.Parse(reader.Text(Labels.LengthMax)) ?? Labels.None);
             ImmutableArray<string> users = [.. reader.Texts(Bounds.MembersMax, 32)];
             invitations = [.. invitations.Select(one => one.Id == id ? one with { Count = count, Labels = labels, Users = users } : one)];
+            if (id == ClosedList) invitations = [.. invitations.Select(one => users.Contains(one.Id) ? one with { IsClosed = true } : one)];
+            if (id == StolenList) distrust = distrust.With(users, []);
+            if (id == SuspendedList) distrust = distrust.With([], users);
         }
 
-        return invitations;
+        return (invitations, distrust);
     }
 
     /// <summary>Reads it; null when the text is damaged, or of another version.</summary>

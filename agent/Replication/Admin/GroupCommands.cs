@@ -21,7 +21,8 @@ internal sealed class GroupCommands(
     SiteAdministration administration,
     ReplicationStatus status,
     VitalsReader vitals,
-    Func<string, string, Task<bool>> removeFromMesh)
+    Func<string, string, Task<bool>> removeFromMesh,
+    Func<string, string, string?> whyNotRemover)
 {
     private readonly string _site = context.Site;
 
@@ -54,7 +55,9 @@ internal sealed class GroupCommands(
     /// <summary>Takes <c>force=1</c> for a site that is up, and <c>key=…</c> for one of several machines that have the name.</summary>
     public async Task<ApiAnswer> RemoveSiteAsync(string name, ApiRequest request)
     {
-        if (request.Parameter("key") is { Length: > 0 } key)
+        var key = request.Parameter("key");
+        if (name != _site && whyNotRemover(name, key) is { } refusal) return NotRemovable(403, refusal);
+        if (key.Length > 0)
         {
             return await removeFromMesh(name, key)
                 ? Report(name, new SiteRemovalReport([], []), isForGood: true)

@@ -31,7 +31,7 @@ public sealed class ArchitectureTests
         // One request at one site.
         "Interception", "Logging", "Calls/Bodies", "Calls", "Calls/Headers", "Calls/Rewrites", "Calls/Agents", "Calls/Sites",
         "Identity", "Requests/Links", "Requests", "Api",
-        "Health", "Dashboard", "Membership", "Fleets/State", "Fleets", "Pinging", "Trying",
+        "Health", "Dashboard", "Membership", "Fleets/State", "Fleets", "Thefts", "Pinging", "Trying",
         "Tracing/Export",
 
         // One request at several sites.

@@ -34,17 +34,23 @@ internal sealed class ScriptedAgent : IDisposable
 
     public string? InstalledSettings { get; set; }
 
+    /// <summary>What a person types at the terminal; null for a script.</summary>
+    public string? Typed { get; set; }
+
     public void Dispose() => _listener.Dispose();
 
     public async Task<(int ExitCode, string Output, string Error)> RunAsync(params string[] arguments)
     {
         using StringWriter output = new(), error = new();
+        using var input = new StringReader(Typed ?? "");
         using var ended = new CancellationTokenSource();
         var serving = ServeAsync(ended.Token);
         var exitCode = await CommandLine.RunAsync(arguments, new CliContext
         {
             Out = output,
             Error = error,
+            In = () => input,
+            IsInTerminal = Typed is not null,
             OutTerminal = Width is { } width ? new Terminal(output, Environment, () => width) : null,
             Environment = Environment,
             InstalledSettings = InstalledSettings,

@@ -86,7 +86,9 @@ internal sealed class FleetWorld(int seed)
     public Task PassAsync() => Simulator.Wait(TimeSpan.FromMilliseconds(Random.Next(2, 60)));
 
     public static bool AreLinked(WorldSite one, WorldSite other) =>
-        one != other && one.IsOnLine && other.IsOnLine && (one.IsReachable || other.IsReachable);
+        one != other && one.IsOnLine && other.IsOnLine && (one.IsReachable || other.IsReachable) && Trust(one, other);
+
+    private static bool Trust(WorldSite one, WorldSite other) => !one.Distrust.Has(other.Key) && !other.Distrust.Has(one.Key);
 
     public void Announce(WorldSite site)
     {
@@ -127,7 +129,7 @@ internal sealed class FleetWorld(int seed)
         (one.Bytes, other.Bytes) = (one.Bytes + bytes, other.Bytes + bytes);
 
     private bool Reaches(WorldSite from, WorldSite to) => !(HasFaults && Random.Next(30) == 0)
-        && (AreLinked(from, to) || from.Linked.Any(between => AreLinked(between, to)));
+        && Trust(from, to) && (AreLinked(from, to) || from.Linked.Any(between => AreLinked(between, to)));
 }
 
 /// <summary>A write that an author's draft has got.</summary>

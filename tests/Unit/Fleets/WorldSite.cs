@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Text;
 using Cheops.Agent.Fleets;
 using Cheops.Agent.Fleets.State;
+using Cheops.Agent.Membership.State;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 using Cheops.Store;
@@ -46,6 +47,9 @@ internal sealed class WorldSite(FleetWorld world, string name, bool isAdmin, boo
 
     /// <summary>A client's request that may have changed any of its resources; empty for none.</summary>
     public string BroadWrite { get; set; } = "";
+
+    /// <summary>The thefts that it has heard of.</summary>
+    public Distrust Distrust { get; set => (field, world.Topology) = (value, world.Topology + 1); } = Distrust.None;
 
     public FleetCommands Commands => _agent!.Commands;
 
@@ -196,6 +200,8 @@ internal sealed class WorldSite(FleetWorld world, string name, bool isAdmin, boo
 
         public IEnumerable<string> Dissenting => [];
 
+        public Distrust Distrust => _site.Distrust;
+
         public IEnumerable<string> Between(string site) =>
             _site.Linked.Where(between => FleetWorld.AreLinked(between, _world.Sites[site])).Select(between => between.Name);
 
@@ -215,7 +221,7 @@ internal sealed class WorldSite(FleetWorld world, string name, bool isAdmin, boo
             return signature;
         }
 
-        public string? NameOf(string key) => _world.NamesOfKeys.GetValueOrDefault(key);
+        public string? NameOf(string key) => Distrust.Has(key) ? null : _world.NamesOfKeys.GetValueOrDefault(key);
 
         public string? SignerOf(Statement statement)
         {
@@ -226,7 +232,7 @@ internal sealed class WorldSite(FleetWorld world, string name, bool isAdmin, boo
 
         public bool IsProven(string site) => true;
 
-        public bool IsAdmin(string site) => _world.Sites[site].IsAdmin;
+        public bool IsAdmin(string site) => _world.Sites[site].IsAdmin && !Distrust.Has(_world.Sites[site].Key);
 
         public bool MayWrite(string site, string service) => IsAdmin(site);
     }

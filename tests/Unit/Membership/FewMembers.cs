@@ -64,8 +64,10 @@ internal sealed class FewMembers : IAsyncDisposable
         using var authority = SiteAuthority.Open(state);
         var facts = state.Own.Facts with { Number = 2, Joined = _members.Count + 1, AdmittedBy = line.Inviter, InvitedBy = line.AskedBy };
         var own = SiteEntry.Make(facts, authority.Sign);
-        var answer = await this[line.Inviter].AnswerNewcomerAsync(line.Id, JoinTalk.Enter, own.Written);
-        var welcome = JoinTalk.ReadWelcome(answer, out var refusal) ?? throw new JoinException(refusal, isFinal: true);
+        var answer = this[line.Inviter].AnswerNewcomerAsync(line.Id, JoinTalk.Enter, own.Written);
+        await SimulatedTime.IdleAsync();
+        await UntilAsync("the inviting site responds", () => answer.IsCompleted);
+        var welcome = JoinTalk.ReadWelcome(await answer, out var refusal) ?? throw new JoinException(refusal, isFinal: true);
         state = state.WithOwn(own).Enter(welcome, policy ??= SitePolicy.Open) with
         {
             EnteredBy = line.Id,

@@ -134,6 +134,14 @@ internal static class ApiRoutes
             Ok<SiteRemovalResponse>(),
             Flag("force", "As `--force`: removes even a site that is up."),
             Text("key", "The beginning of a key. It selects one of several machines that have the same name.")),
+        new(
+            "POST", V1 + "stolen-sites", "Shut a stolen site out (cheops sites remove --stolen)",
+            Ok<TheftResponse>(),
+            Text("site", "The stolen site.", isRequired: true),
+            Text("key", "The beginning of a key. It selects one of several machines that have had the same name."),
+            Text("keep", "As `--keep`."),
+            Text("listing", "The `listing` of a dry run. Only what that has listed is kept."),
+            Flag("preview", "As `--dry-run`: only lists.")),
         new("GET", V1 + "incidents", "List open incidents (cheops incidents)", Ok<IncidentsResponse>()),
         new("POST", V1 + "incidents/dismiss", "Dismiss all incidents (cheops incidents dismiss --all)", Ok<IncidentsEndedResponse>()),
         new("POST", V1 + "incidents/{id}/dismiss", "Dismiss an incident (cheops incidents dismiss)", Ok<IncidentsEndedResponse>()),
@@ -159,6 +167,11 @@ internal static class ApiRoutes
             "POST", V1 + "withdrawn-invitations", "Withdraw an invitation (cheops invites withdraw)",
             Ok<WithdrawResponse>(),
             Text("site", "The invited site.", isRequired: true)),
+        new(
+            "POST", V1 + "reopened-invitations", "Reopen a closed invitation (cheops invites reopen)",
+            Ok<InvitationsResponse>(),
+            Text("site", "The invited site.", isRequired: true),
+            Text("id", "The beginning of the invitation's id. It selects one of several that have the same name.")),
         new(
             "POST", V1 + "joined", "Join a mesh (cheops join)",
             [new(200, "Joined.", typeof(JoinResponse)), Started],

@@ -65,6 +65,15 @@ public sealed class SiteTrustTests : RecordedSites
         Assert.Equal("secret", create.Asked.Field("X-Auth-Token"));
     }
 
+    [Fact]
+    public async Task A_site_gets_the_token_of_a_request_whatever_its_level()
+    {
+        Sites["Site1"].Policy = SitePolicy.ReadRules("*:Site2=none,Site3=write");
+        await SendAsync("Site1", $"GET {Tag}", scope: "Site2");
+        Assert.Equal("secret", Assert.Single(Sites["Site2"].Log, one => one.Asked.FirstLine.Contains(Tag, StringComparison.Ordinal))
+            .Asked.Field("X-Auth-Token"));
+    }
+
     [Theory]
     [InlineData(Both)]
     [InlineData("Site1 &~ Site2")]

@@ -1,0 +1,122 @@
+using System.Text.Json.Nodes;
+using Cheops.Tests.System.Harness;
+using Cheops.Tests.System.Upgrades;
+
+namespace Cheops.Tests.System.Fleets;
+
+/// <summary><c>cheops sites remove --stolen</c>.</summary>
+[Trait("Tier", "full")]
+public sealed class StolenSiteTests : Chain
+{
+    private const string Vault = "/v1/items/vault", Till = "fleet(till)";
+
+    private async Task<Site> InvitedAsync(Site inviter, Site site)
+    {
+        site.Settings["CHEOPS_JOIN"] = await RunAsync(inviter, "invite", site.Name);
+        return await JoinAsync(site);
+    }
+
+    private Task UntilLabelsAsync(Site at, string of, string? labels) => Wait.UntilAsync(
+        $"{at.Name} knows the labels of {of}",
+        async () => (await at.SitesAsync()).TryGetValue(of, out var site)
+            && (site.TryGetProperty("labels", out var known) ? known.GetString() : null) == labels,
+        more: Logs);
+
+    private Task UntilUnknownAsync(Site at, string site) =>
+        Wait.UntilAsync($"{at.Name} has removed {site}", async () => !(await at.SitesAsync()).ContainsKey(site), more: Logs);
+
+    private Task UntilUnlinkedAsync(Site at, string site) => Wait.UntilAsync(
+        $"{at.Name} has no link to {site}",
+        async () => $"{(await at.SitesAsync())[site].GetProperty("state")}" is "down" or "unknown",
+        more: Logs);
+
+    [Fact]
+    public async Task AStolenAdminsLabelsBoxesAndFleetsEndEverywhere()
+    {
+        var spare = await InvitedAsync(Office, NewSite("spare"));
+        var (sleeper, kiosk) = (await JoinAsync("shop-1", await InviteShopsAsync()), await InvitedAsync(Office, NewSite("kiosk")));
+        var box = await InvitedAsync(spare, NewSite("box"));
+        await ExpectAsync(201, spare, "POST", "/v1/items", "fleet(till, kind=shop)", """{"name":"vault","key":"old"}""");
+        await ExpectAsync(201, Office, "POST", "/v1/items", "office & spare", """{"name":"ledger"}""");
+        await RunAsync(spare, "sites", "label", "kiosk", "box", "kind=shop");
+        await UntilAsync("all have the secret", () => new[] { sleeper, kiosk, box }.All(site => At(site)[Vault, "key"] == "old"));
+        await UntilLabelsAsync(Office, "kiosk", "kind=shop");
+        await UntilLabelsAsync(sleeper, "kiosk", "kind=shop");
+        await Task.WhenAll(sleeper.EndAsync(), spare.KillAsync());
+        await Office.SeesAsync("shop-1", "down");
+
+        var listed = await RunAsync(Office, "sites", "remove", "spare", "--stolen", "--dry-run");
+        Assert.Matches(@"box +admission +key \w+, invited by spare +suspended\nbox +labels +kind=shop +suspended\nkiosk +labels", listed);
+        (await Office.CheopsAsync("sites", "remove", "spare", "--stolen", "--keep", "bx")).Failed(2, "'bx' matches no site");
+        (await kiosk.CheopsAsync("sites", "remove", "office", "--force")).Failed(1, "not an admin site");
+        (await kiosk.CheopsAsync("sites", "remove", "office", "--stolen")).Failed(1, "not an admin site");
+        Assert.Contains("spare", (await Office.SitesAsync()).Keys);
+
+        var told = await RunAsync(Office, "sites", "remove", "spare", "--stolen");
+        Assert.Matches("(?s)takes the fleet till.*office & spare +removed.*Not confirmed yet: shop-1.*ledger.*vault.*CHEOPS_ADMINS", told);
+        await ExpectAsync(200, Office, "PATCH", Vault, Till, """{"key":"new"}""");
+
+        // The thief is back, and so is a shop that has heard nothing.
+        await Task.WhenAll(sleeper.StartAsync(), spare.StartAsync());
+        await UntilAsync("the shop has the new secret", () => At(sleeper)[Vault, "key"] == "new");
+        await UntilUnknownAsync(sleeper, "spare");
+        await UntilLabelsAsync(sleeper, "kiosk", null);
+        await Task.WhenAll(UntilUnlinkedAsync(Office, "box"), UntilUnlinkedAsync(sleeper, "box"));
+        Assert.Contains("box is suspended", await RunAsync(box, "sites"), StringComparison.Ordinal);
+        Assert.All([kiosk, box, spare], site => Assert.Equal("old", At(site)[Vault, "key"]));
+
+        var again = JsonNode.Parse(await RunAsync(Office, "sites", "remove", "spare", "--stolen", "--keep", "*,!kiosk", "-o", "json"))!;
+        Assert.Equal("kiosk shop-1", string.Join(' ', again["confirmed"]!.AsArray().Select(static one => $"{one}").Except(["box"])));
+        await UntilAsync("the kept box has the new secret", () => At(box)[Vault, "key"] == "new");
+        await sleeper.SeesAsync("box", "up");
+        Assert.Equal("old", At(kiosk)[Vault, "key"]);
+    }
+
+    [Fact]
+    public async Task AStolenShopsImageAdmitsNobodyAndASiteWithOtherAdminsIsNamed()
+    {
+        var line = await InviteShopsAsync();
+        var (stolen, stubborn) = (await JoinAsync("shop-1", line), NewSite("shop-2", line));
+        stubborn.Settings["CHEOPS_ADMINS"] = "spare";
+        await JoinAsync(stubborn);
+        await Wait.UntilAsync(
+            "the office knows its admins", async () => (await Office.SitesAsync())["shop-2"].TryGetProperty("honoursThisSite", out _));
+
+        var ran = await Office.CheopsAsync("sites", "remove", "shop-1", "--stolen");
+        ran.Failed(1, "not shut out at shop-2");
+        Assert.Matches("(?s)shop-2: its CHEOPS_ADMINS lacks office.*which office closes.*the latest first: shop-2", ran.Output);
+        await stolen.EndAsync();
+        var thief = NewSite("shop-3", line);
+        await thief.StartAsync();
+        await UntilAsync("the line is refused", () => thief.Log.Contains("closed after a restore or a theft", StringComparison.Ordinal));
+
+        await RunAsync(stubborn, "sites", "remove", "shop-1", "--stolen");
+        Assert.Matches("Confirmed by 1 other site", await RunAsync(Office, "sites", "remove", "shop-1", "--stolen"));
+    }
+
+    [Fact]
+    [Trait("Needs", "releases")]
+    public async Task AReleasedSiteIsNamedAndStillLosesTheSiteAndItsLabels()
+    {
+        var (spare, old) = (await InvitedAsync(Office, NewSite("spare")), NewSite("old"));
+        old.Program = [Releases.Executable(Releases.All.Last())];
+        await InvitedAsync(Office, old);
+        await RunAsync(spare, "sites", "label", "old", "kind=shop");
+        await Task.WhenAll(UntilLabelsAsync(old, "old", "kind=shop"), UntilLabelsAsync(Office, "old", "kind=shop"));
+
+        var ran = await Office.CheopsAsync("sites", "remove", "spare", "--stolen");
+        ran.Failed(1, "not shut out at old");
+        Assert.Contains("old: its agent is of an earlier release", ran.Output, StringComparison.Ordinal);
+        await UntilUnknownAsync(old, "spare");
+        await UntilLabelsAsync(old, "old", null);
+    }
+
+    [Fact]
+    public async Task ASiteOfPeersIsNamedWithAllThatLinkIt()
+    {
+        await using var mesh = await Mesh.StartAsync(3, site => site.Services.Add(new("shop", At(Office).Url, 18080)));
+        var ran = await mesh[1].CheopsAsync("sites", "remove", "Site3", "--stolen");
+        ran.Failed(1, "not shut out at Site1, Site2");
+        Assert.Contains("Delete Site3 from CHEOPS_PEERS", ran.Output, StringComparison.Ordinal);
+    }
+}
