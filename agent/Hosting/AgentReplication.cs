@@ -170,7 +170,7 @@ internal sealed class AgentReplication(
     private void KeepRestored(ReadOnlyMemory<byte> content)
     {
         if (content.IsEmpty) context.Data.Delete(OnlyValues.FileName);
-        else LinuxFile.Replace(context.Data.PathOf(OnlyValues.FileName), content.Span);
+        else KeyFile.Replace(context.Data.PathOf(OnlyValues.FileName), content.Span);
     }
 
     private void TellDamage(string what)

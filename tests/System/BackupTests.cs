@@ -126,7 +126,13 @@ public sealed class BackupTests : ShopSites
         (await Mesh[2].CheopsAsync("restore", Backup)).Failed(1, Data);
         Directory.Delete(Data, recursive: true);
         (await Mesh[2].CheopsAsync("restore", Backup)).Succeeded();
+
+        // The values of 'only' are in clear there. A second name shows what becomes of the file's blocks.
+        var (values, blocks) = (Path.Combine(Data, "restored-fields"), Path.Combine(Mesh[2].Directory, Path.GetRandomFileName()));
+        var hasValues = File.Exists(values);
+        if (hasValues) (await Commands.RunAsync(["ln", values, blocks])).Succeeded();
         await Mesh[2].StartAsync();
+        if (hasValues) await Wait.UntilAsync("they are overwritten", () => File.ReadAllBytes(blocks).All(static one => one == 0));
     }
 
     private Task HasAsync(int site, string path, string fields) => Wait.UntilAsync(
