@@ -50,8 +50,10 @@ internal static class MeshCommands
             site's open invitations. Another site must be up, and links drop for about a second. If they do not
             come back, run 'cheops invite SITE --again' at another site, and join again. Take a new backup.
 
-            It also replaces sealing.key, and encrypts the stored data anew. If that key is a systemd credential,
-            the command prints the steps.
+            A site that is down, and links only with this one, has to be invited anew afterwards.
+
+            The command also replaces sealing.key, and encrypts the stored data anew. If that key is a systemd
+            credential, it prints the steps.
 
             The command does not renew CHEOPS_MESH_CERT. Replace those files yourself, and reload the agent.
             """,
@@ -73,7 +75,8 @@ internal static class MeshCommands
             : response.KeepsLinkKeys ? "the links keep their keys. If CHEOPS_MESH_KEY has leaked, replace it and the CA"
             : "this site has new keys, and the old ones are refused from now on");
         if (missing.Length > 0) await invocation.Out.WriteLineAsync(isKey
-            ? $"sites that are down learn of the new keys from the others: {missing}"
+            ? $"these sites link with the new keys through another site: {missing}. If one has no other link, run "
+                + "'cheops leave --force' there and 'cheops sites remove SITE --force' here, and invite it anew"
             : $"the certificates from sites that are down were not renewed, and stay valid: {missing}");
         return isKey ? await SealingKeyReport.PrintAsync(invocation, response) : ExitCode.Ok;
     }

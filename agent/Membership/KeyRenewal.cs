@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Membership.State;
 using Cheops.Proto;
+using Cheops.Proto.Links;
 using Cheops.Proto.Operations;
 
 namespace Cheops.Agent.Membership;
@@ -29,9 +30,9 @@ internal sealed class KeyRenewal(MembersParts parts, KeptMembership kept, Member
     /// keys is removed, for ever. Links are interrupted for a moment.
     /// </summary>
     /// <param name="sealing">Is begun once the other sites have agreed, so that the new links announce its key from their start.</param>
-    /// <returns>The sites that were not asked, and learn of it from the others.</returns>
+    /// <returns>The sites that need another site for the new keys, or for certificates to dial this one.</returns>
     /// <exception cref="JoinException">No other site would know the new keys.</exception>
-    public async Task<string[]> RenewKeyAsync(ISealingRenewal? sealing = null)
+    public async Task<string[]> RenewKeyAsync(ISealingRenewal? sealing)
     {
         await links.Turn.WaitAsync();
         try
@@ -39,7 +40,7 @@ internal sealed class KeyRenewal(MembersParts parts, KeptMembership kept, Member
             var state = Linked();
             using var authority = SiteAuthority.Make();
             var linkKey = SiteAuthority.NewKey();
-            var facts = state.Own.Facts with
+            var facts = PlacedFor(state) with
             {
                 Authority = authority.Certificate,
                 LinkKey = SiteAuthority.PublicKeyOf(linkKey),
@@ -69,16 +70,16 @@ internal sealed class KeyRenewal(MembersParts parts, KeptMembership kept, Member
             });
             links.ShowAnew();
             parts.Tell("this site has new keys, and the old ones were removed");
-            var told = await Task.WhenAll(
-                state.Others.Where(other => given.ContainsKey(other.Key)).Select(other => TellSucceededAsync(other, own)));
-            if (!told.Contains(true))
+            var asked = state.Others.Where(other => given.ContainsKey(other.Key)).ToList();
+            var told = await Task.WhenAll(asked.Select(other => TellSucceededAsync(other, own, authority)));
+            if (!told.Any(static one => one.Knows))
                 throw new JoinException(
                     "this site has new keys, but no other site has confirmed them. If its links stay down, "
                         + $"run 'cheops invite {own.Site} --again' at another site and join here with that line. "
                         + "Then repeat this command, which has not finished with the sealing key",
                     isFinal: false);
-            var unasked = state.Others.Where(other => !given.ContainsKey(other.Key));
-            return [.. unasked.Select(other => other.Site).Order(StringComparer.Ordinal)];
+            var unserved = state.Others.Except(asked.Where((_, at) => told[at].CanLink));
+            return [.. unserved.Select(other => other.Site).Order(StringComparer.Ordinal)];
         }
         finally
         {
@@ -91,15 +92,36 @@ internal sealed class KeyRenewal(MembersParts parts, KeptMembership kept, Member
         "no site is linked by invitation. To renew CHEOPS_MESH_CERT, replace its files and run 'systemctl reload cheops'",
         isFinal: true);
 
-    private async Task<bool> TellSucceededAsync(SiteEntry other, SiteEntry own)
+    // An earlier release takes no certificates with the new keys. So this site goes to the end of the order of joining, and dials it.
+    private static SiteFacts PlacedFor(MemberState state)
+    {
+        var own = state.Own;
+        return state.Others.Any(other => other.IsReached && other.Dials(own) && !PublicKeys.AreSeparate(other.Facts.ForGroups.SealingKey))
+            ? own.Facts with
+            {
+                Joined = state.Catalog.Members.Max(static one => one.Joined) + 1,
+                Place = own.Place > 0 ? own.Place : (int)Math.Min(own.Joined, int.MaxValue),
+            }
+            : own.Facts;
+    }
+
+    // Who dials this site needs certificates of the new authority, and may have no other link to ask for them.
+    private async Task<(bool Knows, bool CanLink)> TellSucceededAsync(SiteEntry other, SiteEntry own, SiteAuthority authority)
     {
         try
         {
-            return (await parts.CallAsync(other.Site, MemberCalls.SucceededPath, own.Written)).Status == 200;
+            if (other.Dials(own))
+            {
+                var both = authority.IssueFor(other, parts.Time.GetUtcNow()).Write(new EntryWriter().Bytes(own.Written.Span)).Written;
+                if ((await parts.CallAsync(other.Site, MemberCalls.CertifiedPath, both)).Status == 200) return (true, true);
+            }
+
+            var knows = (await parts.CallAsync(other.Site, MemberCalls.SucceededPath, own.Written)).Status == 200;
+            return (knows, knows && !other.Dials(own));
         }
         catch (IOException)
         {
-            return false;
+            return default;
         }
     }
 
@@ -117,10 +139,22 @@ internal sealed class KeyRenewal(MembersParts parts, KeptMembership kept, Member
         return kept.Authority.IssueFor(entry, parts.Time.GetUtcNow()).Write(new EntryWriter()).Written;
     }
 
-    /// <summary>Takes over the new keys of another site.</summary>
-    public ReadOnlyMemory<byte>? HandleSucceeded(string from, ReadOnlyMemory<byte> request)
+    /// <summary>Takes over the new keys of another site, with certificates to dial it.</summary>
+    public ReadOnlyMemory<byte>? HandleCertified(string from, ReadOnlyMemory<byte> request)
     {
-        if (SuccessorOf(from, request) is not { } entry) return null;
+        var reader = new EntryReader(request);
+        return SuccessorOf(from, reader.Bytes(request.Length)) is { } entry && MemberTalk.ReadGiven(reader.Rest, entry.Key) is { } given
+            && kept.State is { } state && given.AreFor(state.Own)
+            ? Accept(from, entry, given)
+            : Absent.Bytes;
+    }
+
+    /// <summary>Takes over the new keys of another site.</summary>
+    public ReadOnlyMemory<byte>? HandleSucceeded(string from, ReadOnlyMemory<byte> request) =>
+        SuccessorOf(from, request) is { } entry ? Accept(from, entry, null) : Absent.Bytes;
+
+    private ReadOnlyMemory<byte> Accept(string from, SiteEntry entry, GivenCertificates? given)
+    {
         _ = LearnSoonAsync();
         return ReadOnlyMemory<byte>.Empty;
 
@@ -131,6 +165,7 @@ internal sealed class KeyRenewal(MembersParts parts, KeptMembership kept, Member
             try
             {
                 talk.News.Learn(Catalog.Empty.With(entry));
+                if (given is not null) talk.Keep(given);
             }
             catch (IOException e)
             {

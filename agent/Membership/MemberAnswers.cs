@@ -32,6 +32,7 @@ internal sealed class MemberAnswers(
                 MemberCalls.CertificatesPath => await AnswerCertificatesAsync(request),
                 MemberCalls.SuccessionPath => renewal.HandleSuccession(from, request),
                 MemberCalls.SucceededPath => renewal.HandleSucceeded(from, request),
+                MemberCalls.CertifiedPath => renewal.HandleCertified(from, request),
                 MemberCalls.InvitePath => await inviter.HandleInviteAsync(from, request),
                 MemberCalls.LeavePath => departures.HandleLeave(from, request),
                 MemberCalls.ReachPath => await talk.Reach.AnswerReachAsync(from, request),

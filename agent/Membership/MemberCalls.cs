@@ -37,6 +37,9 @@ internal static class MemberCalls
     /// <summary>Tells that it has these keys now.</summary>
     public const string SucceededPath = "/succeeded";
 
+    /// <summary>The same with certificates of those keys, for a site that dials it. Earlier releases answer 403.</summary>
+    public const string CertifiedPath = "/certified";
+
     private static readonly CallLimits Limits = new(Bounds.CatalogSizeMax, Bounds.MemberAnswerTimeMaxMs);
 
     /// <summary>Asks another member.</summary>

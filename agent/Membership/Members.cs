@@ -225,7 +225,7 @@ internal sealed class Members : IAsyncDisposable
     public Task<string[]> RenewAsync() => Renewal.RenewAsync();
 
     /// <inheritdoc cref="KeyRenewal.RenewKeyAsync"/>
-    public Task<string[]> RenewKeyAsync() => Renewal.RenewKeyAsync();
+    public Task<string[]> RenewKeyAsync(ISealingRenewal? sealing = null) => Renewal.RenewKeyAsync(sealing);
 
     /// <summary>Joins with a line.</summary>
     /// <param name="line">The line.</param>

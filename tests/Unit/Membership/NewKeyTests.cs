@@ -36,6 +36,25 @@ public sealed class NewKeyTests
         Assert.Equal(right.Key, Assert.Single(known.Called("Site2")).Key);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Of_the_first_site_and_each_other_the_one_that_dials_has_certificates_after_a_renewal(bool isHidden)
+    {
+        await using var sites = new FewMembers("Site1", "Site2");
+        if (isHidden) sites.Of("Site2").HideFromOthers();
+        await sites.StartAsync();
+        await sites.PassAsync(TimeSpan.FromMinutes(1));
+
+        // The links end with the renewal.
+        foreach (var site in (string[])["Site1", "Site2"]) sites.Of(site).Loses = static path => path == MemberCalls.CertificatesPath;
+        Assert.Empty(await sites["Site1"].RenewKeyAsync());
+        await sites.PassAsync(TimeSpan.FromMinutes(1));
+        var (one, two) = (sites["Site1"].State!, sites["Site2"].State!);
+        Assert.Equal(isHidden, two.Own.Dials(one.Own));
+        Assert.True(isHidden ? two.Certificates[one.Own.Key].AreFor(two.Own) : one.Certificates[two.Own.Key].AreFor(one.Own));
+    }
+
     [Fact]
     public async Task A_site_that_is_cut_off_before_it_has_told_its_new_keys_comes_back_as_the_one_that_it_was()
     {
@@ -44,8 +63,8 @@ public sealed class NewKeyTests
         sites.Of("Site1").Loses = path => path != MemberCalls.SuccessionPath;
         sites.Of("Site2").Loses = _ => true;
         await sites.StartAsync();
-        Assert.Contains("cheops invite Site2 --again", (await Assert.ThrowsAsync<JoinException>(sites["Site2"].RenewKeyAsync)).Message,
-            StringComparison.Ordinal);
+        var failure = await Assert.ThrowsAsync<JoinException>(() => sites["Site2"].RenewKeyAsync());
+        Assert.Contains("cheops invite Site2 --again", failure.Message, StringComparison.Ordinal);
         await sites.PassAsync(TimeSpan.FromMinutes(1));
         Assert.Equal(former, sites["Site1"].State!.Other("Site2")!.Key);
 
