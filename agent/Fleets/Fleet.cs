@@ -63,6 +63,12 @@ internal sealed class Fleet
     /// <summary>Whether neighbours that hear of the head now would ask for editions in vain.</summary>
     public bool IsFetching => !_fetch.IsIdle && _author is null && !_parts.HasPassed(_offeredAt, AnnounceWaitMs);
 
+    /// <summary>Whether a stolen or suspended site has signed the head. No site begins an edition by such a head.</summary>
+    public bool IsStolen => _parts.Trust.Distrust is { IsEmpty: false } distrust && distrust.Has(_head.Statement?.Signer ?? "");
+
+    /// <summary>Whether the time has passed in which an admin takes the fleets of a stolen site.</summary>
+    public bool IsTakeOverdue { get; set; }
+
     public string RepairCommand => $"'cheops replicants repair --site {_parts.Site}'";
 
     /// <summary>Whether its holdings count: a site that has stopped matching has them as its own.</summary>

@@ -205,7 +205,7 @@ internal sealed class FleetCommands(FleetSite site)
             var stable = head.Stable.IsAfter(newest) ? newest : fleet.Editions.Find(head.Stable.Root) is null ? default : head.Stable;
 
             // A thief decides by itself which edition is stable. No site begins one of its editions before a person has seen it.
-            var isStolen = Parts.Trust.Distrust.Has(head.Statement!.Signer) || head.Halt == Halt.Stolen;
+            var isStolen = fleet.IsStolen || head.Halt == Halt.Stolen;
             if (isStolen) stable = default;
             var epoch = new Epoch(head.Epoch.Count + 1, (Parts.NowUnixMs << 16) | (Parts.Random() & 0xFFFF));
             fleet.Lead(head with

@@ -92,7 +92,7 @@ internal sealed class FleetSite
         var neighbours = _parts.Links.Neighbours;
         News.Tick(neighbours);
         if (_isRelearning && _parts.HasPassed(_startedAt, RelearnMs) && News.IsCurrent) _isRelearning = false;
-        DropVoidLabels();
+        EndWhatIsStolen();
         if (_parts.Labels.IsUntidy && _labels.IsIdle) _labels.Request();
         _labels.Tick();
         if (!_fleets.IsEmpty) TickFleets(neighbours);
@@ -185,12 +185,19 @@ internal sealed class FleetSite
             && head.Epoch.Count <= _parts.NowUnixMs / 1000;
     }
 
-    private void DropVoidLabels()
+    private void EndWhatIsStolen()
     {
         if (_parts.Trust.Distrust is var distrust && distrust != _distrust)
             (_distrust, _distrustSince) = (distrust, _parts.Time.GetTimestamp());
         if (_distrustSince is not { } since || !_parts.HasPassed(since, VoidLabelsMs) || !News.IsCurrent) return;
         _distrustSince = null;
+        foreach (var fleet in All.Where(static one => one.IsStolen))
+        {
+            _parts.Warn($"no admin has taken the stolen fleet {fleet.Name}, so its resources here are this site's own now");
+            fleet.IsTakeOverdue = true;
+            fleet.Review();
+        }
+
         if (_parts.Labels.DropVoid() is [_, ..] sites)
             _parts.Warn($"the labels of {string.Join(", ", sites)} are dropped, since only a stolen or suspended site has signed them");
     }

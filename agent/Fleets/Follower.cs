@@ -36,6 +36,9 @@ internal sealed class Follower
 
     public Chore Chore { get; }
 
+    // The resources become the site's own, so that a person can delete them.
+    private bool IsAbandoned => _fleet.IsStolen && (_fleet.IsTakeOverdue || Progress.State == FollowState.NotHeard);
+
     /// <summary>Gives the index the paths that it may have lost in a crash.</summary>
     public void Start()
     {
@@ -78,7 +81,7 @@ internal sealed class Follower
         var (head, author) = (_fleet.Head, _fleet.Author);
 
         // An author that has ended before its first edition has nothing to be ready for.
-        if (author is null && (!_fleet.Matches(_parts.Site) || Target().IsNone))
+        if (author is null && (!_fleet.Matches(_parts.Site) || Target().IsNone || IsAbandoned))
         {
             foreach (var held in Progress.State == FollowState.NotHeard ? [] : _fleet.Holdings.All.Where(static one => one.Exists))
                 _parts.Resources.Release(head, held);
@@ -128,7 +131,7 @@ internal sealed class Follower
     private EditionName Target()
     {
         var allowed = _fleet.Head.EditionFor(Head.WaveOf(_parts.Labels.Of(_parts.Site)));
-        return allowed.IsNone || Progress.Edition.IsAfter(allowed) || _fleet.Editions.Find(allowed.Root) is null
+        return allowed.IsNone || _fleet.IsStolen || Progress.Edition.IsAfter(allowed) || _fleet.Editions.Find(allowed.Root) is null
             ? Progress.Edition
             : allowed;
     }

@@ -51,7 +51,7 @@ internal sealed class LabelBook
 
     /// <summary>The statements that some keys have signed or given, also those that are suspended.</summary>
     public IEnumerable<SiteLabels> From(Func<string, bool> isKey) =>
-        _all.Values.Where(one => isKey(one.Statement.Signer) || isKey(one.Giver)).OrderBy(static one => one.Site, StringComparer.Ordinal);
+        _all.Values.Where(one => one.IsFrom(isKey)).OrderBy(static one => one.Site, StringComparer.Ordinal);
 
     /// <summary>Replaces the statements of distrusted keys, all or none. Those that are kept become this site's own.</summary>
     /// <param name="isDistrusted">Whether a key is stolen or suspended, or about to be.</param>
@@ -64,14 +64,12 @@ internal sealed class LabelBook
             var (now, replaced) = (_time.GetUtcNow().ToUnixTimeSeconds(), new List<SiteLabels>());
             foreach (var one in _all.Values)
             {
-                var giver = isDistrusted(one.Statement.Signer) ? one.Statement.Signer : one.Giver;
-
                 // An admin of an earlier release signs the labels of a removed site again, with the next number.
                 var number = Math.Max(now, one.Number + 2);
-                if ((isDistrusted(giver) || !one.Suspended.IsEmpty) && isKept(one))
+                if ((one.IsFrom(isDistrusted) || !one.Suspended.IsEmpty) && isKept(one))
                     replaced.Add(Make(one.Site, one.Labels.IsEmpty ? one.Suspended : one.Labels, number));
-                else if (isDistrusted(one.Statement.Signer) || (isDistrusted(giver) && !one.Labels.IsEmpty))
-                    replaced.Add(one.Suspend(giver, number, _trust.Key, _trust.Sign));
+                else if (one.RestsOn(isDistrusted))
+                    replaced.Add(one.Suspend(number, _trust.Key, _trust.Sign));
             }
 
             if (replaced.Count > 0) Keep(replaced);
@@ -185,9 +183,7 @@ internal sealed class LabelBook
         _reviewed = version;
     }
 
-    // A statement that a site has no labels is harmless, whoever has given the former ones.
-    private bool IsVoid(SiteLabels labels) => _trust.Distrust is { IsEmpty: false } distrust
-        && (distrust.Has(labels.Statement.Signer) || (!labels.Labels.IsEmpty && distrust.Has(labels.Origin)));
+    private bool IsVoid(SiteLabels labels) => _trust.Distrust is { IsEmpty: false } distrust && labels.RestsOn(distrust.Has);
 
     // A thief chooses its numbers.
     private bool Replaces(SiteLabels labels) =>

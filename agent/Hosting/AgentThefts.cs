@@ -42,9 +42,13 @@ internal sealed class AgentThefts
     private List<string> SharedWith(IReadOnlyCollection<string> sites)
     {
         var shared = new List<string>();
-        _replication.Opened?.Index.Visit(record =>
+        if (_replication.Opened is not { } opened) return shared;
+
+        // A group goes on naming a removed site, which a record may not.
+        var groups = opened.Status.Groups().Where(group => group.Sites.Any(sites.Contains)).Select(static group => group.Id).ToHashSet();
+        opened.Index.Visit(record =>
         {
-            if (sites.Any(record.LocalIds.ContainsKey)) shared.Add($"{record.Key.Service} {record.Key.DisplayPath()}");
+            if (groups.Contains(record.Group)) shared.Add($"{record.Key.Service} {record.Key.DisplayPath()}");
             return true;
         });
         return shared;

@@ -42,32 +42,52 @@ internal sealed class Departures(MembersParts parts, KeptMembership kept, Member
     /// <param name="isStolen">Whether the site is stolen, so that its own settings say nothing.</param>
     public string? WhyNotRemover(string name, string key, bool isStolen)
     {
-        var policy = parts.Mesh.Policy;
         var isUp = parts.Mesh.Sites.Any(site => site.Name == name && site.State is SiteState.Up or SiteState.Draining);
-        var isBelow = isUp && !isStolen && policy.Admins?.Contains(parts.Site) != true;
-        var refusal = $"{parts.Site} is not an admin site (CHEOPS_ADMINS), so nothing was changed. Run the command at an admin site. "
-            + $"If none is left, add {parts.Site} to CHEOPS_ADMINS at each site";
+        var admins = parts.Mesh.Policy.Admins;
 
         // The settings of a site of CHEOPS_PEERS are not known here.
-        if (kept.State is not { } state || KeysOf(state, name, key) is not [_, ..] keys)
-            return isBelow && policy.Admins?.Contains(name) == true ? refusal : null;
-
-        // Any site may accept what another has signed, and may end a machine that it does not link anyway.
-        if (keys.All(one => state.Catalog.Of(one) is null || state.Heard.RemovalOf(one) is not null)) return null;
-        var isLast = policy.Admins is null && (isStolen || !isUp) && state.Others.All(one => keys.Contains(one.Key));
-        var isOutranked = isBelow && policy.Narrows && kept.Honours(name) && kept.NotHonouredBy(state).Contains(name);
-        return (kept.IsAdmin(state, policy) || isLast) && !isOutranked ? null : refusal;
+        var mayRemove = kept.State is { } state && KeysOf(state, name, key) is [_, ..] keys
+            ? keys.All(one => IsEndedElsewhere(state, one, isStolen)) || IsAdminOver(state, name, isStolen, isUp)
+            : !isUp || isStolen || admins is null || admins.Contains(parts.Site) || !admins.Contains(name);
+        return mayRemove ? null
+            : $"{parts.Site} is not an admin site (CHEOPS_ADMINS), so nothing was changed. Run the command at an admin site. "
+                + $"If none is left, add {parts.Site} to CHEOPS_ADMINS at each site";
     }
 
-    /// <summary>What a stolen site has done to the membership; null when no invited site is or was called so.</summary>
+    // Any site may accept what another has signed, and may end a machine that it does not link anyway.
+    private static bool IsEndedElsewhere(MemberState state, string key, bool isStolen) => isStolen
+        ? !state.Distrust.IsStolen(key) && state.Heard.Deeds.Any(one => one.Kind == DeedKind.Stolen && one.Key == key)
+        : state.Catalog.Of(key) is null || state.Heard.RemovalOf(key) is not null;
+
+    private bool IsAdminOver(MemberState state, string name, bool isStolen, bool isUp)
+    {
+        var policy = parts.Mesh.Policy;
+        var isLast = policy.Admins is null && (isStolen || !isUp) && state.Others.All(one => one.Site == name);
+
+        // A third site with the defaults makes no shop the admin of its office.
+        var isOutranked = !isStolen && policy.Narrows && policy.Admins?.Contains(parts.Site) != true && kept.Honours(name)
+            && kept.NotHonouredBy(state).Contains(name);
+        return (kept.IsAdmin(state, policy) || isLast) && !isOutranked;
+    }
+
+    /// <summary>What a stolen site has done to the membership; null when no member is or was called so.</summary>
     /// <param name="name">The site.</param>
     /// <param name="key">As for <see cref="RemoveAsync"/>.</param>
+    /// <exception cref="JoinException">The name alone does not say which machine is meant.</exception>
     public TheftReview? Review(string name, string key)
     {
-        if (kept.State is not { } state || KeysOf(state, name, key) is not [_, ..] keys) return null;
+        if (kept.State is not { } state || Array.FindAll(KeysOf(state, name, key), state.Catalog.Knows) is not [_, ..] keys) return null;
 
         // Earlier boxes of that name were not stolen.
         if (state.Catalog.RemovalOf(keys[0]) is not null) keys = [keys.MaxBy(one => state.Catalog.RemovalOf(one)!.At)!];
+        var former = state.Catalog.Removed
+            .Where(one => one.By != one.Site && SiteNames.AreSame(one.Site, name) && state.Distrust.IsStolen(one.Key))
+            .MaxBy(static one => one.At);
+        if (key.Length == 0 && former is not null && state.Catalog.Of(keys[0]) is not null)
+            throw new JoinException(
+                $"a new machine has the name of the stolen {name}, so nothing was changed. "
+                    + $"Add --key {former.Key[..8]} for the stolen machine, or --key {keys[0][..8]} if the new one is stolen too",
+                isFinal: true);
         return key.Length > 0 && keys.Length > 1 ? null : new(state, parts.Mesh.Policy, keys);
     }
 

@@ -44,10 +44,12 @@ internal sealed class FirstLink(MembersParts parts, KeptMembership kept, Func<Jo
     // False when a further try is in vain.
     private async Task<bool> TryAsync(MemberState state, JoinLine line)
     {
+        // A suspended site has no links, and joining again would not end that.
+        if (state.Distrust.Has(line.InviterKey) || state.Distrust.Has(state.Own.Key)) return false;
         try
         {
             var welcome = await Joining.AskAgainAsync(state, line, parts.Time, closing);
-            if (kept.State is not { } now || IsLinked(now, line)) return true;
+            if (kept.State is not { } now || IsLinked(now, line) || now.Distrust != state.Distrust) return true;
             if (!IsStranded(now, kept.NeighbourhoodOf(now), welcome, line.InviterKey)) return true;
             await enterAgain(line);
             parts.Tell($"no link came up, so this site joined the mesh of {line.Inviter} again");

@@ -63,6 +63,8 @@ internal static class Joining
     {
         if (listed is not null && !listed.Contains(line.Inviter))
             return new($"{line.Inviter} would not be linked: {Unlisted(line.Inviter)}", isFinal: true) { IsOfSettings = true };
+        if (state?.Distrust.Has(line.InviterKey) == true)
+            return new($"{line.Inviter} is stolen or suspended. Get an invitation from an admin site", isFinal: true);
         if (state is null || !state.Others.Any() || state.Others.Any(one => one.Key == line.InviterKey)) return null;
         var others = string.Join(", ", state.Others.Select(one => one.Site).Order(StringComparer.Ordinal));
         return new(

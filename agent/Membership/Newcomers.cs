@@ -26,7 +26,7 @@ internal sealed class Newcomers(MembersParts parts, KeptMembership kept, MemberL
             return JoinTalk.Answer(new Welcome(reason, []));
         }
 
-        if (what != JoinTalk.Greet && kept.Inherited.ContainsKey(id)) await AwaitFirstNewsAsync();
+        await AwaitFirstNewsAsync(id, what);
         if (kept.State is not { } state || state.Invitations.FirstOrDefault(one => one.Id == id) is not { } invitation)
             return JoinTalk.Refuse("");
         var entry = JoinTalk.ReadEntry(what, request, out var offered);
@@ -75,8 +75,9 @@ internal sealed class Newcomers(MembersParts parts, KeptMembership kept, MemberL
     }
 
     // The news may close the invitation: the disk has gone back, or a site was stolen meanwhile.
-    private async Task AwaitFirstNewsAsync()
+    private async Task AwaitFirstNewsAsync(string id, string what)
     {
+        if (what == JoinTalk.Greet || !kept.Inherited.ContainsKey(id)) return;
         while (!kept.HasHeard && kept.State?.Others.Any() == true && parts.Time.GetElapsedTime(_startedAt).TotalMilliseconds < FirstNewsMs)
             await Task.Delay(TimeSpan.FromMilliseconds(FirstNewsPauseMs), parts.Time);
         try

@@ -1,6 +1,6 @@
 using Cheops.Agent.Calls;
 using Cheops.Agent.Calls.Agents;
-using Cheops.Agent.Mesh;
+using Cheops.Agent.Fleets;
 using Cheops.Proto;
 using Cheops.Proto.Operations;
 
@@ -12,7 +12,11 @@ namespace Cheops.Agent.Thefts;
 /// <param name="Settings">Its settings that name the stolen site.</param>
 /// <param name="Resources">The first of the replicants that it shared with the thief.</param>
 /// <param name="IsCut">Whether it shared more.</param>
-internal sealed record TheftReport(bool Holds, string[] Unproven, string[] Settings, string[] Resources, bool IsCut);
+internal sealed record TheftReport(bool Holds, string[] Unproven, string[] Settings, string[] Resources, bool IsCut)
+{
+    /// <summary>Its fleets whose head a stolen or suspended site has signed.</summary>
+    public string[] Fleets { get; init; } = [];
+}
 
 /// <summary>Asks other sites whether they have shut a stolen site out and what it leaves there, and responds to the same.</summary>
 internal sealed class TheftCalls(TheftParts parts) : AgentService(LinkService, SizeMax)
@@ -43,7 +47,10 @@ internal sealed class TheftCalls(TheftParts parts) : AgentService(LinkService, S
             .Select(static one => one[..Math.Min(one.Length, TextMax / 4)]);
         return new(
             parts.Trust.Distrust.IsStolen(key), [.. parts.Unproven()], [.. settings.OfType<string>()], [.. resources],
-            shared.Count > ResourcesMax);
+            shared.Count > ResourcesMax)
+        {
+            Fleets = [.. parts.Fleets()?.Site.All.Where(static fleet => fleet.IsStolen).Select(static fleet => fleet.Name) ?? []],
+        };
     }
 
     /// <summary>Another site's report, as of <see cref="ReportOn"/>; null when it does not respond.</summary>
@@ -72,7 +79,8 @@ internal sealed class TheftCalls(TheftParts parts) : AgentService(LinkService, S
         // Paths and settings are for admins alone.
         var report = parts.Mesh.Honours(request.Site) ? ReportOn(key, names) : new(parts.Trust.Distrust.IsStolen(key), [], [], [], false);
         var writer = new EntryWriter().Byte(report.Holds ? (byte)1 : (byte)0).Texts(report.Unproven).Texts(report.Settings);
-        return Task.FromResult(AgentResponse.Binary(writer.Texts(report.Resources).Byte(report.IsCut ? (byte)1 : (byte)0).Written));
+        writer.Texts(report.Resources).Byte(report.IsCut ? (byte)1 : (byte)0).Texts(report.Fleets);
+        return Task.FromResult(AgentResponse.Binary(writer.Written));
     }
 
     private async Task<TheftReport?> TryAskAsync(string site, ReadOnlyMemory<byte> request)
@@ -84,7 +92,10 @@ internal sealed class TheftCalls(TheftParts parts) : AgentService(LinkService, S
             var reader = new EntryReader(response.Body);
             var report = new TheftReport(
                 reader.Byte() == 1, Texts(ref reader, Bounds.MembersMax), Texts(ref reader, 8), Texts(ref reader, ResourcesMax),
-                reader.Byte() == 1);
+                reader.Byte() == 1)
+            {
+                Fleets = Texts(ref reader, FleetSite.FleetsMax),
+            };
             return response.Status == 200 && !reader.Failed ? report : null;
         }
         catch (IOException)

@@ -24,6 +24,7 @@ internal sealed class TheftCommand(TheftParts parts, TheftCalls calls)
     private readonly Queue<KeyValuePair<string, TheftPlan?>> _listings = new();
 
     /// <exception cref="FleetException">The request is refused, and has changed nothing.</exception>
+    /// <exception cref="Membership.JoinException">The same, for a name that several machines have had.</exception>
     /// <exception cref="IOException">The disk fails.</exception>
     public async Task<TheftResponse> RunAsync(TheftRequest request)
     {
@@ -51,7 +52,7 @@ internal sealed class TheftCommand(TheftParts parts, TheftCalls calls)
         var troubles = request.IsDryRun ? [] : await FinishAsync(response, plan, survey);
         var remains = new TheftRemains(parts, stolen, plan, survey);
         (response.Confirmed, response.Unconfirmed, response.Gaps) = ([.. survey.Confirmed], [.. survey.Unconfirmed], survey.Gaps);
-        (response.Resources, response.Remaining) = (remains.Resources, [.. troubles, .. remains.Steps()]);
+        (response.Resources, response.Remaining) = (remains.Resources, [.. troubles, .. remains.Steps(response.Fleets)]);
         response.Done = !request.IsDryRun && response.Gaps.Length == 0 && troubles.Count == 0
             && response.Removal?.Groups.All(static one => one.Removed) != false;
         return response;
@@ -74,7 +75,7 @@ internal sealed class TheftCommand(TheftParts parts, TheftCalls calls)
         var seen = request.Listing.Length == 0 ? default : _listings.FirstOrDefault(one => one.Key == request.Listing);
         if (request.Listing.Length > 0 && seen.Key is null)
             throw new FleetException(409, "the list is outdated, and nothing was changed. Repeat the command");
-        var plan = review is null ? null : new TheftPlan(review, parts.Labels, parts.Site, patterns, seen.Value);
+        var plan = review is null ? null : new TheftPlan(review, parts.Labels, parts.Trust, patterns, seen.Value);
         return patterns.MistakeAmong([.. known, .. plan?.Labels.Select(static one => one.Site) ?? []]) is { } mistake
             ? throw new FleetException(422, $"nothing was changed. Of the sites to keep, {mistake}")
             : plan;

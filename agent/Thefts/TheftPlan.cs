@@ -18,10 +18,10 @@ internal sealed class TheftPlan
 
     /// <param name="review">What the site has done to the membership.</param>
     /// <param name="book">The labels.</param>
-    /// <param name="issuer">This site, which always stays.</param>
+    /// <param name="issuer">This site, which always stays. Unless it is an admin, it can keep no labels.</param>
     /// <param name="patterns">What a person keeps.</param>
     /// <param name="seen">The plan whose list that person has read; null for this one.</param>
-    public TheftPlan(TheftReview review, LabelBook book, string issuer, KeepPatterns patterns, TheftPlan? seen)
+    public TheftPlan(TheftReview review, LabelBook book, IFleetTrust issuer, KeepPatterns patterns, TheftPlan? seen)
     {
         Review = review;
         Admitted =
@@ -32,11 +32,14 @@ internal sealed class TheftPlan
         (_stays, _distrusted) = (review.Stays(Admitted), review.Distrusted(Admitted));
 
         var doubted = review.Distrusted([]);
-        _labels = [.. book.From(key => Has(doubted, key)).Where(static one => !ValueOf(one).IsEmpty)];
+        var signed = book.From(key => Has(doubted, key)).ToLookup(static one => ValueOf(one).IsEmpty);
+        _labels = [.. signed[false]];
+        Unlabelled = [.. signed[true].Select(static one => one.Site)];
         var listed = (seen ?? this)._labels.Select(static one => one.Statement.Digest).ToHashSet();
         _keptLabels =
         [
-            .. _labels.Where(one => one.Site == issuer || (!IsDistrusted(one.Giver) && !IsDistrusted(one.Statement.Signer))
+            .. _labels.Where(_ => issuer.IsAdmin(issuer.Site))
+                .Where(one => one.Site == issuer.Site || !one.IsFrom(IsDistrusted)
                     || (patterns.Includes(one.Site) && listed.Contains(one.Statement.Digest)))
                 .Select(static one => one.Statement.Digest),
         ];
@@ -46,6 +49,9 @@ internal sealed class TheftPlan
 
     /// <summary>The doubted members that this site signs for.</summary>
     public SiteEntry[] Admitted { get; }
+
+    /// <summary>The sites whose last labels the thief has removed.</summary>
+    public string[] Unlabelled { get; }
 
     /// <summary>The doubted members that lose their links.</summary>
     public IEnumerable<SiteEntry> Unlinked => Review.Doubted.Where(one => !_stays(one));

@@ -26,7 +26,9 @@ internal sealed class TheftRemains(TheftParts parts, string stolen, TheftPlan? p
         parts.Mesh.Policy.Honours(stolen, isProven: true) || fleet.Matches(stolen)
         || plan.Unlinked.Any(one => fleet.Matches(one.Site)) || plan.SuspendedLabels.Any(one => one.Include(fleet.Head.Labels))) ?? [];
 
-    public IEnumerable<string> Steps()
+    /// <summary>The steps, each without its last full stop.</summary>
+    /// <param name="taken">The fleets that this site takes.</param>
+    public IEnumerable<string> Steps(string[] taken)
     {
         yield return $"Rotate every secret that {stolen} knew: those in its resources, keys that sites share, its stand-ins' credentials, "
             + "and the tokens of users whose requests were sent to it. "
@@ -44,6 +46,12 @@ internal sealed class TheftRemains(TheftParts parts, string stolen, TheftPlan? p
             yield return $"Delete {stolen} from {setting.Key} at {Names(setting)}, unless a new machine is to have its name and rights";
         }
 
+        foreach (var (site, report) in survey.Reports)
+        {
+            foreach (var fleet in report.Fleets.Except(taken))
+                yield return $"{site} has a fleet {fleet} from {stolen}, and follows it no further. Review or delete its resources there";
+        }
+
         foreach (var step in plan is null ? [] : StepsOfMembers(plan.Review)) yield return step;
     }
 
@@ -54,25 +62,30 @@ internal sealed class TheftRemains(TheftParts parts, string stolen, TheftPlan? p
             yield return "To keep what is suspended, repeat the command with --keep. Remove the other suspended sites";
         if (review.Removed.Select(static one => one.Site).Where(site => !state.Catalog.Called(site).Any()).ToArray() is [_, ..] removed)
             yield return $"{stolen} has removed {Names(removed)}. Invite those again that should be members";
-
-        // The first site has no inviter. A thief's box can claim the same.
-        var first = review.Unsigned.Where(static one => one.Facts.AdmittedBy.Length == 0).ToArray();
-        if (review.Unsigned.Except(first.Length == 1 ? first : []).Select(static one => one.Site).ToArray() is [_, ..] unsigned)
-            yield return $"Nobody has signed the admission of {Names(unsigned)}. Remove those that you do not know";
+        var strangers = state.Strangers
+            .Where(one => state.DeedsAbout(one.Key, DeedKind.Invited).Any(deed => plan.IsDistrusted(deed.Signer)));
+        if (strangers.Select(static one => one.Site).ToArray() is [_, ..] invited)
+            yield return $"{stolen} has also invited {Names(invited)}, which no site links that has heard of the theft";
+        if (plan.Unlabelled.Length > 0)
+            yield return $"{stolen} has removed the labels of {Names(plan.Unlabelled)}. Label those again that should follow a fleet";
+        if (review.Unvouched.Select(static one => one.Site).ToArray() is [_, ..] unvouched)
+            yield return $"No signatures show who has admitted {Names(unvouched)}. Remove those that you do not know";
         foreach (var step in StepsOfInvitation(state, review)) yield return step;
     }
 
-    // The disk has the line with which the site has joined, and the thief may have started boxes with it.
+    // The disk has the line with which the site has joined. The thief may have started boxes with it, and joined anew under this name.
     private IEnumerable<string> StepsOfInvitation(MemberState state, TheftReview review)
     {
         var joined = state.Heard.Deeds.Where(static one => one is { Kind: DeedKind.Invited, Details: [_, _] }).ToArray();
         if (joined.FirstOrDefault(one => review.IsStolen(one.Key)) is not { } own) yield break;
         var inviter = state.Heard.Of(own.Signer)?.Site ?? "its inviter";
         yield return $"The disk of {stolen} has an invitation for many sites, which {inviter} closes. Issue a new one for the image";
-        var later = joined.Where(one => one.Details[0] == own.Details[0] && one.At > own.At && state.Catalog.Of(one.Key) is not null);
-        if (later.OrderByDescending(static one => one.At).Select(static one => one.Site).ToArray() is [_, ..] sites)
-            yield return $"These sites have joined with that invitation since, the latest first: {Names(sites)}. "
-                + "Remove any that you do not know";
+
+        var alike = joined.Where(one => one.Details[0] == own.Details[0]).OrderBy(static one => one.At);
+        var later = alike.SkipWhile(one => one.Site != stolen).Where(one => one.Site != stolen && state.Catalog.Called(one.Site).Any());
+        if (later.Reverse().DistinctBy(static one => one.Site).Select(static one => one.Site).ToArray() is [_, ..] sites)
+            yield return $"The thief may have started boxes with it. These have joined since, the latest first: {Names(sites)}. "
+                + "Before you rotate, remove with --stolen any that you do not know";
     }
 
     private static IEnumerable<string> ResourcesOf(Fleet fleet) =>

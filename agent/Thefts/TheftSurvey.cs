@@ -45,13 +45,19 @@ internal sealed class TheftSurvey(TheftParts parts, TheftCalls calls)
             else if (isDone) Unconfirmed.Add(other.Name);
         }
 
+        NoteNonMembers(stolen, key.Length == 0 ? others.Select(static one => one.Name).Append(parts.Site) : []);
+
+        bool IsMember(SiteStatus site) => key.Length > 0 && parts.Members.State?.Other(site.Name) is not null && !IsSuspended(site);
+    }
+
+    // A stolen site of CHEOPS_PEERS may have a link with any site.
+    private void NoteNonMembers(string stolen, IEnumerable<string> linkedWithoutProof)
+    {
         var peers = Reports.Values.SelectMany(static one => one.Unproven).Where(one => one != stolen);
-        foreach (var site in key.Length == 0 ? others.Select(static one => one.Name).Concat(peers).Append(parts.Site) : peers)
+        foreach (var site in peers.Concat(linkedWithoutProof))
             NoteGap(site, $"links of CHEOPS_PEERS know no removal. Delete {stolen} from CHEOPS_PEERS there, and replace their CA");
         foreach (var stranger in parts.Members.State?.Strangers.Where(IsOfOtherAdmin) ?? [])
             NoteGap(stranger.Site, "it was invited by a site that is no admin here. Run the command at one of its admin sites");
-
-        bool IsMember(SiteStatus site) => key.Length > 0 && parts.Members.State?.Other(site.Name) is not null && !IsSuspended(site);
     }
 
     private bool IsSuspended(SiteStatus site) => parts.Trust.Distrust.IsSuspended(parts.Members.State!.Other(site.Name)!.Key);
@@ -70,5 +76,8 @@ internal sealed class TheftSurvey(TheftParts parts, TheftCalls calls)
             ? $"its agent is of an earlier release. It unlinks {stolen}, but may keep and pass on what that site has signed. "
                 + "Upgrade it, and repeat the command"
         : hasDeclined ? "it has not accepted the removal. Run 'cheops sites' there to see why, and then the command"
+        : parts.Members.State is { } state && state.IsRemovedByThief(state.Own.Key)
+            ? $"it has not responded, and may have heard a removal of {parts.Site} that the thief has signed. "
+                + $"If 'cheops sites' there lacks {parts.Site}, run 'cheops leave' there, and invite it again"
         : null;
 }

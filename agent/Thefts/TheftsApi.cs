@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Cheops.Agent.Api;
 using Cheops.Agent.Fleets;
+using Cheops.Agent.Membership;
 using Cheops.Agent.Support;
 using HttpMethod = Cheops.Proto.Http.HttpMethod;
 
@@ -30,8 +31,9 @@ internal sealed class TheftsApi(string site, Func<TheftCommand> command) : IApiS
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            var detail = e is FleetException ? e.Message : $"{e.Message}. Repeat the command";
-            return ApiAnswer.Failure(site, (e as FleetException)?.Status ?? 500, "not-removed", "The site is not removed", detail);
+            var status = e switch { FleetException refusal => refusal.Status, JoinException => 422, _ => 500 };
+            var detail = status == 500 ? $"{e.Message}. Repeat the command" : e.Message;
+            return ApiAnswer.Failure(site, status, "not-removed", "The site is not removed", detail);
         }
     }
 

@@ -15,8 +15,11 @@ internal static class Disagreements
     {
         var (name, key) = (stranger.Site, stranger.Key[..8]);
         var deed = state.DeedsAbout(stranger.Key, DeedKind.Invited).FirstOrDefault();
+        if (deed is not null && state.Distrust.Has(deed.Signer) && !state.Catalog.Called(name).Any())
+            return $"not linked here: only {state.Heard.Of(deed.Signer)!.Site} has invited it, which is stolen or suspended. "
+                + "If it is a site of yours, invite it at an admin site";
+
         var why = deed is null ? "its invitation is unsigned, as those of version 0.1.0 are"
-            : state.Distrust.Has(deed.Signer) ? $"it was invited by {state.Heard.Of(deed.Signer)!.Site}, which is stolen or suspended"
             : state.Catalog.Of(deed.Signer) is { } inviter ? $"it was invited by {inviter.Site}, whose invitations are not accepted"
             : $"it was invited by a non-member that calls itself {state.Heard.Of(deed.Signer)!.Site}";
         return state.Catalog.Called(name).Any()
@@ -35,7 +38,8 @@ internal static class Disagreements
     public static string? OfSuspension(MemberState state, SiteEntry member)
     {
         if (!state.Distrust.IsSuspended(member.Key)) return null;
-        var stolen = state.Catalog.Removed.Where(one => state.Distrust.IsStolen(one.Key)).MaxBy(static one => one.At)?.Site ?? "SITE";
+        var stolen = state.Catalog.Removed.Where(one => state.Distrust.IsStolen(one.Key))
+            .MaxBy(one => one.Site == TheftReview.InviterOf(member) ? long.MaxValue : one.At)?.Site ?? "SITE";
         return $"{member.Site} is suspended, since only a stolen site has vouched for it. At an admin site, keep it with "
             + $"'cheops sites remove {stolen} --stolen --keep {member.Site}', or end it with 'cheops sites remove {member.Site}'";
     }
@@ -43,6 +47,9 @@ internal static class Disagreements
     /// <summary>That a member counts as removed elsewhere; null when it does not.</summary>
     public static string? OfRemoval(MemberState state, SiteEntry member) => state.Heard.RemovalOf(member.Key) is not { } mark
         ? null
+        : state.IsRemovedByThief(member.Key)
+            ? $"the stolen {Shown.Of(mark.By)} has signed its removal. A site that heard that first needs "
+                + "'cheops leave' and a new invitation"
         : $"its removal by {Shown.Of(mark.By)} is not accepted here (CHEOPS_ADMINS), but other sites may have unlinked it. "
             + $"To accept the removal, run '{(member.Key == state.Own.Key ? "cheops leave" : $"cheops sites remove {member.Site}")}'";
 

@@ -54,6 +54,8 @@ internal sealed class Honouring
     // Also those for which the catalog has no room: a flood must not keep a removal from taking effect.
     private IEnumerable<Deed> Deeds => _heard.Deeds.Concat(_fresh.Deeds.Where(one => !_heard.Has(one)));
 
+    private bool TakesUnsigned => IsOpen(_policy) && _distrust.IsEmpty && !Counting().Any(static one => one.Kind == DeedKind.Stolen);
+
     /// <summary>Whether a site takes every entry and every removal, as agents without <c>CHEOPS_ADMINS</c> do.</summary>
     public static bool IsOpen(SitePolicy policy) => policy is { Admins: null, Narrows: false };
 
@@ -65,7 +67,7 @@ internal sealed class Honouring
 
     private MemberState Judge()
     {
-        if (IsOpen(_policy) && _distrust.IsEmpty && !Counting().Any(static one => one.Kind == DeedKind.Stolen))
+        if (TakesUnsigned)
         {
             foreach (var mark in _fresh.Removed.Where(one => _before.Heard.RemovalOf(one.Key) is null)) _members = _members.Without(mark);
             Admit(one => _heard.RemovalOf(one.Key) is null && (IsNew(one.Key) || !_members.Called(one.Site).Any()));
@@ -132,13 +134,15 @@ internal sealed class Honouring
     {
         if (!_staying.TryGetValue(theft, out var staying))
         {
-            var paths = new Theft(_renewals, Deeds.Where(one =>
-                one.Kind == DeedKind.Invited && EntryOf(one.Signer) is { } signer && IsAdmin(signer.Site) && one.IsSignedBy(signer)));
+            var paths = PathsOf(theft);
             _staying[theft] = staying = paths.ReachedFrom([Invitation.MarkOf(theft.Signer), .. theft.Details], paths.KinOf([theft.Key]));
         }
 
         return staying.Contains(Invitation.MarkOf(key));
     }
+
+    private Theft PathsOf(Deed theft) => new(Theft.WithFormerKeys(_renewals, [theft.Key], EntryOf), Deeds.Where(one =>
+        one.Kind == DeedKind.Invited && EntryOf(one.Signer) is { } signer && IsAdmin(signer.Site) && one.IsSignedBy(signer)));
 
     private HashSet<string> KinOf(IEnumerable<string> keys) => new Theft(_renewals, []).KinOf(keys);
 
@@ -148,7 +152,12 @@ internal sealed class Honouring
         var listed = theft.Details.ToHashSet();
         var others = _members.Members.Where(one => !Stays(theft, one.Key)).ToArray();
         Admit(one => listed.Contains(Invitation.MarkOf(one.Key)) && !one.IsSuccessor && _heard.RemovalOf(one.Key) is null);
-        _distrust = _distrust.With(KinOf([theft.Key]), KinOf(others.Select(static one => one.Key)));
+
+        // A box that has left may have signed labels or invitations before.
+        var paths = PathsOf(theft);
+        var stolen = paths.KinOf([theft.Key]);
+        var reached = paths.ReachedFrom(stolen, []).Where(mark => !stolen.Contains(mark) && !Stays(theft, mark));
+        _distrust = _distrust.With(stolen, reached.Concat(KinOf(others.Select(static one => one.Key))));
 
         // A suspended machine would go on contesting a name, or keep the stolen name in the groups.
         foreach (var one in others.Where(one => SiteNames.AreSame(one.Site, theft.Site) || _members.Called(one.Site).Except(others).Any()))
@@ -159,16 +168,17 @@ internal sealed class Honouring
     {
         if (_distrust.Suspended.IsEmpty) return false;
         var invited = Deeds.Where(one => one.Kind == DeedKind.Invited && _distrust.IsSuspended(one.Key) && !_distrust.Has(one.Signer)
-            && _members.Of(TargetOf(one))?.Site == one.Site && AdminOf(one) is not null);
+            && _members.Of(TargetOf(one))?.Site == one.Site && _members.Of(LatestOf(one.Signer)) is not null && AdminOf(one) is not null);
         var lifted = KinOf(invited.Select(static one => one.Key));
         if (lifted.Count > 0) _distrust = _distrust with { Suspended = _distrust.Suspended.Except(lifted) };
         return lifted.Count > 0;
     }
 
     // New keys are no way out of a removal.
-    private string TargetOf(Deed removal)
+    private string TargetOf(Deed removal) => LatestOf(removal.Key);
+
+    private string LatestOf(string key)
     {
-        var key = removal.Key;
         while (_renewals.TryGetValue(key, out var next)) key = next;
         return key;
     }

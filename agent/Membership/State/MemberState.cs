@@ -119,6 +119,10 @@ internal sealed record MemberState
             .With([.. deeds, .. signers.SelectMany(signer => DeedsAbout(signer, DeedKind.Invited))]);
     }
 
+    /// <summary>Whether a stolen or suspended site has signed a key's removal, which other sites may have accepted.</summary>
+    public bool IsRemovedByThief(string key) => !Distrust.IsEmpty && Heard.Deeds.Any(one =>
+        one.Kind == DeedKind.Removed && one.Key == key && Distrust.Has(one.Signer) && one.IsSignedBy(Heard.Of(one.Signer)));
+
     /// <summary>With some of this site's invitations closed.</summary>
     public MemberState Closing(Func<Invitation, bool> isMeant) =>
         Invitations.Any(one => one is { IsClosed: false, EndedAt: 0 } && isMeant(one))

@@ -20,6 +20,24 @@ internal sealed class Theft
         _invited = invitations.ToLookup(static one => Invitation.MarkOf(one.Signer), static one => Invitation.MarkOf(one.Key));
     }
 
+    /// <summary>Some renewals, with those that led to some keys. A site has not seen the ones from before it joined.</summary>
+    public static ImmutableDictionary<string, string> WithFormerKeys(
+        ImmutableDictionary<string, string> renewals, IEnumerable<string> keys, Func<string, SiteEntry?> entryOf)
+    {
+        var (known, open) = (renewals.ToLookup(static one => one.Value, static one => one.Key), new Stack<string>(keys));
+        for (var seen = new HashSet<string>(); open.TryPop(out var key);)
+        {
+            if (!seen.Add(key)) continue;
+            foreach (var former in known[key]) open.Push(former);
+            if (known.Contains(key) || entryOf(key) is not { IsSuccessor: true } entry) continue;
+            if (Succession.FormerKeyOf(entry.Facts) is not { } proven || renewals.ContainsKey(proven)) continue;
+            renewals = renewals.Add(proven, key);
+            open.Push(proven);
+        }
+
+        return renewals;
+    }
+
     /// <summary>Some keys, with all former and later keys of their sites.</summary>
     public HashSet<string> KinOf(IEnumerable<string> keys) => Follow(keys.Select(Invitation.MarkOf), [], mark => _kin[mark]);
 

@@ -10,6 +10,8 @@ internal sealed class TheftReview
     private readonly Theft _theft;
     private readonly HashSet<string> _stolen;
     private readonly HashSet<string> _barred;
+    private readonly HashSet<string> _signed;
+    private readonly HashSet<string> _doubted;
     private readonly HashSet<string> _clean;
 
     /// <param name="state">The membership.</param>
@@ -18,27 +20,17 @@ internal sealed class TheftReview
     public TheftReview(MemberState state, SitePolicy policy, string[] keys)
     {
         (_state, Keys) = (state, keys);
-        Site = state.Catalog.RemovalOf(keys[0])?.Site ?? (state.Catalog.Of(keys[0]) ?? state.Heard.Of(keys[0]))!.Site;
-        _theft = new(state.Renewals, state.Heard.Deeds.Where(Counts));
-        _stolen = _theft.KinOf(keys);
+        Site = state.Catalog.RemovalOf(keys[0])?.Site ?? state.Catalog.Of(keys[0])!.Site;
+        var renewals = Theft.WithFormerKeys(
+            state.Renewals, keys.Concat(state.Catalog.Members.Select(static one => one.Key)), state.Heard.Of);
+        _theft = new(renewals, state.Heard.Deeds.Where(one => Counts(one, policy)));
+        (_stolen, _signed) = (_theft.KinOf(keys), _theft.Signed());
         _barred = [.. _stolen, .. state.Distrust.Stolen];
-
-        // Without a signature there is only the entry's own word on who has admitted it.
-        var signed = _theft.Signed();
-        var unsigned = state.Others.Where(one => !signed.Contains(MarkOf(one)) && !_stolen.Contains(MarkOf(one))).ToArray();
-        var own = Invitation.MarkOf(state.Own.Key);
-
-        // A theft suspends once. Whoever has stayed then is not doubted again.
-        var touched = keys.All(state.Distrust.IsStolen)
-            ? []
-            : _theft.ReachedFrom([.. _stolen, .. unsigned.Where(one => InviterOf(one) == Site).Select(MarkOf)], [own]);
-        var untouched = state.Catalog.Members.Where(one => !touched.Contains(MarkOf(one)) && !state.Distrust.Has(one.Key));
-        _clean = _theft.ReachedFrom([own, .. untouched.Select(MarkOf)], _barred);
-        Doubted = [.. state.Others.Where(one => !IsClean(one) && !_stolen.Contains(MarkOf(one)))];
-        Unsigned = [.. unsigned.Where(IsClean)];
-
-        bool Counts(Deed deed) => deed.Kind == DeedKind.Invited && state.Heard.Of(deed.Signer) is { } signer && deed.IsSignedBy(signer)
-            && (signer.Site == state.Own.Site || signer.Site == Site || policy.Honours(signer.Site, isProven: true));
+        _doubted = FindDoubted();
+        var trusted = state.Catalog.Members.Where(one => !_doubted.Contains(MarkOf(one)) && !state.Distrust.Has(one.Key));
+        _clean = _theft.ReachedFrom([MarkOf(state.Own), .. trusted.Select(MarkOf)], _barred);
+        _doubted.ExceptWith(_clean);
+        Doubted = [.. state.Others.Where(one => _doubted.Contains(MarkOf(one)))];
     }
 
     /// <summary>The stolen site's name.</summary>
@@ -47,11 +39,23 @@ internal sealed class TheftReview
     /// <summary>Its latest keys; several only if several machines have its name.</summary>
     public string[] Keys { get; }
 
-    /// <summary>The members whom only the stolen site has admitted, directly or not, and those that are suspended already.</summary>
+    /// <summary>The members whom only the stolen site has admitted, directly or not.</summary>
     public SiteEntry[] Doubted { get; }
 
-    /// <summary>The members that stay, and whose admission nobody has signed: the first site, and those of the first release.</summary>
-    public SiteEntry[] Unsigned { get; }
+    /// <summary>
+    /// The members that stay although no chain of signatures leads to them from the first site. They are of the first release, or a
+    /// modified agent has made them up.
+    /// </summary>
+    public IEnumerable<SiteEntry> Unvouched
+    {
+        get
+        {
+            var roots = _state.Heard.Members.Where(one => _state.Catalog.Knows(one.Key) && !_signed.Contains(MarkOf(one))).ToArray();
+            var first = roots.Where(static one => one.Facts.AdmittedBy.Length == 0).DistinctBy(static one => one.Site).ToArray();
+            var vouched = _theft.ReachedFrom([MarkOf(_state.Own), .. first.Length == 1 ? first.Select(MarkOf) : []], []);
+            return _state.Others.Where(one => IsClean(one) && !vouched.Contains(MarkOf(one)));
+        }
+    }
 
     /// <summary>The valid removals of other sites that the stolen one has signed, and that are in effect here.</summary>
     public IEnumerable<RemovedKey> Removed => _state.Heard.Deeds
@@ -72,12 +76,8 @@ internal sealed class TheftReview
         return site => staying.Contains(MarkOf(site));
     }
 
-    /// <summary>The marks of the keys whose signatures will not count, if these doubted members are kept.</summary>
-    public HashSet<string> Distrusted(IReadOnlyCollection<SiteEntry> kept)
-    {
-        var staying = Staying(kept);
-        return [.. _stolen, .. _theft.KinOf(Doubted.Where(one => !staying.Contains(MarkOf(one))).Select(static one => one.Key))];
-    }
+    /// <summary>The marks of the keys whose signatures will not count, if these doubted members are kept. Some may have left.</summary>
+    public HashSet<string> Distrusted(IReadOnlyCollection<SiteEntry> kept) => [.. _stolen, .. _doubted.Except(Staying(kept))];
 
     /// <summary>Whether a doubted member can be kept. A second machine with the name of a site that stays is removed.</summary>
     public bool MayKeep(SiteEntry doubted) => !SiteNames.AreSame(doubted.Site, Site) && !_state.Catalog.Called(doubted.Site).Any(IsClean);
@@ -106,6 +106,26 @@ internal sealed class TheftReview
     }
 
     private static string MarkOf(SiteEntry site) => Invitation.MarkOf(site.Key);
+
+    private bool Counts(Deed deed, SitePolicy policy) => deed.Kind == DeedKind.Invited && _state.Heard.Of(deed.Signer) is { } signer
+        && (signer.Site == _state.Own.Site || signer.Site == Site || policy.Honours(signer.Site, isProven: true))
+        && deed.IsSignedBy(signer);
+
+    private HashSet<string> FindDoubted()
+    {
+        // Without a signature there is only the entry's own word on who has admitted it.
+        var claiming = _state.Others.Where(one => !_signed.Contains(MarkOf(one)) && InviterOf(one) == Site).Select(MarkOf);
+        var (distrust, reached) = (_state.Distrust, _theft.ReachedFrom([.. _stolen, .. claiming], [MarkOf(_state.Own)]));
+        if (Keys.All(distrust.IsStolen))
+        {
+            // A theft suspends once, so whoever has stayed then is not doubted again. Another theft's boxes are kept only under that one.
+            var others = _theft.ReachedFrom(distrust.Stolen.Except(_stolen), [MarkOf(_state.Own)]);
+            reached = [.. distrust.Suspended.Where(mark => reached.Contains(mark) || !others.Contains(mark))];
+        }
+
+        reached.ExceptWith(_barred);
+        return reached;
+    }
 
     private bool IsClean(SiteEntry site) => _clean.Contains(MarkOf(site));
 

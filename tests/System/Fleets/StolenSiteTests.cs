@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using Cheops.Tests.System.Harness;
-using Cheops.Tests.System.Upgrades;
 
 namespace Cheops.Tests.System.Fleets;
 
@@ -38,6 +37,7 @@ public sealed class StolenSiteTests : Chain
         var box = await InvitedAsync(spare, NewSite("box"));
         await ExpectAsync(201, spare, "POST", "/v1/items", "fleet(till, kind=shop)", """{"name":"vault","key":"old"}""");
         await ExpectAsync(201, Office, "POST", "/v1/items", "office & spare", """{"name":"ledger"}""");
+        await ExpectAsync(201, Office, "POST", "/v1/items", "office &~ spare", """{"name":"merged"}""");
         await RunAsync(spare, "sites", "label", "kiosk", "box", "kind=shop");
         await UntilAsync("all have the secret", () => new[] { sleeper, kiosk, box }.All(site => At(site)[Vault, "key"] == "old"));
         await UntilLabelsAsync(Office, "kiosk", "kind=shop");
@@ -65,20 +65,35 @@ public sealed class StolenSiteTests : Chain
         Assert.Contains("box is suspended", await RunAsync(box, "sites"), StringComparison.Ordinal);
         Assert.All([kiosk, box, spare], site => Assert.Equal("old", At(site)[Vault, "key"]));
 
+        // Without links, a newcomer would join its inviter again after 3 s.
+        await Task.Delay(TimeSpan.FromSeconds(4));
         var again = JsonNode.Parse(await RunAsync(Office, "sites", "remove", "spare", "--stolen", "--keep", "*,!kiosk", "-o", "json"))!;
         Assert.Equal("kiosk shop-1", string.Join(' ', again["confirmed"]!.AsArray().Select(static one => $"{one}").Except(["box"])));
+        Assert.Matches("(?s)ledger.*merged", $"{again["resources"]}");
         await UntilAsync("the kept box has the new secret", () => At(box)[Vault, "key"] == "new");
         await sleeper.SeesAsync("box", "up");
         Assert.Equal("old", At(kiosk)[Vault, "key"]);
+
+        await spare.EndAsync();
+        await InvitedAsync(Office, NewSite("spare"));
+        (await Office.CheopsAsync("sites", "remove", "spare", "--stolen")).Failed(2, "a new machine has the name of the stolen spare");
+        Assert.DoesNotMatch("No signatures show|follows it no further", told);
     }
 
     [Fact]
     public async Task AStolenShopsImageAdmitsNobodyAndASiteWithOtherAdminsIsNamed()
     {
         var line = await InviteShopsAsync();
-        var (stolen, stubborn) = (await JoinAsync("shop-1", line), NewSite("shop-2", line));
-        stubborn.Settings["CHEOPS_ADMINS"] = "spare";
-        await JoinAsync(stubborn);
+        var (first, stubborn) = (await JoinAsync("shop-1", line), await JoinAsync("shop-2", line));
+
+        // The thief joins anew, so that its box is the latest.
+        await first.SeesAsync("shop-2", "up");
+        await RunAsync(first, "leave");
+        await first.EndAsync();
+        await UntilUnknownAsync(Office, "shop-1");
+        var stolen = await JoinAsync("shop-1", line);
+        await stubborn.SeesAsync("shop-1", "up");
+        stubborn.Reload("CHEOPS_ADMINS", "spare");
         await Wait.UntilAsync(
             "the office knows its admins", async () => (await Office.SitesAsync())["shop-2"].TryGetProperty("honoursThisSite", out _));
 
@@ -90,7 +105,9 @@ public sealed class StolenSiteTests : Chain
         await thief.StartAsync();
         await UntilAsync("the line is refused", () => thief.Log.Contains("closed after a restore or a theft", StringComparison.Ordinal));
 
-        await RunAsync(stubborn, "sites", "remove", "shop-1", "--stolen");
+        await Wait.UntilAsync(
+            "shop-2 has heard of the theft",
+            async () => (await stubborn.CheopsAsync("sites", "remove", "shop-1", "--stolen")).ExitCode == 0);
         Assert.Matches("Confirmed by 1 other site", await RunAsync(Office, "sites", "remove", "shop-1", "--stolen"));
     }
 
@@ -99,7 +116,7 @@ public sealed class StolenSiteTests : Chain
     public async Task AReleasedSiteIsNamedAndStillLosesTheSiteAndItsLabels()
     {
         var (spare, old) = (await InvitedAsync(Office, NewSite("spare")), NewSite("old"));
-        old.Program = [Releases.Executable(Releases.All.Last())];
+        old.Program = [Releases.Executable(Releases.All[^1])];
         await InvitedAsync(Office, old);
         await RunAsync(spare, "sites", "label", "old", "kind=shop");
         await Task.WhenAll(UntilLabelsAsync(old, "old", "kind=shop"), UntilLabelsAsync(Office, "old", "kind=shop"));

@@ -107,6 +107,23 @@ public sealed class FleetTheftTests
     });
 
     [Fact]
+    public void A_stolen_fleet_that_no_admin_takes_is_followed_no_further_also_after_a_start() => Run(1, async () =>
+    {
+        _office.Kill();
+        await _spare.Commands.TakeAsync(FleetWorld.FleetName);
+        await WriteAsync(_spare, "good for the thief");
+        Array.ForEach(_shops, Hears);
+        await _world.RunAsync(60);
+        Assert.False(_shops[0].Fleet!.HoldsPaths);
+
+        _shops[0].Things.Clear();
+        _shops[0].Kill();
+        _shops[0].Start();
+        await _world.RunAsync(10);
+        Assert.Null(ValueAt(_shops[0]));
+    });
+
+    [Fact]
     public void A_kept_site_stays_in_its_fleet_while_the_new_signature_is_under_way() => Run(1, async () =>
     {
         Label(_spare, _shops[0], Labels.Parse("kind=shop,wave=1")!);

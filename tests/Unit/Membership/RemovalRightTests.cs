@@ -33,12 +33,15 @@ public sealed class RemovalRightTests
         await sites["Office"].RemoveAsync("Other", "");
         Assert.Equal("Office Other", sites["Shop"].State!.Names());
         Assert.Null(sites["Shop"].WhyNotRemover("Other", ""));
+        Assert.NotNull(sites["Shop"].WhyNotRemover("Other", "", isStolen: true));
     }
 
     [Fact]
     public async Task A_third_site_with_the_defaults_gives_a_shop_no_right_over_its_admin()
     {
         await using var sites = await StartAsync(Admins("Office"), OnlyOfficeWrites, SitePolicy.Open);
+        Assert.NotNull(sites["Shop"].WhyNotRemover("Office", ""));
+        sites.Away.Add("Office");
         Assert.NotNull(sites["Shop"].WhyNotRemover("Office", ""));
     }
 

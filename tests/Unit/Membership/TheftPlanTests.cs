@@ -31,8 +31,9 @@ public sealed class TheftPlanTests
     {
         var files = new SmallFiles(null);
         files.Write("labels", Statement.WriteAll(new EntryWriter(), _labels).Written.Span);
-        var book = new LabelBook(new InvitedSite("office", ["office"]), files, TimeProvider.System);
-        return new(new(_office, SitePolicy.Open, [Spare.Own.Key]), book, "office", new(keep), seen);
+        var trust = new InvitedSite("office", ["office"]);
+        var book = new LabelBook(trust, files, TimeProvider.System);
+        return new(new(_office, SitePolicy.Open, [Spare.Own.Key]), book, trust, new(keep), seen);
     }
 
     [Fact]

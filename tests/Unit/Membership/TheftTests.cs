@@ -135,6 +135,49 @@ public sealed class TheftTests
     }
 
     [Fact]
+    public void A_box_that_has_left_vouches_for_nobody()
+    {
+        var left = Catalog.Unjudged.With([Box.Sign(DeedKind.Left, Box, 1, Box.Invites(Deep))]);
+        var office = Office.Learn(left);
+        Assert.Contains(Invitation.MarkOf(Box.Own.Key), new TheftReview(office, SitePolicy.Open, [Spare.Own.Key]).Distrusted([]));
+        var shop = AtShop.Learn(left).Learn(Shuts(office, Spare));
+        Assert.Equal(("Office", true), (Linked(shop), shop.Distrust.Has(Box.Own.Key)));
+    }
+
+    [Fact]
+    public void An_issuer_that_has_joined_after_a_renewal_knows_what_the_former_key_has_signed()
+    {
+        var renewed = Spare.Renewed();
+        var office = Office.Learn(renewed.Entry());
+        var issuer = Late.Take(new Welcome(office.Catalog, [])).Learn(office.Heard);
+        Assert.Equal("Box Deep Good", Doubted(issuer, renewed));
+        Assert.True(issuer.Learn(Shuts(issuer, renewed)).Distrust.IsStolen(Spare.Own.Key));
+    }
+
+    [Fact]
+    public void A_second_theft_offers_no_box_of_the_first_for_keeping()
+    {
+        var office = Office.Learn(Shuts(Office, Spare)).Learn(Shop.Invites(Late));
+        Assert.Equal("Late", Doubted(office, Shop));
+        office = office.Learn(Shuts(office, Shop));
+        Assert.Equal(("Late", "Box Deep Good"), (Doubted(office, Shop), Doubted(office, Spare)));
+    }
+
+    [Fact]
+    public void Members_to_whom_no_signatures_lead_are_named()
+    {
+        var (one, other) = (Machine("One"), Machine("Other"));
+        var unsigned = Late.Saying(static facts => facts with { AdmittedBy = "Office" });
+        var office = Office.Learn(All(one.Invites(other), other.Invites(one), unsigned.Entry()));
+        Assert.Equal(["Late", "One", "Other"], Unvouched(office));
+        Assert.Empty(Unvouched(AtShop));
+        Assert.Equal(["Office", "One"], Unvouched(AtShop.Learn(one.Entry())));
+
+        static IEnumerable<string> Unvouched(MemberState issuer) =>
+            new TheftReview(issuer, SitePolicy.Open, [Spare.Own.Key]).Unvouched.Select(static site => site.Site).Order();
+    }
+
+    [Fact]
     public void A_theft_may_follow_a_plain_removal()
     {
         var removal = First.Removes(Spare, 2, History);
@@ -168,7 +211,9 @@ public sealed class TheftTests
     {
         var shop = AtShop.Learn(Spare.Removes(Office), Narrow).Learn(Shuts(Office, Spare), Narrow);
         Assert.Equal("Box Deep Good Spare", Linked(shop));
-        Assert.Equal("Shop", Linked(Office.Learn(Shuts(Office, Spare)).Learn(shop.Heard)));
+        var office = Office.Learn(Shuts(Office, Spare)).Learn(shop.Heard);
+        Assert.Equal("Shop", Linked(office));
+        Wording.AssertNames(Disagreements.OfRemoval(office, office.Own)!, "the stolen Spare", "a new invitation");
     }
 
     [Fact]
@@ -187,6 +232,17 @@ public sealed class TheftTests
         var reason = Office.Learn(Shuts(Office, Spare)).WhyRefused(Good.Own.Key, Narrow)!;
         var good = Good.Learn(History).Learn(reason, Narrow);
         Assert.Equal("Office Shop", Linked(good));
+        var line = new JoinLine
+        {
+            Id = "",
+            Site = "Good",
+            Inviter = "Box",
+            InviterKey = Box.Own.Key,
+            Addresses = [],
+            Key = default,
+            Certificate = default,
+        };
+        Assert.True(Joining.Obstacle(good, null, line)!.IsFinal);
         Wording.AssertNames(Disagreements.OfSuspension(good, good.Own)!, "cheops sites remove Spare --stolen --keep Good");
     }
 

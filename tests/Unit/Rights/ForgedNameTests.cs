@@ -61,10 +61,10 @@ public sealed class ForgedNameTests : TokenSites
     [InlineData("", "db", "Site3", false)]
     [InlineData("db", "", "Site3", false)]
     [InlineData("db", "db", "Site4", false)]
-    public async Task A_role_is_served_only_as_its_site_has_signed_it(string signed, string sent, string signedFor, bool isServed)
+    public async Task A_role_is_served_only_as_its_site_has_signed_it(string proven, string sent, string signedFor, bool isServed)
     {
         SetFile("Site2", "Site1:alice role=db all Authorization: Bearer Site2.db");
-        var user = Named with { Role = signed };
+        var user = Named with { Role = proven };
         var given = Given(user) with { Role = sent, RoleSignature = Given(user, to: signedFor).RoleSignature };
         var passed = Signatures("Site3").HandTo("Site2", given, "shop", isSigned: false);
         var opening = new StreamOpening { Service = "shop", Named = passed.ToString(), Role = passed.RoleText };
