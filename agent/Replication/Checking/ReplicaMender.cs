@@ -146,7 +146,7 @@ internal sealed class ReplicaMender(
 
     private string? WhyNotAutomatic(ISiteGroup group, ReplicantRecord record, string site) =>
         !group.RemainingSites.Contains(site) ? $"{site} was removed from its group"
-        : !group.BacklogOf(record.Key).Failed.IsEmpty || index.Skipped.Has(record, site)
+        : !group.BacklogOf(record.Key).Failed.IsEmpty || index.Skipped.Has(record, site) || group.HasValueSkippedAt(record.Key, site)
             ? "an operation on the replicant has failed, or was skipped"
         : null;
 

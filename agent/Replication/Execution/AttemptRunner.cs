@@ -314,6 +314,7 @@ internal sealed class AttemptRunner(
         var isLasting = TransientRefusals.IsLasting(retry, context.Time);
         var mayPass = !isLasting && await _refusals.MayPassAsync(attempt, refusal);
         if (await identity.ExplainRefusalAsync(job, refusal, isFinal: !mayPass, cancellation) is { } absent) return absent;
+        retry.WasForbidden |= refusal.Status == 403;
         if (mayPass && !isRepetition) return null;
         if (refusal.Status == 409 && await identity.IsPredecessorTerminatingAsync(job, cancellation)) return null;
         if (refusal.Status is 400 or 409 && await readiness.IsBusyAsync(job, cancellation)) return null;

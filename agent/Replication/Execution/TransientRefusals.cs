@@ -23,6 +23,14 @@ internal sealed class TransientRefusals(ReplicationContext context, InstanceClie
     /// <summary>Whether a refusal may come from a service that has just started, and does not know its users and kinds yet.</summary>
     public static bool MayBeOfStartup(BufferedResponse refusal) => refusal.Status is 403 or 404;
 
+    /// <summary>An attempt's result, unless the replica has gone after a 403. A repair would then bring what was refused.</summary>
+    public static AttemptResult Upheld(string site, Attempt attempt, AttemptResult result) =>
+        result.Outcome is { Kind: OutcomeKind.Absent, Result: { Status: ServiceResult.NoReplica, Excerpt: var why } }
+        && attempt is { Retry.WasForbidden: true, Job.Decides: false, Operation.Kind: OperationKind.Update }
+        && !attempt.Operation.TiesAt(site)
+            ? new(ExecutionOutcome.Without(OutcomeKind.Refused, 403, $"the service responded with 403, and since then {why}"))
+            : result;
+
     /// <summary>Whether the refusal of a request that was sent as it came may pass, unless it <see cref="IsLasting"/>.</summary>
     public async Task<bool> MayPassAsync(Attempt attempt, BufferedResponse refusal)
     {

@@ -305,6 +305,9 @@ internal sealed class MergeGroup : ISiteGroup
 
     public ReplicantBacklog BacklogOf(ReplicantKey key) => _backlog.Of(key);
 
+    public bool HasValueSkippedAt(ReplicantKey key, string site) =>
+        Store.Read(() => Store.Find(key) is { } slot && SkippedValues.AreIn(slot.Record, site));
+
     public OperationView? Find(OperationId id) => _backlog.Find(id);
 
     public ImmutableArray<OperationView> Open(Func<OperationView, bool> filter) => _backlog.Open(filter);
@@ -385,7 +388,8 @@ internal sealed class MergeGroup : ISiteGroup
     {
         if (_backlog.Locate(resolution.Id) is not var (slot, change)) return false;
 
-        var ruling = new Ruling(change.Dot, resolution.Site, resolution.How, resolution.LocalId, isForWaiting);
+        var localId = resolution.IsSuperseded ? ResolvedEntry.Superseded : resolution.LocalId;
+        var ruling = new Ruling(change.Dot, resolution.Site, resolution.How, localId, isForWaiting);
         Store.Edit(slot.Key, edit =>
         {
             if (!edit.Record.Remarks.Any(known => known with { Dot = Dot.None, Site = "" } == ruling)) edit.Add(ruling);

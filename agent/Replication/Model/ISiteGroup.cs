@@ -23,6 +23,9 @@ internal interface IOperationBacklog
 
     ReplicantBacklog BacklogOf(ReplicantKey key);
 
+    /// <summary>Whether a replicant has a value that a site has left out. Where the index marks skipped changes, this does not.</summary>
+    bool HasValueSkippedAt(ReplicantKey key, string site) => false;
+
     /// <summary>Finds an operation that is open or has finished lately.</summary>
     OperationView? Find(OperationId id);
 

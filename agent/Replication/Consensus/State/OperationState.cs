@@ -11,6 +11,8 @@ namespace Cheops.Agent.Replication.Consensus.State;
 /// </summary>
 public sealed class OperationState
 {
+    private List<string>? _retriedAt;
+
     internal OperationState(Operation operation, long index, string decider, ImmutableArray<string> sites) =>
         View = new OperationView(operation, index, decider, sites);
 
@@ -125,6 +127,11 @@ public sealed class OperationState
     }
 
     internal void SetAll(SiteStep step) => SetEach(_ => step);
+
+    /// <summary>Whether a site's step has failed, or was in doubt, before a retry. No snapshot has that.</summary>
+    internal bool IsRetriedAt(string site) => _retriedAt?.Contains(site) == true;
+
+    internal void NoteRetry(string site) => (_retriedAt ??= []).Add(site);
 
     // A replaced deciding site may have executed the operation, so a refusal stays open until that site has reported.
     internal void SetRefused() => SetEach(static step => step == SiteStep.Replaced ? SiteStep.Pending : SiteStep.Skipped);

@@ -164,7 +164,10 @@ internal sealed class OperationTransitions(
             _ => SiteStep.InDoubt,
         };
         if (step == SiteStep.Skipped) NoteMissingReplica(operation, applied.Site, applied.Answer, effects);
-        if (step == SiteStep.Skipped && applied.Answer.Status == 0) NoteSkipped(operation, applied.Site, isSuperseded: false, effects);
+
+        // A retry that finds no replica does not undo the refusal before it.
+        if (step == SiteStep.Skipped && (applied.Answer.Status == 0 || operation.IsRetriedAt(applied.Site)))
+            NoteSkipped(operation, applied.Site, isSuperseded: false, effects);
         SetStep(operation, applied.Site, step, applied.Answer, effects);
     }
 
@@ -257,6 +260,7 @@ internal sealed class OperationTransitions(
     private void Retry(OperationState operation, string site, List<Effect> effects)
     {
         if (Invariants.AreChecked) invariants.NoteRetry(operation.Id);
+        operation.NoteRetry(site);
         operation.Set(site, SiteStep.Pending, null);
         queues.Requeue(operation);
         progress.Track(operation);

@@ -200,6 +200,7 @@ internal sealed record ConflictNote(ConflictKind Kind, Field Lost, Author Author
 
 /// <summary>A person's decision about a change at a site, which that site takes out.</summary>
 /// <remarks>A retry of a change that waits allows the site's own credential. It never repeats a change that is in doubt by then.</remarks>
+/// <remarks>A skip has <see cref="ResolvedEntry.Superseded"/> as its local id if a repair has brought the change.</remarks>
 internal sealed record Ruling(Dot Change, string At, Resolve How, string LocalId, bool IsForWaiting) : Fact;
 
 /// <summary>Takes a fact out of a record, or with a path one value of a change.</summary>

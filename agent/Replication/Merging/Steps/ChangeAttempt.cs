@@ -117,7 +117,8 @@ internal sealed class ChangeAttempt
 
             // A replica that has skipped changes lacks what they left to the ones that are still to come.
             if (!edit.Progress.Passed.Covers(Change.Basis)) edit.Mark(Deviation.Partial);
-            edit.Pass(Change, kind is { } unapplied ? new(Change.Dot, unapplied, result!) : null);
+            var wasRefused = Retry.WasForbidden || edit.Progress.UnappliedOf(Change.Dot) is { Kind: not UnappliedState.Skipped };
+            edit.Pass(Change, kind is { } unapplied ? SkippedValues.Noted(new(Change.Dot, unapplied, result!), wasRefused) : null);
             foreach (var ruling in kind == UnappliedState.Deferred ? [] : Rulings(edit.Record)) edit.Remove(new(ruling.Dot));
             also?.Invoke(edit);
         });

@@ -95,7 +95,10 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
         if (slot.Begun?.Dot == change.Dot) _store.SaveUnderWay(slot, slot.Intent, null);
         if (ruling.How == Resolve.Retry && change.Request is { } request) parts.Shared.Journal.Forget(request.Id);
         var kind = ruling.How == Resolve.Retry ? UnappliedState.Retried : UnappliedState.Skipped;
-        edit.Pass(change, ruling.How == Resolve.Done ? null : new(change.Dot, kind, new(0, "", "by decision of an administrator")));
+        var result = ruling is { How: Resolve.Skip, LocalId: ResolvedEntry.Superseded }
+            ? SkippedValues.Repaired
+            : new(0, "", "by decision of an administrator");
+        edit.Pass(change, ruling.How == Resolve.Done ? null : new(change.Dot, kind, result));
         if (ruling.How == Resolve.Retry) return;
 
         if (change.Kind == ChangeKind.Action) edit.Mark(Deviation.Reordered | Deviation.Yields);
@@ -209,6 +212,8 @@ internal sealed class RemoteChanges(StepParts parts, RemoteValues values, Deleti
         {
             edit.Mark(attempt.IsInStep ? Deviation.None : Deviation.Reordered);
             edit.NoteTouched(overwritten);
+            if (request.IsRepair() && request.RepairsAt(_site) && !request.IsAutomatic() && request.RepairedFields() is null)
+                edit.Progress = SkippedValues.AfterRepair(edit.Progress, change);
         });
 
         bool Note(string reason, int status, Deviation deviation) => attempt.Skip(status, reason, edit =>
